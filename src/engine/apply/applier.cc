@@ -570,7 +570,8 @@ Result<std::int64_t> Applier::settle(bool force) {
     return 1'000'000;
 }
 
-// A checkpoint writes dozens of pages however little has changed, and a few events are replayed in no time.
+// Whether so few events arrive that checkpoints can be rarer. A checkpoint writes dozens of pages however little has
+// changed, and a few events are quick to replay.
 bool Applier::is_quiet() const {
     return options_.slows_when_quiet && small_checkpoints_ >= quiet_after_checkpoints &&
            log_bytes_ < deferred_bytes_max && !changed_beside_log_ && removed_.empty() && unlinks_.empty();

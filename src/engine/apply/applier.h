@@ -106,7 +106,7 @@ struct ApplyOptions {
     std::size_t log_files_max = 4'096;     // written since the last checkpoint and open; more are synced between two
     std::uint64_t disk_reserve_bytes = 0;  // less free: the doors refuse events, so no rewrite may bring that about
     bool erases_leftovers = false;         // purge.h. False: each DELETE rewrites all stores, and nothing else does
-    std::size_t slice_rows = 4096;         // upkeep.h
+    std::size_t slice_rows = 4096;         // rows in one slice of background work (upkeep.h)
     bool measures_sizes = false;           // of tables and views, for _sizes
     bool slows_when_quiet = false;         // a trickle of events gets fewer row commits and checkpoints
 };
@@ -233,7 +233,7 @@ class Applier {
     }
     // The entry at `index` frees disk space, once a checkpoint has it. Up to there, a lack of room stops only builds.
     void make_room(LogIndex index) { frees_at_ = index; }
-    bool frees_rows() const;  // view.db is giving room back, and may need a little for that
+    bool frees_rows() const;  // whether upkeep is freeing space in view.db, which needs some space itself
     // While nobody reads or watches, a few rows may wait for more: each row commit writes several pages.
     void defer_rows(bool may_defer) { may_defer_rows_ = may_defer; }
     bool defers_rows() const;
@@ -442,7 +442,7 @@ class Applier {
     std::uint64_t disk_space_needed_ = 0, free_bytes_ = 0;  // as has_disk_space() last found them
     LogIndex frees_at_;
     bool may_defer_rows_ = false;
-    std::uint64_t small_checkpoints_ = 0;  // the last ones in a row that only their time had asked for
+    std::uint64_t small_checkpoints_ = 0;  // consecutive checkpoints that only the timer had triggered
     std::uint64_t unwritten_bytes_ = 0;    // of the entries since the last row commit
     std::size_t waiting_row_bytes_ = 0;
     std::vector<store::Value> row_columns_;  // scratch

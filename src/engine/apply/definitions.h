@@ -109,8 +109,8 @@ struct Definitions {
         const ViewPtr found = flow(declared);
         return found != nullptr ? found->as_table : nullptr;
     }
-    // The stream of this name, or the one that the view of this name comes from. A refreshed view may read nothing.
-    // Then its `stream` is its own id, and this returns one without an id, as it does for an empty name.
+    // Returns the stream of this name, or the one that the view of this name comes from. A refreshed view that reads no
+    // stream has its own id as `stream`. For such a view, and for an empty name, the result has a null id.
     record::StreamPtr root_stream(std::string_view name) const;
     std::vector<ViewPtr> flows_in_order() const;  // as sources_first()
     ViewPtr flow(std::string_view name) const {

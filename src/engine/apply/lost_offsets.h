@@ -12,14 +12,15 @@ namespace weir::apply {
 
 struct StreamProgress;
 
-// Has two members of Past, from format 7 on. For a stream without a row, its offsets tell.
+// Says whether events of a stream have expired or were deleted, from format 7 on. If a stream has no row here, readers
+// infer both from its offsets.
 constexpr const char* lost_offsets_ddl =
     "CREATE TABLE IF NOT EXISTS _lost_offsets(stream INTEGER PRIMARY KEY, has_expired INTEGER NOT NULL, has_deletions "
     "INTEGER NOT NULL)";
 // Gives a row if the offsets before the start of stream ?1 are no loss.
 constexpr const char* nothing_expired_query = "SELECT 1 FROM main._lost_offsets WHERE stream = ?1 AND NOT has_expired";
 
-// As StreamProgress::removed_time_ms: no event was before the start of any partition.
+// The value of StreamProgress::removed_time_ms when partitions may begin above offset 0, but no event was removed.
 constexpr std::int64_t nothing_removed_ms = INT64_MIN + 1;
 
 // Whether the stream has lost its oldest events, and some of them may have been in this partition.

@@ -54,7 +54,7 @@ void Applier::Purge::recover() {
         note_removed_rows();
 }
 
-// It goes before a checkpoint has the entry that leaves old values.
+// Creates or removes `state.clean`. It must be gone before a checkpoint includes an entry that leaves old values.
 void Applier::Purge::update_clean_marker() {
     const bool is_clean = !has_stale_state_ && !left_.in_state && !in_round_.in_state;
     if (!self_.options_.erases_leftovers || is_clean == has_clean_marker_) return;
@@ -83,7 +83,8 @@ void Applier::Purge::note(Leftovers more) {
     update_clean_marker();
 }
 
-// Free pages count too, so this goes by what a flow can keep, and not by what it has now. As deep as a chain is long.
+// Whether the state store may hold values of this stream. Free pages count, so this depends on what a flow can keep,
+// and not on what it has now. Recurses as deep as a chain of flows is long.
 bool Applier::Purge::may_be_in_state(const Stream& stream) {
     if (const View* const own = stream.flow) {
         const auto has_items = [](const stream::Timeline* state) { return state->items() > 0; };

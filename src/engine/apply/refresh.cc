@@ -136,7 +136,7 @@ sql::BoundSql binding_of_refreshed(const sql::CreateView& stored) {
     return bound;
 }
 
-// The definition has the text only once.
+// The stored binding gets "-" as its text, so that the definition does not hold the query twice.
 void set_binding_of_refreshed(sql::CreateView& view, sql::BoundSql query) {
     view.query.sql = std::exchange(query.sql, "-");
     sql::set_note(view, std::string(sql::printed_binding), encode_binding(query));

@@ -151,8 +151,9 @@ bool reads_displaced_column(const sql::BoundSql& text, Relations& relations, con
     return reads && std::ranges::any_of(reads.value().columns, is_displaced);
 }
 
-// Returns the object with the new names. A text that fails already, or cannot follow, keeps its words, and its binding
-// notes the rename. `followed` gets the reason why one cannot; if that is an error already, none follows.
+// Returns the object with the new names. A text that is already broken or cannot be rewritten stays as it is, and its
+// binding records the rename. `followed` gets the reason why a text cannot be rewritten. If the caller passes an error
+// in `followed`, no text is rewritten.
 StoredSql renamed_object(StoredSql object, Relations& relations, const sql::Renaming& renaming, Status& followed) {
     constexpr std::size_t earlier_texts_max = 4;
     const bool may_follow = followed.has_value();
@@ -167,20 +168,20 @@ StoredSql renamed_object(StoredSql object, Relations& relations, const sql::Rena
         if (works && !next) followed = next.error();
         if (!works || !next || !may_follow) continue;
         if (next.value().sql != text.bound.sql) text.earlier.push_back(text.bound);
-        // The first is what its author wrote.
+        // The first text is always kept, because it is what the author wrote.
         if (text.earlier.size() > earlier_texts_max) text.earlier.erase(text.earlier.begin() + 1);
         text.bound = next.value();
     }
     return object;
 }
 
-// Both outlive the result.
+// Both arguments must outlive the result.
 Relations relations_in(const Definitions& present, sql::TableShape& shape) {
     return {query_shapes(present, shape), [&present](std::string_view name) { return present.source(name); },
             [&present](const std::string& name) { return bound_plain_view(*present.objects, name); }};
 }
 
-// Its query follows as stored SQL does.
+// Returns the statement of a refreshed view with the new names. Its query is renamed by the rules of stored SQL.
 Result<std::string> renamed_in_refreshed(const Definitions& present, const ViewDefinition& flow,
                                          const sql::Renaming& renaming) {
     sql::TableShape shape;

@@ -13,7 +13,7 @@ namespace {
 
 using PathChangeKind = schemas::PathChange::Kind;
 
-// Whether one of the two leads through the other, or both are the same.
+// Whether the two paths are equal, or one is a prefix of the other.
 bool shares_way(const schemas::PathPattern& pattern, const PathSteps& steps) {
     for (std::size_t s = 0; s < std::min(pattern.size(), steps.size()); ++s)
         if (pattern[s] != schemas::any_step && (steps[s].index != -1 || steps[s].name != pattern[s])) return false;
@@ -62,7 +62,7 @@ bool misses(const SchemaChange& change, const ValueRead& read, const PathSteps& 
     using enum ValueRead::By;
     if (!shares_way(change.old_path, steps) && !shares_way(change.new_path, steps)) return false;
     if (steps.size() < change.old_path.size()) return read.by == flow && change.kind != PathChangeKind::added;
-    // Otherwise it is the column's change, and the column's health reaches its readers.
+    // A change at or above the column's own path is reported for the column, whose health reaches its readers.
     if (read.by != column && change.old_path.size() + read.within.size() <= steps.size()) return false;
     switch (change.kind) {
         case PathChangeKind::renamed:

@@ -1,6 +1,8 @@
 // One rule for a new version of a schema, from format 7 on. The version is resolved against the previous one
 // (schemas/resolution.h), and the stream's binding keeps each path that has changed. A column follows a change that
 // keeps the value's meaning. Whatever reads a changed path and has not followed is incomplete, until ACCEPT.
+//
+// Health compares the kept paths with what columns, flows and queries read, so it also checks readers created later.
 #pragma once
 
 #include "apply/registry.h"

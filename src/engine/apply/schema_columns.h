@@ -56,7 +56,8 @@ std::vector<record::ColumnPath> earlier_paths(const record::Schema& schema, cons
 // Notes that the column needs this path or type, unless it has it. The misfit starts as a copy of `blank`.
 void add_misfit(const record::Column& column, ColumnMisfit::Kind kind, const std::string& wanted,
                 const ColumnMisfit& blank, std::vector<ColumnMisfit>& misfits);
-// A stream that gets several versions at once has not yet followed the earlier ones.
+// Returns the column's paths, and those that its misfits ask for. The latter count because a stream that gets several
+// versions at once has not yet followed the earlier ones.
 std::vector<std::vector<record::PathStep>> present_and_wanted_paths(const record::Column& column,
                                                                     const std::vector<ColumnMisfit>& misfits);
 // Whether the column reads each value of a field of this SQL type as what it is. An empty type has no values.

@@ -317,7 +317,7 @@ class Applier::Sections {
     }
 
   private:
-    // No journal has this, so a flow that is built later has open windows again.
+    // Closes all windows for `weir test`. The journal does not record it, so a flow built later has open windows.
     Status close_all(View& view) {
         if (view.build || view.stopped() || !view.stateful()) return answer({});
         if (view.op) close_view(*view.op, view.plan.aggregation, view.inputs[0]->highest_time_until_ms(INT64_MAX));

@@ -24,7 +24,8 @@
 
 namespace weir::apply {
 
-// It is in no JSON object of users and in no kind's sys table, and does not count towards its kind's bytes_max.
+// The member that holds the bindings. It is left out of an object's JSON and of its kind's sys table, and does not
+// count towards the kind's bytes_max.
 CatalogKind::Member binding_member();
 bool is_binding(const CatalogKind::Member& member);
 std::optional<std::size_t> binding_place(const CatalogKind& kind);  // nothing: the kind holds no SQL
@@ -59,7 +60,7 @@ struct StoredSql {
     std::pair<const StoredText*, const sql::BoundSql*> version_like(const sql::BoundSql& wanted) const;
 
     bool has_tokens() const { return kind->name == log::saved_query_kind_name || kind->name == "dashboard"; }
-    // Of those. The first covers `texts` and the parameters, as in the tokens of version 0.5.
+    // These two need has_tokens(). text_digest() covers `texts` and the parameters, as the tokens of version 0.5 do.
     os::Digest text_digest() const;
     os::Digest token_digest() const { return digest ? *digest : text_digest(); }
 
@@ -72,11 +73,11 @@ struct StoredSql {
 // For apply. Returns whether `next` is a rebinding() of `present`, which may be null. Errors: conflict (it was made of
 // another body).
 Result<bool> is_rebinding(const CatalogKind& kind, const ObjectBody* present, const ObjectBody& next);
-// For apply, of a reader that is no flow. The result has the present revision. Nothing: the object has changed since
-// the entry was proposed.
+// Returns the put that applies a restatement(), still with the object's present revision. Returns nothing if the object
+// has changed since the entry was proposed.
 std::optional<log::ObjectPut> restated_object(const ObjectMap& objects, const log::Restated& reader);
 
-// Reads view.db. Columns: kind, name, part, sql, binding.
+// Returns a query over view.db that lists all stored SQL. Columns: kind, name, part, sql, binding.
 std::string select_stored_sql();
 
 // What stored SQL can read at one moment: tables, and the plain views over them.

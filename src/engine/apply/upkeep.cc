@@ -18,7 +18,7 @@ constexpr std::uint64_t compacted_view_bytes_min = limits::mib;
 constexpr std::int64_t upkeep_pause_us_min = 1000, upkeep_pause_us_max = 100'000;
 constexpr std::int64_t measure_every_us = 1'000'000, measure_for_us = 5000, measured_pages_max = 256;
 
-// Returns the bytes of a table or an index. Its first pages stand for the others.
+// Estimates the bytes of a table or an index from its first pages.
 Result<std::int64_t> tree_bytes(store::Database& database, const std::string& name, std::int64_t rows) {
     return database.integer(
         "SELECT iif(count(*) < ?2, sum(pgsize), max(sum(pgsize), sum(pgsize) * ?3 / sum(cells))) FROM "
@@ -88,12 +88,13 @@ Result<bool> Applier::Upkeep::make_log_room(std::uint64_t free_bytes) {
     return TRY(database.truncate_log()) || free_bytes > options.disk_reserve_bytes + options.disk_min_bytes;
 }
 
-// Pages go back in the slice that frees them, because SQLite searches its whole free list for each.
+// Empties dropped tables and shrinks the file. Pages are released in the slice that frees them, because SQLite searches
+// its whole free list for each page.
 Status Applier::Upkeep::shrink() {
     store::Database& database = self_.database_->connection();
     if (self_.database_->has_waiting_writes()) TRY(self_.database_->begin());
     bool has_more = false;
-    for (auto rows_left = static_cast<std::int64_t>(self_.options_.slice_rows);;) {  // ends: each turn takes some
+    for (auto rows_left = static_cast<std::int64_t>(self_.options_.slice_rows);;) {  // each turn lowers rows_left
         const auto first = TRY(database.prepare("SELECT name FROM _dropped"));
         has_more = TRY(first->step());
         if (!has_more) break;
@@ -114,7 +115,8 @@ Status Applier::Upkeep::shrink() {
     return {};
 }
 
-// False: the slice is full. The last rows go first, because theirs are mostly the last pages, which then need not move.
+// Returns false if the slice ends before the table is empty. The last rows are deleted first: they are mostly at the
+// end of the file, so fewer pages have to move when it shrinks.
 Result<bool> Applier::Upkeep::empty_table(const std::string& name, std::int64_t& rows_left) {
     store::Database& database = self_.database_->connection();
     const auto listed = TRY(database.prepare("SELECT name, pk FROM pragma_table_info(?1) ORDER BY pk"));
@@ -142,7 +144,7 @@ Result<bool> Applier::Upkeep::empty_table(const std::string& name, std::int64_t&
     return false;
 }
 
-// False: it has no such work.
+// Copies one slice of a view's wide rows. Returns false if no copy is due.
 Result<bool> Applier::Upkeep::compact_view(View& view, std::uint64_t spare_bytes) {
     if (view.stored_bytes < compacted_view_bytes_min && !view.wide_rows.is_copying()) return false;
     const std::string table = view_table(view.id);
@@ -154,7 +156,7 @@ Result<bool> Applier::Upkeep::compact_view(View& view, std::uint64_t spare_bytes
     return true;
 }
 
-// False: none has work.
+// Takes one slice for the first table or view that has work. Returns false if none has.
 Result<bool> Applier::Upkeep::work_on_tables(std::uint64_t free_bytes) {
     using Work = StoredRows::Work;
     const std::uint64_t spare_bytes = free_bytes - std::min(free_bytes, 2 * self_.options_.disk_reserve_bytes);
@@ -176,7 +178,7 @@ Result<bool> Applier::Upkeep::work_on_tables(std::uint64_t free_bytes) {
     return false;
 }
 
-// Outside of transactions, because SQLite fails one that has read a damaged page.
+// Measures only outside of transactions, because SQLite fails one that has read a damaged page.
 Status Applier::Upkeep::measure() {
     if (self_.database_->in_transaction()) return {};
     const std::int64_t began_us = self_.clock_.monotonic_us();
@@ -195,7 +197,7 @@ Status Applier::Upkeep::measure() {
         const std::int64_t rows = TRY(database.integer("SELECT row_count FROM _views WHERE view = ?1", id.packed()));
         std::int64_t bytes = 0;
         for (const std::string& tree : {table, table + "_by_key", concat("sqlite_autoindex_", table, "_1")}) {
-            // Damage is reported by those who need the rows.
+            // An error is ignored here. The queries and flows that read the rows report the damage.
             if (const auto measured = tree_bytes(database, tree, rows); measured && rows > 0) bytes += measured.value();
         }
         self_.views_.at(id)->stored_bytes = static_cast<std::uint64_t>(bytes);

@@ -20,13 +20,13 @@ class Applier::Upkeep {
   public:
     explicit Upkeep(Applier& applier) : self_(applier) {}
 
-    // Takes at most one slice. Without room, it only frees some. Errors end the process.
+    // Takes at most one slice. On a full disk, it only does work that frees space. Errors end the process.
     Status step(bool has_room);
     // Returns the microseconds until the next slice. Nothing: there is no work.
     std::optional<std::int64_t> due_in_us() const;
     void want_shrink() { is_shrinking_ = true; }
     bool is_freeing() const { return is_shrinking_ || is_busy_; }
-    Status measure();  // some of the flows that were written to
+    Status measure();  // updates _sizes for some of the flows that were written to
     void note_written(ObjectId flow) { written_.insert(flow); }
 
   private:

@@ -1,7 +1,8 @@
 // The operator of GROUP BY, over event-time windows with per-partition watermarks. Each rule has its test:
 // tests/unit/stream/semantics_test.cc.
 //
-// A record falls in the windows that hold its event time (windows.h), and each of them treats it on its own.
+// A record falls in the windows that hold its event time (windows.h), and each of them treats it on its own. So a
+// hopping view keeps a group for each window, and lateness, EMIT and KEEP work as with tumbling windows.
 // With CLOCKS UNTRUSTED, an event time counts for the watermark only up to its append time.
 // Per partition: watermark = highest event time seen before the record - delay. The record is late for a window iff
 // end + lateness <= that watermark. A group's state is dropped when the least watermark of all partitions has passed

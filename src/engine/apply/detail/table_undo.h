@@ -40,7 +40,7 @@ class TableUndo {
     Status add_rows(const std::string& table, std::string_view rows, std::uint64_t count);
     // `retired`: the table's name by now.
     Status add_retired(const std::string& table, const std::string& retired);
-    // Before they change. Returns the number of the next record.
+    // Saves the CREATE statements of a table and its index before they change. Returns the number of the next record.
     Result<std::uint64_t> add_definitions(const std::string& table);
     bool is_checkpointed(std::uint64_t end) const { return end <= checkpointed_; }  // the records below this number
     std::string free_name() const;  // for the table that is retired next

@@ -64,8 +64,8 @@ void tick_input(stream::Stateful& op, std::size_t input, const record::Schema& s
 void flush_inputs(stream::Stateful& op, const std::vector<record::StreamPtr>& inputs);
 std::int64_t input_tick_due_ms(stream::InputWatermarks& side, const record::Schema& schema, const Arrivals& arrivals);
 
-// These end the input of a test. A view's watermarks move only as far as its last window needs, so that KEEP removes
-// no more than it would at that time.
+// These close all windows when the input of `weir test` ends. A view's watermarks move only as far as its last window
+// needs, so that KEEP removes no more than it would at that time.
 void close_view(stream::Operator& view, const stream::AggregationPlan& plan, std::int64_t stream_highest_ms);
 void close_inputs(stream::Stateful& op, std::size_t input_count);
 

@@ -4,6 +4,10 @@
 // times. Rows wait in a table of view.db. The last step gives the object its name, and starts its flow. All else that
 // an unfinished undo needs is in its UndoRecord, so it survives a restart and a change of leader.
 //
+// A derived stream is copied too, and its flow continues from the restored moment. It is built again only if its events
+// wait in a join or an OVER. After FORGET IDS, the command compares ids before it resends a batch, and apply refuses
+// the batch if one of those ids has arrived since.
+//
 // Errors are answers, except io and disk_full. Owner: the apply thread.
 #pragma once
 

@@ -176,7 +176,7 @@ Status ViewDatabase::rewrite(std::uint64_t free_bytes, Format in_force) {
     listed.reset();
     Status done =
         in_force >= Format::v7 ? connection_->rewrite_for_erasure(free_bytes) : connection_->rewrite(free_bytes);
-    // Callers go on after any other error, and the copy would then miss changes.
+    // Only `corrupt` stops the callers. Without its triggers, a copy of wide rows would miss changes.
     if (const Status restored = exec(triggers); !restored) return Error{Errc::corrupt, restored.error().detail};
     return done;
 }

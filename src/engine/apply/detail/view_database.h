@@ -72,7 +72,8 @@ class ViewDatabase {
     using SqlDefinitions = std::vector<std::pair<std::string, std::string>>;  // names, and their CREATE statements
     Status redefine(const SqlDefinitions& definitions);                       // the stored rows must fit them
     Status rename_table(const std::string& from, const std::string& to);      // with its index by key
-    // If it exists. One with more than a few pages only gets a row in _dropped, and keeps its name until it is gone.
+    // Drops the table if it exists. A table with more than a few pages is only listed in _dropped, and keeps its name
+    // until Upkeep has emptied it.
     Status drop_table(const std::string& name);
     bool take_has_dropped() { return std::exchange(has_dropped_, false); }  // since the last call
 

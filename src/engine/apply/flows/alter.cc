@@ -3,6 +3,9 @@
 //
 // A flow that runs is not opened again, because its state since the last checkpoint would be lost. It goes on with the
 // columns that it was planned with, and finds their values by their numbers. Only a wider type needs more (widen.cc).
+//
+// RENAME COLUMN changes only the stored statements. The node that proposes the entry rewrites them (restate.h), and
+// apply checks that no reader was added or changed in between.
 #include "apply/flows/flows.h"
 #include "apply/purge.h"
 #include "apply/stored_sql.h"

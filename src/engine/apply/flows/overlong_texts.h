@@ -17,7 +17,7 @@ class OverlongTexts {
     Status load(store::Database& database);                     // Errors, here and below: corrupt, io
     std::optional<std::int64_t> since_ms(ObjectId view) const;  // nothing: it has none
 
-    // The view has met one in an event whose time is at most `until_ms`.
+    // Records that the view has met an overlong text in an event whose time is at most `until_ms`.
     void add(ObjectId view, std::int64_t append_ms, std::int64_t until_ms);
     void inherit(ObjectId view, ObjectId old);  // it keeps rows of the view that it replaces
     void forget(ObjectId view) { views_.erase(view.packed()); }

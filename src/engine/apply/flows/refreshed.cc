@@ -2,6 +2,8 @@
 //
 // Such a view has no state but its rows, and apply feeds it nothing. Its inputs do not know of it, so it costs them
 // nothing. A replacement stands by until its first result, as others do until they are built.
+//
+// A run is refused if it belongs to another term or definition, or began before the last result or an erasing DELETE.
 #include "apply/detail/rewrites.h"
 #include "apply/flows/flows.h"
 #include "apply/purge.h"

@@ -151,7 +151,7 @@ class RowFlow final : public Follower {
     Cost take_cost() { return std::exchange(cost_, {}); }
 
     OversizedGroups& oversized() { return oversized_; }
-    // Returns the columns of the view that those affect. Nothing: they may also decide which rows it has.
+    // Returns the view's columns that oversized groups affect, or nothing if they may also decide which rows it has.
     std::optional<std::set<std::size_t>> oversized_columns() const;
 
     stream::Timeline& state() { return *state_; }

@@ -30,7 +30,7 @@ struct RowLayout {
     std::size_t extra_place = 0;      // of `_x`; 0: it has none
     bool has_row_ids = false;         // wide_rows.h
 
-    // Also of a view's SQL table. Errors: corrupt, io.
+    // Reads the layout of a table's or a view's SQL table. Errors: corrupt, io.
     static Result<RowLayout> read(store::Database& database, const std::string& table);
     bool has_dropped_values() const;
     std::string table_ddl(const std::string& table) const;

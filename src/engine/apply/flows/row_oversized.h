@@ -39,7 +39,7 @@ class OversizedGroups {
     Status load(stream::Timeline& state);
 
     Result<bool> has(const Place& place);
-    // Returns `why`, which stops the view, unless is_allowed() holds.
+    // Marks the group as oversized. If is_allowed() is false, as before format 7, it returns `why` and the view stops.
     Status add(const Place& place, const Error& why);
     Status remove(const Place& place);
 

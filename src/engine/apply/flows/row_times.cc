@@ -1,5 +1,8 @@
 // The part of Applier::Flows that moves the clocks of row views and the KEEP of rollups.
 //
+// Both act at the end of an entry, as window functions do, so results do not depend on how the entry was sliced. The
+// clock is the append time of the last entry that ran the view, so only the log may make a flow due.
+//
 // Such a view may read no stream. It asks for ticks of the stream below its first source.
 #include "apply/flows/flows.h"
 #include "stream/row_key.h"

@@ -81,7 +81,8 @@ void Applier::Flows::note_overlong_texts(View& view) {
     overlong_texts.add(view.id, append_ms, until_ms);
 }
 
-// By the hour, because each change publishes the definitions. The name is not kept, because DELETE could not find it.
+// Records when the flow last met an unknown time zone. The time is rounded to the hour, because each change publishes
+// the definitions again. The zone's name is not stored, because it comes from an event and DELETE could not erase it.
 Status Applier::Flows::write_unknown_zones(View& view) {
     constexpr std::int64_t zone_hour_ms = 3'600'000;
     if (std::exchange(view.overflows.zones, 0) == 0) return {};

@@ -24,7 +24,7 @@ std::vector<std::uint32_t> key_column_numbers(const record::Stream& table) {
     return numbers;
 }
 
-// Nothing: SQLite would not read the literal as exactly this value.
+// Returns the value as an SQL literal, or nothing if SQLite would not read that back as exactly the same value.
 Result<std::optional<std::string>> exact_literal(store::Database& database, const store::Value& value) {
     const auto quoted = TRY(database.prepare("SELECT quote(?1)"));
     TRY(quoted->run(value));
@@ -68,7 +68,8 @@ Result<std::optional<RowLayout>> StoredRows::altered_layout(const record::Stream
     return Altered(std::move(next));
 }
 
-// Only a scan could tell the size of a dropped column. The first rows stand for all, and are the same on every node.
+// Estimates the table's size after the change from its first rows, which are the same on every node. The exact size
+// would need a full scan.
 Result<std::uint64_t> StoredRows::converted_bytes(const Convert& convert) {
     const auto first = TRY(options_.database->prepare(concat("SELECT * FROM ", name_, " ORDER BY _k")));
     std::uint64_t count = 0, before = 0, after = 0;
@@ -117,7 +118,7 @@ Result<bool> StoredRows::alter_in_place(const record::StreamPtr& table, const Co
 // ---- Between entries
 
 Result<StoredRows::Work> StoredRows::due_work(std::uint64_t spare_bytes) {
-    // Until then a start would restore the earlier layout, which needs the rows as they are.
+    // Until a checkpoint has the new layout, a restart restores the earlier one, which needs the rows unchanged.
     if (is_migrating() || !options_.database->undo().is_checkpointed(layout_undo_end_)) return Work::none;
     TRY(prepare());
     if (layout_.has_dropped_values()) return Work::erase_columns;

@@ -4,6 +4,8 @@
 // versions (detail/table_undo.h). A replay writes them too, because the start has taken them back to the checkpoint.
 // The state store has only the totals: rows u64 | bytes u64.
 //
+// Sorted runs would write far fewer bytes, but each query's process would first have to read all recent changes.
+//
 // A table of an earlier format has its SQL rows already, but not their `_x`. Until the migration has added those, its
 // Timeline has the items of the rows that have not changed since the format was raised. The migration goes from the
 // last key to the first, so that new rows at the end cannot prolong it. Its position follows the totals: rows visited
@@ -79,8 +81,8 @@ class StoredRows {
     Status flush();  // into the open transaction
     // Makes the SQL table anew for another definition. `convert` gives the item for that.
     Status rewrite(record::StreamPtr table, const Convert& convert);
-    // The same without changing a row, if columns only go or come, and `convert` gives all rows the same new values.
-    // False: it needs rewrite(). Format 7.
+    // Adds and drops columns without changing a row. `convert` must give all rows the same new values. Returns false if
+    // the change needs rewrite(). Needs format 7.
     Result<bool> alter_in_place(const record::StreamPtr& table, const Convert& convert);
     void rename_columns(record::StreamPtr table) { table_ = std::move(table); }
     Status drop();  // the SQL table goes after the next checkpoint

@@ -4,6 +4,9 @@
 // compute the new aggregates. When it takes the name, it gets the old view's state and rows for everything else. A new
 // name changes only definitions.
 //
+// The stored statement says which revision added a column, and since when it is complete. Aggregates of different
+// revisions are never shared, because they may cover different events.
+//
 // KEEP HISTORY in a view that groups by buckets of event time is such a replacement too, because old buckets must still
 // count late events. It gets the old state and rows only for the buckets that start before its `kept_before_ms`.
 #include "apply/detail/view_database.h"

@@ -70,7 +70,7 @@ void WideRows::count(std::string_view key, std::span<const store::Value> fields)
     wasted_bytes_ /= 2;
 }
 
-// For the rows that were written before the start, or not one by one.
+// Counts the table's last rows, because count() has not seen rows that were written in bulk or before a restart.
 Status WideRows::sample(ViewDatabase& database, const std::string& table) {
     const auto last =
         TRY(database.prepare(concat("SELECT * FROM ", table, " ORDER BY _k DESC LIMIT ", wide_sample_rows)));
@@ -89,7 +89,8 @@ Result<bool> WideRows::is_due(ViewDatabase& database, const std::string& table, 
     if (left_) return true;
     // A waiting write may create the table again, or drop an earlier copy.
     if (has_row_ids_ || database.has_waiting_writes() || spare_bytes <= needed_bytes) return false;
-    // Damage stops only those who need the rows, and SQLite fails a transaction that has read a damaged page.
+    // A damaged page must not stop apply here. So errors are ignored, and the sample is taken outside of a transaction,
+    // which SQLite would fail.
     if (!database.in_transaction() && !std::exchange(has_sampled_, true)) (void)sample(database, table);
     if (wasted_bytes_ <= std::max(wasted_bytes_min, written_bytes_ / 2)) return false;
     has_row_ids_ = TRY(RowLayout::read(database.connection(), table)).has_row_ids;

@@ -26,7 +26,8 @@ class ViewDatabase;
 class WideRows {
   public:
     void count(std::string_view key, std::span<const store::Value> fields);  // for each row that is written
-    // Says whether to take a slice. A copy begins only if `needed_bytes` are spare, and ends when none are.
+    // Says whether to call copy_slice(). A copy begins only if the disk has more than `needed_bytes` to spare, and is
+    // cancelled when it has none.
     Result<bool> is_due(ViewDatabase& database, const std::string& table, std::uint64_t needed_bytes,
                         std::uint64_t spare_bytes);
     bool is_copying() const { return left_.has_value(); }

@@ -25,7 +25,7 @@ CatalogKinds deletion_kinds();   // in apply/purge.cc
 // How a saved query or a tile is shown: a JSON object. Errors: invalid_argument.
 Status check_display(const std::string& text);
 
-// For the members of tiles and variables. Errors: as require_format().
+// Checks that the data format allows the members of its tiles and variables. Errors: as require_format().
 Status require_format_of_dashboard(const ObjectBody& body, Format in_force);
 
 // These take the body of a saved query. Errors: invalid_argument; the second also as require_format().

@@ -110,7 +110,7 @@ Result<DeclaredParameter> declared_parameter(const Json& json) {
 }
 
 Status check_declared_condition(const std::string& condition, const std::vector<DeclaredParameter>& declared) {
-    // A position would not be one in the caller's statement.
+    // The error's position is dropped, because it refers to the condition and not to the caller's statement.
     if (const Status valid = sql::check_parameter_condition(condition); !valid)
         return bad_parameter(valid.error().detail);
     const std::vector<sql::Token> used = sql::parameters_in(condition);

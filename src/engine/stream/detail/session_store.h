@@ -1,7 +1,8 @@
 // The sessions of a view: how they merge and close, and which rows are due. Private to stream/. Owner: the apply
 // thread.
 //
-// Timelines, by their letter after the view's prefix:
+// Everything is in timelines, including the rows that are due, because one watermark can close more sessions than
+// memory holds. The timelines, by their letter after the view's prefix:
 //
 //   letter   key          moment            value
 //   s        group's key  start             last i64 | listed i64 | id u64 | set u64 | words | texts
