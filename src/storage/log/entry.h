@@ -118,7 +118,7 @@ struct Author {
 };
 // The definition of a flow or of stored SQL, with the new names of the columns that it reads.
 struct Restated {
-    ObjectId flow;  // null: a plain view, or from format 7 on any stored SQL, as apply/stored_sql.h fills these in
+    ObjectId flow;  // null: it is stored SQL (apply/stored_sql.h), which before format 7 is only a plain view
     std::string name;
     std::uint64_t version = 0;  // that a derived stream or a table, or the revision that a plain view, must still have
     std::string text;           // the flow's statement, or the plain view's query

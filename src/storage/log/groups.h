@@ -125,7 +125,7 @@ struct GroupEpoch {
     std::vector<std::string> gone = {};
 };
 
-// As the leader epoch of an offset: a source has copied it from another cluster. Such a commit has term 0, and needs
+// This leader epoch marks an offset that a source has copied from another cluster. Such a commit has term 0, and needs
 // format 7. It may change a group that has members, and does nothing once the group has committed in one of its
 // streams.
 inline constexpr std::int32_t copied_offset_epoch = -0x434f5059;

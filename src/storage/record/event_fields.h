@@ -32,7 +32,7 @@ struct LogMember {
     std::string_view scale = {};  // of a level's numbers; empty: their size decides
     bool is_vague = false;        // events that are not logs also use this name
 };
-// Null: the name is not in the list. Of two results of one function, the lower address is preferred.
+// These return null for an unknown name. Each list is in order of preference, so the lower of two pointers wins.
 const LogMember* message_member(std::string_view name);
 const LogMember* level_member(std::string_view name);
 

@@ -41,7 +41,7 @@ Fingerprint event_fingerprint(const FingerprintKey& key, const Schema& schema, s
                               std::string_view event);
 // Returns a JSON string that covers what the sender wrote of an event.
 std::string batch_digest(const Schema& schema, std::string_view event);
-// Of an event with a request key. Returns its id by position if `id` is that by digest, and the other way round.
+// An event with a request key has one id by its position and one by its digest. Given one, this returns the other.
 Fingerprint other_batch_id(const Schema& schema, Fingerprint id, std::string_view event);
 // The lower half where the bytes count.
 std::uint64_t content_hash(const FingerprintKey& key, std::string_view event);

@@ -149,7 +149,7 @@ void put_absent(ColumnBatch& batch, std::size_t c, std::size_t row, const Planne
     column.slice[row] = takes_default ? column.fallback : Slice{};
 }
 
-// Only a new column gets a forced DEFAULT, so that is its first.
+// Only a new column gets a forced DEFAULT, so only the first of its earlier DEFAULTs can be forced.
 bool has_forced_default(const Column& column, const StoredEvent& event) {
     const EarlierDefault& first = column.earlier_defaults.front();
     const auto partition = static_cast<std::size_t>(event.partition);

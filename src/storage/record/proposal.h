@@ -37,7 +37,7 @@ struct Sample {
     bool wants_dates = false;  // a column of days becomes a DATE, and not a TIMESTAMP
     std::string time_zone{};   // of times without an offset; empty: UTC
     bool has_format_7 = true;  // so a FORMAT may lack the year, or be 'spreadsheet'
-    // Of several tables, whose beginnings follow each other in `bytes`. Their columns are united by name.
+    // A sample of several tables lists the beginning of each, as a part of `bytes`. Their columns are united by name.
     struct File {
         std::string_view bytes;
         bool is_whole = true;

@@ -37,7 +37,7 @@ struct TwelveMonths {
     int year = 0, first_month = 1;
     static std::optional<TwelveMonths> parse(std::string_view text);  // "2019", or "2019-07"
 };
-inline constexpr std::string_view year_member = "_year";  // of an event that names them
+inline constexpr std::string_view year_member = "_year";  // an event can name its TwelveMonths in this member
 
 class TimeRule {
   public:

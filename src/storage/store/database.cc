@@ -214,8 +214,8 @@ class SqliteDatabase final : public Database {
     bool erases_in_place() const override { return erases_; }
 
   private:
-    // The header records rewrite_for_erasure() as its auto_vacuum, in the same commit. An application_id records that
-    // the file has been too large since.
+    // Reads from the file's header what it supports. auto_vacuum is on once rewrite_for_erasure() has committed. An
+    // application_id other than 0 means that the file has since been too large to erase in place.
     Status follow_header() {
         can_shrink_ = has_checksums_ && TRY(integer("PRAGMA auto_vacuum")) != 0;
         erases_ = can_shrink_ && TRY(integer("PRAGMA application_id")) == 0;
@@ -224,7 +224,8 @@ class SqliteDatabase final : public Database {
         return follow_size();
     }
 
-    // Before a commit, so that no checkpoint sees a page number that checked_vfs.cc would mistake.
+    // Tells the VFS the page count, and stops erasing in place at zeroed_pages_max. It runs before each commit, because
+    // in a larger file checked_vfs.cc could mistake an overflow page for a B-tree page.
     Status follow_size() {
         if (!can_shrink_) return {};
         std::int64_t pages = TRY(integer("PRAGMA page_count"));

@@ -27,7 +27,7 @@ std::string unquoted_sample(const SampledField::Value& value) {
     return std::string(JsonCursor(value.text).text().value_or(value.text));
 }
 
-// Empty: the field has no numbers.
+// Guesses the scale of a field's numeric levels. Returns "" if the field has no numbers.
 std::string_view guessed_level_scale(const SampledField& field, const LogMember& member, const SampledValues& sampled) {
     int highest = -1;
     bool has_units = false;

@@ -14,7 +14,7 @@ namespace weir::record {
 void add_pair_fields(const std::vector<std::string>& lines, const std::vector<std::int64_t>& rows,
                      const std::vector<PathStep>& path, SampledValues& sampled);
 
-// The proposal has a column for each sampled field.
+// Chooses the columns for LOG LEVEL and LOG MESSAGE. The proposal must have a column for each sampled field.
 void propose_log_roles(const Sample& sample, const SampledValues& sampled, Proposal& proposal);
 
 }  // namespace weir::record
