@@ -6,7 +6,8 @@
 //
 //   is, =, !=      equality, which ignores letter case only for `is`
 //   term           as `is`. An event without the field passes if it contains "name:value" or "name: value"
-//   < <= > >=      as numbers if `value` is one, and otherwise as text
+//   < <= > >=      as numbers if `value` is one, which ignores the unit of 12ms; by amount if both have a unit
+//                  (record/quantity.h); otherwise as text
 //   [] [} {] {}    within the range "low TO high", whose ends count where the bracket is square
 //   has            the pattern `value` matches a part of it, in any letter case
 //   subnet         it is an address in 10.0.0.0/8, or that text
@@ -19,6 +20,7 @@
 #include "record/json_look_up.h"
 #include "record/json_string.h"
 #include "record/json_syntax.h"
+#include "record/quantity.h"
 #include "store/detail/function_table.h"
 #include "store/whole_match.h"
 
@@ -59,10 +61,17 @@ bool is_in_subnet(const std::string& address, const std::string& subnet) {
 
 // `sign` is <, <=, > or >=.
 bool is_in_order(std::string_view text, bool is_string, std::string_view sign, std::string_view limit) {
-    const std::optional<long double> wanted = searched_number(limit), own = searched_number(text);
+    const std::optional<record::Quantity> measured = is_string ? record::quantity_of(text) : std::nullopt;
+    const std::optional<long double> wanted = searched_number(limit),
+                                     own = searched_number(measured ? measured->number : text);
     std::partial_ordering order = std::partial_ordering::unordered;
     if (wanted && own) order = *own <=> *wanted;
     if (!wanted && is_string) order = text <=> limit;
+    if (measured) {
+        if (const std::optional<record::Quantity> bound = record::quantity_of(limit))
+            order =
+                bound->kind == measured->kind ? measured->amount <=> bound->amount : std::partial_ordering::unordered;
+    }
     return std::is_eq(order) ? sign.ends_with('=') : sign[0] == '<' ? std::is_lt(order) : std::is_gt(order);
 }
 

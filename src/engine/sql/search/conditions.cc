@@ -4,6 +4,7 @@
 #include "record/event_fields.h"
 #include "record/json.h"
 #include "record/json_look_up.h"
+#include "record/quantity.h"
 #include "record/text_pattern.h"
 #include "sql/binder/type_set.h"
 #include "sql/search.h"
@@ -263,8 +264,8 @@ class SearchCompiler {
         const std::string sql = sql_of(column);
         const bool is_range = test.name[0] == '[' || test.name[0] == '{';
         const std::string low = is_range ? test.value.substr(0, test.value.find(" TO ")) : test.value;
-        const bool orders_numbers =
-            (is_range || test.name[0] == '<' || test.name[0] == '>') && record::number_of_text(low);
+        const bool orders_numbers = (is_range || test.name[0] == '<' || test.name[0] == '>') &&
+                                    (record::number_of_text(low) || record::quantity_of(low));
         if (type.is_json() || column.first == "_key" || column.first == "_value" ||
             type.has(binder::of::other | binder::of::blob) || test.name == "subnet" ||
             (type.is_text() && orders_numbers))
