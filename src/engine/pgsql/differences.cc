@@ -52,7 +52,7 @@ class Differences {
         for (const syntax::Select& select : tree_.selects)
             for (const syntax::Item& item : select.items)
                 if (item.alias && item.value != nullptr) aliases_.emplace(lower_ascii(*item.alias), item.value);
-        // An outer SELECT stands before the subquery whose items it reads.
+        // An outer SELECT comes before the subquery that it reads, so each round passes results one level outwards.
         for (int round = 0; round < 3; ++round)
             for (const Expr& expr : tree_.exprs)
                 numbers_[&expr] = number_of(expr);
@@ -79,7 +79,8 @@ class Differences {
     using Expr = syntax::Expr;
     using Kind = syntax::Kind;
     using Op = syntax::Op;
-    // `widened` is an integer here, and a numeric in PostgreSQL. An operation has the greatest of its operands.
+    // `widened` is an integer here, but a numeric in PostgreSQL. The order matters: a result has the highest kind among
+    // its operands.
     enum class Number : std::uint8_t { integer, widened, other };
 
     std::string_view text(const Expr& expr) const { return expr.span.empty() ? "" : tree_.text(expr.span); }

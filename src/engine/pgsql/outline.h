@@ -32,7 +32,7 @@ struct Outline {
 // A statement that only our own grammar has gets an outline too.
 Outline outline_of(std::string_view change);
 
-// Returns two INSERTs that have the rows of this INSERT ... VALUES between them. None: it has only one row.
+// Splits an INSERT ... VALUES into two with half of the rows each. Returns none if it has only one row.
 std::vector<std::string> halves_of_insert(std::string_view insert);
 
 }  // namespace weir::pgsql

@@ -32,7 +32,7 @@ Status check_bindings(CatalogReader& catalog, const QueryRequest& request) {
         if (std::optional<sql::Drift> drift = relations.drift(text); drift && first)
             first = prefixed(Status(std::move(drift->error)), view.empty() ? "" : "in view " + view + ": ");
     if (first || missing.empty() || !request.scope.is_limited()) return first;
-    // The reason could name a table that the key does not see.
+    // The full message could reveal a table outside the key's scope.
     return with_reason(Reason::no_such_table, make_error(Errc::not_found, "no such table: ", missing), missing);
 }
 

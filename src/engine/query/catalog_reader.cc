@@ -238,7 +238,8 @@ Result<CatalogReader::Table> CatalogReader::table_of(Object object) {
                               " is not readable by this version");
         };
         if (!source || (source->is_view && source->id != object.id)) return unreadable();
-        // Always the same one, so that `known` is reused. That also ends a cycle of names in buckets_of_view().
+        // Views without a stream share this empty one, so that the cached shape below stays valid. The cache also stops
+        // buckets_of_view() from recursing forever if views name each other.
         static const record::StreamPtr no_stream = std::make_shared<const record::Stream>();
         table.stream = source->is_view ? no_stream : TRY(stream_of(*source));
         ViewShape& known = view_shapes_[object.id];

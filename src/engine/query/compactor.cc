@@ -259,7 +259,7 @@ class ShardCompactor final : public Compactor {
         return file && file.value().has_word_index();
     }
 
-    // After a start, only the files tell. The oldest ones get their index first.
+    // After a restart, only a word index shows that the stream was searched. The oldest file gets its index first.
     bool was_searched(const StreamTableParts& parts) const {
         return std::ranges::any_of(parts.partitions, [&](const PartitionBound& of) {
             const std::string dir = columns_dir(options_.shard_dir, parts.stream->id, of.partition);
@@ -462,7 +462,7 @@ class ShardCompactor final : public Compactor {
         return {};
     }
 
-    // Of a file that changes only when it gets its word index.
+    // A file changes only when it gets its word index, so a known size is reused until then.
     Status note_size(Task& task, const std::string& path) {
         const auto known = task.stream.sizes.find(path);
         task.sizes[path] =

@@ -1,6 +1,8 @@
 // A node's background work on its own files: writes column files, and compresses sealed segments. Neither changes an
 // answer, so each node does it alone and when it has time. It reads the shard as a query does, and nothing waits for
 // it.
+//
+// It leaves a segment as it is if the leader has already compressed its batches.
 #pragma once
 
 #include "base/clock.h"

@@ -1,4 +1,7 @@
 // Up to where a stream's log may be read at one applied index: the bounds of its partitions and its journal.
+//
+// Readers find the gaps of DELETE and compaction in the log itself. A snapshot only says below which offset there may
+// be gaps, so streams without gaps keep their fast paths.
 #pragma once
 
 #include "base/ids.h"

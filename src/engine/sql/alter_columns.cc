@@ -129,7 +129,7 @@ std::string table_change_fault(const record::Column& column, const AlterStream::
     return {};
 }
 
-// If so, no stored event has a DEFAULT in the place of its null, and IF ABSENT changes none of them.
+// A column that has never had a DEFAULT can get IF ABSENT, because that changes no stored event.
 bool has_had_no_default(const record::Column& column) {
     return column.default_sql.empty() &&
            std::ranges::all_of(column.earlier_defaults, &std::string::empty, &record::EarlierDefault::sql);

@@ -169,7 +169,7 @@ bool is_column_named(const syntax::Item& item, std::string_view name) {
     return item.value->kind == syntax::Kind::column && item.value->path.back().text == name;
 }
 
-// Its query stays as it is, and its list of columns gives the name.
+// A refreshed view keeps its query. The new name goes into the list of columns after the view's name.
 void rename_in_refreshed(CreateView& view, std::size_t index, const AlterView::Renamed& renamed) {
     std::vector<std::string>& columns = view.refresh.columns;
     while (columns.size() <= index)

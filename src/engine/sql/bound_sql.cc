@@ -63,7 +63,7 @@ binder::Meanings meanings_in(std::string_view query, const BoundSql& bound) {
     return binder::query_meanings(parsed.value().tree, *parsed.value().root, finder_in(bound));
 }
 
-// Empty: it is not known.
+// Returns the identity of the column with this name, or empty text if it is unknown.
 std::string_view identity_in(const BoundSql::Table& table, std::string_view name) {
     const std::string* column = find_named(table.columns, name);
     const std::size_t place = column == nullptr ? SIZE_MAX : static_cast<std::size_t>(column - table.columns.data());
@@ -88,7 +88,7 @@ std::vector<std::string> present_names(const BoundSql::Table& saved, const Bound
     return names;
 }
 
-// USING and NATURAL list only names, so a name counts that has moved to another column in any of the tables.
+// USING and NATURAL join by name. Their meaning changes if such a name now belongs to another column in any table.
 Meaning with_present_join(Meaning join, const BoundSql& saved, const BoundSql& present) {
     const std::string list = lower_ascii(concat(", ", join.column, ", "));
     for (std::size_t t = 0; t < saved.tables.size(); ++t) {

@@ -54,10 +54,10 @@ struct BoundSql {
 
     // Returns the text with the new names, and with the old names of its results. Errors: as renamed_in_query().
     Result<BoundSql> restated(const Renaming& renaming) const;
-    void note(const Renaming& renaming);  // that the text does not follow
+    void note(const Renaming& renaming);  // records a rename, and leaves the text unchanged
 
     bool has_replaced_column(const BoundSql& present) const;  // in bound_to(), a name has another identity
-    std::string meanings() const;                             // of all its names, only to be compared
+    std::string meanings() const;                             // what each name means, as text for comparisons
     std::vector<std::string> warnings() const;  // of subqueries that select a column of the query around them
     // Returns the columns of its result. Nothing: a table is unknown, or it is no query.
     std::optional<TableShape> result_shape(const FindShape& find) const;

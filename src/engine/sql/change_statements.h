@@ -53,7 +53,7 @@ struct Selection {
     bool merges_rows = false;  // by DISTINCT, an aggregate or a window function
 };
 
-// What the three have in common.
+// What INSERT, UPDATE and DELETE have in common.
 struct RowChange {
     std::string name = {}, alias = {};
     WrittenExpression from = {}, where = {};  // an INSERT has neither. `from` is also USING
@@ -73,7 +73,7 @@ struct OnConflict {
 };
 
 struct Insert : RowChange {
-    // Where VALUES says DEFAULT. `query` has this text there, which is as long.
+    // In `query`, this replaces each DEFAULT of VALUES. It has the same length, so positions in errors stay right.
     static constexpr std::string_view default_text = "NULL   ";
     struct Default {
         std::size_t row = 0, column = 0, position = 0;  // the last is in `query`

@@ -40,7 +40,7 @@ namespace weir::sql {
 // The searches for text that a row must pass for a condition to hold. A scan can rule events out by their literals.
 struct TextSearch {
     enum class Kind : std::uint8_t {
-        all_of,  // `parts`, as the next one
+        all_of,  // all_of and any_of combine `parts`
         any_of,
         pattern,  // `constant` is a regular expression that matches in one of `columns`, in some letter case
         value,    // it is a plain text

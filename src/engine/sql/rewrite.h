@@ -123,7 +123,7 @@ struct RewrittenQuery {
 struct Argument {
     std::string text = {};  // a string without quotes, or a number with all its digits; empty for NULL and BLOBs
     bool is_text = false;
-    bool is_exact = false;  // it may name a customer (binder/equality.h)
+    bool is_exact = false;  // it is compared by its spelling, so '007' does not equal 7 (binder/equality.h)
 };
 
 // Looks a name up in the catalog (exact, then case-insensitive). What it returns must stay until it is called again.

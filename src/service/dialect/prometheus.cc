@@ -79,7 +79,7 @@ Status write_sample(std::string_view sample, bool is_counter, LineWriter& out) {
     return {};
 }
 
-// Whole counts come as differences in one field, and other counts as they are in the next. Both may be packed.
+// Integer counts are deltas in field `deltas_number`. Float counts are absolute, in the next field. Both may be packed.
 Result<std::vector<double>> bucket_counts_of(std::string_view histogram, std::uint32_t deltas_number) {
     std::vector<double> counts;
     Reader in(histogram);

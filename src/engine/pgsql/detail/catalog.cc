@@ -1,5 +1,7 @@
 // pg_catalog and information_schema. A few relations are queries over sys.columns or constants, and the others are
 // empty. They report the primary keys of tables, and no DEDUP KEY, because that is unique only for a time.
+//
+// The translation leaves out what reads only empty relations, so tools can use syntax and functions there that we lack.
 #include "base/number_text.h"
 #include "base/reason.h"
 #include "pgsql/detail/translator.h"

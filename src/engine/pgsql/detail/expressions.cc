@@ -120,7 +120,7 @@ std::string Translator::condition(const Expr& expr, Scope& scope) {
     return coerce(expression(expr, scope), Type::boolean).sql;
 }
 
-// The binder expands it, and needs the names of its columns or its relation without conversions.
+// The binder expands search() later. It needs the plain names of the columns or the relation, without conversions.
 Value Translator::search_call(const Expr& expr, Scope& scope) {
     std::string sql = "search(" + coerce(expression(*expr.args[0], scope), Type::text).sql;
     if (session_.time_zone != "UTC") append_all(sql, " AT TIME ZONE ", text_value(session_.time_zone).sql);

@@ -1,4 +1,6 @@
 // Rows as values: (a, b), ROW(a, b), and the name of a table. They can be compared, counted and made JSON.
+//
+// SQLite cannot pass a row on as one value, so a row exists only during the translation.
 #include "pgsql/detail/translator.h"
 
 #include <algorithm>

@@ -95,7 +95,7 @@ class BlockReader {
     BlockReader(StreamTableParts parts, std::vector<store::SourceColumn> columns,
                 std::vector<sql::PushedScan::Member> members, std::vector<std::size_t> needed,
                 std::vector<Bound> bounds, Literals literals);
-    // Reads the rows of a source instead. Its stretches have their numbers as offsets.
+    // Reads the rows of a source instead. Row numbers then take the place of offsets.
     BlockReader(std::shared_ptr<const SourceRows> source, std::vector<std::size_t> needed);
 
     const StreamTableParts& parts() const { return parts_; }

@@ -184,7 +184,7 @@ class ColumnFileBuilder {
             metadata_.emplace_back(words_mark, store_chunk(words_mark, parquet::Type::blob, std::move(words)));
             metadata_.emplace_back(ids_mark, store_chunk(ids_mark, parquet::Type::blob, std::move(ids)));
         }
-        // Only now, because inputs with the same values had to find these chunks.
+        // Derived chunks shrink to their bounds last, because store_values() compares whole chunks to find duplicates.
         for (const auto& [number, prediction] : derived_) {
             chunks_[number] = extremes_of(prediction, chunks_[number]);
             fields_[number].name += ":bounds";
@@ -363,7 +363,7 @@ class ColumnFileBuilder {
         return std::to_string(chunks_.size() - 1);
     }
 
-    // `names`: of the columns that have it.
+    // Stores the input once, and lists it in the metadata under each column in `names`.
     void store_input(BuiltInput& input, const std::vector<std::string>& names) {
         // A scan reads the log once for each input with long texts, but only once for all inputs that are not stored.
         if (input.long_texts() > rows_ / 2) input.leave_in_log();

@@ -87,7 +87,7 @@ void keep_partners(const KeyFilter& filter, const Vector& values, std::uint64_t 
 // A filter's answers for a range of integers that has all its keys. Looking one up costs far less than hashing it.
 class IntegerPartners {
   public:
-    // Null: the range is too wide to pay for a table of so many rows.
+    // Returns null if the range is so wide that filling it costs more than it saves on `rows` rows.
     static std::shared_ptr<const IntegerPartners> of(const KeyFilter& filter, std::int64_t least, std::int64_t greatest,
                                                      std::int64_t rows, std::uint64_t seed) {
         const std::uint64_t last = static_cast<std::uint64_t>(greatest) - static_cast<std::uint64_t>(least);

@@ -2,6 +2,9 @@
 // has lost rows is read for its keys. A Bloom filter of those takes rows from its neighbours, which are read in turn.
 // No table is read twice for this: the hashes of its keys stay in memory, where later filters thin them out.
 // Private to query/.
+//
+// sql/detail/join_keys.cc lists the equalities along which keys may pass. SQLite still checks each equality, and orders
+// the join by the reduced counts.
 #pragma once
 
 #include "base/result.h"

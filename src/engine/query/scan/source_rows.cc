@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::size_t source_block_bytes_min = 256, source_block_bytes_max = limits::mib;
 
-// Its arrays follow in this order.
+// The header of a packed Vector. It has the lengths of the arrays, which follow in this order.
 struct PackedVector {
     std::size_t codes = 0, entries = 0, bytes = 0, types = 0;
     std::uint32_t type = 0, has_reals = 0;
@@ -48,7 +48,7 @@ PieceStore::~PieceStore() {
         budget_->free_bytes += piece.bytes.size();
 }
 
-// Without room SQLite gets its turn. It may need less, and otherwise reports the limit.
+// If there is no room, `unsupported` makes the query fall back to SQLite, which needs less or reports the limit.
 Result<std::size_t> PieceStore::add(std::string bytes) {
     const std::size_t size = bytes.size();
     if (size <= budget_->free_bytes) {

@@ -37,7 +37,7 @@ struct Filter {
     std::function<Status(Block&, BlockQueue&)> narrows = {};
     bool only_skips_blocks = false;  // its rows may pass or not
     Literals literals = {};          // that the event of each passing row has
-    // One filter of a scan that has a source carries the rows of that, so they last as long as the passes over them.
+    // If the scan has a source, one of its filters owns the source's rows, so they live as long as a pass reads them.
     std::shared_ptr<const SourceRows> source_rows = {};
 };
 

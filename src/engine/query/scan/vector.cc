@@ -23,7 +23,7 @@ Code Vector::append(const store::Value& value) {
                                          : append_text(value.text);
 }
 
-// By doubling, because g++ fills a vector one code at a time.
+// Copies runs of doubling length. That is faster than assign(), for which g++ writes one code at a time.
 std::vector<Code> repeated_code(std::size_t rows, Code code) {
     std::vector<Code> codes(rows);
     if (rows > 0) codes[0] = code;

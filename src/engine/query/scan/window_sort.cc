@@ -67,7 +67,7 @@ char* put_sort_word(char* out, std::uint64_t bits) {
     return out + sizeof word;
 }
 
-// One value of each row.
+// A column of the sorted rows, and how its values are encoded.
 struct SortField {
     sql::PushedScan::SortKey key;
     bool is_number = false;
@@ -104,7 +104,7 @@ struct SortField {
         return out;
     }
 
-    // Of the value at the start of `bytes`.
+    // Returns the size of the encoded value at the start of `bytes`.
     std::size_t size_of(std::string_view bytes) const {
         const char flip = key.is_descending ? '\xff' : '\0';
         const auto tag = static_cast<SortTag>(bytes[0] ^ flip);
@@ -447,7 +447,7 @@ class SampleSort {
             });
     }
 
-    // Of a block or a range. Only very long keys that begin alike, or very long results of a window, get there.
+    // The size limit of a block or range. Only very long results, or long keys with a common prefix, reach it.
     std::size_t bytes_max() const { return std::min<std::size_t>(budget_->context.block_bytes_max / 2, INT32_MAX / 2); }
     static Error too_long() { return {Errc::unsupported, "the rows of a window are too long to sort"}; }
 

@@ -5,6 +5,8 @@
 // stable and total, so ties and the order of the result are SQLite's, whatever the number of threads.
 //
 // A column's number is that of its term. The results of calls follow, by their outputs.
+//
+// tests/unit/query/windows_test.cc generates queries, and compares their results with those of SQLite.
 #pragma once
 
 #include "base/result.h"

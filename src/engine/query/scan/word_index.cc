@@ -17,7 +17,8 @@ constexpr std::size_t word_bytes_min = 3, id_piece_bytes = 7, id_piece_step = 6;
 constexpr std::size_t id_bytes_min = id_piece_bytes + id_piece_step - 1;
 constexpr std::size_t word_slots = 1 << 14, word_probes_max = 8;
 
-// Shows each longest run of `bytes_min` or more bytes that `belong`. `text` is padded as a SearchedText is.
+// Calls `on_run` for each whole run of at least `bytes_min` bytes for which `belong` holds. `text` is padded as a
+// SearchedText is.
 template <std::size_t bytes_min>
 void for_each_run(std::string_view text, const auto& belong, const auto& on_run) {
     std::uint64_t bits_before = 0, was_long = 0;

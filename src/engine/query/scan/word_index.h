@@ -12,6 +12,8 @@
 //
 // A literal is cut into runs by the same rules. Each lies in a run of the event that cannot have been left out, and a
 // literal without such runs rules nothing out.
+//
+// A file keeps its name when it gets an index, so that version 0.5 still reads and erases it.
 #pragma once
 
 #include "base/result.h"

@@ -37,7 +37,7 @@ bool is_given_number(TypeSet type) {
     return type.has(of::given) && type.has(numbers) && type.is(numbers | of::text | of::literal | of::any);
 }
 
-// Empty: it is text already.
+// Returns the SQL template that turns such a value into text, or an empty one if it is text already.
 std::string spelling_form(TypeSet type) {
     if (type.is(of::text | of::literal)) return {};
     return type.is(of::json) ? "weir_spelling($1 ->> '$')" : "weir_spelling($1)";

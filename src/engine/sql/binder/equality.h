@@ -1,5 +1,8 @@
 // Values that are equal although their texts differ: JSON documents and UUIDs. From SEMANTICS 5 on, they get one
 // spelling before SQLite compares their bytes. Private to sql/.
+//
+// A UUID column does that when it reads an event. A JSON column keeps the sender's text, so the binder and the planners
+// call json_canonical() wherever it is compared or grouped.
 #pragma once
 
 #include "sql/binder/typed_tree.h"

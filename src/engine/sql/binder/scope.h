@@ -20,7 +20,7 @@ struct Column {
     bool is_merged = false;   // USING or NATURAL: * has the column of an earlier table in its place
     std::string stream = {};  // of a stream's own `payload`
     TimeBucket bucket = {};
-    // As in a Meaning, and only while those are wanted. 0: an item computes it.
+    // Where the column comes from (see Meaning). Only query_meanings() sets these. `entry` is 0 if it is computed.
     std::size_t entry = 0;
     std::string table = {};
 };

@@ -1,4 +1,7 @@
 // The time zone of a query, and the buckets of its result. Private to sql/.
+//
+// The zone is written into the SQL. No SQLite connection has a zone, so a flow cannot depend on one. A result's columns
+// report the size and zone of their buckets, which the page uses for its labels.
 #pragma once
 
 #include "sql/binder/typed_tree.h"

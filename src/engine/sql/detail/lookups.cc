@@ -1,6 +1,9 @@
 // A join can run inside the scan of its largest stream if each other table is found by equalities with that stream, or
 // with tables that were found before. Whether such a table has at most one row for each key is only known when it is
 // read, so the statement may fail with Errc::unsupported. That must happen before the first row is sent.
+//
+// The worker then plans the query again without lookups. The other tables' columns become inputs of the scan, and
+// query/scan/lookup.h holds their rows. tests/unit/query/lookup_test.cc generates such joins.
 #include "sql/detail/lookups.h"
 
 #include "sql/tokens.h"

@@ -19,7 +19,7 @@ namespace weir::sql {
 
 inline constexpr std::string_view pushed_prefix = "weir ";  // of the names that are made up
 
-// See window_scans.h. Only a scan can read one.
+// Whether the table stands for the rows of another scan (window_scans.h). SQLite cannot read those by itself.
 inline bool is_source(const TableShape& table) {
     return table.name.starts_with(pushed_prefix);
 }

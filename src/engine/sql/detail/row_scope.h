@@ -26,7 +26,7 @@ struct RowColumn {
     std::size_t source_column = 0;
     bool needs_table = false;  // USING has given its bare name to another column
     bool is_lost = false;      // its events were grouped without it, so it is NULL
-    bool is_hidden = false;    // from a star
+    bool is_hidden = false;    // SELECT * leaves it out
 };
 
 // The table of a column that has no name, and that later clauses still need.

@@ -1,6 +1,8 @@
 // A subquery that runs as a statement of its own fills a table, which the outer statement reads in its place. So a scan
 // can have its value or its keys before SQLite asks, and a join can keep its rows in a hash table where SQLite would
 // make no index: behind RIGHT, FULL and ASOF.
+//
+// Its rows are computed once and kept. An ASOF JOIN finds its partner in them through store/detail/value_ranges.h.
 #include "sql/detail/pushed_statement.h"
 #include "sql/tokens.h"
 #include "types/functions.h"

@@ -42,7 +42,7 @@ constexpr KnownWindowFunction known_window_functions[] = {
     {"weir_exact_sum", PushedCall::Kind::exact_sum},
     {"weir_exact_avg", PushedCall::Kind::exact_avg}};
 
-// With what it takes from the WINDOW clause, where each can build on an earlier one.
+// Returns the window with the parts that it inherits from named windows, which can inherit from earlier ones.
 syntax::Window spelled_out(syntax::Window window, const syntax::Select& select) {
     for (auto named = select.windows.rbegin(); named != select.windows.rend(); ++named) {
         if (!same_word((*named)->name, window.base)) continue;
@@ -54,7 +54,7 @@ syntax::Window spelled_out(syntax::Window window, const syntax::Select& select) 
     return window;
 }
 
-// Applies one of the two rules to the SELECT that reads a stream or a source.
+// Applies one of the two rules of window_scans.h to the SELECT that reads a stream or a source.
 class SourcePlanner {
   public:
     SourcePlanner(const PushedStatement& statement, const ScannedSelect& select, const TableShape& read,
@@ -147,7 +147,7 @@ class SourcePlanner {
         return false;
     }
 
-    // The first rule.
+    // The first rule: the source computes the window functions of this SELECT.
     bool take_windows() {
         for (std::size_t column = 0; column < read_.columns.size(); ++column)
             add_column(read_.columns[column].first, read_.columns[column].second, terms_.column_term(column));
@@ -276,7 +276,7 @@ class SourcePlanner {
         return true;
     }
 
-    // The second rule.
+    // The second rule: this whole subquery becomes a source.
     bool take_subquery() {
         const QueryNames& names = statement_.names;
         if (scope_.reader == nullptr || select_.is_compound || select_.select.is_distinct || select_.limit != nullptr ||
@@ -291,7 +291,7 @@ class SourcePlanner {
         std::vector<Affinity> affinities;
         for (const QueryNames::Column& column : reader.from.columns) {
             const std::optional<QueryNames::Output> item = names.output_of(select_.select, affinities.size());
-            // SQLite renames these.
+            // SQLite renames a subquery's column if its name is repeated, or is true or false.
             if (reader.from.find(column.name) != &column || types::has_word("true false", lower_ascii(column.name)))
                 return false;
             if (!item || !take_item(column.name, *item, affinities.emplace_back())) return false;
@@ -301,7 +301,7 @@ class SourcePlanner {
     }
 
     bool take_item(const std::string& name, const QueryNames::Output& item, Affinity& affinity) {
-        // Scans know these two by their names.
+        // Scans recognise _value and _headers by name, so these renames would change how a column is read.
         const std::string old_name = item.column == nullptr ? "" : item.column->name;
         if (name != old_name && (name == "_value" || old_name == "_headers")) return false;
         if (item.column != nullptr) {

@@ -4,6 +4,9 @@
 // The keys of those groups are the largest expressions that read only the events. An aggregate of such an expression
 // is computed for each group. Each group also has the number of its events, so that the SELECT's own aggregates can
 // count it that often (groups.cc).
+//
+// The clock erases the groups that leave its range, and DELETE finds groups by their keys (sql/group_keys.h). Only a
+// condition on the raw time makes a view keep single events.
 #include "base/limits.h"
 #include "sql/detail/view_aggregates.h"
 #include "sql/rows/planner.h"

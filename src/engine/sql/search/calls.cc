@@ -100,7 +100,8 @@ Result<std::string> condition_of_call(const syntax::Tree& tree, const syntax::Ex
                           "a search that is a parameter must name the columns that it may read, as in search(:q, path, "
                           "message). To allow all fields, name the relation instead");
     out.has_parameter = out.has_parameter || is_parameter;
-    // Some callers bind a query without its tables. There is no such function, so that query cannot run.
+    // Some callers only inspect a query, and bind it without its tables. They get a placeholder that calls an undefined
+    // function, so running it by mistake fails instead of giving wrong rows.
     if (std::ranges::any_of(place.sources, [](const NamedShape& source) { return source.shape.columns.empty(); }))
         return std::string("(search_of_unknown_columns() = 1)");
     const NamedShape relation = TRY(searched_relation(tree, call, place.sources));
@@ -131,7 +132,7 @@ Result<std::string> condition_of_call(const syntax::Tree& tree, const syntax::Ex
     return search.sql.starts_with('(') ? search.sql : concat("(", search.sql, ")");
 }
 
-// What does not parse is left to the planner, which says why.
+// An expression that does not parse stays unchanged, and the planner reports the error.
 Status write_flow_searches(std::string& text, Places& places, const std::vector<NamedShape>& sources) {
     const auto parsed = syntax::read_expression(text, syntax::Grammar::weir);
     if (!parsed || !calls_search(parsed.value().tree)) return {};
@@ -192,7 +193,7 @@ bool reads_record_columns(std::string_view text) {
     return std::ranges::any_of(names, is_reader) && std::ranges::any_of(names, is_part);
 }
 
-// In an earlier row view, a table of WITH can look like such a call.
+// Row views before SEMANTICS 8 never read records, although `WITH log_level(a)` in one looks like a call.
 bool view_reads_records(const CreateView& view) {
     if (view.is_row_view) return (view.semantics == 0 || view.semantics >= 8) && reads_record_columns(view.query.sql);
     std::string all;

@@ -165,7 +165,7 @@ class SearchCompiler {
         return shape_column(shape_, hidden) == nullptr ? "" : concat(", ", prefix_, hidden);
     }
 
-    // By its name, or by what it reads.
+    // Finds the column that has this name, or that reads the field of this name.
     const ShapeColumn* column_for(std::string_view name) const {
         for (const bool is_exact : {true, false}) {
             const ShapeColumn* column = shape_column(shape_, name);
@@ -290,7 +290,7 @@ class SearchCompiler {
         return compare(column, "=", test.value);
     }
 
-    // Nothing: the term names no level, as level:50 does.
+    // Returns nothing unless the term names a level by a word. So level:50 is an ordinary comparison.
     std::optional<SearchCondition> level_term(const SearchToken& token, const ShapeColumn* column) {
         const auto rank_of = [](const std::string& word) {
             const bool is_word = word.size() > 2 && std::ranges::all_of(word, is_ascii_letter);

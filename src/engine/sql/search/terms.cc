@@ -165,7 +165,7 @@ void take_search_value(std::string_view& rest, bool has_field, SearchToken& toke
     }
 }
 
-// In small letters, "not" is mostly a word of the message, as in "not found".
+// In lower case, "not" is usually a word of the message, as in "not found".
 void spell_search_operators(std::vector<SearchToken>& tokens) {
     for (std::size_t at = 0; at + 1 < tokens.size(); ++at) {
         SearchToken& token = tokens[at];

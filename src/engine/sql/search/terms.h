@@ -1,4 +1,4 @@
-// The terms and operators of a search. Any text has them, so there are no syntax errors. Private to sql/.
+// The terms and operators of a search. Any text can be split into them, so there are no syntax errors. Private to sql/.
 #pragma once
 
 #include <cstddef>
