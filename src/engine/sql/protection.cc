@@ -8,6 +8,18 @@
 #include "sql/tokens.h"
 
 namespace weir::sql {
+namespace {
+
+std::string_view protected_kind(const record::Stream& relation) {
+    return relation.view ? "view" : relation.is_table() ? "table" : "stream";
+}
+
+std::string set_protected_sql(std::string_view kind, const std::string& name) {
+    const char* const words = kind == "view" ? "MATERIALIZED VIEW " : kind == "table" ? "TABLE " : "STREAM ";
+    return concat("ALTER ", words, quoted_if_needed(name), " SET PROTECTED");
+}
+
+}  // namespace
 
 std::string removal_text(const record::Stream& from, const CreateStream& to) {
     const Loss loss = loss_between(from, to);
@@ -35,15 +47,19 @@ std::string removal_text(const CreateView& from, const CreateView& to) {
 }
 
 std::string protect_sql(const record::Stream& relation) {
-    const char* const kind = relation.view ? "MATERIALIZED VIEW " : relation.is_table() ? "TABLE " : "STREAM ";
-    return concat("ALTER ", kind, quoted_if_needed(relation.name), " SET PROTECTED");
+    return set_protected_sql(protected_kind(relation), relation.name);
 }
 
 Error protected_error(const record::Stream& relation, std::string_view removal) {
-    return with_reason(Reason::is_protected,
-                       make_error(Errc::conflict, relation.name, " is protected, and ", removal,
-                                  ". If that is intended, an admin must first run ", protect_sql(relation), " OFF"),
-                       relation.name);
+    return protected_error(protected_kind(relation), relation.name, removal);
+}
+
+Error protected_error(std::string_view kind, const std::string& name, std::string_view removal) {
+    return with_reason(
+        Reason::is_protected,
+        make_error(Errc::conflict, name, " is protected, and ", removal,
+                   ". If that is intended, an admin must first run ", set_protected_sql(kind, name), " OFF"),
+        name);
 }
 
 Status check_unprotected(const record::Stream& relation, std::string_view removal) {

@@ -22,6 +22,8 @@ std::string removal_text(const CreateView& from, const CreateView& to);  // both
 std::string protect_sql(const record::Stream& relation);
 // conflict. `removal` is a sentence such as removal_text() returns.
 Error protected_error(const record::Stream& relation, std::string_view removal);
+// The same for a relation of another shard. `kind` is "stream", "table" or "view".
+Error protected_error(std::string_view kind, const std::string& name, std::string_view removal);
 // Returns that error if the relation is protected and `removal` is not empty.
 Status check_unprotected(const record::Stream& relation, std::string_view removal);
 

@@ -210,6 +210,7 @@ struct CreatePlainView {
     std::string query;
     std::int64_t query_position = 0;  // in the statement that was parsed
     std::string fields_of;            // AS FIELDS OF this stream, in the place of a query
+    bool follows_rename = false;      // the server has written the query, which means what the old one did
 };
 
 struct RefreshView {

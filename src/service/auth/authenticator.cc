@@ -39,6 +39,8 @@ Authenticator::Authenticator(std::vector<ApiKey> keys, obs::Metrics& metrics, Cl
     for (std::size_t i = 0; i < failures_.size(); ++i)
         failures_[i] = metrics.counter("weir_auth_failures_total", "Requests refused for want of a key or a role",
                                        {{"reason", failure_names[i]}});
+    protected_refusals_ =
+        metrics.counter("weir_protected_refused_total", "Statements and Kafka requests that PROTECTED has refused.");
 }
 
 Authenticator::~Authenticator() = default;
@@ -164,6 +166,11 @@ void Authenticator::note(Failure reason, const Caller& caller, std::string_view 
               {"for", why.empty() ? std::string(what) : concat(what, ": ", why)},
               {"peer", caller.peer},
               {"not_logged_before", std::to_string(*unlogged)}});
+}
+
+void Authenticator::note_protected(const Caller& caller, std::string_view relation) {
+    protected_refusals_.add();
+    activity_.note_refusal(caller, relation, "protected");
 }
 
 void Authenticator::note_sign_on(const Caller& caller, std::string_view user, std::string_view why) {

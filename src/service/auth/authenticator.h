@@ -66,6 +66,7 @@ class Authenticator {
     // Counts, audits and logs a failed single sign-on. `caller.name` and `user` are empty unless the provider has
     // confirmed them. Its log lines have a limit of their own, so that other failures do not hide them.
     void note_sign_on(const Caller& caller, std::string_view user, std::string_view why);
+    void note_protected(const Caller& caller, std::string_view relation);  // counts and audits a refusal by PROTECTED
 
     // Errors of these five: forbidden.
     Status check_role(const Caller& caller, Role needed, std::string_view what);
@@ -101,6 +102,7 @@ class Authenticator {
     Activity& activity_;
     os::Sha256 sha256_;
     std::array<obs::Counter, 5> failures_;  // by Failure
+    obs::Counter protected_refusals_;
     LogPace key_lines_{1}, sign_on_lines_{20};
 };
 

@@ -2,7 +2,6 @@
 
 #include "apply/archive_objects.h"
 #include "apply/flow_plan.h"
-#include "apply/losses.h"
 #include "apply/plain_view.h"
 #include "apply/protection.h"
 #include "apply/registry.h"
@@ -712,7 +711,7 @@ Result<Changed> LocalCatalog::redefine(const record::Stream& stream, sql::Create
     // The columns of a SELECT get their numbers when the stored text is read.
     const sql::CreateStream numbered = next.query ? TRY(sql::parse_as<sql::CreateStream>(sql::definition(next))) : next;
     // A source drops a column to give it another type, and checks its own plans (connect/worker/migration_plan.h).
-    if (migration == nullptr) TRY(sql::check_unprotected(stream, sql::removal_text(stream, numbered)));
+    if (migration == nullptr) TRY(apply::check_may_redefine(*snapshot(), stream, numbered));
     TRY(sql::check_id_lifetime(next, snapshot()->format));
     const bool has_new_key = sql::has_new_dedup_key(stream.schema, next.schema);
     const std::string mark = mark_of_loss(*snapshot(), stream, numbered);
@@ -966,7 +965,7 @@ Result<Changed> LocalCatalog::alter(const sql::AlterView& statement) {
     sql::CreateView next = TRY(sql::altered(stored, statement, apply::has_all_state(*view, stored)));
     if (sql::definition(next) == sql::definition(stored)) return Changed{false, view->id, shard_->visible()};
     for (const sql::AlterView::Dropped& dropped : statement.dropped)
-        TRY(sql::check_unprotected(*view->as_table, concat("column ", dropped.name, " would be dropped")));
+        TRY(apply::check_unguarded(*present, view->name, concat("column ", dropped.name, " would be dropped")));
     if (statement.changes_columns()) next = TRY(with_members(*present, std::move(next)));
     // Its positions are in the stored text, which the sender has not seen.
     if (Status sound = settle_view(*present, *root, next, true); !sound)

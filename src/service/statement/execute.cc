@@ -1,5 +1,6 @@
 #include "statement/execute.h"
 
+#include "base/reason.h"
 #include "catalog/pasts.h"
 #include "query/stored_tables.h"
 #include "query/tables.h"
@@ -181,10 +182,24 @@ Outcome execute(const Context& context, const auth::Caller& caller, const Reques
         if (auto elsewhere = check_shard(run, parsed)) return std::move(*elsewhere);
     if (!outcome.summary && std::holds_alternative<sql::CreateView>(parsed))
         outcome.summary = with_refresh_advice(context, caller, request.text, outcome.summary.error());
+    if (!outcome.summary)
+        outcome.summary = report_if_protected(context.catalog, context.auth, caller, outcome.summary.error());
     if (outcome.has_changed && outcome.summary) announce(run, *before, parsed, std::move(fate), outcome);
     stored_sql.finish(outcome);
     account(run, parsed, outcome, began_us);
     return outcome;
+}
+
+Error report_if_protected(const catalog::Catalog& catalog, auth::Authenticator& keys, const auth::Caller& caller,
+                          Error error) {
+    if (error.reason != Reason::is_protected) return error;
+    keys.note_protected(caller, error.subject);
+    if (!caller.streams.is_limited() || has_name(*catalog::within(catalog.snapshot(), caller.streams), error.subject))
+        return error;
+    return with_reason(Reason::is_protected,
+                       Error{Errc::conflict,
+                             "a flow that depends on this data is protected, and could lose rows. If that "
+                             "is intended, ask an admin whose key is not limited to remove the guard"});
 }
 
 }  // namespace weir::statement

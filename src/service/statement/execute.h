@@ -116,4 +116,9 @@ struct Outcome {
 // Only reads, INSERT, UPDATE and DELETE use `sink`.
 Outcome execute(const Context& context, const auth::Caller& caller, const Request& request, query::ResultSink& sink);
 
+// Counts and audits a refusal by PROTECTED, and removes the name of a flow that the caller does not see. Other errors
+// are returned as they are. execute() does this itself.
+Error report_if_protected(const catalog::Catalog& catalog, auth::Authenticator& keys, const auth::Caller& caller,
+                          Error error);
+
 }  // namespace weir::statement

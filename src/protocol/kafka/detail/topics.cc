@@ -1,12 +1,13 @@
 #include "kafka/detail/topics.h"
 
 #include "apply/claims.h"
+#include "apply/protection.h"
 #include "auth/activity.h"
 #include "kafka/detail/broker.h"
-#include "sql/protection.h"
 #include "sql/settle_stream.h"
 #include "sql/statement.h"
 #include "sql/tokens.h"
+#include "statement/execute.h"
 #include "statement/other_shards.h"
 
 #include <variant>
@@ -67,14 +68,20 @@ Status alter_stream_of(const Call& call, const std::string& text, bool only_chec
     auto alter = TRY(topic_statement<sql::AlterStream>(call, text));
     TRY(sql::settle_stream(alter, names.snapshot()->format));
     const record::StreamPtr stream = call.names()->stream(alter.name);
+    const auto reported = [&](const Error& error) {
+        return statement::report_if_protected(names, call.broker.auth, call.client->caller, error);
+    };
     if (!only_checks) {
         if (stream && stream->id.shard != names.home().id()) return change_elsewhere(call, stream->id.shard, text);
-        if (!TRY(names.alter(alter)).did) return {};
+        const Result<catalog::Changed> changed = names.alter(alter);
+        if (!changed) return reported(changed.error());
+        if (!changed.value().did) return {};
         call.audit("statement", alter.name, text);
         call.broker.auth.activity().store();
     } else if (stream) {
         const auto present = TRY(sql::parse_as<sql::CreateStream>(stream->statement));
-        TRY(sql::check_unprotected(*stream, sql::removal_text(*stream, TRY(sql::altered(present, alter)))));
+        const Status may = apply::check_may_redefine(*call.names(), *stream, TRY(sql::altered(present, alter)));
+        if (!may) return reported(may.error());
     }
     return {};
 }

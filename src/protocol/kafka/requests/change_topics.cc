@@ -5,6 +5,7 @@
 #include "kafka/detail/topics.h"
 #include "kafka/requests/readers.h"
 #include "sql/tokens.h"
+#include "statement/execute.h"
 
 #include <map>
 #include <memory>
@@ -91,7 +92,9 @@ Refusal delete_topic(const Call& call, std::string_view name) {
     drop.name = name;
     drop.sent.key = call.client->caller.name;
     const auto dropped = call.broker.parts.catalog.drop(drop);
-    if (!dropped) return refusal_of_drop(call, dropped.error());
+    if (!dropped)
+        return refusal_of_drop(call, statement::report_if_protected(call.broker.parts.catalog, call.broker.auth,
+                                                                    call.client->caller, dropped.error()));
     call.audit("statement", name, "DROP STREAM " + sql::quoted_if_needed(name));
     call.broker.auth.activity().store();
     return {};

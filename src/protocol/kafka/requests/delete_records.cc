@@ -1,5 +1,6 @@
 // DeleteRecords: an entry for each partition moves its start. While a view is being built from the stream, the entry
 // does nothing, and is proposed again until the request's timeout.
+#include "apply/protection.h"
 #include "base/format.h"
 #include "kafka/detail/broker.h"
 #include "kafka/requests/readers.h"
@@ -72,8 +73,13 @@ void propose_trim(const TrimmingPtr& trimming, TrimmedPartition& partition) {
 
 Code check_trim(const Call& call, const FoundTopic& topic, PartitionNo partition) {
     if (const Code code = topic.code_at(partition); code != Code::none) return code;
-    if (sql::only_compacts(topic.stream->schema) || topic.stream->is_protected) return Code::policy_violation;
-    if (call.broker.parts.catalog.snapshot()->format < Format::v3) return Code::leader_not_available;
+    if (sql::only_compacts(topic.stream->schema)) return Code::policy_violation;
+    const auto present = call.broker.parts.catalog.snapshot();
+    if (const record::StreamPtr guard = apply::guard_of(*present, topic.stream)) {
+        call.broker.auth.note_protected(call.client->caller, guard->name);
+        return Code::policy_violation;
+    }
+    if (present->format < Format::v3) return Code::leader_not_available;
     return Broker::check_leader(call.broker.leadership(), -1);
 }
 

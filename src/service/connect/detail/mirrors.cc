@@ -1,6 +1,6 @@
 #include "connect/detail/mirrors.h"
 
-#include "apply/losses.h"
+#include "apply/protection.h"
 #include "base/ascii.h"
 #include "base/text.h"
 #include "connect/detail/source_lists.h"
@@ -313,6 +313,9 @@ std::vector<std::string> columns_read_by_flows(const catalog::CatalogSnapshot& p
     std::vector<std::string> names;
     const record::StreamPtr table = present.stream(mirror);
     if (table == nullptr) return names;
+    if (apply::guard_of(present, table) != nullptr)
+        for (const record::Column& column : table->schema.columns)
+            names.push_back(column.name);
     for (const RelationReader& flow : flows_reading(present, *table))
         for (const sql::ColumnRead& read : flow.columns)
             if (std::ranges::count(names, read.column) == 0) names.push_back(read.column);

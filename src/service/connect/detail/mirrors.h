@@ -27,6 +27,7 @@ Result<ObjectId> open_later_mirror(const Parts& parts, const Definition& source,
 
 // Runs the ALTER TABLE by which a source follows a migration. Errors: those of Catalog::alter().
 Status alter_mirror(const Parts& parts, const std::string& statement, sql::AlterStream::Migration migration);
+// Returns all columns if PROTECTED guards the mirror, because it must then keep them all.
 std::vector<std::string> columns_read_by_flows(const catalog::CatalogSnapshot& present, const std::string& mirror);
 
 // Before mirrors leave the source that has created them: notes in them that they follow migrations, for their next

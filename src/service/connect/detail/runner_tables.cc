@@ -1,5 +1,5 @@
 // What a runner does for the process of PostgreSQL sources, which has several tables.
-#include "apply/losses.h"
+#include "apply/protection.h"
 #include "connect/detail/change_keys.h"
 #include "connect/detail/mirrors.h"
 #include "connect/detail/runner.h"

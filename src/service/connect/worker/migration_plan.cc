@@ -5,7 +5,6 @@
 #include "record/json.h"
 #include "sql/alter_columns.h"
 #include "sql/flow.h"
-#include "sql/protection.h"
 #include "sql/rewrite.h"
 #include "sql/row_plan.h"
 #include "sql/statement.h"
@@ -104,11 +103,7 @@ class MirrorPlanner {
             const record::Column* const own = own_of(old);
             if (own == nullptr || is_paired(own)) continue;
             follow_drop(old);
-            if (mirror_.is_protected && (!names_.contains(own) || is_paired(own)))
-                return protected_mirror_error(
-                    table_,
-                    sql::protected_error(mirror_, "a new column would replace the values of the dropped " + own->name)
-                        .detail);
+            if (is_read(own) && (!names_.contains(own) || is_paired(own))) plan_.replaced_column = own->name;
         }
         follow_renames();
         // The paths of a table that the source has altered may be names that other columns have by now.
@@ -171,7 +166,7 @@ class MirrorPlanner {
 
     void drop_or_keep(MirroredColumn column) {
         const record::Column* const own = own_of(column);
-        if (options_.alters && !column.is_dropped && !is_read(own) && !mirror_.is_protected) {
+        if (options_.alters && !column.is_dropped && !is_read(own)) {
             names_.erase(own);
             return;
         }

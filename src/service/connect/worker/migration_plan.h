@@ -43,7 +43,7 @@ struct MigrationOptions {
     bool retypes = false;        // also replace a column, and change the key
 
     bool stages_new_columns = false;             // PostgreSQL's rows may have values in them that were never sent
-    std::vector<std::string> read_columns = {};  // by flows
+    std::vector<std::string> read_columns = {};  // by flows, or guarded by PROTECTED
     std::string obstacle = {};                   // why a plan that does more was refused
 };
 
@@ -54,7 +54,8 @@ struct MigrationPlan {
     std::vector<MirroredColumn> columns;     // for SourceTable
     std::vector<std::pair<std::size_t, std::string>> added;  // indexes of `columns`, and the names that they get here
     std::vector<StagedColumn> staged;
-    bool lacks_values = false;  // only a copy brings them
+    bool lacks_values = false;    // only a copy brings them
+    std::string replaced_column;  // one of read_columns that gets the values of a new column; empty: there is none
 };
 
 // Errors: unsupported (the mirror would not fit).

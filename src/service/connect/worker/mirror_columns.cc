@@ -37,6 +37,9 @@ Result<std::string> try_alter(SlotTable& table, const std::vector<std::string>& 
 
 // Returns why the plan is refused. Empty: the mirror has its shape.
 Result<std::string> carry_out(SlotTable& table, const MigrationPlan& plan, const std::function<Status()>& delete_rows) {
+    if (!plan.replaced_column.empty())
+        TRY(check_may_remove_rows(table,
+                                  "a new column would replace the values of the dropped " + plan.replaced_column));
     if (plan.clauses.empty()) return std::string();
     if (!plan.final_clauses.empty())
         if (std::string refusal = TRY(try_alter(table, plan.final_clauses, plan.key, true)); !refusal.empty())
@@ -71,7 +74,7 @@ Result<bool> follow_columns(SlotTable& table, const target::PostgresTable& now, 
     const bool follows = table.job.format >= Format::v5 && follows_migrations(*table.stream, table.state.is_created);
     MigrationOptions options;
     options.stages_new_columns = stages_new_columns;
-    if (follows) options.read_columns = TRY(table.job.ask({Message::Kind::read_columns, {table.stream->name}})).texts;
+    options.read_columns = TRY(table.job.ask({Message::Kind::read_columns, {table.stream->name}})).texts;
     table.staged.clear();
     std::vector<std::pair<std::vector<std::string>, std::vector<std::string>>> refused;
     for (const auto& [alters, adds, retypes, adds_defaults] : std::span(attempts).last(follows ? attempts.size() : 1)) {

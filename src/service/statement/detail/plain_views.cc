@@ -8,8 +8,10 @@
 #include "cluster/shard_calls.h"
 #include "query/explain.h"
 #include "sql/rewrite.h"
+#include "sql/same_sql.h"
 #include "sql/tokens.h"
 #include "statement/detail/placement.h"
+#include "statement/detail/protection.h"
 #include "statement/detail/sql_check.h"
 #include "statement/detail/untyped_columns.h"
 #include "statement/stored_sql.h"
@@ -219,6 +221,8 @@ Outcome perform(const Run& run, const sql::CreatePlainView& create) {
                                      ->second->body[apply::PlainViewMember::types];
         if (!create.or_replace)
             return {make_error(Errc::already_exists, "view ", before->name, " already exists; OR REPLACE changes it")};
+        if (!create.follows_rename && (before->columns != view.columns || !sql::is_same_query(before->sql, view.sql)))
+            TRY(check_protection(run, before->name, PlainViewChange::replace));
         view.name = before->name;
         view.revision = before->revision;
     }
@@ -257,6 +261,7 @@ std::optional<Outcome> drop_plain_view(const Run& run, const sql::DropObject& dr
     const auto view = apply::find_plain_view(*run.context.catalog.snapshot()->objects, drop.name);
     if (!drop.is_view || !view || !run.caller.streams.has(drop.name)) return std::nullopt;
     if (!TRY(sees_view(run, view->name))) return std::nullopt;
+    TRY(check_protection(run, view->name, PlainViewChange::drop));
     const auto dropped = run.context.catalog.drop_object(kind_of_plain_views(), view->name);
     const bool was_gone = !dropped && dropped.error().code == Errc::not_found && drop.if_exists;
     return changed(run, was_gone ? catalog::Changed{} : dropped);

@@ -1,10 +1,12 @@
 #include "statement/detail/protection.h"
 
 #include "apply/protection.h"
-#include "base/reason.h"
+#include "cluster/shard_calls.h"
 #include "sql/protection.h"
 #include "sql/reads.h"
 #include "sql/tokens.h"
+#include "statement/detail/placement.h"
+#include "statement/visible.h"
 
 #include <algorithm>
 #include <deque>
@@ -40,7 +42,7 @@ record::StreamPtr protected_loser(const catalog::CatalogSnapshot& all, const cat
     if (target == nullptr) {
         const record::StreamPtr owner =
             visible.source(name.substr(0, name.size() - sql::companion_suffix(name).size()));
-        return owner != nullptr && owner->is_protected ? owner : nullptr;
+        return apply::guard_of(all, owner);
     }
     // Without CASCADE, a view can still follow the deletion, or lose its rows in the next REBUILD.
     return target->is_protected ? target : apply::protected_reader(all, target->id);
@@ -57,11 +59,41 @@ Status check_protection(const Run& run, const sql::DeleteRows& deletion) {
     const record::StreamPtr loser = protected_loser(*all, *visible, deletion);
     if (loser == nullptr) return {};
     if (!selects_rows) return selects_rows.error();
-    const std::string removal =
-        concat("this statement could empty ", deletion.name, ", because it has no condition on a column");
-    if (visible->source(loser->name) != nullptr) return sql::protected_error(*loser, removal);
-    return with_reason(Reason::is_protected,
-                       make_error(Errc::conflict, "a flow that this key does not see is protected, and ", removal));
+    return sql::protected_error(
+        *loser, concat("this statement could empty ", deletion.name, ", because it has no condition on a column"));
+}
+
+Status check_protection(const Run& run, const std::string& plain_view, PlainViewChange change) {
+    const Context& context = run.context;
+    const auto present = context.catalog.snapshot();
+    if (present->format < Format::v7) return {};
+    const bool is_rename = change == PlainViewChange::rename;
+    const auto is_among = [&](std::string_view inputs) {
+        const std::string query = concat("SELECT 1 FROM ", inputs);
+        const std::vector<std::string> names = is_rename ? table_names(query) : tables_behind(query, *present->objects);
+        return sql::find_named(names, plain_view) != nullptr;
+    };
+    const std::string removal = concat("it reads the view ", plain_view, ", which would be ",
+                                       is_rename                         ? "renamed"
+                                       : change == PlainViewChange::drop ? "dropped"
+                                                                         : "replaced");
+    for (const apply::GuardedInput& input : apply::guarded_inputs(*present))
+        if (is_among(sql::quoted_name(input.name))) return sql::protected_error(*input.guard, removal);
+    const bool is_trial = !context.wake_refresher;  // it has no sys.protected
+    if (!cluster::is_sharded(context.shards) || is_trial) return {};
+
+    Status allowed;
+    EachRow rows([&](const auto& row) {
+        if (is_among(row[2].text)) allowed = sql::protected_error(row[0].text, std::string(row[1].text), removal);
+    });
+    auth::Caller unlimited = run.caller;
+    unlimited.streams = {};
+    const Request request{.text = "SELECT kind, name, inputs FROM sys.protected WHERE inputs IS NOT NULL",
+                          .rows_max = INT32_MAX,
+                          .arrived_us = context.clock.monotonic_us()};
+    TRY(prefixed(read_rows({context, unlimited, request, rows}, context.own_queries, request.text, rows),
+                 "cannot check whether a protected view reads ", plain_view, ": "));
+    return allowed;
 }
 
 void warn_of_protected_alias(const Run& run, const sql::Statement& statement, std::vector<std::string>& warnings) {

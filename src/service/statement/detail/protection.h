@@ -3,6 +3,7 @@
 
 #include "statement/detail/run.h"
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -12,7 +13,12 @@ namespace weir::statement {
 // TRUNCATE arrives as such a DELETE.
 Status check_protection(const Run& run, const sql::DeleteRows& deletion);
 
-// Behind `FROM orders`, the word PROTECTED is a valid alias.
+// Errors: conflict, if a protected flow of any shard depends on the plain view; those of a shard that does not answer.
+// Other plain views follow a rename, so that is refused only if a refreshed view names this one itself.
+enum class PlainViewChange : std::uint8_t { replace, drop, rename };
+Status check_protection(const Run& run, const std::string& plain_view, PlainViewChange change);
+
+// After `FROM orders`, the word PROTECTED is a valid alias.
 void warn_of_protected_alias(const Run& run, const sql::Statement& statement, std::vector<std::string>& warnings);
 
 }  // namespace weir::statement

@@ -5,6 +5,7 @@
 #include "sql/tokens.h"
 #include "statement/detail/placement.h"
 #include "statement/detail/plain_views.h"
+#include "statement/detail/protection.h"
 #include "statement/detail/sql_check.h"
 #include "statement/other_shards.h"
 #include "syntax/parser.h"
@@ -83,7 +84,7 @@ bool may_follow_rename(SqlCheck& check, const std::string& view, const std::stri
 }
 
 bool replace_plain_view(const Run& run, sql::CreatePlainView view) {
-    view.or_replace = true;
+    view.or_replace = view.follows_rename = true;
     cluster::Shards* shards = run.context.shards;
     if (!cluster::is_sharded(shards) || shards->own() == cluster::first_shard)
         return perform(run, view).summary.has_value();
@@ -131,6 +132,7 @@ std::optional<Outcome> rename_plain_view(const Run& run, const sql::AlterView& a
     const sql::CreatePlainView* old = sql::find_named(views, alter.name, &sql::CreatePlainView::name);
     if (old == nullptr) return std::nullopt;
     TRY(prefixed(plain_view_works(run.context, old->name), "in view ", old->name, ": "));
+    TRY(check_protection(run, old->name, PlainViewChange::rename));
     sql::CreatePlainView next = *old;
     next.name = alter.new_name;
     Outcome outcome = perform(run, next);
