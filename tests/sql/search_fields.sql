@@ -73,7 +73,8 @@ RUN QUERY regional;
 CREATE STREAM timed (message TEXT, took_ms INTEGER FROM '$.message' MATCH 'took=(\d+)ms');
 INSERT INTO timed (message) VALUES ('done took=90ms'), ('done took=900ms');
 SELECT message FROM timed WHERE search('took:>500ms');
---> warning: 500ms has a unit, so it is compared as text
+--> message
+--> done took=900ms
 SELECT took_ms FROM timed WHERE search('took_ms:>500');
 --> took_ms
 --> 900

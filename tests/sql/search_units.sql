@@ -37,3 +37,6 @@ RUN QUERY found (q = 'load:>10');
 RUN QUERY found (q = 'load:<10%');
 --> n
 --> 2
+RUN QUERY found (q = 'took:[1s TO 1d]');
+--> n
+--> 34

@@ -28,12 +28,12 @@ inline std::optional<Quantity> quantity_of(std::string_view text) {
         Kind kind;
     };
     static constexpr Unit units[] = {
-        {"ns", 1, Kind::duration},    {"us", 1e3, Kind::duration}, {"µs", 1e3, Kind::duration},
-        {"ms", 1e6, Kind::duration},  {"s", 1e9, Kind::duration},  {"m", 6e10, Kind::duration},
-        {"h", 36e11, Kind::duration}, {"B", 1, Kind::size},        {"kB", 1e3, Kind::size},
-        {"MB", 1e6, Kind::size},      {"GB", 1e9, Kind::size},     {"TB", 1e12, Kind::size},
-        {"KiB", 0x1p10, Kind::size},  {"MiB", 0x1p20, Kind::size}, {"GiB", 0x1p30, Kind::size},
-        {"TiB", 0x1p40, Kind::size},  {"%", 1e7, Kind::percentage}};
+        {"ns", 1, Kind::duration},    {"us", 1e3, Kind::duration},   {"µs", 1e3, Kind::duration},
+        {"ms", 1e6, Kind::duration},  {"s", 1e9, Kind::duration},    {"m", 6e10, Kind::duration},
+        {"h", 36e11, Kind::duration}, {"d", 864e11, Kind::duration}, {"B", 1, Kind::size},
+        {"kB", 1e3, Kind::size},      {"MB", 1e6, Kind::size},       {"GB", 1e9, Kind::size},
+        {"TB", 1e12, Kind::size},     {"KiB", 0x1p10, Kind::size},   {"MiB", 0x1p20, Kind::size},
+        {"GiB", 0x1p30, Kind::size},  {"TiB", 0x1p40, Kind::size},   {"%", 1e7, Kind::percentage}};
     constexpr std::string_view digits = "0123456789.";
     Quantity whole;
     do {

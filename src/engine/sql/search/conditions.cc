@@ -60,13 +60,6 @@ bool looks_like_subnet(std::string_view text) {
            (std::ranges::count(text, '.') == 3 || std::ranges::count(text, ':') >= 2);
 }
 
-// Such as 250ms, 1.5s or 10MB.
-bool is_number_with_unit(std::string_view text) {
-    const std::string_view whole = text.substr(text.find('.') + 1);
-    const Token token = next_token(whole, 0);
-    return token.text == whole && (token.kind == TokenKind::duration || token.kind == TokenKind::size);
-}
-
 struct SearchCondition {
     std::string sql;
     bool may_be_null = false;
@@ -390,11 +383,6 @@ class SearchCompiler {
             term().meaning += ", or the event contains both words";
         }
         if (places.size() > named) term().member = term().warning = "";
-        if (test.name.find_first_of("<>[{") == 0 && is_number_with_unit(token.text) && term().warning.empty())
-            term().warning = concat(token.text,
-                                    " has a unit, so it is compared as text, in which 9 comes after 10. To compare "
-                                    "numbers, add a column that reads the number of ",
-                                    token.field, " with MATCH");
         if (same_word(token.field, "key") && shape_column(shape_, "_key") != nullptr)
             places.push_back(has_field("", test, prefix_ + "_key"));
         return joined_conditions(places, " OR ");
