@@ -8,6 +8,7 @@ from harness import Server, wait_for
 from sharded import Sharded
 from targets import PostgresTarget, Receiver, Redis, becomes, range_files, settings
 from test_apply import applies, definitions, refuses
+from test_archive import ahead
 from test_delete import ANN, check_doctor, delete, files_with, wait_until_done
 from test_keys import Client, keys_variable
 from test_postgres_port import PostgresServer, connect
@@ -365,6 +366,22 @@ def test_refresh_goes_on_after_an_undo():
         gives(server, "SELECT * FROM v", [[1]])
         server.sql("INSERT INTO t VALUES (2, 2)")
         gives(server, "SELECT * FROM v", [[3]])
+
+
+def test_refresh_on_hold_runs_only_when_a_statement_asks():
+    with Vault() as vault:
+        with Server(env=vault.env) as server:
+            wait_for_state(server, "running")
+            create(server, "ticking", "SELECT now() AS moment")
+        with Server(data=vault.restore()[0], env=vault.env | ahead(vault, 3)) as copy:
+            create(copy, "other", "SELECT 1 AS n")  # a view that is due would run before this one
+            restored = copy.sql("SELECT * FROM ticking")
+            assert copy.sql("SELECT moment < now() - INTERVAL '1 day' FROM ticking") == [[1]]
+            copy.sql("REFRESH MATERIALIZED VIEW ticking")
+            asked = copy.sql("SELECT * FROM ticking")
+            assert asked != restored
+            assert copy.cli("archive", "resume", "--yes").returncode == 0
+            wait_for(lambda: copy.sql("SELECT * FROM ticking") != asked, "a run after the hold")
 
 
 def test_refresh_follows_the_undo_of_a_delete():

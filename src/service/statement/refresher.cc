@@ -2,6 +2,7 @@
 // first change.
 #include "statement/refresher.h"
 
+#include "apply/archive_objects.h"
 #include "apply/refresh.h"
 #include "base/crc32c.h"
 #include "obs/log.h"
@@ -212,7 +213,8 @@ class Refresher::Schedule {
         if (view.watch && view.watch->has_changed) view.watch = nullptr;
         if (now_ms_ < std::max(view.started_ms, view.state.ran_at_ms))  // the clock was set back
             view.next_ms = std::min(view.next_ms, now_ms_ + every_ms);
-        if (view.state.is_asked() || (!view.watch && now_ms_ >= view.next_ms))
+        // A restored copy on hold keeps its rows, unless a statement asks for a run.
+        if (view.state.is_asked() || (!view.watch && now_ms_ >= view.next_ms && !apply::is_held(*present_->objects)))
             view.due_ms = std::min(view.due_ms, now_ms_);
         if (view.state.behind_since_ms != 0 || now_ms_ - grace_ms <= std::max(view.due_ms, view.told_late_ms)) return;
         view.told_late_ms = now_ms_;
