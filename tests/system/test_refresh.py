@@ -116,6 +116,24 @@ def test_refresh_is_erased_by_cascade():
         check_doctor(server)
 
 
+def test_refresh_of_dead_letters_is_erased_by_cascade():
+    with Server() as server:
+        server.sql("CREATE STREAM orders (n INTEGER NOT NULL)")
+        for customer in (ANN, "bob"):
+            assert server.post("orders", json.dumps({"customer": customer}))[0] == 400
+        gives(server, "SELECT count(*) FROM orders_dead_letters", [[2]])
+        server.sql("CREATE VIEW refused AS SELECT raw ->> 'customer' AS customer FROM orders_dead_letters")
+        create(server, "v", "SELECT customer FROM refused", "1h")
+        create(server, "above", "SELECT string_agg(customer, ',') AS customers FROM v", "1h")
+        create(server, "of_events", "SELECT count(*) AS n FROM orders", "1h")
+        statement = f"DELETE FROM orders_dead_letters WHERE raw LIKE '%{ANN}%'"
+        assert "not reached" in delete(server, "EXPLAIN " + statement)["v"]
+        assert "of_events" not in delete(server, statement + " CASCADE")
+        wait_until_done(server)
+        gives(server, "SELECT * FROM v, above", [["bob", "bob"]])
+        assert files_with(server) == []
+
+
 def test_refresh_that_races_a_cascade_brings_nothing_back():
     # The query reads the clock and takes longer than its interval, so a run is always under way.
     query = ("WITH RECURSIVE r(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM r WHERE i < 500000) "

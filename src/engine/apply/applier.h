@@ -130,8 +130,9 @@ using RewriteStep = std::function<void(os::Disk&, const std::function<bool()>& m
 
 // The last entry of a DELETE that took events or rows out of a stream, table or view.
 struct LastRemoval {
-    LogIndex index;           // 0: there was none since the start
-    bool is_waiting = false;  // this node's readers still find them
+    LogIndex index;                    // 0: there was none since the start
+    bool is_waiting = false;           // this node's readers still find them
+    bool has_waiting_letters = false;  // they still find deleted dead letters, which `index` does not count
     bool operator==(const LastRemoval&) const = default;
 };
 

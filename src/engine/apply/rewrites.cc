@@ -189,7 +189,7 @@ Result<Applier::Stream*> Applier::Rewrites::stream_to_change(ObjectId id) const 
 Status Applier::Rewrites::remove(const log::Remove& remove, std::int64_t append_ms) {
     // Without offsets, it only says that something has left the stores.
     if (remove.offsets.empty()) self_.purge_->note_removed();
-    // No flow reads dead letters.
+    // No flow keeps dead letters in its state.
     remove.partition == dead_letter_partition ? self_.purge_->note_removed_rows()
                                               : self_.purge_->note_removed(remove.stream);
     Stream& stream = *TRY(stream_to_change(remove.stream));
@@ -203,7 +203,7 @@ Status Applier::Rewrites::remove(const log::Remove& remove, std::int64_t append_
     if (partition == nullptr || end <= partition->start_offset()) return {};
     TRY(partition->seal());
     add(stream, remove.partition, {0, self_.applied_, remove.offsets}, append_ms);
-    if (remove.partition != dead_letter_partition) note_removal(remove.stream);
+    note_removal(remove.stream, remove.partition == dead_letter_partition);
     return {};
 }
 
@@ -300,7 +300,7 @@ void Applier::Rewrites::recover() {
             const log::RewriteState& state = stream->partition(p).rewrites();
             if (state.sealed_below > 0) show({id, p});
             if (!state.waiting.empty()) due_.try_emplace({id, p});
-            if (p != dead_letter_partition && has_removes(state)) note_removal(id);
+            if (has_removes(state)) note_removal(id, p == dead_letter_partition);
         }
     }
 }
@@ -584,12 +584,16 @@ void Applier::Rewrites::publish() {
     publish_removals();
 }
 
-void Applier::Rewrites::note_removal(ObjectId relation) {
+void Applier::Rewrites::note_removal(ObjectId relation, bool is_of_letters) {
     auto all = std::make_shared<LastRemovals>(*last_removals_.get());
     std::erase_if(*all, [this](const auto& one) {
         return !self_.streams_.contains(one.first) && !self_.views_.contains(one.first);
     });
-    (*all)[relation] = {self_.applied_, true};
+    LastRemoval& last = (*all)[relation];
+    if (is_of_letters)
+        last.has_waiting_letters = true;
+    else
+        last = {self_.applied_, true, last.has_waiting_letters};
     last_removals_.set(std::move(all));
     has_waiting_removals_ = true;
 }
@@ -601,7 +605,9 @@ void Applier::Rewrites::publish_removals() {
         last.is_waiting = last.index > self_.visible();
         for (auto at = due_.lower_bound({relation, 0}); at != due_.end() && at->first.first == relation; ++at)
             last.is_waiting = last.is_waiting || has_removes(find(at->first)->rewrites());
-        has_waiting_removals_ = has_waiting_removals_ || last.is_waiting;
+        const Place letters{relation, dead_letter_partition};
+        last.has_waiting_letters = due_.contains(letters) && has_removes(find(letters)->rewrites());
+        has_waiting_removals_ = has_waiting_removals_ || last.is_waiting || last.has_waiting_letters;
     }
     last_removals_.set(std::move(all));
 }

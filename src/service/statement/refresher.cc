@@ -225,8 +225,11 @@ class Refresher::Schedule {
     }
 
     bool must_wait(const ScheduledView& view) const {
-        // Queries find deleted events until their segments are rewritten.
-        const auto shows_deleted = [this](ObjectId input) { return parts_.own_shard.last_removal(input).is_waiting; };
+        // Queries find deleted events and dead letters until their segments are rewritten.
+        const auto shows_deleted = [this](ObjectId input) {
+            const apply::LastRemoval last = parts_.own_shard.last_removal(input);
+            return last.is_waiting || last.has_waiting_letters;
+        };
         // Only once, or an input that is always due would keep its readers from running.
         const auto goes_first = [&](ObjectId input) {
             const auto other = views_.find(input);

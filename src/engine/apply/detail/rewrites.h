@@ -43,7 +43,7 @@ class Applier::Rewrites {
     Status adopt_healed(ObjectId stream, PartitionNo partition, const std::string& dir,
                         std::vector<log::SegmentState> segments);
     LastRemoval last_removal(ObjectId relation) const;
-    void note_removal(ObjectId relation);  // the present entry is one
+    void note_removal(ObjectId relation, bool is_of_letters = false);  // the present entry is one
 
     static bool hold_up(const View& view);  // rewrites wait in a stream that it reads
     // Does those here and now, for the entry "view live". Errors: as log::Rewrite::step().

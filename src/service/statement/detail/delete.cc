@@ -5,6 +5,7 @@
 // The entries are not one transaction. After a failure the same statement finds and removes the rest.
 #include "apply/archive_objects.h"
 #include "apply/tables.h"
+#include "base/ascii.h"
 #include "base/json_text.h"
 #include "base/reason.h"
 #include "base/utf8.h"
@@ -17,8 +18,10 @@
 #include "sql/tokens.h"
 #include "statement/detail/delete_search.h"
 #include "statement/detail/id_changes.h"
+#include "statement/detail/placement.h"
 #include "statement/detail/plain_views.h"
 #include "statement/detail/protection.h"
+#include "statement/detail/refresh_run.h"
 #include "statement/detail/table_edit.h"
 #include "statement/detail/wait_warning.h"
 
@@ -111,7 +114,7 @@ class Deletion {
     // ---- Searching
 
     Status check_can_begin() const {
-        // No flow reads dead letters, so deleting them writes little except what is left of their own files.
+        // Deleting dead letters writes little except what is left of their own files.
         const bool is_of_letters = visible_->source(statement_.name) == nullptr &&
                                    sql::companion_suffix(statement_.name) == sql::dead_letters_suffix;
         if (home_.disk_full() && !is_of_letters)
@@ -158,7 +161,38 @@ class Deletion {
             trim_ = log::Trim{owner->id, dead_letter_partition, TRY(search_.first_kept_letter(doomed))};
         streams_.push_back(owner->name);
         parts_.push_back({std::move(doomed)});
+        add_readers_of_companion(owner->id, name);
         return {};
+    }
+
+    // Whether the query of a refreshed view reads this table, also through plain views. If in doubt, it does.
+    bool may_query(const apply::ViewDefinition& view, const std::string& table) const {
+        const Result<sql::CreateView> stored = sql::stored_view(view.statement);
+        if (!stored) return true;
+        const Request request = refresh_request(run_.context, stored.value());
+        const Result<RefreshInputs> inputs = refresh_inputs({run_.context, run_.caller, request, run_.sink});
+        const auto is_it = [&table](const std::string& one) { return same_text(one, table); };
+        return !inputs || std::ranges::any_of(table_names(inputs.value().expanded), is_it);
+    }
+
+    // Only refreshed views can read dead letters or late rows. Other flows may then read those views.
+    void add_readers_of_companion(ObjectId owner, const std::string& table) {
+        std::vector<ObjectId> readers;
+        std::size_t hidden = 0;
+        for (const apply::ViewPtr& flow : all_->flows_in_order()) {
+            const bool reads_it =
+                flow->is_refreshed && std::ranges::count(flow->sources, owner) > 0 && may_query(*flow, table);
+            if (!reads_it && std::ranges::find_first_of(flow->sources, readers) == flow->sources.end()) continue;
+            readers.push_back(flow->id);
+            if (visible_->source(flow->name) == nullptr)
+                hidden++;
+            else if (flow->is_refreshed)
+                add_refreshed(*flow);
+            else
+                add_note(flow->name, apply::flow_kind_name(flow->kind),
+                         follows_deleted_rows(*flow) ? "it follows what it reads" : "not reached: delete from it too");
+        }
+        if (hidden > 0) add_note("", "flow", concat("not reached: ", hidden, " that this key does not see"));
     }
 
     Status check_has_ids() const {
