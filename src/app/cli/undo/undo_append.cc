@@ -128,7 +128,7 @@ Status append_newer_events(Undoing& undo, const NewerEvents& newer, UndoLine& li
         line.notes.push_back(concat("the stream ", sql::quoted_name(aside),
                                     " still has them as they were sent, so check it and drop it: ", obstacle));
     }
-    // The object's shard is the last, because another run looks there.
+    // The object's shard comes last, because a repeated command finds the unfinished undo there.
     for (auto shard = newer.shards.rbegin(); shard != newer.shards.rend(); ++shard)
         TRY(undo.server.send(*shard, {aside, {}, 0, 0, apply::UndoCancel()}));
     return {};

@@ -16,7 +16,6 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <span>
 #include <system_error>
 #include <utility>
 #include <variant>
@@ -28,7 +27,7 @@ using catalog::LiveShard;
 using MarkKind = archive::Mark::Kind;
 
 constexpr std::int64_t archive_lag_us_max = 15'000'000;
-constexpr std::size_t deletion_objects_max = 100;  // of the log, that one DELETE is looked for in
+constexpr std::size_t deletion_objects_max = 100;  // log objects that are searched for the end of a DELETE
 constexpr std::size_t empty_removals_max = 3;      // each costs a copy of the shard
 
 // The copy of a moment, in `files` below the temporary folder.
@@ -41,7 +40,7 @@ struct FetchedMoment {
     std::optional<archive::Mark> removal = std::nullopt;
 };
 
-// A command that was killed has left its folder, with all data of a shard. One that runs holds the lock of its own.
+// Also removes the folders of killed commands, which hold a whole shard's data. A running command locks its folder.
 Result<os::TempFolder> make_undo_folder(const std::string& parent) {
     namespace fs = std::filesystem;
     std::error_code failed, ignored;
@@ -258,7 +257,8 @@ class UndoCommand {
             return Error{Errc::invalid_argument, "the cluster has several shards: name the object's with --shard"};
         const archive::Listing* history = histories.data();
         std::optional<archive::Mark> last;
-        for (const archive::Listing& one : source_.to.empty() ? std::span(histories) : std::span(histories).first(0)) {
+        for (const archive::Listing& one : histories) {
+            if (!source_.to.empty()) break;
             const auto mark = TRY(find_removal(reader, one, TRY(reader.marks(one, {})), std::nullopt));
             if (!mark || (last && mark->time_ms < last->time_ms)) continue;
             last = mark;
@@ -311,7 +311,7 @@ class UndoCommand {
                 forgets_ids_of(statement, object ? object->name : options_.object, now ? now->name : options_.object))
                 undo.has_forgotten_ids = true;
         };
-        // Its index is that of the statement's last entry, and a mark's is the one before the first.
+        // A deletion has the index of its last entry, but a mark has the index before its first entry.
         for (const LiveShard::Deletion& deletion : undo.live.deletions)
             note_later(LogIndex(deletion.index.value - 1), deletion.statement);
         const archive::Mark* previous = nullptr;

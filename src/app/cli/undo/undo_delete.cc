@@ -173,7 +173,7 @@ class DeleteUndo {
             append_all(deletions, " AND NOT ", written_by(empty));
         const std::int64_t count = TRY(undo_.server.select_number(deletions));
         if (undo_.is_of_last_removal() && count == 0) return others;
-        if (undo_.is_of_last_removal())  // before format 7, they have no marks
+        if (undo_.is_of_last_removal())  // before format 7, row deletions have no marks
             return make_error(Errc::conflict, "rows of ", live_.name,
                               " were deleted later, and the archive does not list that; "
                               "nothing was changed: name a time with --to, or add --only to undo the statement above");

@@ -115,7 +115,7 @@ class DropUndo {
         return concat("it reads ", def.name, ", which has been replaced or altered since");
     }
 
-    // Takes from the copy what RETAIN would remove, so that flows are compared without it.
+    // Removes expired events from the copy, so that flows are compared without them.
     Status expire(Part& part, const LiveShard::Object* now) {
         const record::Stream& def = *part.def;
         if (part.line.type != NameType::stream) return {};

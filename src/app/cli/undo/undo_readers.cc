@@ -212,7 +212,7 @@ class ReaderWalk {
     const LiveShard::Object& source_;
     const record::Schema& schema_;
     std::map<PartitionNo, std::int64_t> first_offsets_;  // that the missing events had
-    bool is_ordered_by_time_ = false;                    // they keep their event times, which no stored event shares
+    bool is_ordered_by_time_ = false;                    // no stored event has the event time of a missing one
     std::vector<sql::ChangeConnector> sinks_;
     std::vector<Input> waiting_;
     std::vector<std::pair<UndoLine, Harm>> readers_;
