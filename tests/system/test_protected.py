@@ -5,11 +5,12 @@ from harness import Server
 from kafka_port import KafkaServer, Wire
 from neighbours import program
 from sharded import Sharded
+from targets import becomes, settings
 from test_apply import applies, apply, definitions
 from test_kafka_clients import alter_config
 from test_kafka_produce import batch, delete_records, produce
 from test_keys import Client, keys_variable
-from test_mirrors import side_by_side
+from test_mirrors import Case, LogicalPostgres, side_by_side
 from test_postgres_port import PostgresServer
 from three_nodes import Cluster
 
@@ -31,6 +32,18 @@ def test_protected_topics_refuse_kafkas_removals_also_after_a_crash():
         assert server.sql("SELECT count(*) FROM t") == [[2]]
         server.sql("ALTER STREAM t SET PROTECTED OFF")
         assert delete_records(server.kafka, "t", 1) == (1, 0) and wire.delete("t") == 0
+
+
+def test_protected_refreshed_view_guards_its_topic_and_refusals_are_counted():
+    with KafkaServer() as server:
+        wire = Wire(server.kafka)
+        assert wire.create("t") == wire.create("own") == 0
+        server.sql("ALTER STREAM own SET PROTECTED")
+        server.sql("CREATE MATERIALIZED VIEW r PROTECTED AS SELECT count(*) AS n FROM t REFRESH EVERY 1h")
+        assert delete_records(server.kafka, "t", -1)[1] == wire.delete("own") == POLICY_VIOLATION
+        assert alter_config(wire, "t", "retention.ms", "1") == POLICY_VIOLATION
+        assert server.sql_answer("DROP STREAM t CASCADE")[0] == 409
+        assert b"\nweir_protected_refused_total 4\n" in server.request("GET", "/metrics")[2]
 
 
 def test_protected_tables_on_the_postgres_port():
@@ -65,6 +78,37 @@ def test_protected_is_removed_only_by_an_admin_in_its_own_statement():
         for clauses in ("SET PROTECTED OFF, RETAIN 1s", "SET RETAIN 1s, SET PROTECTED OFF"):
             assert "statement of its own" in ops.attempt("ALTER TABLE secret " + clauses)[1]
         assert [key.sql("SELECT name FROM sys.protected") for key in (writer, shop)] == [[["secret"]], []]
+
+
+def test_protected_view_stops_a_limited_key_that_does_not_see_it():
+    with Server(env=keys_variable()) as server:
+        ops, shop = Client(server, "ops"), Client(server, "shop_admin")
+        shop.sql("CREATE STREAM shop_s (a INTEGER, b INTEGER)")
+        shop.sql("CREATE VIEW shop_p AS SELECT a FROM shop_s")
+        ops.sql("CREATE STREAM secret (c INTEGER)")
+        ops.sql("CREATE MATERIALIZED VIEW secret_r PROTECTED AS SELECT a, c FROM shop_p, secret REFRESH EVERY 1h")
+        for statement in ("DROP VIEW shop_p", "CREATE OR REPLACE VIEW shop_p AS SELECT b AS a FROM shop_s",
+                          "ALTER VIEW shop_p RENAME TO shop_q", "ALTER STREAM shop_s SET RETAIN 1s",
+                          "DELETE FROM shop_s WHERE true", "DELETE FROM shop_s_dead_letters WHERE true",
+                          "ALTER STREAM shop_s DROP COLUMN a", "DROP STREAM shop_s CASCADE"):
+            status, answer = shop.attempt(statement)
+            assert status in (403, 409) and "secret" not in answer, (statement, answer)
+            assert "secret_r is protected" in ops.attempt(statement)[1], statement
+        shop.sql("CREATE STREAM shop_own (a INTEGER) PROTECTED")
+        assert "shop_own is protected" in shop.attempt("DROP STREAM shop_own")[1]
+        assert shop.sql("SELECT * FROM sys.protected") == [["shop_own", "stream", None]]
+        shop.sql("ALTER STREAM shop_own SET PROTECTED OFF")
+        shop.sql("DROP STREAM shop_own")
+
+
+def test_protected_view_stops_a_plan_that_replaces_its_plain_view():
+    script = ("CREATE STREAM s (a INTEGER); CREATE VIEW p AS SELECT a FROM s WHERE a > 0;"
+              "CREATE MATERIALIZED VIEW r PROTECTED AS SELECT a FROM p REFRESH EVERY 1h;")
+    with Server() as server:
+        applies(server, script)
+        code, steps, _ = apply(server, script.replace("a > 0", "false"))
+        assert code != 0 and "r is protected" in str(steps), steps
+        assert applies(server, script) == []
 
 
 def test_protected_is_added_by_a_plan_and_never_removed():
@@ -110,6 +154,12 @@ def test_protected_guards_its_sources_in_another_shard():
             assert b"v is protected" in node.sql_answer(statement)[2], statement
         node.sql("ALTER MATERIALIZED VIEW m REBUILD")
         assert node.sql("SELECT a FROM v") == [[1]] and node.sql("SELECT name FROM sys.protected") == [["v"]]
+        for statement in ("CREATE VIEW p AS SELECT a FROM s", "CREATE VIEW q AS SELECT a FROM p",
+                          "CREATE MATERIALIZED VIEW r PROTECTED AS SELECT q.a FROM m, q REFRESH EVERY 1h",
+                          "CREATE VIEW unread AS SELECT a FROM p", "DROP VIEW unread", "ALTER VIEW p RENAME TO p2"):
+            node.sql(statement)
+        for statement in ("CREATE OR REPLACE VIEW p2 AS SELECT 0 AS a", "DROP VIEW p2", "ALTER VIEW q RENAME TO q2"):
+            assert b"ALTER MATERIALIZED VIEW r SET PROTECTED OFF" in node.sql_answer(statement)[2], statement
 
 
 def protected_mirror(t):
@@ -173,6 +223,30 @@ def narrowed(t):
     follows_without_guard(t)
 
 
+def replaced_under_a_view(t):
+    t.there("CREATE TABLE @ (id int PRIMARY KEY, note text, spare int); INSERT INTO @ VALUES (1, 'a'), (2, 'b')")
+    t.begin()
+    t.here("CREATE MATERIALIZED VIEW @_v PROTECTED AS SELECT id, note FROM @")
+    t.there("ALTER TABLE @ DROP COLUMN spare, ADD COLUMN spare int DEFAULT 7")
+    t.agrees()
+    t.there("ALTER TABLE @ DROP COLUMN note, ADD COLUMN note text")
+    stops(t, "the dropped note")
+    assert t.here("SELECT count(note) FROM @_v") == [[2]]
+    t.here("ALTER MATERIALIZED VIEW @_v SET PROTECTED OFF")
+    follows_without_guard(t)
+
+
+def narrowed_under_a_refresh(t):
+    t.there("CREATE TABLE @ (id int PRIMARY KEY, note text, n int); INSERT INTO @ VALUES (1, 'a'), (2, 'b')")
+    t.begin()
+    t.here("CREATE VIEW @_p AS SELECT note FROM @")
+    t.here("CREATE MATERIALIZED VIEW @_v PROTECTED AS SELECT * FROM @_p REFRESH EVERY 1h")
+    t.there("ALTER TABLE @ DROP COLUMN note; UPDATE @ SET n = 1")
+    t.agrees("SELECT id, n FROM @ ORDER BY id")
+    t.there("ALTER TABLE @ ADD COLUMN note text")
+    stops(t, "the dropped note")
+
+
 def overwritten(t):
     t.there("CREATE TABLE @ (id int PRIMARY KEY)")
     t.here("CREATE TABLE @ (id INTEGER PRIMARY KEY) PROTECTED")
@@ -185,4 +259,26 @@ def overwritten(t):
 
 
 def test_protected_mirrors_stop_before_they_lose_data():
-    side_by_side(truncated, rekeyed, under_a_protected_view, rekeyed_under_a_view, narrowed, overwritten)
+    side_by_side(truncated, rekeyed, under_a_protected_view, rekeyed_under_a_view, narrowed, overwritten,
+                 replaced_under_a_view, narrowed_under_a_refresh)
+
+
+def test_protected_mirror_names_no_hidden_view_to_a_limited_key():
+    with LogicalPostgres() as postgres:
+        with Server(env=keys_variable() | settings(None, pg=postgres.url) | {"WEIR_ALERTS_EVERY": "100ms"}) as server:
+            t, shop = Case(postgres, Client(server, "ops"), "shop_items"), Client(server, "shop_admin")
+            t.there("CREATE TABLE @ (id int PRIMARY KEY); INSERT INTO @ VALUES (1)")
+            t.begin()
+            t.here("CREATE TABLE other (id INTEGER PRIMARY KEY)")
+            t.here("CREATE MATERIALIZED VIEW hidden_v PROTECTED AS SELECT a.id FROM @ a JOIN other b ON a.id = b.id")
+            shop.sql("CREATE MATERIALIZED VIEW shop_r AS SELECT id FROM shop_items REFRESH EVERY 1h")
+            t.there("TRUNCATE @")
+            t.is_in("stopped", "hidden_v is protected")
+            becomes(lambda: "hidden_v" in str(t.here("SELECT * FROM sys.alerts")), True, "the alert")
+            tables = ["shop_items", "shop_r", "sys.sources", "sys.source_tables", "sys.source_errors", "sys.alerts",
+                      "sys.streams", "sys.views", "sys.protected"]
+            for statement in ("REFRESH MATERIALIZED VIEW shop_r", "SHOW SOURCES", "DELETE FROM shop_items WHERE true",
+                              *(f"SELECT * FROM {table}" for table in tables)):
+                assert "hidden_v" not in shop.attempt(statement)[1], statement
+            for path in ("/v1/streams", "/v1/streams/shop_items", "/v1/views", "/v1/cluster"):
+                assert "hidden_v" not in shop.ask("GET", path)[1], path

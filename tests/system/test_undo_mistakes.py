@@ -12,6 +12,7 @@ from kafka_port import Wire, kafka_address
 from networks import Listener
 from targets import becomes, settings
 from test_kafka_produce import batch, delete_records, produce, retried
+from test_keys import Client, keys_variable
 from test_postgres_port import PostgresServer, connect
 from test_undo import START, Gate, assert_sound, run, send
 from three_nodes import PATIENCE, Cluster
@@ -279,3 +280,23 @@ def test_undo_appends_once_although_it_is_interrupted():
         assert server.sql('SELECT n FROM "s.set-aside-by-undo"') == [["five"]]
         send(server, "s", ['{"n":6}'])
         assert_sound(server)
+
+
+def test_undo_needs_an_admin_who_is_not_limited():
+    with Vault() as vault, Server(env=vault.env | keys_variable()) as server:
+        ops, shop = Client(server, "ops"), Client(server, "shop_admin")
+        wait_for_state(ops, "running")
+        for name in ("shop_orders", "secret"):
+            run(ops, f"CREATE STREAM {name} (id TEXT)", f"INSERT INTO {name} VALUES ('a')", f"DROP STREAM {name}")
+        for key, name in (("shop_admin", "shop_orders"), ("shop_admin", "secret"), ("analyst", "shop_orders")):
+            vault.env["WEIR_API_KEY"] = key
+            for words in ([], ["--dry-run"], ["--cancel"], ["--as", "shop_copy"]):
+                said, restored = vault.undo(server, name, *words, code=4)
+                assert f"({key})" in said and "DROP" not in said and not restored, said
+        assert ops.sql("SELECT name FROM sys.streams") == []
+        vault.env["WEIR_API_KEY"] = "ops"
+        for name in ("shop_orders", "secret"):
+            vault.undo(server, name)
+        assert shop.sql("SELECT id FROM shop_orders") == [["a"]]
+        for table in ("undos", "changes", "streams"):
+            assert "secret" not in str(shop.sql(f"SELECT * FROM sys.{table}")), table
