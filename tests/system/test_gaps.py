@@ -4,10 +4,12 @@ import glob
 import json
 import os
 import signal
+import subprocess
 import threading
 
 from harness import Server, wait_for, wait_live
-from kafka_port import PATIENCE, KafkaServer, Wire, kcat
+from kafka_port import FETCH, PATIENCE, KafkaServer, Wire, kcat, one_partition, pack
+from neighbours import program
 from targets import Folder, PostgresTarget, Receiver, becomes, settings, workers_of
 from test_doctor import diagnosis
 from test_kafka_produce import batch, produce
@@ -129,11 +131,31 @@ def test_gaps_a_fetch_skips_batches_that_have_nothing_from_its_offset_on():
             assert wire.fetch("t", offset, bytes_max=1) == (0, 57, [wanted])
         server.sql("DELETE FROM t WHERE _offset >= 30")
         assert wire.fetch("t", 0) == (0, 57, [range(10, 13)])
-        assert wire.fetch("t", 13) == (0, 57, [range(13, 13)])
+        assert wire.fetch("t", 13) == (0, 57, [range(56, 57)])  # a marker
         assert kcat(server.kafka, "-C", "-t", "t", "-o", "13", "-e", "-q", "-X", "check.crcs=true") == b""
-        wire.send_fetch("t", 13, wait_ms=30_000)  # the empty batch is no reason to answer early
+        wire.send_fetch("t", 13, wait_ms=30_000)  # the marker is no reason to answer early
         topic.send([1])
         assert wire.fetched() == (0, 58, [range(57, 58)])
+
+
+def test_gaps_at_the_end_are_sent_in_a_form_that_each_client_skips():
+    def old_fetch(client_id):
+        with contextlib.closing(Wire(server.kafka)) as wire:
+            partitions = one_partition("t", pack("iqi", 0, 1, 1000))
+            wire.socket.sendall(pack("B", pack("hhiSiiiibA", FETCH, 4, 1, client_id, -1, 0, 1, 1000, 0, partitions)))
+            return wire.receive("i[S[ihqq[qq]B]]")[1][0][1][0][-1]
+
+    with KafkaServer() as server:
+        Topic(server).send(range(5))
+        server.sql("DELETE FROM t WHERE _offset > 0")
+        for level in "read_committed", "read_uncommitted":
+            # librdkafka doubles its fetch size after each response that seems cut off, and fails at 1 GiB.
+            done = subprocess.run([program("kcat", "kcat"), "-b", server.kafka, "-C", "-t", "t", "-o", "1", "-e",
+                                   "-d", "fetch", "-X", "isolation.level=" + level, "-X", "fetch.wait.max.ms=10"],
+                                  capture_output=True, timeout=PATIENCE, check=True)
+            assert done.stdout == b"" and b"at offset 5: exiting" in done.stderr, done
+            assert b"Increasing max fetch bytes" not in done.stderr
+        assert len(old_fetch("other")) == 61 and old_fetch("kafka-python-2.0.2") == b""  # a header alone, and nothing
 
 
 def test_gaps_column_files_are_made_again_without_removed_values():

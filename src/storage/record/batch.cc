@@ -348,6 +348,18 @@ std::string empty_batch(std::int64_t from, std::int64_t to, std::int32_t leader_
     return batch;
 }
 
+std::string marker_batch(std::int64_t offset, std::int32_t leader_epoch) {
+    constexpr std::string_view key("\0\0\0\1", 4);        // version 0, commit
+    constexpr std::string_view value("\0\0\0\0\0\0", 6);  // version 0, coordinator epoch 0
+    BatchBuilder builder;
+    builder.add(0, key, value);
+    std::string batch(builder.finish(offset, leader_epoch));
+    BatchHeader header = header_in(batch);
+    header.attributes = static_cast<std::int16_t>(transactional_bit | control_bit);
+    put_header(header, batch);
+    return batch;
+}
+
 void extend_batch(std::string& batch, std::int64_t to) {
     BatchHeader header = header_in(batch);
     CHECK(to > header.base_offset && to - header.base_offset <= INT32_MAX);

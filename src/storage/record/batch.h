@@ -154,6 +154,8 @@ struct Record {
 Result<std::string> filter_batch(const BatchView& batch, const std::function<bool(const Record&)>& keeps);
 // One without records for the offsets from `from` up to `to`, at most INT32_MAX of them.
 std::string empty_batch(std::int64_t from, std::int64_t to, std::int32_t leader_epoch);
+// A control batch with the commit marker of no producer. Consumers move past its offset, and deliver nothing.
+std::string marker_batch(std::int64_t offset, std::int32_t leader_epoch);
 // Its range of offsets ends before `to` from now on. The CRC follows.
 void extend_batch(std::string& batch, std::int64_t to);
 

@@ -13,7 +13,7 @@
 namespace weir::kafka {
 namespace {
 
-constexpr std::int16_t first_fetch_with_zstd = 10, first_fetch_by_id = 13;
+constexpr std::int16_t first_fetch_with_zstd = 10, first_fetch_with_markers = 11, first_fetch_by_id = 13;
 constexpr std::size_t copied_records_bytes_max = 64 * limits::kib;  // more get a write of their own
 
 // Earlier versions stored a whole HTTP request as one batch, which can be more than a client takes.
@@ -50,12 +50,19 @@ Result<bool> has_record_from(const record::BatchView& batch, std::int64_t offset
 struct BatchLimit {
     std::size_t bytes = 0;
     bool takes_one = false;  // however large it is, so that a consumer always advances (KIP-74)
-    bool takes_zstd = false;
+    const RequestHeader& request;
 };
 
-// Leaves out batches that have nothing for the consumer: KafkaJS and sarama would ask for the same offset for ever. If
-// there are only such batches, an empty one takes the consumer to the end.
-// Returns the bytes that count against the limits, which those of the empty batch do not.
+// Moves a consumer across a gap at the end of a partition. librdkafka mistakes an empty batch for a record that is too
+// large, and fails after about ten. Some clients with older requests would deliver a marker as a record.
+std::string batch_across_gap(std::int64_t from, std::int64_t to, std::int32_t epoch, const RequestHeader& request) {
+    if (request.version >= first_fetch_with_markers) return record::marker_batch(to - 1, epoch);
+    if (request.client_id == "kafka-python-2.0.2") return {};  // it fails on both, so it waits for the next record
+    return record::empty_batch(from, std::min<std::int64_t>(to, from + INT32_MAX), epoch);
+}
+
+// Leaves out batches that have nothing for the consumer: KafkaJS and sarama would ask for the same offset for ever.
+// Returns the bytes that count against the limits, which those of batch_across_gap() do not.
 Result<std::size_t> append_batches(Tables& tables, const query::StoredPartition& stored, const BatchLimit& limit,
                                    Fetch::Partition& into) {
     log::ReadRange range;
@@ -66,8 +73,7 @@ Result<std::size_t> append_batches(Tables& tables, const query::StoredPartition&
     for (std::int32_t epoch = -1; into.records.empty() || into.records.size() < limit.bytes;) {
         const auto bytes = TRY(batches->next());
         if (!bytes && into.records.empty()) {
-            const std::int64_t end = std::min<std::int64_t>(stored.bound.end_offset, into.offset + INT32_MAX);
-            into.records = record::empty_batch(into.offset, end, epoch);
+            into.records = batch_across_gap(into.offset, stored.bound.end_offset, epoch, limit.request);
             return std::size_t{0};
         }
         if (!bytes) break;
@@ -80,7 +86,8 @@ Result<std::size_t> append_batches(Tables& tables, const query::StoredPartition&
             into.records = TRY(slice_of(batch, into.offset, std::max(limit.bytes, limits::mib)));
             break;
         }
-        if (batch.codec() == record::Codec::zstd && !record::is_server_compressed(batch) && !limit.takes_zstd) {
+        if (batch.codec() == record::Codec::zstd && !record::is_server_compressed(batch) &&
+            limit.request.version < first_fetch_with_zstd) {
             if (into.records.empty()) into.code = Code::unsupported_compression_type;
             break;
         }
@@ -144,7 +151,7 @@ Fetch::Found Fetch::read(Tables& tables, std::size_t budget_bytes) {
             } else if (stored && partition.offset < partition.end_offset && budget_bytes > 0) {
                 const std::size_t own_limit = std::min<std::size_t>(
                     limit - std::min(limit, bytes), static_cast<std::size_t>(std::max(partition.bytes_max, 0)));
-                const BatchLimit batch_limit{own_limit, bytes == 0, call->header.version >= first_fetch_with_zstd};
+                const BatchLimit batch_limit{own_limit, bytes == 0, call->header};
                 Result<std::size_t> counted = std::size_t{0};
                 if (own_limit > 0 || bytes == 0)
                     counted =
