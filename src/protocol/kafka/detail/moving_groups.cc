@@ -9,8 +9,8 @@
 namespace weir::kafka {
 namespace {
 
-// A group that has to wait hears so soon, because its heartbeats wait behind the request. A slow source gets longer, or
-// each of its answers would come too late.
+// Retries end early, because the client's heartbeats are queued behind its request. A single answer may take longer,
+// so that a slow source can still succeed.
 constexpr std::int64_t position_retries_us = 2'000'000, position_answer_us = 20'000'000;
 
 struct PositionRequest {
@@ -34,7 +34,8 @@ struct PositionRequest {
         if (answer.revision == 1 && waited_us < position_answer_us) return broker.soon(*this);
         broker.propose(log::ObjectDrop{catalog::connector_state_kind, name}, [](LogIndex, const Status&) {});
         const bool is_copied = answer.revision > 1 && answer.text.empty();
-        is_copied || waited_us >= position_retries_us ? done(is_copied) : send();
+        if (is_copied || waited_us >= position_retries_us) return done(is_copied);
+        send();
     }
 };
 

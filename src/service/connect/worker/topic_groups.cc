@@ -51,7 +51,7 @@ Result<TopicGroups::Local> TopicGroups::read_local(const std::string& group) con
     return local;
 }
 
-// A position is never stored beyond the copy, where a consumer would find it out of range and start anew.
+// A position is never stored beyond the copy, where a consumer would find it out of range and reset it.
 Result<MovingGroup> TopicGroups::copy_position(const std::string& group, const Local& local) {
     MovingGroup found{group};
     const auto positions = TRY(cluster_.positions(group));

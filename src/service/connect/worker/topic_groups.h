@@ -17,7 +17,7 @@ namespace weir::connect {
 
 class TopicGroups {
   public:
-    // All outlive it.
+    // The arguments must outlive this object.
     TopicGroups(Job& job, target::KafkaCluster& cluster, const TopicCopies& copies)
         : job_(job), cluster_(cluster), copies_(copies) {}
 

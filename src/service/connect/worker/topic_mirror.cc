@@ -102,7 +102,8 @@ class TopicMirror {
 
     std::int64_t now_us() const { return job_.clock.monotonic_us(); }
 
-    // Follows the registry and the topics. With many of them, it takes a tenth of the time.
+    // Follows the registry and the topics. The pause grows with their number, so that listing takes at most 10% of a
+    // run.
     Status look() {
         const std::int64_t began_us = now_us();
         TRY(schemas_.import());
@@ -422,7 +423,7 @@ class TopicMirror {
         return job_.save(verification_part, encode_verification(comparison_->found));
     }
 
-    // The lag of a topic that is being read is no difference. What the source will never copy is one.
+    // Records that are not copied yet count as unchecked. Those that will never be copied count as missing.
     void note_uncopied(Verification& found) const {
         for (const auto& [name, copy] : copies_) {
             const std::int64_t lag = lag_of_copy(copy);

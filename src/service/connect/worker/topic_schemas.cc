@@ -10,7 +10,7 @@ namespace weir::connect {
 namespace {
 
 constexpr std::size_t registry_answer_bytes_max = 16 * limits::mib, used_ids_max = 100'000;
-// Other binary data can begin like an id. A number that is further above the known ones is not worth a whole import.
+// Other binary data can begin like an id. An id that is further above the known ones starts no full import.
 constexpr std::int64_t likely_new_ids = 1000;
 
 std::string registry_member(const Json& object, const char* name) {
