@@ -27,7 +27,9 @@ inline int feed_schema(schemas::Type type, const std::uint8_t* data, std::size_t
     (void)schema.cannot_read(schema);
     (void)schemas::resolve(schema.graph(), schema.graph(), true);
     std::string json;
-    if (!schema.to_json(value, json)) return 0;
+    const bool is_valid = schema.check(value, json).has_value();
+    require(schema.to_json(value, json).has_value() == is_valid);
+    if (!is_valid) return 0;
     const bool is_json = schemas::JsonTree().parse(json).has_value();
     require(is_json || type == schemas::Type::json);
     if (is_json) (void)schema.validate(json);

@@ -25,6 +25,8 @@ inline std::int32_t schema_id_of(std::string_view value) {
     return id;
 }
 
+enum class Decoding : std::uint8_t { fine, no_schema, invalid };
+
 class RegisteredSchemas {
   public:
     virtual ~RegisteredSchemas() = default;
@@ -35,6 +37,9 @@ class RegisteredSchemas {
     // Errors: not_found (no id, or none of this subject), invalid_argument, too_large.
     virtual Status to_json(std::string_view value, std::int32_t partition, std::int64_t offset,
                            std::string& json) const = 0;
+
+    // Says whether to_json() would decode a value that has an id and arrives now, at a lower cost.
+    virtual Decoding check(std::string_view value, std::string& scratch) const = 0;
 
     // Whether the id that `value` begins with is a version of the subject now.
     virtual bool has_version(std::string_view value) const = 0;
@@ -51,12 +56,9 @@ class RegisteredSchemas {
 };
 
 // `fine`: also a value that names no schema, such as a small big-endian integer. `schemas` may be null.
-enum class Decoding : std::uint8_t { fine, no_schema, invalid };
 inline Decoding try_decoding(const RegisteredSchemas* schemas, std::string_view value, std::string& scratch) {
     if (!has_schema_id(value) || schema_id_of(value) <= 0) return Decoding::fine;
-    if (schemas == nullptr) return Decoding::no_schema;
-    const Status decoded = schemas->to_json(value, -1, 0, scratch);
-    return decoded ? Decoding::fine : decoded.error().code == Errc::not_found ? Decoding::no_schema : Decoding::invalid;
+    return schemas == nullptr ? Decoding::no_schema : schemas->check(value, scratch);
 }
 
 }  // namespace weir::record

@@ -32,6 +32,11 @@ std::optional<Type> parse_type(std::string_view name) {
 struct Schema::Model {
     std::variant<AvroSchema, JsonSchema, ProtobufSchema> parsed;  // in the order of Type
     std::size_t text_bytes = 0;                                   // with its imports
+
+    // Nulls and defaults take no bytes, so a few bytes could otherwise cost as much as the largest event.
+    std::size_t json_bytes_max(std::string_view body) const {
+        return std::min(limits::event_bytes_max, 4 * limits::kib + 2 * text_bytes + 128 * body.size());
+    }
 };
 
 Schema::Schema(std::unique_ptr<const Model> model) : model_(std::move(model)) {}
@@ -76,13 +81,17 @@ TypeGraph Schema::graph() const {
 }
 
 Status Schema::to_json(std::string_view body, std::string& json) const {
-    // Nulls and defaults take no bytes, so a few bytes could otherwise cost as much as the largest event.
-    JsonOutput out(json,
-                   std::min(limits::event_bytes_max, 4 * limits::kib + 2 * model_->text_bytes + 128 * body.size()));
+    JsonOutput out(json, model_->json_bytes_max(body));
     if (const auto* avro = std::get_if<AvroSchema>(&model_->parsed)) return read_avro(*avro, body, out);
     if (const auto* proto = std::get_if<ProtobufSchema>(&model_->parsed)) return read_protobuf(*proto, body, out);
     json.assign(body);
     return {};
+}
+
+Status Schema::check(std::string_view body, std::string& scratch) const {
+    const auto* avro = std::get_if<AvroSchema>(&model_->parsed);
+    if (avro != nullptr && fits_avro(*avro, body, JsonEstimate(model_->json_bytes_max(body)))) return {};
+    return to_json(body, scratch);
 }
 
 Status Schema::validate(std::string_view json) const {

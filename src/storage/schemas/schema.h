@@ -83,6 +83,8 @@ class Schema {
     // again and again, so another mapping needs a new Mapping. A JSON body is copied unchecked.
     // Errors: invalid_argument, with the path of the fault; too_large.
     Status to_json(std::string_view body, std::string& json) const;
+    // Returns what to_json() would. A valid Avro value is usually checked without writing its JSON.
+    Status check(std::string_view body, std::string& scratch) const;
     // Of a JSON Schema; the others accept everything. `json` is valid JSON. Errors: invalid_argument, with the path.
     Status validate(std::string_view json) const;
 

@@ -33,6 +33,14 @@ class StreamSchemas final : public record::RegisteredSchemas {
         return {};
     }
 
+    record::Decoding check(std::string_view value, std::string& scratch) const override {
+        const auto at = versions_.find(record::schema_id_of(value));
+        if (at == versions_.end()) return record::Decoding::no_schema;
+        const Result<const Schema*> schema = at->second.compiled();
+        const bool is_valid = schema && schema.value()->check(value.substr(1 + sizeof(be32)), scratch);
+        return is_valid ? record::Decoding::fine : record::Decoding::invalid;
+    }
+
     bool has_version(std::string_view value) const override {
         const auto at = versions_.find(record::schema_id_of(value));
         return at != versions_.end() && !at->second.stored.is_retired;

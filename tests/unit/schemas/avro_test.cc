@@ -1,4 +1,5 @@
 // tests/system/test_schemas.py also compares the reader with Apache's library, on random schemas.
+#include "record/json_string.h"
 #include "unit/schemas/compiled.h"
 
 #include <catch2/catch_test_macros.hpp>
@@ -45,6 +46,19 @@ TEST_CASE("Avro: values become JSON") {
     f(decimal, "\x02\xFF", "-0.01");
     f(decimal, "\0"s, "0.00");
     f(avro_field(R"(["null","R"])"), "\x02\0"s, R"({"a":{"a":null}})");
+}
+
+TEST_CASE("Avro: each byte of a string is escaped or refused at each position") {
+    const auto schema = compiled(Type::avro, R"("string")");
+    for (std::size_t at = 0; at < 19; ++at) {
+        for (int byte = 0; byte < 256; ++byte) {
+            std::string text(19, 'a'), want;
+            text[at] = static_cast<char>(byte);
+            record::append_json_string(text, want);
+            const std::string body = static_cast<char>(2 * text.size()) + text;
+            CHECK_THAT(decoded(*schema, body), ContainsSubstring(byte < 0x80 ? want : "not UTF-8"));
+        }
+    }
 }
 
 TEST_CASE("Avro: a faulty value is refused with its path") {

@@ -31,7 +31,9 @@ inline std::string refusal(Type type, const std::string& text) {
 // The JSON, or the error.
 inline std::string decoded(const Schema& schema, const std::string& body) {
     std::string json;
+    const bool is_valid = schema.check(body, json).has_value();
     const Status status = schema.to_json(body, json);
+    if (status.has_value() != is_valid) return "check() and to_json() disagree";
     return status ? json : status.error().detail;
 }
 

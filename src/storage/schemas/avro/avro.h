@@ -77,6 +77,7 @@ Result<AvroSchema> parse_avro(const Source& source);
 std::vector<Field> fields_of(const AvroSchema& schema);
 TypeGraph graph_of(const AvroSchema& schema);
 Status read_avro(const AvroSchema& schema, std::string_view body, JsonOutput& out);
+bool fits_avro(const AvroSchema& schema, std::string_view body, JsonEstimate out);
 void compare(const AvroSchema& reader, const AvroSchema& writer, Findings& findings);
 
 }  // namespace weir::schemas

@@ -10,9 +10,10 @@
 namespace weir::schemas {
 namespace {
 
+template <class Output>
 class AvroReader {
   public:
-    AvroReader(const AvroSchema& schema, std::string_view body, JsonOutput& out)
+    AvroReader(const AvroSchema& schema, std::string_view body, Output& out)
         : schema_(schema), rest_(body), out_(out) {}
 
     bool read() {
@@ -149,13 +150,17 @@ class AvroReader {
 
     const AvroSchema& schema_;
     std::string_view rest_;
-    JsonOutput& out_;
+    Output& out_;
 };
 
 }  // namespace
 
 Status read_avro(const AvroSchema& schema, std::string_view body, JsonOutput& out) {
     return out.finish(AvroReader(schema, body, out).read());
+}
+
+bool fits_avro(const AvroSchema& schema, std::string_view body, JsonEstimate out) {
+    return AvroReader(schema, body, out).read() && out.has_room(0);
 }
 
 }  // namespace weir::schemas

@@ -9,6 +9,7 @@
 #include "schemas/schema.h"
 
 #include <algorithm>
+#include <cstring>
 #include <utility>
 
 namespace weir::schemas {
@@ -16,6 +17,20 @@ namespace {
 
 constexpr std::int64_t first_second = -62'167'219'200, last_second = 253'402'300'799;  // of the years 0 and 9999
 constexpr std::int64_t seconds_a_day = 86'400;
+
+// Whether the text is ASCII that needs no escape. It tests eight bytes at a time: a subtraction sets the top bit of a
+// byte that is too small.
+bool is_plain_ascii(std::string_view text) {
+    constexpr std::uint64_t each = 0x0101'0101'0101'0101;
+    std::uint64_t word = 0, found = 0;
+    if (text.size() < sizeof word)
+        return std::ranges::all_of(text, [](char c) { return c >= ' ' && c <= '~' && c != '"' && c != '\\'; });
+    for (std::size_t at = 0; at < text.size(); at += sizeof word) {
+        std::memcpy(&word, text.data() + std::min(at, text.size() - sizeof word), sizeof word);
+        found |= word | (word - each * ' ') | ((word ^ (each * '"')) - each) | ((word ^ (each * '\\')) - each);
+    }
+    return (found & (each * 0x80)) == 0;
+}
 
 }  // namespace
 
@@ -58,10 +73,13 @@ bool JsonOutput::close(char bracket) {
 
 bool JsonOutput::string(std::string_view text) {
     if (!has_room(0, text.size())) return false;
-    unsigned bits = 0;
-    for (const char c : text)
-        bits |= static_cast<unsigned char>(c);
-    if (bits >= 0x80 && !record::is_utf8(text)) return fault.set("the string is not UTF-8");
+    if (is_plain_ascii(text)) {
+        raw('"');
+        raw(text);
+        raw('"');
+        return true;
+    }
+    if (!record::is_utf8(text)) return fault.set("the string is not UTF-8");
     record::append_json_string(text, text_);
     return true;
 }
@@ -111,6 +129,11 @@ bool JsonOutput::decimal(std::string_view unscaled, std::size_t scale) {
     if (scale > 0) text_.insert(first + scale, 1, '.');
     std::reverse(text_.begin() + static_cast<std::ptrdiff_t>(first), text_.end());
     return true;
+}
+
+bool JsonEstimate::string(std::string_view text) {
+    if (is_plain_ascii(text)) return add(text.size() + 2);
+    return record::is_utf8(text) && add(text.size() * std::string_view("\\u0000").size() + 2);
 }
 
 }  // namespace weir::schemas

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/result.h"
+#include "schemas/schema.h"
 
 #include <array>
 #include <charconv>
@@ -69,6 +70,41 @@ class JsonOutput {
   private:
     std::string& text_;
     std::size_t bytes_max_;
+};
+
+// Stands in for JsonOutput to check a value. It writes nothing, and adds up an upper bound of the JSON's size, so a
+// walk that succeeds with it also succeeds with JsonOutput.
+class JsonEstimate {
+  public:
+    explicit JsonEstimate(std::size_t bytes_max) : bytes_max_(bytes_max) {}
+
+    bool has_room(std::size_t depth, std::size_t more_bytes = 0) const {
+        return depth < depth_max && bytes_ + more_bytes <= bytes_max_;
+    }
+    void raw(char /*c*/) { add(1); }
+    bool raw(std::string_view json) { return add(json.size()); }
+    bool close(char /*bracket*/) { return add(1); }
+    bool number(std::int64_t /*value*/) { return add(scalar_bytes_max); }
+    bool real(auto /*value*/) { return add(scalar_bytes_max); }
+    bool string(std::string_view text);
+    bool base64(std::string_view bytes) { return add(2 * bytes.size() + scalar_bytes_max); }
+    bool time(auto... /*parts*/) { return add(scalar_bytes_max); }
+    bool date(std::int64_t /*days*/) { return add(scalar_bytes_max); }
+    bool decimal(std::string_view unscaled, std::size_t scale) {
+        return add(3 * unscaled.size() + scale + scalar_bytes_max);
+    }
+
+    ValueFault fault;
+
+  private:
+    static constexpr std::size_t scalar_bytes_max = 32;  // a time with nanoseconds
+
+    bool add(std::size_t bytes) {
+        bytes_ += bytes;
+        return bytes_ <= bytes_max_;
+    }
+
+    std::size_t bytes_ = 0, bytes_max_;
 };
 
 }  // namespace weir::schemas
