@@ -488,11 +488,14 @@ Result<PlacedEvent> read_event(os::Disk& disk, const EventPlace& place, std::uin
     if (bound == snapshot.bounds.end() || place.offset >= bound->second.end_offset)
         return make_error(Errc::not_found, "there is no event ", name, " yet");
     if (place.offset < bound->second.start_offset)
-        return make_error(Errc::not_found, "event ", name, " was removed by RETAIN");
+        return make_error(Errc::not_found, "event ", name, " is not stored: its partition starts at offset ",
+                          bound->second.start_offset);
     const std::string partition = apply::partition_dir(place.shard_dir, place.stream, place.partition);
     auto records = TRY(PartitionRecords::open(disk, partition, bound->second, {.from_offset = place.offset}));
     const record::Record* const record = TRY(records.first_in(place.offset, place.offset + 1));
-    if (record == nullptr) return make_error(Errc::not_found, "event ", name, " was deleted, or removed by compaction");
+    if (record == nullptr)
+        return make_error(Errc::not_found, "event ", name,
+                          " was deleted or removed by compaction, or its offset was never used");
     const std::string_view value = record->value;
     const std::string journal = journal_dir(place.shard_dir, place.stream);
     auto times = TRY(AppendTimes::open(disk, journal, snapshot.journal, place.partition, place.offset));

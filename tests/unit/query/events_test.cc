@@ -357,6 +357,6 @@ TEST_CASE("one event by its place: its bytes, as many as are asked for, and when
     shard.retain(*stream, 0, 1);
     shard.cut_journal(*stream, 150);
     shard.commit();
-    CHECK(read(0, 0).error().detail == "event 0:0 was removed by RETAIN");
+    CHECK(read(0, 0).error().detail == "event 0:0 is not stored: its partition starts at offset 1");
     CHECK(must(read(0, 1)).append_time_ms == 200);
 }
