@@ -10,6 +10,7 @@ import tempfile
 
 from harness import Server
 from kafka_port import LEAVE_GROUP, KafkaServer, Wire, kcat, pack
+from sharded import Sharded
 from targets import becomes, settings
 from test_alerts import QUICK, Chat
 from test_kafka_faults import offset_of
@@ -390,3 +391,33 @@ def test_topic_mirror_alerts_while_a_topic_is_stopped():
         becomes(lambda: "stopped for t: Kafka no longer has the topic" in str(told()), True, "the alert")
         new.sql("DROP STREAM t")
         becomes(lambda: told()[-1]["state"], "resolved", "its end")
+
+
+def test_topic_mirror_logs_in_to_kafka():
+    with KafkaServer(env=api_keys(("sesame", "admin", ""))) as old, contextlib.closing(Wire(old.kafka)) as wire, \
+            tempfile.TemporaryDirectory() as folder:
+        assert wire.log_in("sesame", "sesame") == wire.create("t") == 0
+        assert old.request("POST", "/v1/streams/t/events", "[{},{}]", {"Authorization": "Bearer sesame"})[0] == 200
+        assert wire.commit("g", "t", 1) == 0
+        env = settings(folder, kafka={"url": "kafka://sesame@" + old.kafka, "secret_file": "sesame"})
+        with KafkaServer(env=env) as new, contextlib.closing(Wire(new.kafka)) as here:
+            new.sql("CREATE SOURCE old FROM kafka('t') WITH GROUPS")
+            becomes(lambda: here.committed("g"), {"t": (1, "")}, "the copy of a position")
+            new.sql("ALTER SOURCE old PROMOTE ALL")
+            assert verified(new) == ["equal", 2, 0, 0, 0]
+
+
+def test_topic_mirror_runs_in_another_shard():
+    with KafkaServer() as old, Sharded(env=settings(None, kafka="kafka://" + old.kafka)) as cluster:
+        cluster.start()
+        node = cluster.shards[0][0]
+        for topic in "t", "taken":
+            old.sql(f"CREATE STREAM {topic} {TOPIC.format(1)}")
+        send(old, "t", range(5))
+        node.sql(f"CREATE STREAM taken {TOPIC.format(1)} SHARD 0")
+        assert "needs SHARD 0" in refusal(node, "CREATE SOURCE old FROM kafka('*') WITH GROUPS SHARD 1")
+        assert "taken is skipped" in warnings(node, "CREATE SOURCE old FROM kafka('*') SHARD 1")
+        shows(node, "SELECT shard, events FROM sys.streams WHERE name = 't'", [[1, 5]])
+        assert node.post("t", "{}")[0] == 503
+        node.sql("ALTER SOURCE old PROMOTE 't'")
+        assert node.post("t", "{}")[1]["partitions"][0]["base_offset"] == 5

@@ -570,7 +570,8 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
     if (statement.verb == Change::Verb::create) {
         TRY(join_earlier_slot(parts, ask, definition));
         if (!is_held && !parts.is_trial)
-            std::ranges::move(warnings_of_target(parts, definition), std::back_inserter(changed.warnings));
+            for (std::string& warning : warnings_of_target(parts, definition))
+                if (std::ranges::count(changed.warnings, warning) == 0) changed.warnings.push_back(std::move(warning));
         std::ranges::move(warnings_of_tombstones(parts, statement), std::back_inserter(changed.warnings));
         std::ranges::move(warnings_of_rounding(parts, definition), std::back_inserter(changed.warnings));
         std::ranges::move(warnings_of_record_parts(parts, definition), std::back_inserter(changed.warnings));

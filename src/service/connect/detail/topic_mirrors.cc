@@ -150,6 +150,10 @@ std::string clash_of_topic(const std::map<std::string, std::string>& earlier, co
     return is_free ? "" : is_free.error().detail;
 }
 
+std::string skipped_topic_text(const MirroredTopic& topic) {
+    return concat("topic ", topic.name, " is skipped: ", topic.error);
+}
+
 }  // namespace
 
 bool matches_topic(const std::vector<std::string>& patterns, const std::string& topic) {
@@ -189,7 +193,7 @@ Result<std::vector<std::string>> prepare_topic_mirror(const Parts& parts, const 
         if (const Status fits = check_new_topic(parts, source, topic); !fits) topic.error = fits.error().detail;
         if (topic.error.empty()) topic.error = clash_of_topic(taken, topic.name);
         if (!topic.error.empty()) {
-            warnings.push_back(concat("topic ", topic.name, " is skipped: ", topic.error));
+            warnings.push_back(skipped_topic_text(topic));
             continue;
         }
         taken[lower_ascii(topic.name)] = topic.name;
@@ -212,7 +216,12 @@ std::vector<std::string> await_topics(const Parts& parts, const Definition& sour
         return {concat("source ", source.said.name, " was created, but is ", enum_name(progress.state), ": ",
                        progress.error)};
     if (!progress.has_begun) return {"the source is still creating its streams: see sys.source_topics"};
-    return progress.warning.empty() ? std::vector<std::string>() : std::vector{progress.warning};
+    std::vector<std::string> warnings;
+    if (!progress.warning.empty()) warnings.push_back(progress.warning);
+    // A name that another shard has is found only when the stream is created.
+    for (const MirroredTopic& topic : topics_of(*parts.catalog.snapshot()->objects, source))
+        if (topic.state == TopicState::skipped) warnings.push_back(skipped_topic_text(topic));
+    return warnings;
 }
 
 Status alter_topic_lists(sql::ChangeConnector& source, const sql::ChangeConnector& alter) {
