@@ -220,6 +220,23 @@ def test_schema_changes_a_view_stays_incomplete_when_undecoded_records_are_gone(
         has(server, "total", 0, "expired before they were decoded")
 
 
+def test_schema_changes_a_window_that_only_counts_is_warned_of_undecoded_event_times():
+    with KafkaServer() as server:
+        server.sql("CREATE STREAM t (ts TIMESTAMP) EVENT TIME ts PARTITIONS 1 ON ERROR KEEP")
+        views(server, w="window_start, count(*) AS n FROM TUMBLE(t, 1m) GROUP BY 1")
+        send(server.kafka, "t", [framed(1, varint(1_700_000_000_000))])
+        has(server, "(SELECT n FROM w)", 1, "no schema with id 1.")
+        time = field("ts", {"type": "long", "logicalType": "timestamp-millis"})
+        assert register(server, "t-value", record(time)) == 1
+        server.sql("ALTER STREAM t DECODE AGAIN")
+        server.sql("ALTER MATERIALIZED VIEW w REBUILD")
+        settled(server)
+        register(server, "t-value", record(time, field("n", "int", default=0)))
+        has(server, "(SELECT n FROM w)", 1, "wrong window")
+        server.sql("ALTER STREAM t ACCEPT SCHEMA CHANGES")
+        has(server, "(SELECT n FROM w)", 1)
+
+
 def test_schema_changes_all_nodes_decode_again_at_the_same_entry():
     with Cluster(env={"WEIR_KAFKA_LISTEN": "127.0.0.1:0"}) as cluster:
         cluster.start()

@@ -92,9 +92,10 @@ struct StoredSchema {
 
 // A column that cannot read its field in a later version of the subject (schema_columns.h).
 struct ColumnMisfit {
-    // The last three are always `mended`. `member` is of format 6 (early_misfits.h). The flows of `undecoded` have read
-    // records before DECODE AGAIN, and those of `expired` have read undecoded records that are gone.
-    enum class Kind : std::uint8_t { type, path, member, undecoded, expired };
+    // The last four are always `mended`. `member` is of format 6 (early_misfits.h). The flows of `undecoded` have read
+    // records before DECODE AGAIN, and those of `expired` have read undecoded records that are gone. `unplaced` has no
+    // flows, and lasts until it is accepted: undecoded records were stored without their event time or dedup key.
+    enum class Kind : std::uint8_t { type, path, member, undecoded, expired, unplaced };
     // `waiting` is tried again after a build. `mended` fits by now, but `flows` may have missed values until then.
     enum class State : std::uint8_t { waiting, blocked, mended };
     std::uint32_t column = 0;  // its number

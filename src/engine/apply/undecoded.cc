@@ -51,6 +51,12 @@ void mark_readers_of_values(const Definitions& present, const record::Stream& st
         for (const ObjectId flow : readers_of_column(present, stream, column.name))
             if (skipped.insert(flow).second) misfit.flows.push_back(flow);
         if (!misfit.flows.empty()) binding.misfits.push_back(std::move(misfit));
+        if (affects_all_readers(stream.schema, column) &&
+            std::ranges::count(binding.misfits, ColumnMisfit::Kind::unplaced, &ColumnMisfit::kind) == 0)
+            binding.misfits.push_back({.column = column.number,
+                                       .kind = ColumnMisfit::Kind::unplaced,
+                                       .state = ColumnMisfit::State::mended,
+                                       .since_ms = since_ms});
     }
 }
 
@@ -70,6 +76,11 @@ std::vector<std::string> subjects_of_undecoded(const StreamBinding& binding, con
 }
 
 }  // namespace
+
+bool affects_all_readers(const record::Schema& schema, const record::Column& column) {
+    const int index = schema.column(column.name);
+    return index == schema.event_time || index == schema.event_clock || std::ranges::count(schema.dedup_key, index) > 0;
+}
 
 UndecodedCause cause_of(const Undecoded& records, const StreamBinding& binding, const ObjectMap& objects) {
     if (records.is_invalid) return UndecodedCause::invalid;

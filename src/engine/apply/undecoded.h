@@ -15,6 +15,9 @@ namespace weir::apply {
 
 constexpr std::size_t undecoded_ids_max = 100;  // of one stream. Records with further ids are counted together
 
+// Windows, last() and deduplication use these columns, even if a reader does not name them.
+bool affects_all_readers(const record::Schema& schema, const record::Column& column);
+
 enum class UndecodedCause : std::uint8_t { unknown_id, late_schema, other_subject, invalid };
 constexpr auto enum_names(UndecodedCause /*unused*/) {
     return std::array{"unknown_id", "late_schema", "other_subject", "invalid"};

@@ -51,11 +51,22 @@ std::string renamed_member_text(const ColumnMisfit& misfit, const std::string& s
                   read(misfit.obstacle), ")");
 }
 
+std::string unplaced_text(const record::Stream& stream, const record::Column& column) {
+    return concat("some records of ", stream.name, " could not be decoded on arrival, when column ", column.name,
+                  " is read for the event time or the dedup key. They may be in the wrong window or stored twice, and "
+                  "a rebuild does not change that. To keep the results, run ",
+                  accept_statement(stream));
+}
+
 void add_misfit_faults(const apply::Definitions& present, const record::Stream& stream, const std::string& subject,
                        const ColumnMisfit& misfit, std::vector<Fault>& faults) {
     const int index = stream.schema.numbered(misfit.column);
     if (index < 0) return;
     const record::Column& column = stream.schema.columns[static_cast<std::size_t>(index)];
+    if (misfit.kind == ColumnMisfit::Kind::unplaced) {
+        faults.push_back(lost_column(stream.name, "", misfit.since_ms, unplaced_text(stream, column)));
+        return;
+    }
     const std::string change = schema_change_text(misfit, subject, concat(column.name, " of ", stream.name));
     if (misfit.state != ColumnMisfit::State::mended) {
         faults.push_back(lost_column(stream.name, column.name, misfit.since_ms,
@@ -126,15 +137,10 @@ void add_undecoded_faults(const apply::Definitions& present, const record::Strea
     const std::string why = undecoded_text(present, stream, binding);
     for (const record::Column& column : stream.schema.columns) {
         if (!column.needs_value()) continue;
-        faults.push_back(is_note ? Fault{.relation = stream.name, .why = why, .column = column.name}
-                                 : lost_column(stream.name, column.name, binding.undecoded[0].since_ms, why));
+        const std::string lost = apply::affects_all_readers(stream.schema, column) ? "" : column.name;
+        faults.push_back(is_note && !lost.empty() ? Fault{.relation = stream.name, .why = why, .column = column.name}
+                                                  : lost_column(stream.name, lost, binding.undecoded[0].since_ms, why));
     }
-}
-
-// Windows, last() and deduplication use these columns, even if a reader does not name them.
-bool affects_all_readers(const record::Schema& schema, const record::Column& column) {
-    const int index = schema.column(column.name);
-    return index == schema.event_time || index == schema.event_clock || std::ranges::count(schema.dedup_key, index) > 0;
 }
 
 bool hides_a_field(const record::Schema& schema) {
@@ -170,7 +176,7 @@ bool SchemaFaults::holds_for(const apply::Definitions& present) const {
 
 void SchemaFaults::add_changes(const record::StreamPtr& stream, std::vector<apply::SchemaChange> changes) {
     for (const record::Column& column : stream->schema.columns) {
-        const std::string lost = affects_all_readers(stream->schema, column) ? "" : column.name;
+        const std::string lost = apply::affects_all_readers(stream->schema, column) ? "" : column.name;
         const auto is_its_misfit = [&](const Fault& one) { return one.relation == stream->name && one.column == lost; };
         const apply::MissedChange missed =
             apply::missed_change(changes, {{.column = &column}}, stream->schema.keeps_all());

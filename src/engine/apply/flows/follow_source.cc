@@ -125,8 +125,9 @@ Status Applier::Flows::follow_schema(Stream& stream, std::int64_t append_ms) {
         }
         std::erase_if(misfit.flows, [this](ObjectId flow) { return !self_.views_.contains(flow); });
     }
-    std::erase_if(binding.misfits,
-                  [](const ColumnMisfit& one) { return one.state == MisfitState::mended && one.flows.empty(); });
+    std::erase_if(binding.misfits, [](const ColumnMisfit& one) {
+        return one.state == MisfitState::mended && one.flows.empty() && one.kind != ColumnMisfit::Kind::unplaced;
+    });
     if (binding.misfits == StreamBinding::of(before.get()).misfits) return {};
     return self_.change_objects(self_.objects_.put({name.first, name.second, binding.body()}, append_ms));
 }
