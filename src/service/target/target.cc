@@ -40,7 +40,7 @@ System system_of(Kind kind, FileFormat format, bool replaces_files = false) {
                     test_redis,
                     {.stores_position = true, .rows_max = 1'000, .bytes_max = 1 << 20, .has_transactions = true}};
         case Kind::webhook:
-            return {webhook_target, test_webhook, {.repeats_ranges = true, .rows_max = 1'000, .bytes_max = 512 << 10}};
+            return {webhook_target, test_webhook, {.rows_max = 1'000, .bytes_max = 512 << 10}};
         case Kind::kafka:
             return {kafka_target, test_kafka, {}};
         case Kind::clickhouse:
