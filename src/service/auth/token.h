@@ -31,8 +31,8 @@ struct Grant {
     };
     struct Fixed {
         std::string name, value;
-        bool is_list =
-            false;  // `value` is a JSON array. A token does not carry this, because its digests cover the types
+        // `value` is a JSON array. A token does not carry this, because its digests cover the types.
+        bool is_list = false;
     };
 
     std::string key;  // its name

@@ -50,7 +50,7 @@ struct Declared {
     // Returns the ALTER that makes a sink or source as another CREATE defines it, wherever that starts: "" if it needs
     // none, and nothing if none can. An alert has no such function.
     std::function<std::optional<std::string>(const sql::ChangeConnector&)> alteration = {};
-    // Of a source: what CREATE warns of, each after the name of the flow, sink or source that it creates.
+    // A source's warnings. Each is paired with the name of the flow, sink or source whose CREATE shows it.
     std::vector<std::pair<std::string, std::string>> warnings = {};
 };
 

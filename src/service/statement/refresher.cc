@@ -48,7 +48,7 @@ struct ScheduledView {
     apply::RefreshState state;
     std::set<ObjectId> inputs, input_views, upstream;
     bool reads_a_build = false;
-    std::string circumstances;          // all but rows that its result or its health depends on
+    std::string circumstances;          // what its result and health depend on, apart from its inputs' rows
     std::shared_ptr<InputWatch> watch;  // null: its rows may be outdated
     std::int64_t next_ms = 0;           // no run begins earlier, unless it is asked for
     std::int64_t due_ms = not_due_ms;   // since when it has needed a run
@@ -58,7 +58,7 @@ struct ScheduledView {
 struct RunningRefresh {
     log::Refresh head;  // without the result
     std::atomic<bool> is_wanted = true, has_ended = false;
-    // The run's thread has these until it has ended.
+    // Only the run's thread may use these until `has_ended` is set.
     bool is_applied = false, is_volatile = false;
     std::int64_t rest_ms = 0;
 };
@@ -125,7 +125,7 @@ class Refresher::Schedule {
                (run.began >= view->second.state.barrier || run.began == view->second.state.began);
     }
 
-    // ---- What there is
+    // ---- The views and their inputs
 
     void follow_catalog() {
         auto present = context_.catalog.snapshot();
@@ -164,7 +164,7 @@ class Refresher::Schedule {
         return true;
     }
 
-    // `flows` has each before its sources.
+    // In `flows`, each flow comes before its sources.
     void find_inputs(ScheduledView& view, const std::vector<apply::ViewPtr>& flows, std::uint32_t plain_views) const {
         const catalog::HealthReport::Ptr health = context_.catalog.health();
         std::string circumstances = concat(plain_views);
@@ -230,7 +230,7 @@ class Refresher::Schedule {
             const apply::LastRemoval last = parts_.own_shard.last_removal(input);
             return last.is_waiting || last.has_waiting_letters;
         };
-        // Only once, or an input that is always due would keep its readers from running.
+        // An input that is due runs first, but only once. Otherwise one that is always due would starve its readers.
         const auto goes_first = [&](ObjectId input) {
             const auto other = views_.find(input);
             return other != views_.end() && other->second.due_ms != not_due_ms &&

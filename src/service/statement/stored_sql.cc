@@ -14,7 +14,8 @@
 namespace weir::statement {
 namespace {
 
-// The meanings count, so that a text that is dropped and created again with another meaning revives no token.
+// The digest includes what the names refer to. So old tokens stay invalid if the same text is created again and then
+// reads other columns.
 os::Digest new_token_digest(const apply::StoredSql& object) {
     std::vector<std::string> meanings;
     meanings.reserve(object.texts.size());

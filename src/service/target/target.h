@@ -181,7 +181,7 @@ class Target {
     virtual Status atomically(const std::function<Status()>& work) { return work(); }
     // A run may continue the pass of the run before it, unless this text has changed, as it does with a new table.
     virtual std::string identity() const { return {}; }
-    // Or unless this has fallen, as it does with a restore. It is of the newest keyed row that the target has.
+    // The number of the target's newest keyed row. If it has fallen, as after a restore, a run begins a new pass.
     virtual WriteNumber newest_write() const { return {}; }
     // True: it renames its columns where it can, and warning() names the others (column_names.h).
     virtual bool follows_names() const { return false; }
@@ -215,7 +215,8 @@ class Target {
     // With Traits::finds_missing, for a stream. Whether the table has lost one of these events, which it once had.
     // False also means that it cannot tell.
     virtual Result<bool> lacks_any(std::span<const EventPlace> /*written*/) { return false; }
-    // Stands in for that without has_places(). Nothing: counting is slow, or the table removes rows by itself.
+    // Replaces lacks_any() for a table without has_places(). Returns nothing if counting is slow, or if the table
+    // removes rows by itself.
     virtual Result<std::optional<std::int64_t>> count_rows() { return std::optional<std::int64_t>(); }
     virtual Status scan_places(const OnContent& on_row) { return scan(INT64_MIN, on_row); }  // only keys are needed
 

@@ -18,7 +18,8 @@ struct TakenName {
     const record::Column& own;  // which `column` fills
     const MirroredColumn &column, &taker;
 
-    // The statements that give a reader the other column. Null: any reader of a column that has kept its name here.
+    // Returns the statements that make a reader use the other column. `reader` is null if the mirror's column has kept
+    // its old name, which concerns all its readers.
     std::string how_to_switch(const RelationReader* reader) const {
         const std::string alter = "ALTER TABLE " + sql::quoted_if_needed(mirror.name);
         const record::Column* const other = column_at(mirror, taker.path);
@@ -54,7 +55,7 @@ struct TakenName {
         return {reader->name, catalog::Health::incomplete, since_ms, std::move(why)};
     }
 
-    // The column had the name between these times.
+    // Adds a fault for each reader that was created between these times, when the column had the name.
     void add_faults(const catalog::CatalogSnapshot& present, std::int64_t from_ms, std::int64_t until_ms,
                     std::vector<catalog::Fault>& faults) const {
         if (own.name == taker.name) return faults.push_back(fault(nullptr, until_ms));

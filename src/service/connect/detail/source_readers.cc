@@ -79,7 +79,8 @@ CopyReaders copy_readers(const catalog::CatalogSnapshot& present, ObjectId strea
     return readers;
 }
 
-// Whether a read of `within` in the column has the member of `after`, or a part of it. Null: it reads the whole event.
+// Whether reading the path `within` of the column includes this member of `after`, or a part of it. A null column
+// stands for the whole event.
 bool touches_member(const record::Column* column, const std::string& within, const std::string& member) {
     const auto touches = [&, wanted = concat("after.", member, '.')](const std::vector<record::PathStep>& steps) {
         std::string path;

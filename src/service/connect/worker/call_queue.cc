@@ -12,7 +12,8 @@ namespace {
 
 constexpr std::int64_t call_pause_us_min = 250'000, call_pause_us_max = 30'000'000;
 constexpr std::int64_t ordered_pause_us_max = 3'200'000;  // all other events wait for that one
-// Later answers that single an event out: at least, and for each other event that may be failing too.
+// A failure counts against its event once the service has answered at least `several_answers` later events. Each other
+// event that may also be failing raises that number by `many_answers`.
 constexpr std::int64_t several_answers = 3, many_answers = 50;
 constexpr std::int64_t unavailable_in_a_row_max = 20;  // then the service gets one call at a time, after a pause
 constexpr std::size_t cache_bytes_max = 32 * limits::mib, bytes_beside_call = 512;
@@ -127,7 +128,7 @@ void CallQueue::share(const Call& call, std::int64_t now_us) {
 }
 
 bool CallQueue::is_singled_out(const Call& call) const {
-    // Calls that begin together race for what is left of a limit, so more of them must win where a limit is likely.
+    // Concurrent calls compete for the rest of a rate limit. So more answers are needed if a rate limit is likely.
     const bool is_throttled = call.outcome.kind == CallOutcome::Kind::throttled;
     const std::int64_t racing =
         is_throttled || call.has_met_outage_ ? clauses_.concurrency : clauses_.concurrency * 2 / 5;
@@ -141,7 +142,7 @@ bool CallQueue::is_singled_out(const Call& call) const {
     return call.later_answers_ >= needed;
 }
 
-// The service has failed by its own fault, so the little that spoke against this event no longer does.
+// The service has had an outage, so this forgets the evidence against the event, unless that is already strong.
 void CallQueue::excuse(Call& call) const {
     if (call.later_answers_ >= many_answers) return;
     call.later_answers_ = call.undecided_ = 0;

@@ -63,7 +63,7 @@ class CallSink {
     Error run() {
         TRY(begin());
         Error failure = call_all();
-        // Or the next run would repeat up to a second of events.
+        // Without this, the next run would repeat up to a second of events.
         if (is_webhook()) TRY(job_.save_progress());
         return failure;
     }
@@ -156,7 +156,7 @@ class CallSink {
                 queue_.add(is_webhook() ? webhook_.single(std::move(event)) : TRY(call_for(row, std::move(event))));
         }
         if (batch.empty()) return {};
-        // Its id must not change if its last events are removed before a retry, so it takes the gaps behind it along.
+        // A batch includes the gap after it, so a retry has the same id even if its last events were removed.
         if (std::exchange(batch.back().letter.passed, rows_.end.passed) < rows_.end.passed)
             batch.back().cursor = rows_.end.cursor;
         queue_.add(webhook_.batch(read_.passed, std::move(batch)));

@@ -34,7 +34,7 @@ void LossWatch::note_batch(const target::Row& last) {
     ends.push_back(place);
 }
 
-// A look that fails must not keep rows from a table that takes them.
+// A failed check is only repeated later, because it must not stop a sink that can still write.
 void LossWatch::look_if_due() {
     const std::int64_t began_us = job_.clock.monotonic_us();
     if (!needs_look_ || progress_.has_missing || began_us < next_look_us_) return;

@@ -1,6 +1,6 @@
 // Notices that a table has lost events which a stream's sink has written, as it does when it is restored.
 //
-// A restore takes away the newest rows of its moment. So it is enough to look for the last event of each batch since
+// A restore removes the rows that were written last. So it is enough to look for the last event of each batch since
 // the previous look. A table without offsets is counted instead. The sink only warns, because people also empty tables
 // on purpose. Owner: the process's main thread.
 #pragma once

@@ -1,7 +1,7 @@
 // The one loop of all sinks: positions, batches, refused rows. Targets only write what they are given.
 //
 // A sink skips no row unless it keeps it: a refused row either becomes a dead letter first, or the run ends before it.
-// Of a refreshed view it reads one result at a time, and each pass or difference is one transaction or commit.
+// It reads a refreshed view one result at a time, and each pass or difference is one transaction or commit.
 #include "apply/fixed_sinks.h"
 #include "base/encodings.h"
 #include "base/limits.h"
@@ -399,7 +399,8 @@ class SinkRun {
 
     bool is_atomic(const ViewReader& view) const { return view.is_refreshed() && traits_.has_transactions; }
 
-    // `work` takes the target from one result to another.
+    // `work` takes the target from one result of a view to the next. For a refreshed view it runs in one transaction,
+    // if the target has transactions.
     Status as_unit(const ViewReader& view, const std::function<Status()>& work) {
         if (!is_atomic(view)) return work();
         is_uncommitted_ = true;

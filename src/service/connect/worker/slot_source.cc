@@ -138,8 +138,8 @@ Status SlotSource::inspect(Listing& listing) {
     return answer_verification();
 }
 
-// Finds the table, and notes a new name of it. Each name that it has had counts before its id: a table that takes such
-// a name replaces it, as when a migration renames the old one away first.
+// Finds the table in the listing, and notes if it was renamed. It searches by all earlier names first, and then by id.
+// So a new table with such a name replaces it, as when a migration first renames the old table.
 const ListedTable* SlotSource::locate(Table& table, const std::vector<ListedTable>& listed) {
     SourceTable& state = table.at.state;
     std::vector<std::string>& later = state.later_targets;

@@ -33,8 +33,8 @@ struct StampedBody {
 Result<StampedBody> with_request_member(record::BodyShape shape, std::string_view body, std::string_view fields,
                                         Positions positions, std::size_t bytes_max);
 
-// `events` were decoded from the stamped `body`. Returns that with a digest in the events behind an invalid one
-// (record/identity.h), and with the same padding. Empty: none lacks its digest.
+// `events` were decoded from the stamped `body`. Returns a padded copy in which the events after an invalid one have
+// a digest (record/identity.h), or "" if no event needs one.
 std::string with_batch_digests(const record::Schema& schema, std::string_view body,
                                const record::DecodedEvents& events);
 

@@ -287,7 +287,7 @@ std::optional<Outcome> check_rename(const Run& run, const sql::AlterStream& alte
 
 constexpr std::int64_t last_events_wait_ms = 200;  // a DROP must also work while apply is stuck
 
-// Empty: the stream has got no events in the last minutes.
+// Returns the warning for the DROP of a stream that still gets events, or "".
 std::string running_sender_warning(const Run& run, const std::string& name) {
     constexpr std::int64_t recent_ms = 5 * 60'000;
     const record::StreamPtr stream = run.context.catalog.snapshot()->stream(name);

@@ -233,7 +233,8 @@ class ColumnChangeCheck {
         return queries;
     }
 
-    // Plain views are in shard 0, and one entry cannot change two shards. Without a binding, they would not fail.
+    // Plain views are in shard 0, and one entry cannot change two shards. Before format 7 they have no binding,
+    // so they would read the wrong column instead of failing.
     Status check_plain_views() const {
         const cluster::Shards* shards = run_.context.shards;
         const bool is_elsewhere =

@@ -396,7 +396,7 @@ class Deletion {
         return translated;
     }
 
-    // Of a flow that the DELETE does not reach. The views that read its rows inherit its health.
+    // After FORGET IDS, a view that the DELETE does not reach counts resent events twice. This notes that fault.
     void note_counts_twice(const apply::ViewDefinition& flow) {
         if (!statement_.forgets_ids || parts_[0].doomed.count == 0 || all_->format < Format::v7 ||
             flow.kind != apply::FlowKind::view || flow.is_refreshed || follows_events(flow.name))
@@ -408,7 +408,7 @@ class Deletion {
         }
     }
 
-    // Any of its values may come from what is deleted, so it loses all rows.
+    // Any value of a refreshed view may come from the deleted data, so CASCADE erases all its rows.
     void add_refreshed(const apply::ViewDefinition& view) {
         add_note(view.name, "view",
                  statement_.cascade ? "all its rows are erased, and it is refreshed"
@@ -585,8 +585,8 @@ class Deletion {
         return {};
     }
 
-    // An earlier error or position may have quoted what goes. The entry makes each node rewrite its state store, as any
-    // DELETE in a view does.
+    // A sink's earlier error or position may quote the deleted data. This empty entry makes each node rewrite its
+    // state store, as any DELETE in a view does.
     Status erase_old_connector_states(const Part& part) {
         const Doomed& of = part.doomed;
         if ((part.has_matches() || !of.offsets.empty()) && !of.id.is_null() &&
@@ -738,7 +738,8 @@ class Deletion {
     bool has_changed_ = false;
 };
 
-// The condition also runs on flows and dead letters, where a search would read other fields than in the target.
+// Expands each search() for the target's fields. The condition also runs on flows and dead letters, where a search
+// would otherwise read other fields.
 Result<sql::DeleteRows> with_written_searches(const Run& run, sql::DeleteRows deletion) {
     const auto visible = catalog::within(run.context.catalog.snapshot(), run.caller.streams);
     sql::TableShape last;

@@ -29,7 +29,8 @@ struct Doomed {
     std::string note = {};
     std::vector<std::pair<PartitionNo, std::int64_t>> offsets = {};  // ascending, each once
     std::vector<record::Fingerprint> keys = {};
-    // The `_k` of each of those that is a table's row. Nothing: they are too many or too long, so apply must search.
+    // For a table, the stored key (`_k`) of each row in `keys`. It is unset if those are too many or too long, and
+    // apply then scans the table.
     std::optional<std::map<record::Fingerprint, std::string>> row_keys = {};
 };
 
@@ -89,7 +90,7 @@ class DeleteSearch {
     Status find_rows(Doomed& doomed, const record::Stream* shape);  // null: late rows. The keys must be listed
     Status find_dead_letters(Doomed& doomed) { return find_offsets("-1, id, message", doomed); }  // by their columns
     Status find_dead_letters(const record::Stream& stream, Doomed& doomed);
-    // Returns an id below which all dead letters go. `doomed` has at least one.
+    // Returns an id below which all dead letters are deleted. `doomed` must have at least one.
     Result<std::int64_t> first_kept_letter(const Doomed& doomed);
     // The groups of a row view whose keys meet the condition for their stream. False: it reads more than those have.
     Result<bool> find_groups(const sql::EventGrouping& grouping, Doomed& doomed);

@@ -43,12 +43,12 @@ void keep_columns_read(const catalog::CatalogSnapshot& present, const query::Que
     });
 }
 
-// Adds those of the relation, and of the flows that it is computed from.
+// Adds the known wrong results of the relation, and those of the flows that it is computed from.
 void add_wrong_results(const catalog::CatalogSnapshot& present, std::string_view relation, std::vector<Fault>& faults) {
     const auto* const read = present.views.find(relation);
     if (read == nullptr) return;
     std::set<ObjectId> upstream{read->value->id};
-    for (std::size_t known = 0; std::exchange(known, upstream.size()) != upstream.size();)  // as long as a chain is
+    for (std::size_t known = 0; std::exchange(known, upstream.size()) != upstream.size();)  // until none is added
         for (const auto& [name, flow] : present.views)
             if (upstream.contains(flow->id)) upstream.insert(flow->sources.begin(), flow->sources.end());
     for (const auto& [name, flow] : present.views)

@@ -87,7 +87,8 @@ class RefreshedRows {
     std::size_t batch_bytes_ = 0;
 };
 
-// The creator's key could read the stored inputs, and they decide who sees the view and which DELETE reaches it.
+// Fails if the query now reads a relation that it did not read at CREATE. The stored inputs were checked against the
+// creator's key, and they decide who sees the view and which DELETE reaches it.
 Result<RefreshInputs> unchanged_inputs(const Run& run, const sql::CreateView& view) {
     RefreshInputs inputs = TRY(refresh_inputs(run));
     const std::vector<sql::Printed> stored = sql::notes_in(view, sql::printed_input);
@@ -109,7 +110,7 @@ Result<bool> compute_refresh(const Context& context, query::Pool& worker, const 
                            worst.origin.empty() ? worst.relation : worst.origin,
                            std::string(cut_utf8(worst.why, refresh_reason_bytes_max))};
     };
-    // While SQLite's log waits for old readers, all new queries wait too.
+    // When SQLite's WAL is too large, new queries wait until the running ones have ended. A long run then gives way.
     bool holds_up_queries = false;
     const auto may_go_on = [&] {
         holds_up_queries =

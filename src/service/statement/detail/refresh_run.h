@@ -20,8 +20,8 @@ struct RefreshInputs {
 // Errors: unsupported (a sys table), not_found, and those of ExpandedQuery::make().
 Result<RefreshInputs> refresh_inputs(const Run& run);
 
-// Fills in what `entry` says of the result or the failure. Returns whether another run can give another result although
-// no input in this shard has changed.
+// Runs the query, and puts its result or its failure into `entry`. Returns whether the next run can give another result
+// even if no input in this shard changes.
 bool run_refresh(const Context& context, query::Pool& worker, const sql::CreateView& stored, log::Refresh& entry,
                  const std::function<bool()>& is_wanted);
 

@@ -79,7 +79,7 @@ class RefreshedDefinition {
         return {};
     }
 
-    // Returns their names.
+    // Notes the name and type of each column in the definition. Returns the names.
     Result<std::vector<std::string>> note_columns(const RefreshInputs& inputs) {
         std::vector<std::string> names = result_names_;
         if (view_.refresh.columns.size() > names.size())
@@ -177,7 +177,7 @@ Status wait_for_run(const Context& context, ObjectId view, LogIndex asked, const
     }
 }
 
-// A view whose first run fails is not kept. Errors: also deadline, with which it stays.
+// Waits for the first run, and drops the view if that fails. After the error `deadline`, the view stays.
 Status finish_creation(const Run& run, const std::string& name, const catalog::Changed& made) {
     const Context& context = run.context;
     const auto is_wanted = wanted_until(context, run.request.deadline_us(), [&run] { return run.sink.wanted(); });
@@ -185,7 +185,7 @@ Status finish_creation(const Run& run, const std::string& name, const catalog::C
         const auto present = context.catalog.snapshot();
         return present->flow(present->declared_name(name));
     };
-    // A trial has no events, and all its entries are of the first term.
+    // A plan's trial has no refresher, so it gets an empty result. All its entries have term 1.
     if (const catalog::ViewPtr tried = context.wake_refresher ? nullptr : find()) {
         const std::string& text = tried->id == made.id ? tried->statement : tried->replacement_statement;
         TRY(log_refresh(

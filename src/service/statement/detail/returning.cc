@@ -35,7 +35,7 @@ Result<std::set<std::size_t>> stored_already(const Context& context, const recor
     return places;
 }
 
-// Follows the columns of a star among the inputs, because only the query knows how many those are.
+// A column with this name marks where the columns of a * end, because only the query knows how many there are.
 constexpr std::string_view end_of_star = "end of star";
 
 std::string matched_name(std::size_t place) {
@@ -64,7 +64,7 @@ bool Returning::reads_matches() const {
            std::ranges::any_of(change_.returning, [this](const auto& item) { return is_star_of_matches(item); });
 }
 
-// False: an item may be something else than a column of the target.
+// If all items are plain columns of the target, this makes them the inputs and returns true. They need no query then.
 bool Returning::list_columns() {
     if (change_.selection && !change_.selection->head.text.empty()) return false;
     const auto is_target = [this](const std::string& qualifier) {

@@ -1,4 +1,4 @@
-// What sources have to say about a new flow, sink or source.
+// Adds the warnings that sources have about a new flow, sink or source (Declared::warnings).
 #pragma once
 
 #include "sql/statement.h"

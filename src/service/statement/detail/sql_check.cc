@@ -48,7 +48,7 @@ Result<sql::TableShape> shape_of_replacement(const catalog::CatalogSnapshot& pre
     return shape;
 }
 
-// For a text that a rename has not reached, because it is in another shard or has no binding.
+// Checks a text that a rename has not rewritten, because it is in another shard or has no binding.
 Status works_as_it_is(SqlCheck& check, sql::BoundSql text, const sql::Renaming& renaming) {
     const Result<sql::BoundSql> restated = text.restated(renaming);
     text.note(renaming);
@@ -215,7 +215,7 @@ SqlWatch::SqlWatch(const Run& run, const sql::Statement& statement) : run_(run) 
     if (!is_new) refreshed_ = check_refreshed_views(check);
     SqlCheck present(run.context);
     for (apply::StoredSql& object : objects) {
-        complete(present, object);  // the leader may not have come to it yet
+        complete(present, object);  // the leader's review may not have bound it yet
         Watched& watched = watched_.emplace_back(Watched{std::move(object), {}});
         for (const apply::StoredText& text : watched.object.texts)
             watched.worked.push_back(check.works(text.bound));

@@ -16,7 +16,7 @@ namespace weir::statement {
 
 std::string title_of(const apply::StoredSql& object, const apply::StoredText& text);  // dashboard d (tile "Visits")
 
-// It sees everything, whoever asks. `context` outlives it.
+// It ignores the caller's scope. `context` outlives it.
 class SqlCheck {
   public:
     // `looks_ahead`: a view that is being replaced has the columns of its replacement.
@@ -30,7 +30,7 @@ class SqlCheck {
 
     // Errors: a drift, also in a plain view that it reads; not_found (a table that it has read is gone).
     Status works(const sql::BoundSql& text);
-    // Binds the names that had no meaning yet. Returns whether that is to be stored.
+    // Binds the names that had no meaning yet. Returns whether the new binding should be stored.
     bool complete(apply::StoredSql& object);
 
     apply::Relations relations;
@@ -54,7 +54,8 @@ class SqlCheck {
 
 Status plain_view_works(const Context& context, const std::string& name);  // as SqlCheck::works()
 
-// Made before a statement runs. It does nothing unless that can change what a name means.
+// Compares which stored SQL works before and after a statement, so it must be constructed before that runs. It does
+// nothing unless the statement can change what a name means.
 class SqlWatch {
   public:
     SqlWatch(const Run& run, const sql::Statement& statement);

@@ -1,4 +1,4 @@
-// What still visits all rows of a table or view in one entry, and so holds up the other flows of its shard.
+// Warnings for statements that scan a whole table or view in one entry, which delays the other flows of the shard.
 #pragma once
 
 #include "statement/detail/run.h"

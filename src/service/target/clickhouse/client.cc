@@ -23,8 +23,8 @@ constexpr std::array bad_value_codes{6,   25,  26,  27,  38,  41,  69,  72,  117
 // These errors are temporary: an excess of queries or parts, a timeout, a lack of memory, or a failure of Keeper.
 constexpr std::array passing_codes{159, 202, 209, 210, 225, 241, 242, 252, 319, 999};
 
-// An asynchronous or a queued insert is answered before it is stored. A backlog can span any number of partitions,
-// and its parts would have other tokens.
+// An asynchronous or a queued insert is answered before it is stored. The limit on partitions is lifted, because a
+// backlog can span any number of them, and a split batch would get other deduplication tokens.
 constexpr const char* insert_settings =
     "&async_insert=0&insert_distributed_sync=1&insert_deduplicate=1&input_format_null_as_default=1"
     "&max_partitions_per_insert_block=0"

@@ -47,7 +47,7 @@ std::string manifest_name_in_catalog(std::int64_t snapshot, IcebergTable::Manife
     return concat(commit_uuid(snapshot), "-m", static_cast<int>(kind), ".avro");
 }
 
-// Of a row's two columns for its place. The rows of other programs have none.
+// Returns a row's partition and offset as text. The rows of other programs have neither.
 std::string place_text(const parquet::PlainValue& partition, const parquet::PlainValue& offset) {
     return partition && offset ? place_of(plain_integer(*partition), plain_integer(*offset)) : "NULL";
 }

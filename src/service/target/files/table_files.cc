@@ -32,8 +32,8 @@ Status read_fields(parquet::Source source, const std::vector<parquet::Field>& fi
             return make_error(Errc::corrupt, "the column ", field.name, " has another type");
         columns.push_back(static_cast<std::size_t>(at - footer.columns.begin()));
     }
-    // Another program's file may have nested columns, which cannot be read. If it has none of the fields, they need not
-    // be.
+    // Another program's file may have nested columns, which cannot be read. So a file that has none of the
+    // fields only gives a row of NULLs for each of its rows.
     if (std::ranges::count(columns, footer.columns.size()) == std::ssize(columns)) {
         const std::vector<parquet::PlainValue> nulls(fields.size());
         for (const parquet::Footer::RowGroup& group : footer.row_groups)

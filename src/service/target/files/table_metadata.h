@@ -42,7 +42,7 @@ class TableMetadata {
     std::vector<std::string> column_names() const;
     // Gives these columns their second names, all at once. They keep their ids.
     void rename_columns(const std::vector<std::pair<std::string, std::string>>& renames);
-    // Gives each field the id, the type and the need for a value of the column with its name, and adds the columns that
+    // Gives each field the id, the type and the `required` flag of the column with its name, and adds the columns that
     // are missing. True: the schema has changed. Errors: as check().
     Result<bool> match_schema(const Sink& sink, std::vector<parquet::Field>& fields);
     // Returns the spec of the files that the sink appends. A new table gets one by day. Errors: as check().

@@ -146,7 +146,7 @@ class ClickHouseTarget final : public Target {
     bool is_keyed() const { return sink_.relation.kind == Relation::Kind::keyed; }
     bool has_keys() const { return table_.field_of(Source::key) != nullptr; }
 
-    // It is not repeated, because rows wait for it.
+    // This query is not retried, because the next batch waits for it.
     Result<std::int64_t> count(const std::string& from) const {
         const std::string query = concat("SELECT toString(count())", from, " SETTINGS max_execution_time = 5");
         return leading_number<std::int64_t>(join_with(TRY(ClickHouseClient(sink_.connection, {}).texts(query)), ""));
@@ -186,8 +186,8 @@ class ClickHouseTarget final : public Target {
         return RowVersion{in.u64(), run, step, owner};
     }
 
-    // The next INSERT would hide a restore. The run after this error writes all rows again. With a TTL that might never
-    // end.
+    // Checks before an INSERT, which would hide a restore. After this error, the next run writes all rows again. A
+    // table with a TTL is not checked, because it loses rows all the time.
     Status check_not_restored() {
         const std::int64_t began_us = os::RealClock().monotonic_us();
         if (table_.has_ttl || began_us < next_check_us_) return {};

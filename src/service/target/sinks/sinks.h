@@ -42,7 +42,7 @@ inline Error lacks_required_column(const Sink& sink, const std::string& column, 
                       sink.name);
 }
 
-// The end of a query for the places among `written` that a table has.
+// Returns a FROM clause with one row for each event of `written` that the table has.
 inline std::string from_places(const std::string& table, const std::string& partition, const std::string& offset,
                                std::span<const EventPlace> written) {
     std::string places;
