@@ -111,6 +111,8 @@ class Intake::State {
           budget_(budget),
           received_(
               parts.metrics.counter("weir_ingest_bytes_total", "Bytes of events received, before decompression.")),
+          overloaded_(parts.metrics.counter("weir_ingest_overloaded_total",
+                                            "Times that events were refused because a queue was full or too slow.")),
           loop_decoder_(options, parts, loop_body_bytes_max),
           batch_threads_(options, parts, "weir-decode", options.decode_threads, batch_bytes_max),
           large_thread_(options, parts, "weir-large", 1, SIZE_MAX) {
@@ -495,6 +497,7 @@ class Intake::State {
     }
 
     void end(Ticket ticket, Job& job, replica::IngestOutcome outcome) {
+        if (!outcome.status && outcome.status.error().code == Errc::overloaded) overloaded_.add();
         Receipt& receipt = receipts_.emplace_back();
         receipt.owner = job.owner;
         receipt.outcome = std::move(outcome);
@@ -532,7 +535,7 @@ class Intake::State {
     const Parts parts_;
     const bool serves_shards_;
     Budget& budget_;
-    const obs::Counter received_;
+    const obs::Counter received_, overloaded_;
     const std::shared_ptr<Reports> reports_ = std::make_shared<Reports>();
     std::vector<Report> reported_;
     std::unordered_map<std::uint64_t, Job> jobs_;

@@ -35,13 +35,14 @@ TEST_CASE("overload must go on to alert, and one dropped message alerts for a wh
     double total = 0;
     const auto pass = [&](int checks, double each) {
         for (int i = 0; i < checks; ++i)
-            health.turned_away.add({{"n1", total += each}});
-        health.dropped_syslog = health.turned_away;
+            health.overloads.add({{"n1", total += each}});
+        health.dropped_syslog = health.overloads;
         return std::pair(verdict("sys.overloaded", health) != "ok", verdict("sys.syslog_dropped", health) != "ok");
     };
     CHECK(pass(1, 1000) == std::pair(false, true));
     CHECK(pass(30, 0) == std::pair(false, false));
-    CHECK(pass(100, 1) == std::pair(true, true));
+    CHECK(pass(100, 1) == std::pair(false, true));
+    CHECK(pass(100, 2) == std::pair(true, true));
     CHECK(pass(6, 0) == std::pair(false, true));
 }
 

@@ -30,6 +30,7 @@ constexpr double retain_used_max = 0.5;
 constexpr std::int64_t archive_lag_ms_max = 60'000;
 constexpr std::int64_t node_lag_ms_max = 60'000;
 constexpr double elections_max = 5, refused_keys_a_minute_max = 60;
+constexpr double overloads_a_minute_max = 10;  // a busy node refuses a few requests, and their senders retry
 constexpr std::int64_t clock_distance_ms_max = 3'600'000;
 
 std::string duration_words(std::int64_t ms) {
@@ -143,7 +144,7 @@ Findings check_elections(const Health& health, const State&) {
 }
 
 Findings check_overload(const Health& health, const State&) {
-    return check_rises(health.turned_away, trend_checks / rate_checks, rate_checks, 0, "Node",
+    return check_rises(health.overloads, trend_checks / rate_checks, rate_checks, overloads_a_minute_max, "Node",
                        "keeps refusing events with 503. Find the busiest key in sys.usage, and give it a rate limit.");
 }
 

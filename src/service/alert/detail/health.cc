@@ -358,7 +358,8 @@ void read_node_health(const Parts& parts, Health& health) {
     health.http2_refusals.push_back(parts.metrics.read("weir_http_refused_total", {{"reason", "http2"}}).value);
     if (health.http2_refusals.size() > trend_checks + 1) health.http2_refusals.pop_front();
     health.elections.add({{"leader", static_cast<double>(health.cluster.election_count)}});
-    health.turned_away.add(counter_totals(parts, "weir_requests_turned_away_total"));
+    const double without_memory = parts.metrics.read("weir_http_refused_total", {{"reason", "body_memory"}}).value;
+    health.overloads.add({{parts.node, parts.metrics.read("weir_ingest_overloaded_total").value + without_memory}});
     health.refused_keys.add(counter_totals(parts, "weir_auth_failures_total"));
     health.throttled_keys.add(counter_totals(parts, "weir_key_throttled_total", "key"));
     health.dropped_syslog.add(counter_totals(parts, "weir_tcp_dropped_total", "listener"));

@@ -83,7 +83,7 @@ struct Health {
     std::deque<std::pair<std::int64_t, LogIndex>> unapplied;  // what was committed at these times, and is not visible
     std::int64_t query_lag_ms = 0;
     std::deque<double> http2_refusals{0};  // the count at the start and at each check; oldest first
-    Tally elections, turned_away, refused_keys, throttled_keys, dropped_syslog, archive_gaps;
+    Tally elections, overloads, refused_keys, throttled_keys, dropped_syslog, archive_gaps;
     std::optional<ShardId> held;  // this shard, while it is on hold
     std::string undelivered;      // why a message of this node has waited for longer than alerts.lag
 
