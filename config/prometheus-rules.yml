@@ -20,6 +20,7 @@ groups:
 
       - alert: WeirNodeUnreachable
         expr: max by (job, object) (weir_condition{name="sys.node_down"}) > 0
+        for: 1m
         labels: {severity: warning, node: "{{ $labels.object }}"}
         annotations:
           summary: "Node {{ $labels.object }} cannot be reached."

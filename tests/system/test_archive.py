@@ -535,7 +535,7 @@ def test_archive_of_two_shards():
         cluster.start()
         becomes(lambda: other.sql("SELECT state FROM sys.archive ORDER BY shard"), [["held"], ["running"]], "the hold")
         assert [home.post(name, '{"n":2}')[0] for name in ("s0", "s1")] == [503, 200]
-        wait_for(lambda: b"shard 0 is on hold" in other.cli("status").stdout, "the other shard names it", PATIENCE)
+        wait_for(lambda: b"Shard 0 is on hold" in other.cli("status").stdout, "the other shard names it", PATIENCE)
         elsewhere = other.cli("archive", "resume", "--yes")
         assert elsewhere.returncode == 6 and b"Shard 0 is still on hold" in elsewhere.stderr, elsewhere
         resumed = home.cli("archive", "resume", "--yes")

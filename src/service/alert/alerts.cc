@@ -4,7 +4,6 @@
 
 #include "alert/detail/watcher.h"
 #include "base/json.h"
-#include "base/text.h"
 #include "record/time.h"
 
 #include <algorithm>
@@ -159,21 +158,7 @@ struct Condition {
     std::string name;
     const BuiltIn* built_in = nullptr;  // null: a user's alert
     Finding finding;
-    std::string state = "firing", error = {};  // a connector has its own
 };
-
-void add_connector_state(const Health& health, Condition& condition) {
-    const auto connector = std::ranges::find(health.consumers, condition.finding.object, &Consumer::name);
-    if (condition.finding.kind.empty() || connector == health.consumers.end()) return;
-    if (condition.name == refused_rows_alert) {
-        condition.state = "incomplete";
-        condition.error = concat(people_count_of(connector->dead_letters, "refused row"),
-                                 " in sys.sink_dead_letters; weir sink resend ", connector->name);
-    } else if (!connector->state.empty()) {
-        condition.state = connector->state;
-        condition.error = connector->reason;
-    }
-}
 
 std::vector<Condition> current_conditions(const Parts& parts, const Watcher& watcher, const sql::StreamScope& scope) {
     const std::int64_t now_ms = parts.statements.clock.wall_ms();
@@ -193,11 +178,9 @@ std::vector<Condition> current_conditions(const Parts& parts, const Watcher& wat
     for (const BuiltIn& one : built_in_alerts()) {
         if (one.onset == Onset::lasting) continue;
         const Silences silences = silences_of(one);
-        for (Finding& finding : one.check(health, {}).value_or(std::vector<Finding>())) {
-            if (silenced_until_ms(silences, finding.object) > now_ms) continue;
-            all.push_back({one.name, &one, std::move(finding)});
-            add_connector_state(health, all.back());
-        }
+        for (Finding& finding : one.check(health, {}).value_or(std::vector<Finding>()))
+            if (silenced_until_ms(silences, finding.object) <= now_ms)
+                all.push_back({one.name, &one, std::move(finding)});
     }
     return all;
 }
@@ -206,7 +189,7 @@ query::OwnedRows condition_rows(const Parts& parts, const Watcher& watcher, cons
     query::OwnedRows rows;
     for (const Condition& one : current_conditions(parts, watcher, scope)) {
         rows.push_back({text_or_null(one.name), text_or_null(one.finding.object), text_or_null(one.finding.kind),
-                        text_or_null(one.state), text_or_null(one.finding.text), text_or_null(one.error),
+                        text_or_null(one.finding.text),
                         text_or_null(one.built_in != nullptr ? one.built_in->about : "")});
     }
     return rows;
@@ -284,19 +267,18 @@ std::vector<query::ServerTable> Alerts::tables(const std::function<const Alerts&
     const auto conditions = [alerts](const sql::StreamScope& scope) {
         return condition_rows(alerts().parts_, *alerts().watcher_, scope);
     };
-    return {
-        {"sys.alerts", query::RowsFrom::every_shard,
-         query::typed_columns(
-             "name TEXT, object TEXT, state TEXT, since TIMESTAMP, message TEXT, connection TEXT, silenced_until "
-             "TIMESTAMP, undelivered INTEGER, delivery_error TEXT, about TEXT, key TEXT, statement TEXT, reads "
-             "JSON, clauses JSON, warnings TEXT"),
-         [within] { return within({}); }, within},
-        {"sys.alert_firings", query::RowsFrom::every_shard,
-         query::typed_columns("name TEXT, object TEXT, since TIMESTAMP, resolved_at TIMESTAMP"),
-         [firings] { return firings({}); }, firings},
-        {"sys.conditions", query::RowsFrom::every_shard,
-         query::typed_columns("name TEXT, object TEXT, kind TEXT, state TEXT, message TEXT, error TEXT, about TEXT"),
-         [conditions] { return conditions({}); }, conditions}};
+    return {{"sys.alerts", query::RowsFrom::every_shard,
+             query::typed_columns(
+                 "name TEXT, object TEXT, state TEXT, since TIMESTAMP, message TEXT, connection TEXT, silenced_until "
+                 "TIMESTAMP, undelivered INTEGER, delivery_error TEXT, about TEXT, key TEXT, statement TEXT, reads "
+                 "JSON, clauses JSON, warnings TEXT"),
+             [within] { return within({}); }, within},
+            {"sys.alert_firings", query::RowsFrom::every_shard,
+             query::typed_columns("name TEXT, object TEXT, since TIMESTAMP, resolved_at TIMESTAMP"),
+             [firings] { return firings({}); }, firings},
+            {"sys.conditions", query::RowsFrom::every_shard,
+             query::typed_columns("name TEXT, object TEXT, kind TEXT, message TEXT, about TEXT"),
+             [conditions] { return conditions({}); }, conditions}};
 }
 
 }  // namespace weir::alert

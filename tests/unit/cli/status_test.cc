@@ -20,7 +20,7 @@ test::FakeReply answer(const test::FakeRequest& request) {
             R"({"streams":[{"name":"a","partitions":4,"counters":{"stored":10,"duplicate":1}},{"name":"b","partitions":1,"counters":{"stored":5}}]})";
     } else if (request.target == "/v1/streams/a") {
         reply.body = R"({"name":"a","partitions":[{"partition":0,"end_offset":7}],"settings":{"retain":"7d"}})";
-    } else if (request.body == "SHOW HEALTH") {
+    } else if (request.body == "SHOW HEALTH" || request.body == "SHOW CONDITIONS") {
         reply.body = R"({"columns":[{"name":"name"}],"rows":[]})";
     } else if (request.target == "/v1/sql") {
         reply.body = R"({"columns":[{"name":"name"},{"name":"state"}],"rows":[["v","live"]]})";

@@ -23,7 +23,7 @@ namespace {
 constexpr std::int64_t rate_over_ms = 1000;
 constexpr std::int64_t status_timeout_ms = 15'000;               // Ctrl-C is looked at between requests
 constexpr const char* streams_path = "/v1/streams?limit=10000";  // as many as the server lists at once
-constexpr std::int64_t unready_timeout_ms = 3'000;               // its disk may hang
+constexpr std::int64_t unready_timeout_ms = 3'000;               // an unready node may have a hung disk
 constexpr std::size_t terminal_rows_max = 15;                    // of streams, and of views
 constexpr std::size_t fault_lines_max = 5, fault_message_bytes_max = 160;
 
@@ -80,14 +80,13 @@ std::string text_at(const RowSet& rows, const std::vector<Cell>& row, const char
     return at < row.size() && row[at].kind != Cell::Kind::null ? row[at].text : std::string();
 }
 
-// A row of sys.conditions. Scripts rely on seeing a failing connector also while its alert is silenced.
+// A condition, in the form that the JSON member `faults` has.
 struct Fault {
     std::string kind, name, object, state, message;
 };
 
-// Nothing: the server does not say, because it is older or cannot answer now. Users' queries cannot hold up SHOW, as
-// they could a SELECT.
-std::optional<std::vector<Fault>> faults_of(Client& client) {
+// Scripts rely on a failing connector's own state and error, also while its condition is silenced.
+std::optional<std::vector<Fault>> connector_faults(Client& client) {
     std::vector<Fault> faults;
     for (const auto& [kind, statement] : {std::pair{"source", "SHOW SOURCES"}, {"sink", "SHOW SINKS"}}) {
         const std::optional<RowSet> connectors = try_select(client, statement);
@@ -102,15 +101,23 @@ std::optional<std::vector<Fault>> faults_of(Client& client) {
                 faults.push_back({kind, text("name"), "", text("state"), text("error")});
         }
     }
+    return faults;
+}
+
+// Returns nothing if the server cannot answer. Users' queries cannot hold up SHOW, as they could a SELECT.
+std::optional<std::vector<Fault>> faults_of(Client& client) {
+    std::optional<std::vector<Fault>> faults = connector_faults(client);
+    if (!faults) return std::nullopt;
     std::optional<RowSet> shown = try_select(client, "SHOW CONDITIONS");
-    const bool is_older = !shown;  // up to version 0.5, whose alerts repeat the connectors above
-    if (is_older) shown = try_select(client, "SHOW ALERTS");
+    const bool has_only_alerts = !shown;  // up to version 0.5
+    if (has_only_alerts) shown = try_select(client, "SHOW ALERTS");
     if (!shown) return std::nullopt;
     for (const std::vector<Cell>& row : shown->rows) {
         const auto text = [&](const char* name) { return text_at(*shown, row, name); };
-        if (is_older && (text("name") == "sys.connector_failing" || text("name") == "sys.sink_dead_letters")) continue;
-        if (text("state") == "firing" && text("silenced_until").empty())
-            faults.push_back({"alert", text("name"), text("object"), "firing", text("message")});
+        if (has_only_alerts && (text("state") != "firing" || !text("silenced_until").empty())) continue;
+        const bool is_of_connector = text("name") == "sys.connector_failing" || text("name") == "sys.sink_dead_letters";
+        if (is_of_connector && std::ranges::count(*faults, text("object"), &Fault::name) > 0) continue;
+        faults->push_back({"alert", text("name"), text("object"), "firing", text("message")});
     }
     return faults;
 }
@@ -414,11 +421,6 @@ Exit run_status(const Console& console, Client& client, OutputFormat format, int
     for (const Json& shard : listed.missing_shards)
         head += "shard " + plain_text(shard) +
                 " does not answer: its streams, views, connectors and alerts are missing here\n";
-    for (const ClusterReport::Shard& shard : shards)
-        if (shard.is_held)
-            head +=
-                concat("shard ", shard.number,
-                       " is on hold: it takes no events, and runs no source, sink or alert. See weir archive resume\n");
     if (stored >= 0) {
         head += "ingest " + people_count(static_cast<std::int64_t>(stored)) + " ev/s";
         if (duplicate >= 0) head += "   duplicates " + people_count(static_cast<std::int64_t>(duplicate)) + " ev/s";

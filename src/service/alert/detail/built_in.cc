@@ -171,10 +171,10 @@ Findings check_archive_gaps(const Health& health, const State&) {
 
 Findings check_hold(const Health& health, const State&) {
     if (!health.held) return Found();
-    return Found{
-        {std::to_string(health.held->value),
-         concat("Shard ", health.held->value,
-                " is on hold after a restore, and takes no events. Check its data, and run `weir archive resume`.")}};
+    return Found{{std::to_string(health.held->value),
+                  concat("Shard ", health.held->value,
+                         " is on hold after a restore: it takes no events, and runs no source, sink or alert. Check "
+                         "its data, and run `weir archive resume`.")}};
 }
 
 Findings check_deliveries(const Health& health, const State&) {
@@ -539,7 +539,7 @@ Findings check_archive(const Health& health, const State&) {
 }
 
 constexpr std::array all_built_in{
-    BuiltIn{"sys.node_down", "A node is down", Subject::server, check_nodes},
+    BuiltIn{"sys.node_down", "A node is down", Subject::server, check_nodes, Onset::at_once},
     BuiltIn{"sys.no_majority", "A node has no majority", Subject::own_node, check_majority},
     BuiltIn{"sys.node_lag", "A node lags behind the leader", Subject::server, check_node_lag},
     BuiltIn{"sys.node_problem", "A node has a problem", Subject::server, check_node_problems},
@@ -581,7 +581,7 @@ constexpr std::array all_built_in{
     BuiltIn{"sys.sink_lag", "A sink lags", Subject::server, check_lag<Consumer::Kind::sink>},
     BuiltIn{"sys.sink_retention", "A sink is about to miss events", Subject::server,
             check_retention<Consumer::Kind::sink>},
-    BuiltIn{refused_rows_alert, "A sink's target has refused rows", Subject::server, check_sink_dead_letters,
+    BuiltIn{"sys.sink_dead_letters", "A sink's target has refused rows", Subject::server, check_sink_dead_letters,
             Onset::at_once},
     BuiltIn{"sys.source_lag", "A source lags", Subject::server, check_lag<Consumer::Kind::source>},
     BuiltIn{"sys.source_slot", "PostgreSQL keeps much WAL for a source", Subject::server, check_slots},

@@ -15,7 +15,6 @@ namespace weir::alert {
 inline constexpr std::int64_t pending_checks = 3;
 
 inline constexpr const char* undelivered_alert = "sys.alerts_undelivered";
-inline constexpr const char* refused_rows_alert = "sys.sink_dead_letters";
 
 // What the objects of an alert are.
 enum class Subject : std::uint8_t {

@@ -180,11 +180,8 @@ void add_connectors(const query::ServerTable& table, Consumer::Kind kind, const 
         if (const auto* said = parsed ? std::get_if<sql::ChangeConnector>(&parsed.value()) : nullptr)
             connector.lag_ms -= said->every_ms;
         const std::string state = cell("state").text;
-        if (const auto known = parse_enum<apply::ConnectorState>(state); known && apply::is_failing(*known)) {
-            connector.state = state;
-            connector.reason = cell("error").text;
-            connector.error = state + ": " + connector.reason;
-        }
+        if (const auto known = parse_enum<apply::ConnectorState>(state); known && apply::is_failing(*known))
+            connector.error = state + ": " + cell("error").text;
         connector.connection = cell("connection").text;
         connector.dead_letters = cell("dead_letters").integer;
         connector.slot_bytes = cell("slot_bytes").integer;
@@ -333,6 +330,7 @@ Health current_health(const Parts& parts, const sql::StreamScope& scope) {
     add_all_connectors(parts, scope, health.consumers);
     if (scope.is_limited()) return health;
     health.cluster = parts.cluster();
+    health.leaderless = leaderless_shards(parts.statements.shards);
     if (apply::is_held(*all->objects)) health.held = parts.own_shard.id();
     return health;
 }

@@ -67,7 +67,6 @@ struct Consumer {
     std::int64_t dead_letters = 0;                // of a sink
     std::int64_t slot_bytes = 0, slot_limit = 0;  // of a PostgreSQL source
     std::string connection = {};
-    std::string state = {}, reason = {};  // the two parts of `error`, if the whole connector fails
 };
 
 inline constexpr std::int64_t old_transaction_ms = 15 * 60'000;
