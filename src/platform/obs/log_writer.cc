@@ -22,12 +22,14 @@ struct LogBacklog {
     std::condition_variable changed;
     std::string text;
     std::uint64_t added = 0, written = 0, dropped = 0;  // lines
-    bool is_blocked = false, is_closed = false;
+    bool is_blocked = false;  // a wait has timed out, so no caller waits until `text` is written
+    bool is_closed = false;
 };
 
+// The mutex guards the pointer and the backlog. Callers share the backlog, because they can wake after the writer ends.
 std::mutex backlog_mutex;
 std::shared_ptr<LogBacklog> log_backlog;  // null: there is no LogWriter
-thread_local bool is_log_writer = false;
+thread_local bool is_log_writer = false;  // the writer must not wait for its own lines
 
 // One call holds the stream's lock, so lines of two threads do not mix. If it fails, there is nobody left to tell.
 void write_stderr(std::string_view text) {

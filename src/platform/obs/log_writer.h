@@ -6,7 +6,8 @@
 
 namespace weir::obs {
 
-// While it exists, the thread weir-log writes the lines. At most one in a process, which must not fork without exec.
+// While a LogWriter exists, its thread weir-log writes all log lines. A process has at most one. A forked child lacks
+// the thread, so it must not log before exec.
 class LogWriter {
   public:
     LogWriter();

@@ -202,8 +202,10 @@ Metrics::Reading Metrics::read(const std::string& name, const Labels& labels) co
     for (const State::Series& one : series) {
         if (!fits(one.labels)) continue;
         reading.found = true;
-        if (one.counter) reading.value += one.counter->Value();
-        if (one.counter) reading.samples.push_back({one.labels, one.counter->Value()});
+        if (one.counter) {
+            reading.samples.push_back({one.labels, one.counter->Value()});
+            reading.value += reading.samples.back().value;
+        }
         if (one.gauge) reading.value += one.gauge->Value();
         if (!one.histogram) continue;
         const auto now = one.histogram->Collect().histogram;

@@ -195,7 +195,7 @@ query::OwnedRows condition_rows(const Parts& parts, const Watcher& watcher, cons
     return rows;
 }
 
-// The groups of a user's alert are only counted, because they are many and can have values of events.
+// The groups of a user's alert are only counted, because there can be many, and their names contain event data.
 std::vector<obs::Metrics::Sample> condition_samples(const Parts& parts, const Watcher& watcher) {
     std::map<obs::Labels, double> counts;
     for (const BuiltIn& one : built_in_alerts())

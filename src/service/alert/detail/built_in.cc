@@ -57,7 +57,7 @@ Findings check_nodes(const Health& health, const State&) {
     return found;
 }
 
-// Calls `describe(node)` for each node that is in reach. It returns "" if the node is well.
+// Calls `describe(node)` for each reachable node. It returns "" for a healthy one.
 template <class Describe>
 Findings check_each_node(const Health& health, Describe describe) {
     Found found;
@@ -102,7 +102,7 @@ Findings check_node_lag(const Health& health, const State&) {
     });
 }
 
-// Whatever else the list of nodes shows, so that a new kind of problem cannot go without an alert.
+// Reports each problem or warning of a node that no other condition covers.
 Findings check_node_problems(const Health& health, const State&) {
     return check_each_node(health, [](const cluster::NodeState& node) {
         const bool is_explained = node.disk >= shard::DiskHealth::slow || node.is_disk_full ||
@@ -125,7 +125,7 @@ Findings check_connections(const Health& health, const State&) {
     });
 }
 
-// The objects whose count has risen by more than `rise_max` in each of the last `spans` spans of `checks` checks.
+// Finds the objects whose count has risen by more than `rise_max` in each of the last `spans` spans of `checks` checks.
 Findings check_rises(const Tally& tally, std::size_t spans, std::size_t checks, double rise_max, const char* noun,
                      const char* rest) {
     Found found;

@@ -23,11 +23,11 @@ enum class Subject : std::uint8_t {
     relation,  // streams, views, and what belongs to one
 };
 
-// When a condition is shown. With the last two, its check must work with current_health().
+// When sys.conditions shows a condition. Unless it is `lasting`, its check may only use what current_health() sets.
 enum class Onset : std::uint8_t {
     lasting,  // when its alert fires
     at_once,  // on any node, as soon as it is true; its alert still waits
-    urgent,   // the same, and its alert fires at once. It reads only the nodes' disk health
+    urgent,   // like at_once, but its alert does not wait. Its check may only use the nodes' disk health
 };
 
 struct BuiltIn {

@@ -62,9 +62,8 @@ Status read_waits(store::Reader& reader, const catalog::CatalogSnapshot& present
     };
     TRY(reader.query_internal(
         "SELECT o.id, o.name, w.stream, w.partition, w.waited, (SELECT idle BETWEEN 1 AND ?1 FROM _watermarks m WHERE "
-        "m.view = w.view AND m.partition % 1000000 = w.partition ORDER BY m.partition DESC) FROM _waits w JOIN "
-        "_objects o ON "
-        "o.id = w.view WHERE o.state = 'live' AND o.kind <> 'replacement'",
+        "m.view = w.view AND m.partition % 1000000 = w.partition ORDER BY m.partition DESC) "
+        "FROM _waits w JOIN _objects o ON o.id = w.view WHERE o.state = 'live' AND o.kind <> 'replacement'",
         [&](const Row& row) {
             const catalog::AwaitedPartition awaited{id_of(row[2]), static_cast<PartitionNo>(row[3].integer)};
             const record::StreamPtr idle =
@@ -236,7 +235,7 @@ std::map<std::string, std::string> connections_in_use(const Health& health, cons
     return users;
 }
 
-// By the values of `label`. Without one, the object is this node.
+// Sums a counter for each value of `label`. Without a label, the only key is this node's name.
 std::map<std::string, double> counter_totals(const Parts& parts, const char* metric, const char* label = nullptr) {
     std::map<std::string, double> totals;
     for (const obs::Metrics::Sample& one : parts.metrics.read(metric).samples)

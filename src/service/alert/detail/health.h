@@ -30,7 +30,7 @@ inline constexpr std::size_t tally_checks = 90;  // the longest span of a Tally
 
 // A counter of this process at the last checks, for each object.
 struct Tally {
-    std::deque<std::map<std::string, double>> totals{1};  // newest first; it begins with those of the start
+    std::deque<std::map<std::string, double>> totals{1};  // newest first; the initial, empty entry counts as zero
 
     void add(std::map<std::string, double> next);
     double rise(const std::string& object, std::size_t from_checks_ago, std::size_t to_checks_ago = 0) const;
@@ -97,7 +97,7 @@ struct Health {
     struct Wait {
         catalog::AwaitedPartition awaited;
         std::string flow, text;
-        bool is_repeated = false;  // the check before has also found it
+        bool is_repeated = false;  // the previous check also found it
     };
     std::map<ObjectId, Wait> waits;
     std::map<std::string, std::string> failed_refreshes;  // why, by view
@@ -115,7 +115,7 @@ struct Health {
     void add(Counts next);
 };
 
-// What needs no past, as a key with that scope sees it. Any thread.
+// Returns the part of the health that needs no earlier checks, as a key with `scope` sees it. Any thread.
 Health current_health(const Parts& parts, const sql::StreamScope& scope);
 void read_node_health(const Parts& parts, Health& health);
 // Errors: those of reading view.db and the journals.

@@ -52,7 +52,7 @@ std::string finding_in_words(const Finding& finding, const std::string& sentence
     return concat(start, shortened(join_with(rows, "; "), text_bytes_max), has_more ? ". There are more rows." : ".");
 }
 
-// `state` as the body has it, and `heading` as the text has it. The text has `words`, or else the finding's text.
+// `state` goes into the JSON body, and `heading` starts its text. `words`, if given, replaces the finding's text.
 Message make_message(const std::string& alert, const char* state, const char* heading, const Instance& instance,
                      const Moment& moment, const std::string& words = {}) {
     const Finding& finding = instance.finding;

@@ -225,12 +225,12 @@ void Watcher::check_built_in(Tracked& alert, const Health& health) {
     if (!findings) return;
     if (alert.is_of_node() && onset != Onset::lasting)  // the other nodes send their own messages
         std::erase_if(*findings, [this](const Finding& one) { return one.object != parts_.node; });
-    // Half a check less, because one reading takes longer than another.
+    // Readings vary in length. Without half an interval of slack, an alert would often fire one check late.
     const std::int64_t every_ms = reloadable_.settings.every_ms;
     take(alert, *findings, onset == Onset::urgent ? 0 : pending_checks * every_ms - every_ms / 2);
 }
 
-// It does not rely on the cluster's state, whose thread may be waiting for the disk.
+// Asks the shard directly, because the thread that publishes the cluster's state may be blocked on the disk.
 void Watcher::check_urgent() {
     if (now_us_ < urgent_at_us_) return;
     urgent_at_us_ = now_us_ + urgent_every_us;
@@ -267,7 +267,8 @@ void Watcher::finish_reading() {
             check_built_in(alert, health_);
 }
 
-// The message about this fault does not count, or the fault would keep itself going.
+// Returns the error of a message that has waited for longer than alerts.lag, or "". It ignores the messages of
+// sys.alerts_undelivered, which would otherwise keep that alert firing.
 std::string Watcher::overdue_delivery() const {
     for (const auto& [name, alert] : tracked_) {
         const State& state = alert.state;
@@ -277,8 +278,8 @@ std::string Watcher::overdue_delivery() const {
     return {};
 }
 
-// One check is not enough, because partitions overtake each other while old events are loaded. The next check repeats
-// a proposal that is lost.
+// Proposes the waits that two checks in a row have found: partitions briefly overtake each other while old events are
+// loaded. The next check repeats a lost proposal.
 void Watcher::log_flow_faults() {
     std::map<ObjectId, catalog::AwaitedPartition> waits;
     for (const auto& [flow, wait] : health_.waits)
@@ -287,7 +288,7 @@ void Watcher::log_flow_faults() {
         parts_.own_shard.propose({log::encode_section(change), [](LogIndex, const Status&) {}});
 }
 
-// The leader binds what was saved before its tables or before format 7, and finds what fails.
+// On the leader, finds broken stored SQL, and binds SQL that was saved before its tables existed or before format 7.
 void Watcher::review_stored_sql(bool is_built_in_due) {
     if (!leads_) sql_faults_.reset();
     if (!leads_ || (is_built_in_due && cluster::is_sharded(parts_.statements.shards))) reviewed_.reset();

@@ -120,7 +120,7 @@ class Watcher {
     std::optional<Texts> sql_faults_;
     std::optional<Check> check_;
     std::unique_ptr<Job<statement::SqlReview>> review_;
-    std::optional<std::uint32_t> reviewed_;  // its checksum; nothing: another review is due
+    std::optional<std::uint32_t> reviewed_;  // review_checksum() at the last review; empty: a review is due
     std::int64_t review_at_us_ = 0;
     std::map<std::string, Sending> sending_;               // by connection
     std::map<std::string, std::int64_t> paused_until_us_;  // by connection, after Retry-After
