@@ -39,7 +39,7 @@ constexpr int interruption_look_every_ms = 250;
 // A line for people; with log.format = "json" it is a line of the log like any other.
 void say_or_log(obs::Level level, std::string_view event, const std::string& text) {
     if (obs::logs_json()) return obs::log(level, event, {{"message", text}});
-    std::fprintf(stderr, "%s%s\n", level == obs::Level::error ? "error: " : "", text.c_str());
+    obs::write_log_line(concat(level == obs::Level::error ? "error: " : "", text, '\n'));
 }
 
 void print_banner(const server::Settings& settings, const std::string& http, const std::string& listeners) {
