@@ -543,7 +543,7 @@ constexpr std::array all_built_in{
     BuiltIn{"sys.no_majority", "A node has no majority", Subject::own_node, check_majority},
     BuiltIn{"sys.node_lag", "A node lags behind the leader", Subject::server, check_node_lag},
     BuiltIn{"sys.node_problem", "A node has a problem", Subject::server, check_node_problems},
-    BuiltIn{"sys.elections", "The leader keeps changing", Subject::server, check_elections},
+    BuiltIn{elections_alert, "The leader keeps changing", Subject::server, check_elections},
     BuiltIn{"sys.connection_missing", "A node lacks a connection", Subject::server, check_connections},
     BuiltIn{"sys.sqlite_version", "Nodes have different versions of SQLite", Subject::server, check_sqlite},
     BuiltIn{"sys.damaged_data", "Data on a disk is damaged", Subject::server, check_damage},

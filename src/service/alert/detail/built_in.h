@@ -14,6 +14,7 @@ namespace weir::alert {
 // A built-in alert fires when it has had a finding for so many checks.
 inline constexpr std::int64_t pending_checks = 3;
 
+inline constexpr const char* elections_alert = "sys.elections";
 inline constexpr const char* undelivered_alert = "sys.alerts_undelivered";
 
 // What the objects of an alert are.

@@ -225,9 +225,11 @@ void Watcher::check_built_in(Tracked& alert, const Health& health) {
     if (!findings) return;
     if (alert.is_of_node() && onset != Onset::lasting)  // the other nodes send their own messages
         std::erase_if(*findings, [this](const Finding& one) { return one.object != parts_.node; });
+    // Each new leader starts the wait again, so frequent elections would hide their own alert.
+    const bool waits = onset != Onset::urgent && alert.state.alert != elections_alert;
     // Readings vary in length. Without half an interval of slack, an alert would often fire one check late.
     const std::int64_t every_ms = reloadable_.settings.every_ms;
-    take(alert, *findings, onset == Onset::urgent ? 0 : pending_checks * every_ms - every_ms / 2);
+    take(alert, *findings, waits ? pending_checks * every_ms - every_ms / 2 : 0);
 }
 
 // Asks the shard directly, because the thread that publishes the cluster's state may be blocked on the disk.
