@@ -144,6 +144,8 @@ def test_archive_that_is_away_gets_the_kept_log_or_a_gap_and_a_new_base():
         send_while_away(range(10, 20))
         assert len(vault.rows("base", "gap")) == 1 and vault.restored(COUNT) == [[20]]
         send_while_away(range(20, 8000))
+        becomes(lambda: server.sql("SELECT object FROM sys.alert_firings WHERE name = 'sys.archive_gap'"), [["n1"]],
+                "the alert about the gap")
         gap, = vault.rows("gap")
         assert len(vault.rows("base")) == 2 and server.metric("weir_archive_gaps_total") == 1
         assert "never uploaded" in vault.run("verify")

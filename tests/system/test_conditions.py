@@ -2,12 +2,14 @@
 import contextlib
 import ctypes
 import http.client
+import itertools
 import json
 import os
 import pty
 import re
 import shutil
 import signal
+import socket
 import subprocess
 import tempfile
 from collections.abc import Iterator
@@ -15,8 +17,11 @@ from unittest import mock
 
 import harness
 from harness import Server, Skip, becomes_true, children_of, wait_for
+from test_activity import keys, post
 from test_alerts import QUICK, Chat
+from test_main_job import fill, small_disk
 from test_rules import DEAF
+from test_tcp import port_of
 from three_nodes import PATIENCE, Cluster
 
 
@@ -159,6 +164,74 @@ def test_conditions_name_the_cause_of_incomplete_rows() -> None:
         assert shows(server, "sys.incomplete") == ["total"]
         server.sql("ALTER MATERIALIZED VIEW total REBUILD")
         chat.resolves("sys.incomplete", "total")
+
+
+def test_conditions_of_senders_at_their_rate_limits() -> None:
+    listener = '[{ address = "127.0.0.1:0", stream = "syslog", format = "syslog", bytes_per_second = 1 }]'
+    env = {**QUICK, **keys(noisy="sender:events_per_second=1"), "WEIR_TCP_LISTENERS": listener,
+           "WEIR_ALERTS_EVERY": "100ms"}
+    with Chat() as chat, Server(env={**chat.env(), **env}) as server, socket.socket(type=socket.SOCK_DGRAM) as udp:
+        port = port_of(server, "syslog")
+        chat.fires("sys.syslog_dropped", f"127.0.0.1:{port}", "tcp_dropped",
+                   lambda: udp.sendto(b"<14>" + b"x" * 996, ("127.0.0.1", port)))
+        chat.fires("sys.key_throttled", "noisy", "raise the limit",
+                   lambda: post(server, "noisy", "/v1/streams/s/events", b"{}\n" * 100))
+        chat.resolves("sys.syslog_dropped", f"127.0.0.1:{port}")
+        chat.resolves("sys.key_throttled", "noisy")
+
+
+def test_conditions_of_many_wrong_keys() -> None:
+    with Chat() as chat, Server(env={**chat.env(), **QUICK, **keys(), "WEIR_ALERTS_EVERY": "300ms"}) as server:
+        chat.fires("sys.keys_refused", "n1", "sys.audit",
+                   lambda: [post(server, "wrong", "/v1/streams/s/events", b"{}") for _ in range(25)])
+        chat.resolves("sys.keys_refused", "n1")
+
+
+def test_conditions_a_full_disk_is_not_an_overload() -> None:
+    with Chat() as chat, small_disk("320m") as point, Server(point, env={**chat.env(), **QUICK}) as server:
+        def is_overloaded() -> bool:
+            assert {server.post("s", "{}")[0] for _ in range(5)} == {503}
+            return bool(chat.attempts("sys.overloaded"))
+
+        assert server.post("s", "{}")[0] == 200
+        ballast = fill(point)
+        chat.fires("sys.disk_full", "n1", "Add space", lambda: server.post("s", "{}"))
+        assert shows(server, "sys.disk_full") == ["n1"]
+        assert not becomes_true(is_overloaded, 2.5)
+        os.unlink(ballast)
+        chat.resolves("sys.disk_full", "n1")
+
+
+def test_conditions_of_a_stalled_source_and_a_failing_webhook() -> None:
+    with Chat() as chat:
+        folder, chat.status = chat.folder + "/in", 500
+        with Server(env={**chat.env(drops="file://" + folder), **QUICK, "WEIR_ALERTS_LAG": "200ms"}) as server:
+            server.sql("CREATE STREAM s (n INTEGER)")
+            server.sql("CREATE SOURCE lost FROM drops('*.csv') INTO s")
+            chat.fires("sys.source_lag", "lost", "SHOW SOURCES")
+            chat.fires("sys.alerts_undelivered", "n1", "Check the webhook")
+            chat.status = 204
+            faults = json.loads(server.cli("status", "-o", "json").stdout)["faults"]
+            assert [(one["name"], one["state"]) for one in faults if "lost" in (one["name"], one["object"])] == [
+                ("lost", "retrying"), ("sys.source_lag", "firing")]
+            os.mkdir(folder)
+            chat.resolves("sys.alerts_undelivered", "n1")
+            chat.resolves("sys.source_lag", "lost")
+
+
+def test_conditions_of_a_wrong_clock_many_elections_and_lost_nodes() -> None:
+    with Chat() as chat, Cluster({**chat.env(), **QUICK, "WEIR_ALERTS_EVERY": "300ms"}, with_faults=True) as cluster:
+        first, second, third = cluster.nodes
+        third.env["WEIR_TEST_SECONDS_AHEAD"] = "120"
+        cluster.start()
+        chat.fires("sys.node_problem", "n3", "NTP")
+        assert not chat.attempts("sys.elections")
+        leaders = itertools.cycle([second, first])
+        chat.fires("sys.elections", "leader", "Cluster screen", lambda: cluster.make_leader(next(leaders)))
+        second.kill()
+        third.kill()
+        chat.fires("sys.no_majority", "n1", "n2, n3")
+        assert shows(first, "sys.node_down") == ["n2", "n3"]
 
 
 def test_conditions_come_first_in_a_short_status_on_a_terminal() -> None:

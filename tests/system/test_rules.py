@@ -164,6 +164,7 @@ def test_rule_queues_full():
         assert int(headers["retry-after"]) >= 1, headers
         assert 0 < server.metric("weir_admission_queue_bytes") <= 96 << 20
         assert server.metric("weir_requests_turned_away_total") == 1
+        assert server.metric("weir_ingest_overloaded_total") == 1
 
         server.open_gate()
         for thread in threads:
