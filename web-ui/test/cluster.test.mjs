@@ -87,7 +87,8 @@ test("three nodes; then the leader is killed; then another one", async () => {
   await page.locator(".elections tbody tr").first().getByText(election.reason).waitFor();
   await looks(page, "cluster-one-away");
   await visit(page, "/");
-  await page.locator(".headline.warn").getByText(`${leader} is away.`).waitFor();
+  await page.locator(".attention").getByText(`Node ${leader} is down`).waitFor();
+  await page.locator(".headline.warn").waitFor();
   await visit(page, "/streams");
   await page.getByRole("heading", { name: "Streams" }).waitFor();
   await page.locator(".banner.warn").getByText(`${leader} is away.`).waitFor();

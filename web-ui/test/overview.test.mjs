@@ -28,11 +28,12 @@ test("every number of the bar is a counter of the server", async () => {
   await page.context().close();
 });
 
-test("a few broken events are told, but not as a share", async () => {
+test("one broken event is counted, but is not a condition", async () => {
   const other = await Node.start();
   await other.send("test", ["{}", "broken"]);
   const page = await tab(`${other.url}/`);
-  await page.locator(".headline.warn", { hasText: /Some events became dead letters in the last (minute|\d+ seconds)\./ }).waitFor();
+  await page.locator(".bar-key li", { hasText: "dead letters: 1" }).waitFor();
+  await page.locator(".headline.ok", { hasText: "one stream received" }).waitFor();
   noFaults(page);
   await page.context().close();
 });

@@ -53,7 +53,7 @@ export function App() {
       </nav>
       <div class="column">
         <TopBar about={found?.page} />
-        <NodeBanner saysItself={found?.page.id === "cluster" || lit === "overview"} />
+        <NodeBanner saysItself={found?.page.id === "cluster"} />
         <main id="main" class="main" tabIndex={-1}>
           {found && node.value.state !== "locked" && <Tabs page={found.page} />}
           {node.value.state === "locked" && found?.page.id !== "manual" ? <KeyBox /> : found ? <Outlet key={found.page.id} id={found.page.id} rest={found.rest} /> : <Nowhere first />}

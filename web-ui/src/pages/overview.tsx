@@ -5,7 +5,7 @@ import { Link, streamPath } from "../base/router.tsx";
 import { Attention, type Fault, faultInWords, loadFaults } from "../overview/attention.tsx";
 import { type Edge, inOrder, loadEdges, Tree, useGraph } from "../pipeline/tree.tsx";
 import { ask, get, node, rows, useResource } from "../server/api.ts";
-import { cluster, trouble } from "../server/cluster.ts";
+import { cluster } from "../server/cluster.ts";
 import { type History, historyPath, loadHistory, now, spans, usePresent } from "../server/history.ts";
 import { type Lagging, loadLags } from "../server/lag.ts";
 import { socketBlocked } from "../server/live.ts";
@@ -16,7 +16,7 @@ import { SpanChoice, spanNow } from "../ui/span.tsx";
 import { Spark } from "../ui/spark.tsx";
 import { Shown } from "../ui/states.tsx";
 import { useSteady } from "../ui/steady.ts";
-import { Count, DeadLetters, isAlarming, Meter, Name, Says, type Tone } from "../ui/values.tsx";
+import { Count, DeadLetters, Meter, Name, Says, type Tone } from "../ui/values.tsx";
 
 const counted = "SELECT sum(received) AS received, sum(stored) AS stored, sum(duplicate) AS duplicate, sum(dead_lettered) AS dead_lettered, sum(refused) AS refused FROM sys.counters";
 const outcomes = ["events_stored", "events_duplicate", "events_dead_lettered", "events_refused"];
@@ -46,13 +46,14 @@ function Body({ list }: { list: StreamRow[] }) {
   const past = useResource((s) => loadHistory(spanNow(), shownSeries, s), () => spans[spanNow()].everyMs);
   const views = useResource(loadLags, 4_000).data.value;
   const edges = useResource(loadEdges, list.length > 1000 ? 30_000 : 4_000).data.value;
-  const faults = useResource(loadFaults, 5_000).data.value;
+  const conditions = useResource(loadFaults, 5_000);
+  const faults = conditions.data.value;
   const history = past.data.value;
   // A key for some streams cannot read the server's metrics. It sees what the counters of its streams tell.
   const isLimited = past.error.value?.status === 403;
   return (
     <>
-      <Health list={list} faults={faults} history={history} isLimited={isLimited} />
+      <Health list={list} faults={conditions.error.value ? undefined : faults} history={history} isLimited={isLimited} />
       <Path list={list} history={history} views={views} isLimited={isLimited} />
       <Attention faults={faults ?? []} />
       {edges && views && <TopPipelines edges={edges} list={list} views={views} />}
@@ -66,7 +67,7 @@ const valuesOf = (history: History | undefined, name: string) => history?.series
 const sum = (values: (number | null)[]) => values.reduce<number>((a, b) => a + (b ?? 0), 0);
 const measuredRate = (list: StreamRow[]) => (list.some((s) => rateOf(s.name) !== null) ? sum(list.map((s) => rateOf(s.name))) : null);
 
-// One sentence: is all well, and if not, what is not. `faults` is undefined until they are loaded.
+// Sums up the server's conditions, unless the page cannot reach it or it is not ready. `faults` is undefined while they are unknown.
 function Health({ list, faults, history, isLimited }: { list: StreamRow[]; faults: Fault[] | undefined; history: History | undefined; isLimited: boolean }) {
   const ready = useResource(async (s) => {
     const answer = await ask("/readyz", { signal: s });
@@ -78,33 +79,22 @@ function Health({ list, faults, history, isLimited }: { list: StreamRow[]; fault
   const events = (name: string) => sum(recent(name)) * stepS;
   const knownS = recent("events_stored").length * stepS; // less than a minute behind a start
   const time = stepS > 60 ? `${stepS / 60} minutes` : knownS > 1 && knownS < 55 ? `${Math.round(knownS)} seconds` : "minute";
-  const dead = events("events_dead_lettered"), received = sum(outcomes.map(events));
-  const lag = now("apply_lag_entries", history) ?? 0;
-  const nodes = trouble(cluster.value);
+  const received = sum(outcomes.map(events));
   let tone: Tone = "ok";
   let head = "Everything is working.";
   if (ready.error.value || node.value.state === "down") {
     tone = "warn";
     head = "The server is not responding.";
-  } else if (nodes) {
-    ({ tone, head } = nodes);
   } else if (ready.data.value && !ready.data.value.ok) {
     tone = "err";
     head = `The server is not ready: ${/"detail":"([^"]*)"/.exec(ready.data.value.text)?.[1] ?? "see /readyz"}.`;
-  } else if (lag > 1000) {
-    tone = "warn";
-    head = `SQL and views lag ${f.count(lag)} entries behind ingest.`;
   } else if (faults?.[0]) {
     tone = "warn";
     head = faults.length === 1 ? faultInWords(faults[0]) : `${f.full(faults.length)} things need attention.`;
-  } else if (isAlarming(dead, received)) {
-    tone = "warn";
-    // A count made of rates is not exact, and a share of few events alarms for nothing.
-    head = dead < 10 ? `Some events became dead letters in the last ${time}.` : `${f.percent(dead, received)} of events are becoming dead letters.`;
   } else if (socketBlocked.value) {
     tone = "warn";
     head = "The server works, but this page gets no live updates.";
-  } else if (!ready.data.value || !cluster.value || !faults) {
+  } else if (!ready.data.value || !faults) {
     tone = "off";
     head = "";
   }
@@ -113,7 +103,7 @@ function Health({ list, faults, history, isLimited }: { list: StreamRow[]; fault
     : received > 0 ? `In the last ${time}, ${streams} received ${received < knownS ? "less than 1 event" : `${f.count(received / knownS)} events`}/s.`
     : list.every(isSilent) ? `No events in the last 5 minutes. There ${list.length === 1 ? "is" : "are"} ${streams}.`
     : `There ${list.length === 1 ? "is" : "are"} ${streams}.`;
-  return <Says tone={tone} head={head}>{nodes && <>{cluster.value?.outlook} <Link to="/cluster">Show the cluster</Link>. </>}{flow}</Says>;
+  return <Says tone={tone} head={head}>{flow}</Says>;
 }
 
 const Stage = ({ name, value, note, values, to }: { name: string; value: string; note: string; values: (number | null)[]; to: string }) => {
