@@ -96,8 +96,8 @@ bool visit_members(std::string_view object, const auto& on) {
 }
 
 // The same, also for the members of `log` and `fields`, where ECS and Rust's tracing put theirs.
-bool visit_log_members(std::string_view event, const auto& on) {
-    return visit_members(event, [&on](std::string_view name, std::string_view json) {
+void visit_log_members(std::string_view event, const auto& on) {
+    visit_members(event, [&on](std::string_view name, std::string_view json) {
         on(name, json);
         if (name != "log" && name != "fields") return;
         visit_members(json,
@@ -305,13 +305,13 @@ std::string_view level_name(std::string_view written, std::string_view scale) {
 std::optional<std::string> log_message(std::string_view event) {
     const LogMember* best = nullptr;
     std::string_view message = event;
-    const bool is_object = visit_log_members(event, [&](std::string_view name, std::string_view json) {
+    visit_log_members(event, [&](std::string_view name, std::string_view json) {
         const LogMember* member = json.starts_with('"') ? message_member(name) : nullptr;
         if (member == nullptr || (best != nullptr && best <= member)) return;
         best = member;
         message = json;
     });
-    if (!is_object && !is_json(event)) return std::string(event);
+    if (best == nullptr && !is_json(event)) return std::string(event);
     JsonCursor in(message);
     const std::optional<std::string_view> text = in.text();
     return text ? std::optional(std::string(*text)) : std::nullopt;
