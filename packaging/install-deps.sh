@@ -17,7 +17,8 @@ clang_packages=(clang-14 lld-14 clang-format-14 clang-tidy-14 libclang-rt-14-dev
 # Servers that some tests run next to Weirhouse. Debian also starts them as services, so they are only installed on request.
 neighbour_packages=(nginx-light rsyslog rsyslog-elasticsearch rsyslog-openssl bsdutils postgresql redis-server prometheus)
 # For the clients of tests/interop.
-client_packages=(python3-venv maven default-jdk-headless ruby-activerecord ruby-pg)
+client_packages=(python3-venv maven default-jdk-headless ruby-activerecord ruby-pg mariadb-server-core
+  mariadb-client-core iproute2)
 test_backports_packages=(catch2)
 package_packages=(dpkg-dev git python3)
 cross_packages=(g++-aarch64-linux-gnu qemu-user)

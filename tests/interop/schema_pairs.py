@@ -265,15 +265,16 @@ def check_pair(server: Any, form: Any, seed: int) -> Iterator[str]:
 
 def main(program: str, pairs: str = "200", seed: str = "1") -> int:
     harness.WEIR = os.path.abspath(program)
-    wrong = 0
+    failed = 0
     with KafkaServer() as server:
         registry(server, "PUT", "config", {"compatibility": "NONE"})
         for form in Avro, Protobuf:
             seeds = range(int(seed), int(seed) + int(pairs))
             outcomes = collections.Counter(outcome for one in seeds for outcome in check_pair(server, form, one))
             print(f"{form.__name__}: {pairs} pairs, with these views: {dict(outcomes)}")
-            wrong += outcomes["wrong"]
-    return 1 if wrong else 0
+            failed += outcomes["wrong"] > 0
+    print(f"{2 - failed} passed, {failed} failed")
+    return 1 if failed else 0
 
 
 if __name__ == "__main__":

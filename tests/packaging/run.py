@@ -221,7 +221,7 @@ def sections(path):
 def run_on(suite):
     needs("debootstrap", "systemd-nspawn", "nsenter")
     steps = sections(INSTALL)
-    steps.pop("Installation")  # how the packages are built: by now they are
+    steps.pop("Building the packages")  # they are built already
     with tempfile.TemporaryDirectory(prefix="weir-machine-") as folder:
         machine = Machine(suite, folder)
         try:
