@@ -143,3 +143,11 @@ test("a log's errors become a stream, with an extracted field and a value from a
   await until(async () => (await made()) === "26,26,9,error", "the stored errors, and the new one, which has no time");
   noFaults(page);
 });
+
+test("a text log shows its levels when its newest lines are in many partitions", async (t) => {
+  await node.sql("CREATE STREAM wide_log (host TEXT, message TEXT LOG MESSAGE) PARTITIONS 64 BY host");
+  await node.send("wide_log", Array.from({ length: 100 }, (_, i) => ({ host: `web-${i}`, message: `ERROR disk ${i} is full` })));
+  const { page } = await open(t, "/s/wide_log");
+  await page.locator('.tail-row[data-level="error"]:visible').first().waitFor();
+  noFaults(page);
+});

@@ -7,6 +7,7 @@ import { type Part, type Sort, unionOf } from "./scope.ts";
 
 export const pageEvents = 200;
 const nearOffsets = 4096; // events this close are read in one scan
+const unitedMost = 20; // the server's limit on the SELECTs of a UNION
 
 // An event that SQL has read has no cursor, and only the beginning of a large value.
 export interface ListEvent extends Omit<LiveEvent, "cursor"> {
@@ -72,8 +73,8 @@ export async function computeValues(relation: string, events: ListEvent[], field
   }
   const selects = [...groups].map(([key, offsets]) =>
     `SELECT _partition, _offset, typeof(_value)${itemsOf(fields)} FROM ${ident(relation)} WHERE _partition = ${parseInt(key)} AND _offset BETWEEN ${Math.min(...offsets)} AND ${Math.max(...offsets)} AND +_offset IN (${offsets.join()})`);
-  if (selects.length === 0) return;
-  const { rows } = await tokens(selects.join(" UNION ALL "), { signal });
+  const rows: string[][] = [];
+  for (let at = 0; at < selects.length; at += unitedMost) rows.push(...(await tokens(selects.slice(at, at + unitedMost).join(" UNION ALL "), { signal })).rows);
   const found = new Map(rows.map(([partition, offset, ...rest]) => [`${partition}/${offset}`, rest]));
   for (const e of events) {
     const [type, ...values] = found.get(idOf(e)) ?? [];
