@@ -13,7 +13,7 @@ import { type Alert, alertPath, titleOf } from "./model.ts";
 
 const silences = (prefix: string) => ["1h", "1d", "7d", "365d"].map((span) => <option key={span} value={prefix + span}>for {f.period(f.durationMs(span)!)}</option>);
 
-// `isMain`: this is the alert's own screen. Only that has the form, because a row of the list goes when it resolves.
+// `isMain`: this is the alert's own screen. The form opens only there, because a row of the list can disappear during an edit.
 export function AlertActions({ of: a, isMain, reload }: { of: Alert; isMain?: boolean; reload: () => void }) {
   const refusal = useSignal("");
   if (!may("admin")) return null;

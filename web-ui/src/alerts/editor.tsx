@@ -29,7 +29,7 @@ async function loadSources(signal: AbortSignal): Promise<{ label: string; stream
   ];
 }
 
-// `edited` has a valid form.
+// `edited` is the alert to change. The caller has checked that its stored form still matches its query.
 export function AlertDialog({ from, edited, done, close }: { from?: Origin; edited?: Alert; done: () => void; close: () => void }) {
   const clauses = edited?.clauses, saved = clauses?.form ?? undefined;
   const field = useFields();

@@ -13,7 +13,7 @@ import type { Origin, Rule } from "./rule.ts";
 const comparisons = [[">=", "is at least"], ["=", "is"], ["IS NOT", "is not"], ["<", "is less than"], ["contains", "contains"]] as const;
 const periods = (all: string[]) => all.map((span) => [span, f.period(f.durationMs(span)!)] as const);
 const choices = ["column", "comparison", "value", "words", "condition", "measure", "test", "limit", "window", "least", "among", "each"];
-const keyOf = (column: Column) => `$.${column.name}`; // no other choice of the list begins so
+const keyOf = (column: Column) => `$.${column.name}`; // the prefix keeps a column apart from the choices "search" and "sql"
 const isNumber = (text: string) => /^-?\d+(\.\d+)?$/.test(text);
 
 async function loadColumns(stream: string, signal: AbortSignal): Promise<Column[]> {

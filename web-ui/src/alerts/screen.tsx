@@ -118,8 +118,8 @@ function Past({ of: w, object, spanMs, firings, measure }: { of: Watched; object
   );
 }
 
-// The stream behind an alert, and which of its events count. Of a view's conditions, the stream can answer those on
-// the columns that the view groups it by.
+// Returns the stream behind an alert, and the conditions that find its events. For an alert on a view, only conditions
+// on the view's GROUP BY columns also apply to the stream.
 async function eventsBehind(w: Watched, object: string | null, signal: AbortSignal) {
   const view = (await loadViews(signal)).find((v) => ident(v.name) === w.source && v.kind !== "stream");
   const info = await streamInfo(view?.stream ?? unquoted(w.source));
@@ -133,10 +133,10 @@ async function eventsBehind(w: Watched, object: string | null, signal: AbortSign
 
 function Causes({ of: w, object, firing }: { of: Watched; object: string | null; firing: Firing | undefined }) {
   const found = useResource(async (signal) => {
-    // A view's window is judged once it has ended.
+    // An alert checks a view's window after its end, so look back one window further.
     const to = firing?.to ?? Math.round(serverNow()) + clockErrorMs, from = (firing?.from ?? to) - w.windowMs * (w.isPerRow ? 2 : 1);
     const behind = w.source.startsWith("(") ? undefined : await eventsBehind(w, object, signal).catch((e: unknown) => (e instanceof Problem && e.status === 404 ? undefined : Promise.reject(e)));
-    // The events of one request arrive at the same time.
+    // The events of one request share their arrival time, so further columns break the tie.
     const order = w.time === "_append_time" && behind ? [w.time, eventTimeSql(behind.info), "_offset"] : [w.time];
     const statement = `SELECT * FROM ${w.source}${whereOf([between(w.time, from, to), ...causesOf(w, object)])} ORDER BY ${[...new Set(order)].join(" DESC, ")} DESC`;
     return { from, to, path: behind ? eventsPath(behind.info, behind.conditions, [[behind.time, from, to]]) : sqlPath(statement), answer: answerIn(await answerTo(`${statement} LIMIT ${eventsShown}`, { signal })) };

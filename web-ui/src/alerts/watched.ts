@@ -1,9 +1,8 @@
 // The value that an alert compares with its limit, and the SQL for its past. An alert's query returns nothing while all
 // is well, so the past is computed from the source.
 import { durationMs } from "../base/format.ts";
-import { ident } from "../base/ident.ts";
+import { ident, quote } from "../base/ident.ts";
 import { plain } from "../base/json.ts";
-import { literal } from "../events/fields.ts";
 import { timeLiteral, whereOf } from "../events/scope.ts";
 import { validForm } from "../sql/form.ts";
 import { clauseOf, conjunctsOf, cut, expressionOf, outlineOf } from "../sql/outline.ts";
@@ -18,7 +17,7 @@ export interface Watched {
   groups: string[]; // those of EACH come first
   value: string; // an aggregate
   isAbove: boolean;
-  limit: number | undefined; // nothing: it is compared with last week
+  limit: number | undefined; // undefined if the value is compared with last week's
 }
 
 const recent = /^(.+?)\s*>=?\s*ago\('(\w+)'\)$/is;
@@ -61,13 +60,13 @@ function groupConditions(groups: string[], object: string | null): string[] {
     token === "NULL" ? `${groups[i]} IS NULL`
     : /^(true|false)$/.test(token) ? `CAST(${groups[i]} AS TEXT) IN ('${token}', '${Number(token === "true")}')`
     : /^-?[\d.]+$/.test(token) ? `CAST(${groups[i]} AS TEXT) = '${token}'`
-    : `${groups[i]} = ${literal(token.startsWith('"') ? plain(token) : token)}`);
+    : `${groups[i]} = ${quote(token.startsWith('"') ? plain(token) : token)}`);
 }
 
 export const between = (time: string, from: number, to: number) => `${time} BETWEEN ${timeLiteral(from)} AND ${timeLiteral(to)}`;
 
-// Returns rows of a time and the value of the worst group. Each point is what a check would have found at that time. So
-// windows overlap, and each set of adjoining ones is a SELECT of its own.
+// Returns rows of a time and the value of the worst group. Each point is what a check would have found at that time. The
+// points' windows overlap, which one GROUP BY cannot do. So up to four SELECTs use windows that are shifted by one step.
 export function pastOf(w: Watched, object: string | null, from: number, to: number): { sql: string; stepMs: number } {
   const windows = Math.ceil((to - from) / w.windowMs), sets = w.isPerRow || windows > 100 ? 1 : 4, stepMs = Math.round(w.windowMs / sets);
   const selects = Array.from({ length: sets }, (_, set) => {
@@ -79,7 +78,7 @@ export function pastOf(w: Watched, object: string | null, from: number, to: numb
   return { sql: `SELECT _at, ${w.isAbove ? "max" : "min"}(_judged) FROM (${selects.join(" UNION ALL ")}) GROUP BY 1 ORDER BY 1 DESC`, stepMs };
 }
 
-// The conditions of the events behind the value. Of a share that is too high, those are the ones that it counts.
+// The conditions of the events behind the value. If a share is too high, they include its FILTER.
 export function causesOf(w: Watched, object: string | null): string[] {
   const counted = cut(w.value, /([-+*/])/).map((part) => /^count\(\*\)\s*FILTER\s*\(\s*WHERE\s(.+)\)$/is.exec(part)?.[1]).find(Boolean);
   return [...(counted && w.isAbove ? [counted] : []), ...w.conditions, ...groupConditions(w.groups, object)];

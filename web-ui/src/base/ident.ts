@@ -8,3 +8,6 @@ const words = new Set(
     "values view when where window with").split(" "),
 );
 export const ident = (name: string) => (/^[A-Za-z_][A-Za-z0-9_]*$/.test(name) && !words.has(name.toLowerCase()) ? name : `"${name.replaceAll('"', '""')}"`);
+
+// A text as a SQL string.
+export const quote = (text: string) => `'${text.replaceAll("'", "''")}'`;

@@ -12,12 +12,12 @@ import { filterText, formOfAddress } from "../dashboard/origin.ts";
 import { SaveTile } from "../dashboard/rebuild.tsx";
 import { answerIn } from "../dashboard/tile.tsx";
 import { hasEventDays } from "../events/cells.ts";
-import { type Field, literal, measuresOf } from "../events/fields.ts";
+import { type Field, measuresOf } from "../events/fields.ts";
 import { memberFields } from "../events/load-fields.ts";
 import { ageNow, eventsName, eventTimeSql, filterOf, isNarrowed, narrow, rangeSql, timeLiteral, timeNow, whereOf } from "../events/scope.ts";
 import { filterSql } from "../events/search.ts";
 import { timeSql } from "../events/statements.ts";
-import { answerTo, ident, sql, useResource } from "../server/api.ts";
+import { answerTo, ident, quote, sql, useResource } from "../server/api.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
 import { serverNow } from "../server/views.ts";
 import { type Display, displayPath } from "../sql/display.ts";
@@ -63,7 +63,7 @@ async function find(props: Props, signal: AbortSignal): Promise<Found> {
 async function describe(info: StreamInfo, found: Found, asked: string | null, signal: AbortSignal): Promise<Found> {
   const name = found.metrics.find((one) => one === asked) ?? found.metrics[0];
   if (name === undefined) return found;
-  const points = `FROM ${ident(eventsName(info))}${whereOf([...found.range, `event_type = ${literal(name)}`])}`;
+  const points = `FROM ${ident(eventsName(info))}${whereOf([...found.range, `event_type = ${quote(name)}`])}`;
   const [type, unit, grows, ...events] = (await sql(`SELECT max(_value ->> 'type'), max(_value ->> 'unit'), max(_value ->> 'monotonic'), min(CAST(_value AS TEXT)), max(CAST(_value AS TEXT)) ${points}`, { signal })).rows[0]!;
   const examples = events.map((event) => String(event ?? "{}"));
   return { ...found, metric: { ...metricOf(name, String(type), String(unit ?? ""), Number(grows) > 0, examples), examples } };

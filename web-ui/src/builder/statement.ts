@@ -1,6 +1,6 @@
 // The measures that the chart builder offers, and the SQL that it writes.
-import { ident } from "../base/ident.ts";
-import { type Field, literal, tokenAt } from "../events/fields.ts";
+import { ident, quote } from "../base/ident.ts";
+import { type Field, tokenAt } from "../events/fields.ts";
 import { whereOf } from "../events/scope.ts";
 import { columnName, fieldItem, numberSql } from "../events/statements.ts";
 
@@ -20,8 +20,8 @@ export function metricOf(name: string, type: string, unit: string, grows: boolea
   return { name, kind, isScraped, unit: isScraped ? /_(seconds|bytes)(_total|_sum|_bucket)?$/.exec(name)?.[1] ?? "" : unit };
 }
 
-// A failed scrape leaves a stale marker. Without it, the next sample is compared with the one before the gap.
-export const pointsOf = (metric: Metric) => [`event_type = ${literal(metric.name)}`, ...(metric.isScraped ? ["_value ->> 'flags' IS NULL"] : [])];
+// A failed scrape leaves a stale marker. It is filtered out, so that the next sample is compared with the one before the gap.
+export const pointsOf = (metric: Metric) => [`event_type = ${quote(metric.name)}`, ...(metric.isScraped ? ["_value ->> 'flags' IS NULL"] : [])];
 
 interface Way {
   label: string;

@@ -1,8 +1,8 @@
 // From a point of a chart to the events behind it.
+import { quote } from "../base/ident.ts";
 import { plain } from "../base/json.ts";
 import { go, streamPath } from "../base/router.tsx";
 import { say } from "../base/say.ts";
-import { literal } from "../events/fields.ts";
 import { eventTimeSql, timeLiteral } from "../events/scope.ts";
 import { filterSql } from "../events/search.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
@@ -25,7 +25,7 @@ export async function showEvents(sql: string, values: Values, { time, value }: P
   const where = filtersOf(outline, values);
   if (value) {
     const left = expressionOf(outline, value.column);
-    where.push(`${/^[\w"]+$|^[\w"]+ ->> '[^']*'$/.test(left) ? left : `(${left})`} ${value.token === "null" ? "IS NULL" : `= ${value.token.startsWith('"') ? literal(plain(value.token)) : value.token}`}`);
+    where.push(`${/^[\w"]+$|^[\w"]+ ->> '[^']*'$/.test(left) ? left : `(${left})`} ${value.token === "null" ? "IS NULL" : `= ${value.token.startsWith('"') ? quote(plain(value.token)) : value.token}`}`);
   }
   const spans: [string, number, number][] = ranged ? [[ranged, Date.parse(String(values.get("from"))), Date.parse(String(values.get("to")))]] : [];
   if (time) spans.push([bucketedTime(outline, time.column)!, time.from, time.to - 1]);

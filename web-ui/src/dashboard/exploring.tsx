@@ -21,7 +21,7 @@ import type { Exploring } from "./tile.tsx";
 
 const numberIn = (token = "null") => (Number.isFinite(Number(token)) ? Number(token) : null);
 
-// `readsEvents`: its source is not a view or a table. `isStill`: nothing reacts to the pointer. `editPath`: of its form.
+// `readsEvents`: its source is not a view or a table. `isStill`: nothing reacts to the pointer. `editPath` opens the tile in the chart builder.
 export function exploringOf(tile: Tile, chosen: Chosen, zone: string | undefined, { readsEvents, isStill, editPath }: { readsEvents: boolean; isStill: boolean; editPath?: string }): Exploring {
   const periodMs = spanMsOf(chosen), sql = withFittingBuckets(tile.sql, periodMs), hasRange = usesRange(sql);
   const rowsIn = async (statement: string | undefined, range: Chosen["range"], signal: AbortSignal) => {

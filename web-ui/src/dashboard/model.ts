@@ -65,7 +65,7 @@ export async function create(title: string, tiles: Tile[], taken: Listed[], rang
   return name;
 }
 
-// For the page's own changes of a tile's SQL, such as a filter. Its form stays valid.
+// Replaces a tile's SQL and keeps its form valid. Use it when the page itself edits the SQL, as when it adds a filter.
 export function withSql(tile: Tile, sql: string): Tile {
   const form = hasFormat(7) ? validForm(tile.sql, tile.form) : undefined;
   return { ...tile, sql, form: form && formFor(sql, form) };

@@ -14,7 +14,7 @@ export function formOfAddress(stream: string, made: Record<string, string[]>): F
   return { stream, ...Object.fromEntries(named) };
 }
 
-// Nothing: the tile was not made in the builder, or its SQL has changed since.
+// Returns undefined if the tile was not made in the builder, or its SQL has changed since.
 export function builderPath(dashboard: string, tile: Tile, at: number): string | undefined {
   const form = validForm(tile.sql, tile.form);
   if (!form?.["stream"]) return undefined;

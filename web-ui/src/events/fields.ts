@@ -1,4 +1,5 @@
 // A stream's fields as the page shows them, and the values of an event's JSON by path.
+import { quote } from "../base/ident.ts";
 import { items, kindAt, plain, skipSpace, unquote } from "../base/json.ts";
 
 export interface Field {
@@ -19,8 +20,8 @@ export interface Field {
   isMessage: boolean; // a log's line of text
   isLevel: boolean; // a log's level
   constant?: string; // the only value that it has in many events, as JSON
-  chars: number; // that most of its values fit in
-  high: number; // where its bar is full
+  chars: number; // a width that fits most of its values
+  high: number; // the value at which a cell's bar is full
   fallback?: string; // the column's DEFAULT
   furtherPaths?: string[]; // where the column reads if an event has nothing at `path`
 }
@@ -28,9 +29,8 @@ export interface Field {
 export const sampleSize = 200;
 export const membersMost = 200;
 const depthMost = 4;
-export const charsMost = 64 << 10; // of an event that are read
+export const charsMost = 64 << 10; // the page reads only this much of an event
 
-export const literal = (text: string) => `'${text.replaceAll("'", "''")}'`;
 export const step = (name: string) => (/^[A-Za-z_]\w*$/.test(name) ? `.${name}` : `."${name}"`);
 const stepsOf = (path: string) => [...path.matchAll(/\."([^"]*)"|\.([^.[]+)|\[(\d+)\]/g)].map((m) => (m[3] ? Number(m[3]) : (m[1] ?? m[2]!)));
 export const canonical = (path: string) => `$${stepsOf(path).map((s) => (typeof s === "number" ? `[${s}]` : step(s))).join("")}`;
@@ -101,6 +101,6 @@ export function measuresOf(fields: Field[]): Field[] {
 export function conditionOf(field: Field, token: string, has = true): string {
   if (token === "null") return `${field.sql} IS ${has ? "" : "NOT "}NULL`;
   const isText = token.startsWith('"') || (field.isDeclared && field.type === "JSON");
-  const value = !isText ? token.toUpperCase() : literal(field.isDeclared && field.type === "JSON" ? token : plain(token));
+  const value = !isText ? token.toUpperCase() : quote(field.isDeclared && field.type === "JSON" ? token : plain(token));
   return `${field.sql} ${has ? "=" : "IS NOT"} ${value}`; // <> would also remove events without the field
 }

@@ -1,7 +1,7 @@
 // Asks the server for a stream's fields. The newest events only decide how they look: widths, bars and the first columns.
-import { get, ident } from "../server/api.ts";
+import { get, ident, quote } from "../server/api.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
-import { canonical, type Field, labelOf, literal, membersOf, pathsOf, sampleSize, shortText, tokenOf } from "./fields.ts";
+import { canonical, type Field, labelOf, membersOf, pathsOf, sampleSize, shortText, tokenOf } from "./fields.ts";
 import { eventsName } from "./scope.ts";
 import { computeValues, type ListEvent } from "./stored.ts";
 
@@ -22,7 +22,7 @@ interface Description {
 }
 
 const usualMost = 10;
-const computedMost = 20; // of the fields whose sample needs a query
+const computedMost = 20; // at most this many fields are sampled by a query
 const givenColumns = ["event_id", "event_type", "event_time", "event_source", "key"]; // of an undeclared stream
 
 // Numbers of up to eight digits are a spreadsheet's days, or days such as 20260301.
@@ -44,7 +44,7 @@ function fieldOf(info: StreamInfo, { name, source, path, type: sampledType, sql 
     name: isGiven && path ? labelOf(path) : name,
     source: column?.path === "KEY" ? "key" : source,
     path: path ? canonical(path) : sql,
-    sql: whole && path && (source === "member" || isGiven) ? `${ident(whole.name)} ->> ${literal(path)}` : sql,
+    sql: whole && path && (source === "member" || isGiven) ? `${ident(whole.name)} ->> ${quote(path)}` : sql,
     type, kind, isIdentity,
     isComputed: !path,
     isDeclared: column !== undefined && !isGiven,
@@ -76,7 +76,7 @@ function usualOf(info: StreamInfo, all: Field[]): Field[] {
   const others = all.filter((f) => !f.isIdentity && /^(column|member)$/.test(f.source));
   const declared = others.filter((f) => f.isDeclared);
   const first = (declared.length > 0 ? declared : others.filter((f) => f.type !== "JSON")).slice(0, usualMost);
-  const isKeyCopied = info.settings["partition_by"] ?? info.settings["dedup_key"]; // from a column
+  const isKeyCopied = info.settings["partition_by"] ?? info.settings["dedup_key"]; // the record's key then only repeats a column
   return [...all.filter((f) => (f.source === "key" && (f.isDeclared || !isKeyCopied)) || (f.isIdentity && f.kind !== "time")), ...first];
 }
 
@@ -119,4 +119,4 @@ export const loadFields = async (info: StreamInfo, signal?: AbortSignal) => (awa
 
 // The members of some events as text fields, such as the labels of one metric among many.
 export const memberFields = (info: StreamInfo, events: string[]): Field[] =>
-  [...new Set(events.flatMap((event) => [...membersOf(event).keys()]))].map((path) => fieldOf(info, { name: labelOf(path), source: "member", path, type: "TEXT", sql: `_value ->> ${literal(path)}` }));
+  [...new Set(events.flatMap((event) => [...membersOf(event).keys()]))].map((path) => fieldOf(info, { name: labelOf(path), source: "member", path, type: "TEXT", sql: `_value ->> ${quote(path)}` }));

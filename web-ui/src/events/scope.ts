@@ -1,11 +1,11 @@
 // Which events of a stream the address asks for: filters, a range of event time, the columns to show, and the order.
 import { dayMs } from "../base/calendar.ts";
 import { durationMs, millis } from "../base/format.ts";
-import { ident } from "../base/ident.ts";
+import { ident, quote } from "../base/ident.ts";
 import { query, setQuery } from "../base/router.tsx";
 import { sql } from "../server/api.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
-import { type Field, literal } from "./fields.ts";
+import type { Field } from "./fields.ts";
 import { levels } from "./levels.ts";
 import { filterSql } from "./search.ts";
 
@@ -41,7 +41,7 @@ export const setAge = (age: Age) => setQuery({ range: age, from_ms: undefined, t
 export function declaredTimeSql({ settings, columns }: { settings: Record<string, unknown>; columns: { name: string; declared?: string }[] }): string {
   const { event_time: name = "_append_time", event_clock: clock, event_zone: zone } = settings;
   const time = ident(String(name));
-  if (clock) return zone ? `((${time} + ${ident(String(clock))})::timestamp AT TIME ZONE ${literal(String(zone))})` : `(${time} + ${ident(String(clock))})`;
+  if (clock) return zone ? `((${time} + ${ident(String(clock))})::timestamp AT TIME ZONE ${quote(String(zone))})` : `(${time} + ${ident(String(clock))})`;
   return columns.find((c) => c.name === name)?.declared === "DATE" ? `CAST(${time} AS TIMESTAMP)` : time;
 }
 
@@ -64,7 +64,7 @@ export function eventTimeSql(info: StreamInfo): string {
   return times.length > 1 ? `coalesce(${times.join(", ")})` : times[0]!;
 }
 
-export const timeLiteral = (ms: number) => literal(new Date(ms).toISOString());
+export const timeLiteral = (ms: number) => quote(new Date(ms).toISOString());
 export const ageSql = (info: StreamInfo, time = eventTimeSql(info)) => (ageNow(info) === "all" ? [] : [`${time} >= ago('${ageNow(info)}')`]);
 // The time range as conditions. None: all time. With `now`, an age does not move with the clock.
 export function rangeSql(info: StreamInfo, time = eventTimeSql(info), now?: number): string[] {

@@ -3,10 +3,10 @@ import { useComputed, useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useEffect, useId, useLayoutEffect, useRef } from "preact/hooks";
 import { count } from "../base/format.ts";
-import { get, ident, tokens, useResource } from "../server/api.ts";
+import { get, ident, quote, tokens, useResource } from "../server/api.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
 import { Icon } from "../ui/icons.tsx";
-import { type Field, literal, wholeText } from "./fields.ts";
+import { type Field, wholeText } from "./fields.ts";
 import { eventsName, words } from "./scope.ts";
 import { filterSql, hitsOf, searchIn, searchWord } from "./search.ts";
 
@@ -65,7 +65,7 @@ const nameOf = (field: Field) => (field.isLevel ? "level" : field.name === "_key
 
 async function frequentValues(info: StreamInfo, field: Field, part: string, signal: AbortSignal): Promise<Offer[]> {
   const newest = `SELECT ${field.sql} AS v FROM ${ident(eventsName(info))} ORDER BY _append_time DESC LIMIT ${sampledEvents}`;
-  const { rows } = await tokens(`SELECT v, count(*) FROM (${newest}) WHERE length(v) <= 200 AND instr(lower(v), lower(${literal(part)})) > 0 GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT ${offersMost}`, { signal });
+  const { rows } = await tokens(`SELECT v, count(*) FROM (${newest}) WHERE length(v) <= 200 AND instr(lower(v), lower(${quote(part)})) > 0 GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT ${offersMost}`, { signal });
   return rows.map(([token, n]) => {
     const label = field.type === "BOOLEAN" ? String(/^(1|true)$/.test(token!)) : wholeText(token!);
     return { label, note: count(Number(n)), text: `${nameOf(field)}:${searchWord(label)} ` };

@@ -1,5 +1,6 @@
 // The search box takes a search or a SQL condition. The page only decides which it is: the server reads searches.
-import { type Field, literal } from "./fields.ts";
+import { quote } from "../base/ident.ts";
+import type { Field } from "./fields.ts";
 
 const quotedText = /"(?:[^"\\]|\\.)*"|(?<!\w)'(?:[^']|'')*'|[“”„][^“”„"]+[“”]/g;
 const sqlSigns = /[=<>]|(?<![\w.])(?!(AND|OR|NOT)\()\w+\(|\b(IS (NOT )?(NULL\b|TRUE\b|FALSE\b|DISTINCT\b|['\d])|(I?LIKE|GLOB|REGEXP) ?'|IN ?\(|BETWEEN ('|-?\d|ago\())/i;
@@ -38,7 +39,7 @@ export function searchIn(typed: string, fields: Field[]): string | undefined {
 // Returns the condition for what was typed. SQL may begin with a field that is not a column. `relation` names the stream in a join.
 export function filterSql(typed: string, fields: Field[], relation?: string): string {
   const search = searchIn(typed, fields);
-  if (search !== undefined) return `search(${literal(search)}${relation ? `, ${relation}` : ""})`;
+  if (search !== undefined) return `search(${quote(search)}${relation ? `, ${relation}` : ""})`;
   return typed.replace(/^[\w.@]+(?=[\s=<>!])/, (name) => fields.find((f) => f.name === name && !f.isColumn)?.sql ?? name);
 }
 

@@ -1,7 +1,7 @@
 // The SQL that the page writes for people: a chart, and a view that counts.
-import { ident } from "../base/ident.ts";
+import { ident, quote } from "../base/ident.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
-import { type Field, literal } from "./fields.ts";
+import type { Field } from "./fields.ts";
 import { declaredTimeSql } from "./scope.ts";
 
 // What is computed for each group; without a field, the number of events.
@@ -36,12 +36,12 @@ export function chartSql(stream: string, where: string, time: string, spanMs: nu
   const from = `\nFROM ${ident(stream)}${where.replace(" WHERE", "\nWHERE")}`;
   if (by && spanMs < 10_000) return `SELECT ${by.kind === "number" ? `CAST(${by.sql} AS TEXT) AS ${ident(columnName(by.name))}` : fieldItem(by)}, ${measureItem(measure)}${from}\nGROUP BY 1 ORDER BY 2 DESC LIMIT 40`;
   const [bucket, sizeMs] = buckets.find(([size, ms]) => (zone || ms >= 864e5) && spanMs / ms <= (ms < 864e5 || size === "1mo" ? 150 : 45)) ?? buckets.at(-1)!;
-  return `SELECT bucket(${time}, '${bucket}'${zone && zone !== "UTC" && sizeMs >= 36e5 ? `, ${literal(zone)}` : ""}) AS time, ${by ? `${fieldItem(by)}, ` : ""}${measureItem(measure)}${from}\nGROUP BY ${by ? "1, 2" : "1"} ORDER BY 1`;
+  return `SELECT bucket(${time}, '${bucket}'${zone && zone !== "UTC" && sizeMs >= 36e5 ? `, ${quote(zone)}` : ""}) AS time, ${by ? `${fieldItem(by)}, ` : ""}${measureItem(measure)}${from}\nGROUP BY ${by ? "1, 2" : "1"} ORDER BY 1`;
 }
 
 export const windowSizes = ["10s", "1m", "10m", "1h", "1d"];
 export const viewName = (stream: string, by: Field | undefined) => `${stream}_${by ? `by_${columnName(by.name)}` : "totals"}`.slice(0, 240);
 export function viewSql(name: string, stream: string, window: string, where: string, by: Field | undefined, measure: Measure, zone = "UTC"): string {
   const items = ["window_start", ...(by ? [fieldItem(by)] : []), measureItem(events), ...(measure.of ? [measureItem(measure)] : [])];
-  return `CREATE MATERIALIZED VIEW ${ident(name)} AS\nSELECT ${items.join(", ")}\nFROM TUMBLE(${ident(stream)}, ${window})${window === "1d" && zone !== "UTC" ? ` ZONE ${literal(zone)}` : ""}${where.replace(" WHERE", "\nWHERE")}\nGROUP BY window_start${by ? `, ${by.isDeclared ? by.sql : ident(columnName(by.name))}` : ""}`;
+  return `CREATE MATERIALIZED VIEW ${ident(name)} AS\nSELECT ${items.join(", ")}\nFROM TUMBLE(${ident(stream)}, ${window})${window === "1d" && zone !== "UTC" ? ` ZONE ${quote(zone)}` : ""}${where.replace(" WHERE", "\nWHERE")}\nGROUP BY window_start${by ? `, ${by.isDeclared ? by.sql : ident(columnName(by.name))}` : ""}`;
 }

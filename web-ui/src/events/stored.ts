@@ -1,8 +1,8 @@
 // The stored events of the list, a page at a time, and the values of events that only the server can compute.
 import { plain } from "../base/json.ts";
-import { ident, tokens } from "../server/api.ts";
+import { ident, quote, tokens } from "../server/api.ts";
 import type { LiveEvent } from "../server/live.ts";
-import { charsMost, type Field, literal } from "./fields.ts";
+import { charsMost, type Field } from "./fields.ts";
 import { type Part, type Sort, unionOf } from "./scope.ts";
 
 export const pageEvents = 200;
@@ -27,7 +27,7 @@ export interface Place {
 
 // Selects the time, the partition, the offset and `items` of the events that come after `last`.
 export function pageSql(parts: Part[], items: string, last: Place | undefined, limit: number): string {
-  const older = (time: string) => (last ? ` AND ${time} <= ${literal(last.time)} AND (${time} < ${literal(last.time)} OR (_partition, _offset) < (${last.partition}, ${last.offset}))` : "");
+  const older = (time: string) => (last ? ` AND ${time} <= ${quote(last.time)} AND (${time} < ${quote(last.time)} OR (_partition, _offset) < (${last.partition}, ${last.offset}))` : "");
   const newest = ({ time, from }: Part) => `SELECT * FROM (SELECT ${time} AS _time, _partition, _offset, ${items} ${from}${older(time)} ORDER BY ${time} DESC, _partition DESC, _offset DESC LIMIT ${limit})`;
   return `${unionOf(parts, newest)} ORDER BY 1 DESC, 2 DESC, 3 DESC LIMIT ${limit}`;
 }

@@ -184,8 +184,7 @@ export function tokensIn(result: string): { columns: SqlAnswer["columns"]; rows:
 export const recordsOf = <T>(answer: SqlAnswer) => answer.rows.map((row) => Object.fromEntries(row.map((v, i) => [answer.columns[i]!.name, v])) as T);
 export const rows = async <T>(statement: string, how: How = {}) => recordsOf<T>(await sql(statement, how));
 
-export const quote = (value: string) => `'${value.replaceAll("'", "''")}'`;
-export { ident } from "../base/ident.ts";
+export { ident, quote } from "../base/ident.ts";
 
 // Something fetched: what was heard last stays while it is fetched again and when that fails.
 export interface Resource<T> {

@@ -45,7 +45,7 @@ export function byLabel(column: string) {
   return (a: { label: string }, b: { label: string }) => rank(b.label) - rank(a.label) || a.label.localeCompare(b.label, "en", { numeric: true });
 }
 
-// By a chart's title, which has its filter. A negated term does not count.
+// Guesses from a chart's title, which includes its filter. A negated term such as -error does not count.
 export function isAboutErrors(title: string): boolean {
   const words = title.replace(/(^|\s)-\S+/g, "");
   return isError(words.replace(/(status\w*|code)\s*(:|:?>=?|=)\s*5[\dx*]+/i, "5xx"));

@@ -67,7 +67,7 @@ export interface Asked {
 }
 
 // Whether a column is zero in a bucket without a row. Without the SQL, only the names that the builder gives say so.
-export function isZeroWithoutRows(column: string, { sql = "", truncated }: Asked, rowCount: number): boolean {
+function isZeroWithoutRows(column: string, { sql = "", truncated }: Asked, rowCount: number): boolean {
   if (truncated || rowCount > rowsMax || clauseOf(sql, "having") || isAtLimit(sql, rowCount)) return false;
   const outline = outlineOf(sql);
   return outline ? isCountOrSum(expressionOf(outline, column)) : isCountOrSum(column) || /^(events|increase|(sum|distinct)_\w+)$/.test(column);

@@ -1,4 +1,6 @@
 // The parameters of a tile's SQL: :from and :to for the dashboard's time range, and :name for each variable.
+import { quote } from "../base/ident.ts";
+
 export type Values = Map<string, string | string[] | null>;
 
 // Comments, strings, quoted names and casts are matched first, so that a colon in them is left alone.
@@ -36,7 +38,7 @@ export function bound(sql: string, values: Values) {
 
 // For the SQL screen, which has no parameters.
 export const withLiterals = (sql: string, values: Values) =>
-  withValues(sql, values, (value) => (value === null ? "NULL" : `'${value.replaceAll("'", "''")}'`), (name) => `:${name}`);
+  withValues(sql, values, (value) => (value === null ? "NULL" : quote(value)), (name) => `:${name}`);
 
 // The statement with the dashboard's range in place of its own `>= ago('1h')`. One with several different spans compares them, and stays as it is.
 export function followingRange(sql: string): { sql: string; span: string } | undefined {

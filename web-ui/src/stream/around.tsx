@@ -2,9 +2,9 @@
 import { useSignal } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
 import { clock, day, zoneName } from "../base/format.ts";
-import { charsMost, conditionOf, type Field, literal, tokenOf } from "../events/fields.ts";
+import { charsMost, conditionOf, type Field, tokenOf } from "../events/fields.ts";
 import { eventsName, eventTimeSql, timeColumns } from "../events/scope.ts";
-import { ident, Problem, sql, useResource } from "../server/api.ts";
+import { ident, Problem, quote, sql, useResource } from "../server/api.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
 import { Dialog } from "../ui/dialog.tsx";
 import { Marked } from "../ui/marked.tsx";
@@ -40,7 +40,7 @@ async function readAround(info: StreamInfo, fields: Field[], id: string, same: F
   const alike = same.map((field) => conditionOf(field, tokenOf(hit.value, field)));
   const side = (sign: "<" | ">", count: number) => {
     const order = `ORDER BY ${[1, 2, 3, 4].map((column) => `${column}${sign === "<" ? " DESC" : ""}`).join(", ")} LIMIT ${count}`;
-    const [at, arrived] = [literal(hit.time), literal(hit.arrived)];
+    const [at, arrived] = [quote(hit.time), quote(hit.arrived)];
     const parts = timeColumns(info).map(({ time, only }) => {
       const beyond = `${time} ${sign}= ${at} AND (${time} ${sign} ${at} OR _append_time ${sign} ${arrived} OR _append_time = ${arrived} AND (_partition, _offset) ${sign} (${partition}, ${offset}))`;
       return `SELECT * FROM (${select(time)} WHERE ${[...only, ...alike, beyond].join(" AND ")} ${order})`;

@@ -1,9 +1,8 @@
 // The fields that choose a name and a type for each column, beside its first values, and the SQL that they stand for.
 import * as f from "../base/format.ts";
-import { ident } from "../base/ident.ts";
+import { ident, quote } from "../base/ident.ts";
 import { place } from "../base/prefs.ts";
 import { type Candidate, type Choice, otherTypes, type Proposal, types } from "../events/columns.ts";
-import { literal } from "../events/fields.ts";
 import { Field, type Fields, need, Select } from "../ui/form.tsx";
 
 const valuesShown = 3;
@@ -63,7 +62,7 @@ export function columnsSql(proposal: Proposal, all: Candidate[], field: Fields):
     // The server gives a header to the column of that name, whatever the column reads.
     need(!all.some((other) => other !== c && other.path && other.label === name), `${name} is the name of another field. Choose another name for ${c.label}.`);
     const zone = typeNow(field, c).startsWith("TIMESTAMP") && (c.zone ?? field("zone"));
-    const part = c.match ? `MATCH ${literal(c.match)}` : c.pair && `PAIR ${literal(c.pair)}`;
-    return [ident(name), choiceNow(field, c)!.sql, zone && `ZONE ${literal(zone)}`, c.path && (part || c.path !== `$.${name}`) && `FROM ${literal(c.path)}`, part, typeNow(field, c) === c.type && c.log].filter(Boolean).join(" ");
+    const part = c.match ? `MATCH ${quote(c.match)}` : c.pair && `PAIR ${quote(c.pair)}`;
+    return [ident(name), choiceNow(field, c)!.sql, zone && `ZONE ${quote(zone)}`, c.path && (part || c.path !== `$.${name}`) && `FROM ${quote(c.path)}`, part, typeNow(field, c) === c.type && c.log].filter(Boolean).join(" ");
   });
 }

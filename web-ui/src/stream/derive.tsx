@@ -1,12 +1,12 @@
 // The form for a derived stream: filter the events, choose and extract fields, and look values up in a table.
 import { useSignal } from "@preact/signals";
 import { go, streamPath } from "../base/router.tsx";
-import { type Field as StreamField, isForFlows, literal, shortText } from "../events/fields.ts";
+import { type Field as StreamField, isForFlows, shortText } from "../events/fields.ts";
 import { chips, shownOf, whereOf, words } from "../events/scope.ts";
 import { SearchBox, useSettled } from "../events/search-box.tsx";
 import { filterSql, plainPattern } from "../events/search.ts";
 import { columnName } from "../events/statements.ts";
-import { ident, rows, tokens, useResource } from "../server/api.ts";
+import { ident, quote, rows, tokens, useResource } from "../server/api.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
 import { Check, Field, type Fields, need, Select, SqlDialog, useFields, written } from "../ui/form.tsx";
 import { Icon } from "../ui/icons.tsx";
@@ -27,11 +27,11 @@ interface TableColumn {
 }
 
 function extractionSql(from: string, way: string, text: string): string {
-  // A text that ends in a letter is not the beginning of a longer word.
+  // The word boundary keeps the text "user" from matching in "username".
   const after = `${plainPattern(text)}${/[a-z]$/i.test(text) && way === "word" ? "\\b" : ""}[\\s:="']*`;
-  if (way === "number") return `CAST(regexp_extract(${from}, ${literal(`${after}(-?\\d+(?:\\.\\d+)?)`)}, 1) AS REAL)`;
-  if (way === "word") return `regexp_extract(${from}, ${literal(`${after}([^\\s,;"')\\]]+)`)}, 1)`;
-  return `regexp_extract(${from}, ${literal(text)}${/\((?!\?)|\(\?P?</.test(text.replace(/\\.|\[[^\]]*\]/g, "")) ? ", 1" : ""})`;
+  if (way === "number") return `CAST(regexp_extract(${from}, ${quote(`${after}(-?\\d+(?:\\.\\d+)?)`)}, 1) AS REAL)`;
+  if (way === "word") return `regexp_extract(${from}, ${quote(`${after}([^\\s,;"')\\]]+)`)}, 1)`;
+  return `regexp_extract(${from}, ${quote(text)}${/\((?!\?)|\(\?P?</.test(text.replace(/\\.|\[[^\]]*\]/g, "")) ? ", 1" : ""})`;
 }
 
 // Puts `e.` before the names that the table also has.

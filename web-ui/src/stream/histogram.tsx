@@ -6,10 +6,10 @@ import { dayMs, instantOf, shownZone, wallLabel, wallOf } from "../base/calendar
 import { ago, axisLabels, clock, day, durationMs, full, noun, period, zoneName } from "../base/format.ts";
 import { useKeys } from "../base/keys.ts";
 import { query, setQuery } from "../base/router.tsx";
-import { type Field, literal } from "../events/fields.ts";
+import type { Field } from "../events/fields.ts";
 import { levels } from "../events/levels.ts";
 import { ageNow, areDays, eventTimeSql, filterOf, isNarrowed, narrow, partsOf, setAge, timeNow, unionOf, words } from "../events/scope.ts";
-import { sql, useResource } from "../server/api.ts";
+import { quote, sql, useResource } from "../server/api.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
 import { serverNow } from "../server/views.ts";
 import { Loading } from "../ui/states.tsx";
@@ -57,7 +57,7 @@ async function count(info: StreamInfo, fields: Field[], signal: AbortSignal): Pr
   const bucketMs = Math.max(bucketMsFor(last - first), hasDays ? dayMs : 0);
   // Short buckets are the same in most zones, and are counted faster without one.
   const zone = hasDays || (bucketMs <= 3_600_000 && (wallOf(last, shownZone()) - last) % bucketMs === 0) ? "UTC" : shownZone();
-  const counting = unionOf(matching, ({ time, from }) => `SELECT bucket(${time}, '${bucketMs}ms'${zone === "UTC" ? "" : `, ${literal(zone)}`}), count(*)${level ? `, ${level.sql}` : ""} ${from} GROUP BY 1${level ? ", 3" : ""}`);
+  const counting = unionOf(matching, ({ time, from }) => `SELECT bucket(${time}, '${bucketMs}ms'${zone === "UTC" ? "" : `, ${quote(zone)}`}), count(*)${level ? `, ${level.sql}` : ""} ${from} GROUP BY 1${level ? ", 3" : ""}`);
   const answer = await sql(counting, { signal });
   const origin = bucketMs % (7 * dayMs) === 0 ? mondayMs : 0;
   const start = Math.floor((wallOf(first, zone) - origin) / bucketMs) * bucketMs + origin;

@@ -3,10 +3,10 @@ import type { ComponentChildren } from "preact";
 import * as f from "../base/format.ts";
 import { setQuery } from "../base/router.tsx";
 import { type Layout, withoutPrefix } from "../events/cells.ts";
-import { type Field, literal } from "../events/fields.ts";
+import type { Field } from "../events/fields.ts";
 import { levels } from "../events/levels.ts";
 import { chips, filterOf, partsOf, unionOf } from "../events/scope.ts";
-import { sql, useResource } from "../server/api.ts";
+import { quote, sql, useResource } from "../server/api.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
 import { Marked } from "../ui/marked.tsx";
 import { Shown } from "../ui/states.tsx";
@@ -24,7 +24,7 @@ export function Patterns({ info, fields, layout, tools }: { info: StreamInfo; fi
   });
   const rows = (found.data.value?.rows ?? []) as [string | null, string | null, number, number, number, number, number][];
   const [total = 0, count = 0] = rows[0]?.slice(5).map(Number) ?? [];
-  const choose = (text: string | null) => setQuery({ where: [...new Set([...chips(), `${pattern} ${text === null ? "IS NULL" : `= ${literal(text)}`}`])], view: undefined }, { replace: false });
+  const choose = (text: string | null) => setQuery({ where: [...new Set([...chips(), `${pattern} ${text === null ? "IS NULL" : `= ${quote(text)}`}`])], view: undefined }, { replace: false });
   const moment = (ms: number) => f.shortTime(Math.floor(ms / 1000) * 1000);
   return (
     <section class="panel" aria-label="Patterns">

@@ -215,7 +215,7 @@ class Engine {
   private lastBeforeAway = new Map<number, number>(); // other gaps in offsets come from DELETE and compaction
   private firstLive = new Map<number, number>(); // a partition's first offset that the socket brought
   private stored = new Set<string>(); // the events that SQL brought; the socket may bring them too
-  private paged: { count: number; last?: ListEvent } = { count: 0 }; // of those
+  private paged: { count: number; last?: ListEvent } = { count: 0 }; // where the next page of stored events begins
   private isAdvancing = false;
   private computesAt = 0; // no values are asked for before this time
   private counted = [{ at: performance.now(), n: 0 }]; // of the last seconds
@@ -423,7 +423,7 @@ class Engine {
     this.repaint();
   }
 
-  // Moves the shown events from `from` on to their places in time. The marks follow their events.
+  // Moves the shown events from `from` on to their places in time. The selected and unfolded events stay the same.
   private order(from: number) {
     const { ring } = this;
     if (!this.ask.hasEventTime) return;

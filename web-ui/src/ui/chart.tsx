@@ -30,7 +30,7 @@ interface Props {
   windows?: { ends: number[]; filling: number | undefined; stacked: boolean };
   calendar?: Calendar; // `times` stand for days, months or years, and are those of its zone's clock
   span?: [from: number, to: number]; // the axis shows at least these times
-  shaded?: [from: number, to: number][]; // times of trouble
+  shaded?: [from: number, to: number][]; // ranges with a red background, such as while an alert fired
   zoom?: (from: number, to: number) => void; // after a drag
   pick?: (index: number, line: number | undefined) => void; // after a click or Enter; no line: all of them
 }
@@ -112,7 +112,7 @@ function xRange({ times, windows, span }: Props, low: number, high: number): [nu
 const alone: uPlot.Series.Points.Filter = (u, series) => {
   const values = u.data[series]!;
   const found: number[] = [];
-  // Not a zero at the start: its dot would lie on the numbers of the axis.
+  // A zero at the start gets no dot, because that would cover the axis labels.
   for (let i = 0; i < values.length; i++) if (values[i] != null && values[i - 1] == null && values[i + 1] == null && (i > 0 || values[i] !== 0 || values.length === 1)) found.push(i);
   return found;
 };

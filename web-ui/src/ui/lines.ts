@@ -5,7 +5,7 @@ export interface Point {
   value: number | null;
 }
 
-const missingMost = 2_000; // beyond it, only the ends of each gap get a time
+const missingMost = 2_000; // with more buckets than this, only the first and last of each gap are added
 
 // Adds the starts of the buckets that have no row: between `times`, and those around them that lie wholly in `span`.
 // Buckets of `months` have no fixed length, and `stepMs` is then that of any one.
