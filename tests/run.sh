@@ -38,6 +38,7 @@ always=(lint "${usual[@]}" clang-tidy asan-sim)
 others=(slow packages tsan asan-storage asan-engine asan-service fuzz)
 deep=("${always[@]}" "${others[@]}")
 wanted=()
+in_turn=
 while [ $# -gt 0 ]; do
   case "$1" in
     --deep) wanted=("${deep[@]}") ;;
@@ -49,7 +50,9 @@ while [ $# -gt 0 ]; do
       wanted+=("$2")
       shift ;;
     # By the day, so that the commit that repairs a failure meets the same part again.
-    --ci) wanted=("${always[@]}" "${others[$(git log -1 --format=%ct) / 86400 % ${#others[@]}]}") ;;
+    --ci)
+      in_turn=${others[$(git log -1 --format=%ct) / 86400 % ${#others[@]}]}
+      wanted=("${always[@]}" "$in_turn") ;;
     -h | --help) usage; exit 0 ;;
     *) usage >&2; exit 2 ;;
   esac
@@ -61,7 +64,7 @@ passed=0
 failed=0
 skipped=0
 logs=$(mktemp -d)
-trap 'rm -rf "$logs"' EXIT
+trap 'jobs -pr | xargs -r kill; rm -rf "$logs"' EXIT
 
 say() { printf '\n=== [%4d s] %s\n' "$SECONDS" "$*"; }
 # What failed is said once more at the end: it may be all that is left of a long output.
@@ -71,6 +74,7 @@ fail() { failed=$((failed + 1)); echo "FAILED: $*"; echo "$*" | again "FAILED"; 
 build() { # preset targets...
   local preset=$1
   shift
+  [ "$preset" != fuzz ] || wait  # for build_ahead
   say "build $preset: $*"
   if ! { cmake --preset "$preset" -DWEIR_TESTS=ON && cmake --build --preset "$preset" --target "$@"; } >"$logs/$preset.log" 2>&1; then
     grep -E 'error|Error|FAILED' "$logs/$preset.log" | head -n 30
@@ -78,6 +82,13 @@ build() { # preset targets...
     fail "build of preset $preset"
     return 1
   fi
+}
+
+# The tests of the system and the page leave a core idle for much of their time, so the sanitizer's build uses it.
+# An error shows when its own part builds again.
+build_ahead() {
+  [[ " ${wanted[*]} " == *" asan-sim "* ]] && cmake --preset fuzz -DWEIR_TESTS=ON >/dev/null 2>&1 || return 0
+  nice -n 19 ninja -C build/fuzz -j 2 sim_test >/dev/null 2>&1 &
 }
 
 # Reads Catch2's output, and prints one line for each test case that it skipped. Its reason follows two lines below the place.
@@ -175,7 +186,7 @@ run_part() {
       script lint python3 tests/tidy/lint.py
       [ "$failed" = "$failed_before" ] ;;
     unit) tests_of_groups platform storage engine replication service protocol app && unit_tests release "${programs[@]}" sim_test ;;
-    system) build release weir && script "system tests" python3 tests/system/run.py build/release/weir --quick ;;
+    system) build release weir && build_ahead && script "system tests" python3 tests/system/run.py build/release/weir --quick ;;
     slow) build release weir && script "slow system tests" python3 tests/system/run.py build/release/weir --slow ;;
     interop) build release weir && interop_tests ;;
     page) build release weir && script page page_tests ;;
@@ -214,7 +225,8 @@ times=()
 left_out=()
 stopped=0
 for part in "${wanted[@]}"; do
-  if [ "$stopped" = 1 ]; then
+  # CI ends a run after 90 minutes. Only a slow machine with an empty compiler's cache gets here so late.
+  if [ "$stopped" = 1 ] || { [ "$part" = "$in_turn" ] && ((SECONDS > 75 * 60)); }; then
     left_out+=("$part")
     continue
   fi
