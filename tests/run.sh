@@ -35,7 +35,7 @@ TEXT
 
 usual=(unit system page)
 always=(lint "${usual[@]}" clang-tidy asan-sim)
-others=(slow packages tsan asan-storage asan-engine asan-service fuzz)
+others=(slow tsan packages asan-storage asan-engine asan-service fuzz)
 deep=("${always[@]}" "${others[@]}")
 wanted=()
 in_turn=
