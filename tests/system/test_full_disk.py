@@ -15,6 +15,12 @@ def free_bytes(point: str) -> int:
     return info.f_bavail * info.f_frsize
 
 
+def spare_bytes(point: str) -> int:
+    """The free bytes, and those of the reserve and the log, which can take freed space at once."""
+    used = subprocess.run(["du", "-cB1", "weir.reserve", "wal"], cwd=point + "/d", capture_output=True).stdout
+    return free_bytes(point) + int(used.split()[-2])
+
+
 def prepare(server: Server, point: str, *names: str) -> None:
     for name in names:
         server.sql(f"CREATE STREAM {name} (text TEXT)")
@@ -67,8 +73,9 @@ def test_full_disk_dead_letters_can_be_deleted() -> None:
         wait_for(lambda: server.sql("SELECT count(*) FROM strict_dead_letters") == [[191]], "the rewrite", 60)
         os.rename(ballast, ballast + ".first")
         fill(point)
+        before = spare_bytes(point)
         server.sql("DELETE FROM strict_dead_letters WHERE true")
-        wait_for(lambda: free_bytes(point) >= 10 * MIB, "the room that it makes", 60)
+        wait_for(lambda: spare_bytes(point) - before >= 10 * MIB, "the room that it makes", 60)
         server.kill()
         server.start()
         assert server.sql("SELECT count(*) FROM strict_dead_letters") == [[0]]

@@ -5,6 +5,7 @@ import http.client
 import os
 import random
 import shutil
+import sqlite3
 import subprocess
 import threading
 
@@ -162,11 +163,29 @@ def test_large_tables_come_back_from_a_backup_and_from_the_archive():
             assert files_with(copy) == []
 
 
+def stop_when_shrunk(server):
+    """Shrinking view.db moves pages, so it could meet damage and end the server before a query does."""
+    path = server.data + "/d/shards/0/view.db"
+
+    def is_idle():
+        with contextlib.closing(sqlite3.connect(f"file:{path}?mode=ro", uri=True)) as rows:
+            return rows.execute("SELECT 1 FROM _dropped").fetchall() == []
+
+    for _ in range(20):
+        wait_for(is_idle, "the end of the upkeep", PATIENCE)
+        assert server.stop() == 0  # its checkpoint releases the rows that were kept for a rollback
+        if os.path.getsize(path) < 32 << 20:
+            return
+        server.start()
+        server.sql("SELECT sum(n) FROM people")
+    raise AssertionError("view.db does not shrink")
+
+
 def test_large_tables_with_damage_give_no_wrong_row():
     with Server(env=SMALL) as server:
         people = People(server)
         people.check(asking(server))
-        assert server.stop() == 0
+        stop_when_shrunk(server)
         data = server.data + "/d"
         flip_all(data + "/shards/0/view.db", note_of(770, people.rows[770][1])[:64].encode())
         doctor = server.cli("doctor", "--data", data)

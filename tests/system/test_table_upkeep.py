@@ -44,7 +44,8 @@ ssize_t pwrite64(int fd, const void* bytes, size_t size, off64_t at) {
 def load(server, rows, size):
     server.sql(TABLE)
     for first in range(0, rows, 2000):
-        send(server, "t", ({"mail": ANN, "id": k, "note": "x" * size} for k in range(first, first + 2000)))
+        batch = [{"mail": ANN, "id": k, "note": "x" * size} for k in range(first, first + 2000)]
+        wait_for(lambda: send(server, "t", batch).get("accepted") == 2000, "a batch that is not turned away", PATIENCE)
     wait_for(lambda: server.sql("SELECT count(*) FROM t") == [[rows]], "the rows", PATIENCE)
 
 

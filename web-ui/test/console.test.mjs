@@ -47,6 +47,8 @@ test("a Kafka record is found by its key, and shows its headers; a tombstone sho
   await page.getByRole("option", { name: /till/ }).click();
   await page.locator(".envelope").getByText("7f3a").waitFor();
   assert.deepEqual(await page.locator(".envelope :is(dt, dd)").allTextContents(), ["Key", "order-17", "Header source", "<b>till</b>", "Header trace", "7f3a"]);
+  // A narrow window can scroll to the open event, and axe takes a button that is partly under the top bar for a small one.
+  await page.locator(".top").first().evaluate((bar) => (bar.style.position = "static"));
   await looks(page, "console-record");
   await click("7f3a");
   await beginsWith(".n", ["12"]);
