@@ -73,6 +73,7 @@ def test_full_disk_dead_letters_can_be_deleted() -> None:
         wait_for(lambda: server.sql("SELECT count(*) FROM strict_dead_letters") == [[191]], "the rewrite", 60)
         os.rename(ballast, ballast + ".first")
         fill(point)
+        wait_until_full(server, "kept")  # the log has shrunk since the first time, so the node may have had room again
         before = spare_bytes(point)
         server.sql("DELETE FROM strict_dead_letters WHERE true")
         wait_for(lambda: spare_bytes(point) - before >= 10 * MIB, "the room that it makes", 60)
