@@ -115,3 +115,19 @@ def test_delete_guard_refuses_a_join_in_which_a_column_hides_a_member() -> None:
         server.sql("DELETE FROM u USING bl WHERE u.payload ->> 'id' = bl.id")
         server.sql("DELETE FROM d WHERE id = id AND id = 3")
         assert left(server) == [[1, 2], [2, 3]]
+
+
+def test_delete_guard_sees_a_hidden_member_in_every_kind_of_comparison() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        server.post("v", '{"name": "ann@a", "total": 5}\n{"name": "bob@b", "total": 6}\n{"name": "cy@c", "total": 7}')
+        server.sql("CREATE TABLE bl (name TEXT PRIMARY KEY, total INTEGER, paid INTEGER)")
+        server.sql("INSERT INTO bl VALUES ('ann@a', 100, 10)")
+        for condition in ("name LIKE bl.name || '%'", "name IS NOT DISTINCT FROM bl.name", "name IN ('x', bl.name)",
+                          "total < bl.total + 5", "total BETWEEN bl.paid AND bl.total", "strpos(name, bl.name) > 0"):
+            for statement in (f"DELETE FROM v USING bl WHERE {condition}",
+                              f"DELETE FROM v WHERE EXISTS (SELECT 1 FROM bl WHERE {condition})"):
+                for said in refusal(server, statement, 400), failure(session, statement):
+                    assert "with itself" in said and "write v.payload ->> '" in said, (statement, said)
+        server.sql("DELETE FROM v USING bl WHERE v.payload ->> 'name' = bl.name AND bl.total - bl.paid > bl.total / 10 "
+                   "AND substr(bl.name, instr(bl.name, '@')) = '@a'")
+        assert server.sql("SELECT name FROM v ORDER BY name") == [["bob@b"], ["cy@c"]]

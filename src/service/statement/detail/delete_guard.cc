@@ -11,6 +11,7 @@
 #include "syntax/parser.h"
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <set>
 #include <span>
@@ -20,19 +21,40 @@
 namespace weir::statement {
 namespace {
 
-// The first column in an expression such as lower(trim(id)). Without one, the result's path is empty.
-const syntax::Expr& compared_column(const syntax::Expr& side) {
-    for (const syntax::Expr* argument : side.args)
-        if (const syntax::Expr& found = compared_column(*argument); found.kind == syntax::Kind::column) return found;
-    return side;
+using Columns = std::vector<const syntax::Expr*>;
+
+// The columns in an expression such as lower(trim(id)), in the order of the text.
+Columns columns_in(const syntax::Expr& operand) {
+    if (operand.kind == syntax::Kind::column) return {&operand};
+    Columns found;
+    for (const syntax::Expr* argument : operand.args)
+        std::ranges::copy(columns_in(*argument), std::back_inserter(found));
+    return found;
 }
 
-// Whether it has the form id = p.id or p.id = p.id, also inside of functions and casts.
-bool may_compare_with_itself(const syntax::Expr& expr) {
-    if (!expr.is(syntax::Op::equal)) return false;
-    const auto &a = compared_column(*expr.args[0]).path, &b = compared_column(*expr.args[1]).path;
+// Whether they are written as id and p.id, or twice as p.id.
+bool may_be_same_column(const syntax::Expr& left, const syntax::Expr& right) {
+    const auto &a = left.path, &b = right.path;
     return !a.empty() && !b.empty() && same_text(a.back().text, b.back().text) &&
            (a.size() != b.size() || same_text(a[0].text, b[0].text));
+}
+
+// Returns the two names if a comparison or a call may have the same column on both sides, and else nothing.
+Columns repeated_column(const syntax::Expr& expr) {
+    if (expr.args.size() < 2) return {};
+    // Only instr(id, p.id) is suspect, because substr(email, instr(email, '@')) repeats its column on purpose.
+    if (expr.kind == syntax::Kind::call)
+        return may_be_same_column(*expr.args[0], *expr.args[1]) ? Columns{expr.args[0], expr.args[1]} : Columns();
+    const syntax::Binding binding = syntax::binding_of(expr);
+    if (binding != syntax::Binding::equality && binding != syntax::Binding::order) return {};
+    const Columns left = columns_in(*expr.args[0]);
+    for (const syntax::Expr* operand : std::span(expr.args).subspan(1)) {
+        const Columns right = columns_in(*operand);
+        // total - paid > total / 10 also repeats its column on purpose.
+        if (binding == syntax::Binding::order && left.size() + right.size() > 2) continue;
+        if (!left.empty() && !right.empty() && may_be_same_column(*left[0], *right[0])) return {left[0], right[0]};
+    }
+    return {};
 }
 
 class DeleteGuard {
@@ -43,7 +65,8 @@ class DeleteGuard {
 
     Status check() {
         const std::vector<syntax::SelectedName> selected = syntax::names_selected_as_values(tree_);
-        describes_ = !selected.empty() || std::ranges::any_of(tree_.exprs, may_compare_with_itself);
+        const auto repeats_column = [](const syntax::Expr& expr) { return !repeated_column(expr).empty(); };
+        describes_ = !selected.empty() || std::ranges::any_of(tree_.exprs, repeats_column);
         reads_ =
             TRY(sql::query_reads(searched_.query, [this](std::string_view name) { return shape_of(name); })).columns;
         TRY(described_);
@@ -53,8 +76,8 @@ class DeleteGuard {
         if (!searched_.has_matches) return {};
         for (const syntax::Expr& expr : tree_.exprs) {
             if (expr.kind == syntax::Kind::column) TRY(check_member(expr));
-            if (may_compare_with_itself(expr))
-                TRY(check_sides_differ(compared_column(*expr.args[0]), compared_column(*expr.args[1])));
+            if (const Columns sides = repeated_column(expr); !sides.empty())
+                TRY(check_sides_differ(*sides[0], *sides[1]));
         }
         return {};
     }
