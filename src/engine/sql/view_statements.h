@@ -198,7 +198,7 @@ struct RebuildView {
 //      member that its own item reads, and a row view groups events before a join or the clock. TIME has
 //      arithmetic. A number that is compared with now() is seconds or milliseconds by its size. Needs format 6
 //   8  a key that a join's comparison converts is not unique, a row view finds the members of events as a query does,
-//      and a time zone can come from a column. Needs format 7
+//      a time zone can come from a column, and date - date compares with an INTERVAL as days. Needs format 7
 constexpr int view_semantics = 8;
 
 // CREATE VIEW: a query under a name.

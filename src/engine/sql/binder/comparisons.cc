@@ -221,6 +221,7 @@ class Comparisons {
             for (const Row& row : rows)
                 if (c < row.parts.size()) parts.push_back(row.parts[c]);
             spell_parameters(parts, all[c]);
+            if (typed_.semantics() >= 8) days_to_interval(parts, all[c]);
             if (!typed_.is_early()) warn_of_pairs(parts);
             if (!all[c].is_time()) {
                 compare_uuids(typed_, parts);
@@ -244,6 +245,15 @@ class Comparisons {
             const Argument* given = typed_.argument_of(*part);
             if (given != nullptr && given->is_text && !given->text.empty()) typed_.spell_parameter(*part);
         }
+    }
+
+    // date - date counts days, while a length of time counts milliseconds.
+    void days_to_interval(const Nodes& parts, TypeSet all) {
+        const auto says_length = [](const Node* part) { return is_string(part) && record::parse_interval(part->text); };
+        if (!all.has(of::days) || (!all.has(of::interval) && std::ranges::none_of(parts, says_length))) return;
+        for (Node* part : parts)
+            if (part->type.has(of::days) && part->type.is(of::number))
+                typed_.convert(*part, "86400000 * $1", of::interval | of::computed);
     }
 
     void warn_of_pairs(const Nodes& parts) {

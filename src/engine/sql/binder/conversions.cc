@@ -332,7 +332,7 @@ class Conversions {
             typed_.apply(node, "weir_date($1)", of::date | of::computed);
         else
             typed_.apply(*counts_of_days_.emplace_back(&node), "weir_duration_part('day', $1)",
-                         of::integer | of::computed);
+                         of::integer | of::computed | of::days);
     }
 
     // In the early rules, a count of days that was read as a time stayed milliseconds.

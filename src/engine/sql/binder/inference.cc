@@ -67,7 +67,7 @@ TypeSet sum_type(const TypedTree& typed, const Node& node) {
     if (sum.measure == Measure::time) return all.has(of::interval) ? of::timestamp : of::instant | of::timely;
     if (sum.measure == Measure::date) return of::date;
     if (sum.measure == Measure::duration) return of::interval | (all & (of::real | of::stated));
-    return numeric(values) | (all & of::scaled);
+    return numeric(values) | (all & (of::scaled | of::days));
 }
 
 // An interval stays one, except that (b - a) / 1000 is a number of seconds.
@@ -88,7 +88,7 @@ TypeSet product_type(const Node& node) {
 
 TypeSet signed_type(TypeSet type) {
     if (type.measure() == Measure::duration) return type;
-    return type.is(whole_numbers) ? of::integer : type.is(of::real) ? of::real : of::number;
+    return (type.is(whole_numbers) ? of::integer : type.is(of::real) ? of::real : of::number) | (type & of::days);
 }
 
 TypeSet cast_type(const Node& node) {
@@ -137,7 +137,7 @@ TypeSet call_type(const TypedTree& typed, const Node& node) {
         case types::Rule::mean:
             // In a query, avg() of times has been a REAL since the first release.
             if (first.is(of::stamp) && !(node.text == "avg" && typed.is_query())) return of::timestamp;
-            return first.measure() == Measure::duration ? of::interval | of::real : of::real;
+            return first.measure() == Measure::duration ? of::interval | of::real : of::real | (first & of::days);
     }
     return of::unknown;
 }

@@ -54,6 +54,7 @@ void check_milliseconds(TypedTree& typed, Node& number, std::string_view what);
 //                       a BOOLEAN                 "true" is true
 //                       a parameter               as the value of that parameter asks
 //   a number            text                      text is read as a number
+//   date - date         a length of time          its days become a length of time
 //   JSON, a UUID        another way to write it   see equality.h
 //
 // What is certain to need no conversion stays as it is, so that scans can prune by it. Other pairs keep SQLite's

@@ -81,6 +81,7 @@ inline constexpr TypeSet promoted{1U << 24};
 // A REAL from a column that version 0.3 declared as DECIMAL.
 inline constexpr TypeSet old_decimal{TypeSet::old_decimal_bit};
 inline constexpr TypeSet given{1U << 27};  // made from an exact parameter (equality.h)
+inline constexpr TypeSet days{1U << 28};   // a number of days: date - date
 // Text in which every UUID has one spelling. A union keeps the mark only if both sides have it.
 inline constexpr TypeSet uuid{TypeSet::uuid_bit};
 
