@@ -120,3 +120,23 @@ def test_saved_queries_outlive_kills_and_stops_and_are_tables_too():
         assert "catalog object" in inspected, inspected
         assert server.cli("doctor", "--data", server.data + "/d").returncode == 0
         server.start()
+
+
+def test_query_run_takes_the_values_of_parameters():
+    with Server() as server:
+        server.sql("CREATE STREAM visits (site INTEGER, page TEXT)")
+        server.sql("INSERT INTO visits VALUES (1, 'a&b=c'), (2, 'a&b=c'), (3, 'a&b=c'), (1, '/')")
+        server.sql("CREATE QUERY sites (:sites INTEGER[], :page TEXT DEFAULT '/') AS "
+                   "SELECT site FROM visits WHERE site IN (:sites) AND page = :page ORDER BY 1")
+        server.sql("CREATE QUERY warned (:n INTEGER DEFAULT 1) AS SELECT count(*) AS n FROM visits WHERE 0 < site < :n")
+
+        def run(*words):
+            return server.cli("query", "run", *words)
+        assert run("sites", "sites=1", "sites=3", "page=a&b=c", "-o", "csv").stdout == b"site\n1\n3\n"
+        assert json.loads(run("sites", ":sites=1", "-o", "json").stdout)["rows"] == [[1]]
+        warned = run("warned")
+        assert warned.returncode == 0 and warned.stderr.count(b"warning: a < b < c") == 1, warned
+        for words, said in (((), b"sites"), (("sites=x",), b"integer"), (("sites",), b"PARAMETER=VALUE"),
+                            (("sites=1", "--time-zone", "UTC"), b"--time-zone")):
+            refused = run("sites", *words)
+            assert refused.returncode != 0 and said in refused.stderr and not refused.stdout, refused

@@ -5,8 +5,10 @@
 #include "cli/command.h"
 #include "cli/detail/json.h"
 #include "sql/statement.h"
+#include "sql/tokens.h"
 
 #include <utility>
+#include <vector>
 
 namespace weir::cli {
 namespace {
@@ -46,6 +48,34 @@ Exit print_queries(const Console& console, const Json& queries, OutputFormat for
         }
     }
     return print_rows(console, rows, format);
+}
+
+// Only the query's own address applies the types, defaults and checks of its parameters.
+Exit run_with_arguments(const Console& console, Client& client, const std::string& name,
+                        std::span<const std::string> arguments, const SqlOptions& options) {
+    if (options.timeout_ms > 0 || options.rows_max > 0 || !options.time_zone.empty())
+        return console.fail(Exit::usage, "a query with parameters takes no --timeout, --max-rows or --time-zone");
+    std::string path = path_of(name) + "/rows";
+    char separator = '?';
+    if (options.requires_current) append_all(path, std::exchange(separator, '&'), "require_current=true");
+    for (const std::string& argument : arguments) {
+        const std::size_t equals = argument.find('='), start = argument.starts_with(':') ? 1 : 0;
+        if (equals == std::string::npos)
+            return console.fail(Exit::usage, concat("expected PARAMETER=VALUE, but got ", printable(argument)));
+        append_all(path, std::exchange(separator, '&'), percent_encoded(argument.substr(start, equals - start)), '=',
+                   percent_encoded(argument.substr(equals + 1)));
+    }
+    client.set_read_timeout_ms(silence_max_ms(options));
+    Client::Outcome outcome = client.get(path);
+    if (!outcome.ok()) return report(console, outcome.problem);
+    const Result<RowSet> rows = parse_sql_answer(outcome.answer.body);
+    if (!rows) return console.fail(Exit::failed, rows.error().detail);
+    if (options.format == OutputFormat::json)
+        print_lines(console, outcome.answer.body);
+    else
+        print_rows(console, rows.value(), options.format);
+    outcome.answer.warnings = warnings_of(outcome.answer.body);
+    return say_outcome(console, outcome, "", 1);
 }
 
 }  // namespace
@@ -92,7 +122,8 @@ Exit run_query_remove(const Console& console, Client& client, const std::string&
     return run_remove(console, client, path_of(name));
 }
 
-Exit run_query(const Console& console, Client& client, const std::string& name, SqlOptions options) {
+Exit run_query(const Console& console, Client& client, const std::string& name, SqlOptions options,
+               std::span<const std::string> arguments) {
     const Client::Outcome answer = client.get(path_of(name) + "?bindings=true");
     if (!answer.ok()) return report(console, answer.problem);
     const Json query = parse_or_null(answer.answer.body);
@@ -105,15 +136,18 @@ Exit run_query(const Console& console, Client& client, const std::string& name, 
                                                      "nothing was run, because a saved query must be read-only: ",
                                                      reads.error().detail, "; weir query show ", name, " shows it")));
     }
+    if (!arguments.empty() || !sql::parameters_in(options.statement).empty())
+        return run_with_arguments(console, client, name, arguments, options);
     return run_sql(console, client, options);
 }
 
 void declare_query(Command& weir) {
     Command& query = weir.add("query", "save queries and run them by name");
     query.help = {
-        "ls | show NAME | save NAME 'STATEMENT' | rm NAME | run NAME",
+        "ls | show NAME | save NAME 'STATEMENT' | rm NAME | run NAME [PARAMETER=VALUE...]",
         "  weir query save by_status 'SELECT status, count(*) FROM access GROUP BY 1'\n"
         "  weir query run by_status -o csv\n"
+        "  weir query run top_pages site=42\n"
         "  weir query save top -f top.sql --description 'the busiest paths'\n"
         "  weir query show top > top.sql\n",
         "Saved queries are read-only. They are stored on the server, so the web UI and all users see the same ones.\n"};
@@ -146,11 +180,13 @@ void declare_query(Command& weir) {
     remove.asks_about(name, [&](const Asking& ask) { return run_query_remove(ask.console, ask.client, name); });
 
     Command& run = add_named("run", "run a saved query", Effect::read);
+    auto& arguments = query.keep<std::vector<std::string>>();
+    run.optional("PARAMETER=VALUE", &arguments, "the value of a parameter; repeat the name for a list");
     add_query_limits(run, options, timeout);
     run.with_output().asks_about(name, [&](const Asking& ask) -> Result<Exit> {
         options.format = ask.format;
         if (!timeout.empty()) options.timeout_ms = TRY(duration_of(timeout, "--timeout"));
-        return run_query(ask.console, ask.client, name, options);
+        return run_query(ask.console, ask.client, name, options, arguments);
     });
 }
 

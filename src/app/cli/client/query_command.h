@@ -5,6 +5,7 @@
 #include "cli/console.h"
 #include "cli/shell/sql_command.h"
 
+#include <span>
 #include <string>
 
 namespace weir::cli {
@@ -16,7 +17,8 @@ Exit run_query_show(const Console& console, Client& client, const std::string& n
 Exit run_query_save(const Console& console, Client& client, const std::string& name, const std::string& description,
                     const SqlOptions& options);
 Exit run_query_remove(const Console& console, Client& client, const std::string& name);
-// What `weir sql` does with its SQL.
-Exit run_query(const Console& console, Client& client, const std::string& name, SqlOptions options);
+// Prints its rows as `weir sql` does. Each argument is PARAMETER=VALUE.
+Exit run_query(const Console& console, Client& client, const std::string& name, SqlOptions options,
+               std::span<const std::string> arguments = {});
 
 }  // namespace weir::cli

@@ -27,21 +27,6 @@ std::string notice_of(std::string_view document) {
     return printable(string_of(member(answer, "notice")));
 }
 
-// The member `warnings` of a result, one a line. They may quote events, so control characters are replaced.
-std::string warnings_of(std::string_view document) {
-    const std::size_t at = document.rfind(",\"warnings\":[");
-    if (at == std::string_view::npos) return {};
-    const Json end = json_or_discarded<Json>(concat("{", document.substr(at + 1)));
-    if (!end.is_object()) return {};
-    std::string lines;
-    for (const Json& warning : end["warnings"]) {
-        for (const char c : warning.is_string() ? warning.get<std::string>() : "")
-            lines += static_cast<unsigned char>(c) < ' ' ? '?' : c;
-        lines += '\n';
-    }
-    return lines;
-}
-
 constexpr int terminal_cell_width_max = 80;  // lest one long cell tears the columns beside it apart
 // A table is printed in sections of so much: as many rows as an answer has that nobody asked to be longer.
 constexpr std::size_t section_rows_max = limits::sql_rows_default;
@@ -130,6 +115,20 @@ Client::Outcome print_document(const Console& console, Client& client, const std
 }
 
 }  // namespace
+
+std::string warnings_of(std::string_view document) {
+    const std::size_t at = document.rfind(",\"warnings\":[");
+    if (at == std::string_view::npos) return {};
+    const Json end = json_or_discarded<Json>(concat("{", document.substr(at + 1)));
+    if (!end.is_object()) return {};
+    std::string lines;
+    for (const Json& warning : end["warnings"]) {
+        for (const char c : warning.is_string() ? warning.get<std::string>() : "")
+            lines += static_cast<unsigned char>(c) < ' ' ? '?' : c;
+        lines += '\n';
+    }
+    return lines;
+}
 
 Client::Outcome print_answer(const Console& console, Client& client, const std::string& statement,
                              const SqlOptions& options, bool& is_torn) {

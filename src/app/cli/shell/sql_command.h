@@ -57,6 +57,8 @@ Exit run_sql_shell(const Console& console, const ServerChoice& server, const Sql
 // came.
 Client::Outcome print_answer(const Console& console, Client& client, const std::string& statement,
                              const SqlOptions& options, bool& is_torn);
+// The member `warnings` of a result, one a line. They may quote events, so control characters are replaced.
+std::string warnings_of(std::string_view document);
 // Says why it failed, and where (`line` is that of its first byte in what the user wrote), or that rows are missing.
 // Returns the exit code for it.
 Exit say_outcome(const Console& console, const Client::Outcome& outcome, const std::string& statement,
