@@ -55,6 +55,7 @@ def test_first_key_needs_the_token_and_closes_the_server_for_good():
 
         made = server.cli("key", "add", "ops", "--role", "admin", "--token-file", file)
         assert made.returncode == 0 and b"without a key are refused" in made.stderr, made
+        assert "stored_key_off" not in pathlib.Path(server.log.name).read_text()
         admin = Client(server, made.stdout.decode().strip())
         assert not is_open(server) and not file.exists() and redeem(server, token, "second")[0] == 409
         sender = Client(server, json.loads(admin.ask("POST", "/v1/keys/till?role=sender")[1])["key"])

@@ -149,7 +149,9 @@ void Keyring::publish(bool is_forced) {
     }
     const auto is_off = [](const Listed& row) { return row.state == KeyState::off; };
     const auto before = now();
-    if (std::ranges::count_if(next->listed, is_off) > std::ranges::count_if(before->listed, is_off)) {
+    const bool awaits_first_key = has_stored_first_key_ && trusted.keys.empty();
+    if (!awaits_first_key &&
+        std::ranges::count_if(next->listed, is_off) > std::ranges::count_if(before->listed, is_off)) {
         const Listed& row = *std::ranges::find_if(next->listed, is_off);
         obs::log(obs::Level::warning, "stored_key_off",
                  {{"key", row.key.name}, {"state", row.state_text()}, {"try", "weir key ls"}});
@@ -308,6 +310,7 @@ Result<std::string> Keyring::add_public_key(const auth::Caller& by, auth::Public
 }
 
 Result<std::string> Keyring::store_key(auth::ApiKey& key, std::int64_t expires_at_ms, const std::string& made_by) {
+    if (parts_.settings().keys.empty()) has_stored_first_key_ = true;
     std::string secret = os::random_secret();
     key.sha256 = os::Sha256().of(secret);
     key.scram = TRY(auth::make_scram_verifier(secret));

@@ -92,6 +92,7 @@ class Keyring {
     os::Snapshot<Stored> stored_{std::make_shared<const Stored>()};
     os::Snapshot<InForce> in_force_{std::make_shared<const InForce>()};
     std::atomic<bool> has_started_{false};
+    std::atomic<bool> has_stored_first_key_{false};  // it is off for a moment, until the settings have it
     // Of weir-keys.
     bool is_loaded_ = false, needs_keys_ = false;
     bool has_new_settings_ = true;  // the stored logins have not been compared with them
