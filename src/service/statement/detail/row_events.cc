@@ -25,6 +25,9 @@ Status add_member(EventMember& event, const record::Column& column, std::size_t 
         return make_error(Errc::invalid_argument, "the column ", column.name, " cannot be written, because ", why,
                           ": list the columns after the name, and leave it out");
     };
+    if (column.source == record::ColumnSource::match)
+        return make_error(Errc::invalid_argument, "the column ", column.name, " cannot be written, because it is FROM ",
+                          column.path_text, ": leave it out, and insert the whole text that it is read from");
     if (column.source != record::ColumnSource::value) return refuse("it is FROM " + column.path_text);
     EventMember* at = &event;
     for (const record::PathStep& step : column.path) {
