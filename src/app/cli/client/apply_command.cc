@@ -227,7 +227,7 @@ Exit run_definitions(const Asking& ask, std::int64_t shard, bool with_saved) {
 }  // namespace
 
 void declare_definitions(Command& weir) {
-    Command& definitions = weir.add("definitions", "print all definitions as SQL");
+    Command& definitions = weir.add("definitions", "print the pipeline's definitions as SQL");
     definitions.help = {
         "", "  weir definitions > pipeline.sql\n",
         "It prints streams, tables, views, sinks, sources and alerts, in the form that `weir apply` takes.\n"};
