@@ -5,11 +5,13 @@
 #
 # Without PART, all parts run. A part that fails is reported, and the others still run. --quick uses small sizes, which
 # only show that each part works. README.md says what must be installed. This is not a test.
+# A part that compares with another system runs three times, and then prints the median and the range of each number.
 # BEFORE names an earlier program, which the parts kafka and tables also measure.
 # Exit code 1: a part failed, or missed a target of its own.
 set -u -o pipefail
 here=$(cd "$(dirname "$0")" && pwd)
-parts=(ingest kafka queries tpch peers_1 peers_3 failover latency flows tables tls formats connectors)
+parts=(ingest latency search failover kafka queries tpch peers_1 peers_3 flows tables tls formats connectors)
+beside_peers=(kafka queries tpch peers_1 peers_3 connectors)
 
 quick=
 weir=$here/../../build/release/weir
@@ -48,6 +50,7 @@ print(", ".join(f"{name} {result[name]:,}" for name in sys.argv[1].split(",")))'
 }
 
 part_ingest() { run "$here/ingest.py" sustained "$weir" --events "$(size 3000000 100000)"; }
+part_search() { run "$here/search.py" "$weir" --lines "$(size 10000000 200000)"; }
 part_kafka() { run env SIZES="events 250" "$here/kafka.sh" $quick "$weir"; }
 part_queries() { run "$here/queries.py" "$weir" --events "$(size 5000000 10000)" --runs "$(size 3 1)"; }
 part_tpch() { run "$here/tpch.py" "$weir" --scale "$(size 1 0.002)" --runs "$(size 3 1)"; }
@@ -101,6 +104,18 @@ part_connectors() {
     run "$here/alerts.py" "$weir" "$(size 10 2)"
 }
 
+# The ratio to another system can differ by half from one run to the next.
+run_three_times() { # PART
+    local number
+    for number in 1 2 3; do
+        sync
+        "part_$1" > "run-$number.txt" 2>&1
+        cat "run-$number.txt"
+    done
+    printf '\n---- %s: the medians of three runs, with their ranges ----\n' "$1"
+    "$here/medians.py" run-[123].txt
+}
+
 scratch=$(mktemp -d "$PWD/weir-figures-XXXXXX")
 trap 'jobs -p | xargs -r kill; wait; rm -rf "$scratch"' EXIT
 trap 'exit 130' INT TERM
@@ -121,7 +136,7 @@ for part in "${chosen[@]}"; do
     printf '\n==== %s ====\n' "$part"
     sync # so that a part does not wait for the writes of the one before
     began=$SECONDS has_failed=0
-    "part_$part"
+    if [[ " ${beside_peers[*]} " == *" $part "* ]]; then run_three_times "$part"; else "part_$part"; fi
     echo "==== $part took $((SECONDS - began)) s ===="
     [ $has_failed = 0 ] || failed+=("$part")
 done
