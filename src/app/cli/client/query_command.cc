@@ -144,13 +144,14 @@ Exit run_query(const Console& console, Client& client, const std::string& name, 
 void declare_query(Command& weir) {
     Command& query = weir.add("query", "save queries and run them by name");
     query.help = {
-        "ls | show NAME | save NAME 'STATEMENT' | rm NAME | run NAME [PARAMETER=VALUE...]",
+        "ls | show NAME | save NAME 'STATEMENT' | rm NAME | run NAME",
         "  weir query save by_status 'SELECT status, count(*) FROM access GROUP BY 1'\n"
         "  weir query run by_status -o csv\n"
         "  weir query run top_pages site=42\n"
         "  weir query save top -f top.sql --description 'the busiest paths'\n"
         "  weir query show top > top.sql\n",
-        "Saved queries are read-only. They are stored on the server, so the web UI and all users see the same ones.\n"};
+        "Saved queries are read-only. They are stored on the server, so the web UI and all users see the same ones.\n"
+        "To set parameters, add PARAMETER=VALUE to `run`. Repeat the name for a list.\n"};
     auto &name = query.keep<std::string>(), &description = query.keep<std::string>(),
          &timeout = query.keep<std::string>();
     auto& options = query.keep<SqlOptions>();
