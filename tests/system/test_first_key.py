@@ -140,3 +140,17 @@ def test_first_key_is_not_offered_with_keys_or_in_a_cluster():
         status, answer = redeem(node, "")
         assert status == 409 and "settings of every node" in answer["detail"], answer
         assert not os.path.exists(os.path.join(node.dir, "weir.token"))
+
+
+def test_a_limited_key_runs_a_saved_query_with_parameters_from_the_command_line():
+    with Server() as server:
+        admin = first_admin(server)
+        for name in "own", "other":
+            admin.sql(f"CREATE STREAM {name} (site INTEGER)")
+            admin.sql(f"INSERT INTO {name} VALUES (1), (2)")
+            admin.sql(f"CREATE QUERY of_{name} (:site INTEGER) AS SELECT site FROM {name} WHERE site = :site")
+        key = json.loads(admin.ask("POST", "/v1/keys/backend?role=reader&streams=own")[1])["key"]
+        own, other = (server.cli("query", "run", name, "site=2", "-o", "csv", f"--api-key={key}")
+                      for name in ("of_own", "of_other"))
+        assert own.stdout == b"site\n2\n", own
+        assert other.returncode == 5 and not other.stdout, other

@@ -124,6 +124,8 @@ Exit run_query_remove(const Console& console, Client& client, const std::string&
 
 Exit run_query(const Console& console, Client& client, const std::string& name, SqlOptions options,
                std::span<const std::string> arguments) {
+    // A limited key may run a query, but it may not read the query's SQL.
+    if (!arguments.empty()) return run_with_arguments(console, client, name, arguments, options);
     const Client::Outcome answer = client.get(path_of(name) + "?bindings=true");
     if (!answer.ok()) return report(console, answer.problem);
     const Json query = parse_or_null(answer.answer.body);
@@ -136,8 +138,7 @@ Exit run_query(const Console& console, Client& client, const std::string& name, 
                                                      "nothing was run, because a saved query must be read-only: ",
                                                      reads.error().detail, "; weir query show ", name, " shows it")));
     }
-    if (!arguments.empty() || !sql::parameters_in(options.statement).empty())
-        return run_with_arguments(console, client, name, arguments, options);
+    if (!sql::parameters_in(options.statement).empty()) return run_with_arguments(console, client, name, {}, options);
     return run_sql(console, client, options);
 }
 
