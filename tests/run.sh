@@ -87,8 +87,10 @@ build() { # preset targets...
 # The tests of the system and the page leave a core idle for much of their time, so the sanitizer's build uses it.
 # An error shows when its own part builds again.
 build_ahead() {
+  local target=sim_test
   [[ " ${wanted[*]} " == *" asan-sim "* ]] && cmake --preset fuzz -DWEIR_TESTS=ON >/dev/null 2>&1 || return 0
-  nice -n 19 ninja -C build/fuzz -j 2 sim_test >/dev/null 2>&1 &
+  [[ " ${wanted[*]} " != *" ${others[*]} "* ]] || target=all
+  nice -n 19 ninja -C build/fuzz -j 2 "$target" >/dev/null 2>&1 &
 }
 
 # Reads Catch2's output, and prints one line for each test case that it skipped. Its reason follows two lines below the place.
