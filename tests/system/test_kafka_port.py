@@ -219,8 +219,9 @@ def test_kafka_idle_and_stuck_consumers_hold_little_and_slow_nobody() -> None:
         for wire in stuck * 3:
             wire.send_fetch("s", 0, bytes_max=50 << 20)
         wait_for(lambda: server.metric('weir_kafka_requests_total{request="Fetch"}') >= 1030, "more fetches", 60)
-        wait_for(lambda: server.metric("weir_kafka_sent_bytes_total") > 8 << 20, "responses that nobody reads", 60)
+        wait_for(lambda: server.metric("weir_kafka_sent_bytes_total") > 48 << 20, "responses that nobody reads", 60)
         assert server.post("s", event)[0] == 200 and Wire(server.kafka).offset_at("s", -1) == (0, 19)
+        assert server.request("GET", "/metrics")[0] == 200
         assert resident_bytes(server) - before < 200 << 20
         for wire in stuck:
             wire.close()

@@ -103,6 +103,9 @@ class Broker {
     void catch_up_and_read(std::function<void(Tables&, Freshness)> task);
     void change(std::function<void()> task) { changers_.post(std::move(task)); }
     bool may_warn();  // true at most once a second, so that no client can fill the log
+    // Fetches shrink until they fit, so they could fill the whole budget. This leaves room for a response over HTTP,
+    // such as /metrics, which cannot shrink or wait.
+    bool has_room_to_fetch(std::size_t bytes) { return budget.may_queue_answer(bytes + 4 * limits::mib); }
 
     // For the connections.
     void start();

@@ -339,7 +339,7 @@ void Connections::check_deadlines(Peer& peer) {
         return close(peer, Cause::deadline, "a request arrives too slowly");
     peer.unsent_ticks = peer.connection.unsent_bytes() == 0 ? 0 : peer.unsent_ticks + 1;
     if (peer.unsent_ticks > hurried_ticks_max &&
-        (peer.unsent_ticks > patient_ticks_max || !broker_->budget.may_queue_answer(limits::mib)))
+        (peer.unsent_ticks > patient_ticks_max || !broker_->has_room_to_fetch(limits::mib)))
         close(peer, Cause::deadline, "the client does not read its response");
 }
 

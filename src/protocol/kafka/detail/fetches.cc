@@ -46,7 +46,7 @@ void Fetches::begin_reads() {
                 if (partition.code == Code::none) partition.code = Broker::check_leader(now, partition.epoch);
         }
         std::size_t bytes = fetch_bytes_max;
-        while (bytes > 0 && !broker_.budget.may_queue_answer(bytes))
+        while (bytes > 0 && !broker_.has_room_to_fetch(bytes))
             bytes = bytes > fetch_budget_bytes_min ? bytes / 2 : 0;
         open.memory = broker_.budget.lease(intake::Account::answers, bytes);
         open.is_starved = bytes == 0;
