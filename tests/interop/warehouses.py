@@ -25,7 +25,7 @@ from connectors import duckdb_with_iceberg, module  # noqa: E402
 from harness import Server, wait_for  # noqa: E402
 from networks import FlakyHttp, FlakyTcp, Store, forward  # noqa: E402
 from silence import SilentRelay, outlives_silence  # noqa: E402
-from targets import REFUSED, STREAM, becomes, events, settings, survives_faults  # noqa: E402
+from targets import REFUSED, STREAM, VIEW, becomes, events, settings, survives_faults  # noqa: E402
 from test_after_restore import go_on_without_a_gap  # noqa: E402
 from test_existing_tables import sink_says  # noqa: E402
 from test_sink_options import has_written, three_differences, verify  # noqa: E402
@@ -62,6 +62,22 @@ def test_clickhouse_survives_faults_behind_a_flaky_proxy():
         house.url = house.url_at(proxy.address)
         survives_faults({"house": house})
         assert proxy.failures >= 3
+
+
+def test_clickhouse_loses_a_row_that_an_earlier_run_inserts_after_the_pass():
+    with ClickHouse() as house, serving(house) as server:
+        run(server, STREAM, VIEW, "CREATE SINK a FROM v INTO out('counts') EVERY 10ms")
+        server.post("s", events([0]))
+        becomes(house.counts, {0: 1}, "the first run's row")
+        house.sql("CREATE TABLE late ENGINE = Memory AS SELECT * REPLACE (99 AS g, 'late' AS _key) FROM counts")
+        server.kill()
+        server.start()
+        server.post("s", events([1]))
+        becomes(house.counts, {0: 2}, "the second run's row")
+        server.post("s", events([2]))
+        becomes(house.counts, {0: 3}, "a change after its pass")
+        house.sql("INSERT INTO counts SELECT * FROM late")
+        becomes(house.counts, {0: 3}, "the table without the late row")
 
 
 def test_clickhouse_gets_a_batch_once_if_the_sink_dies_before_the_answer():

@@ -26,6 +26,7 @@ namespace {
 
 constexpr int insert_number_bits = 40;
 constexpr std::int64_t quick_check_us = 250'000, rest_per_slow_check = 20, check_every_us_max = 60'000'000;
+constexpr std::int64_t repeat_wait_us_min = 10'000'000;
 constexpr char row_mark = 1;  // begins each row of a scan, unlike the text of an exception
 
 struct RowVersion {
@@ -65,17 +66,22 @@ class ClickHouseTarget final : public Target {
         return {};
     }
 
-    // A deletion needs only the columns that place the row.
     Status sweep(const std::string& pass, std::int64_t kept_before_ms) override {
         if (kept_before_ms == INT64_MAX) return {};
-        begin_step(pass);
-        Fields placing = all_fields();
-        std::erase_if(placing, [](const ClickHouseField* field) { return !field->is_in_key; });
-        const std::string names = names_of(placing);
-        const RowVersion first{version_.era, leading_number<std::uint64_t>(pass), first_step_of(pass), 0};
-        return client_.run_long(concat("INSERT INTO ", table_.name, " (", names, ", _version, _deleted) SELECT ", names,
-                                       ", ", version_.literal(), ", 1 FROM ", table_.name, " FINAL WHERE _version < ",
-                                       first.literal(), from_window(kept_before_ms)));
+        TRY(delete_rows_before(pass, {}, kept_before_ms));
+        if (sink_.has_begun)
+            repeat_ = {pass, kept_before_ms, repeat_wait_us_min, os::RealClock().monotonic_us() + repeat_wait_us_min};
+        return {};
+    }
+
+    // An earlier run's INSERT can arrive at any time after the sweep, with a row that was deleted in between.
+    // ClickHouse cannot refuse it, so the sweep is repeated for those runs' rows, ever more rarely.
+    Status maintain() override {
+        if (!repeat_ || os::RealClock().monotonic_us() < repeat_->due_us) return {};
+        TRY(delete_rows_before(repeat_->pass, {version_.era}, repeat_->kept_before_ms));
+        repeat_->wait_us *= 3;
+        repeat_->due_us = os::RealClock().monotonic_us() + repeat_->wait_us;
+        return {};
     }
 
     std::string identity() const override {
@@ -142,6 +148,10 @@ class ClickHouseTarget final : public Target {
   private:
     using Source = ClickHouseField::Source;
     using Fields = std::vector<const ClickHouseField*>;
+    struct RepeatedSweep {
+        std::string pass;
+        std::int64_t kept_before_ms = 0, wait_us = 0, due_us = 0;
+    };
 
     bool is_keyed() const { return sink_.relation.kind == Relation::Kind::keyed; }
     bool has_keys() const { return table_.field_of(Source::key) != nullptr; }
@@ -224,6 +234,20 @@ class ClickHouseTarget final : public Target {
         const bool is_own = leading_number<std::uint64_t>(pass) == sink_.run;
         version_.step = std::max(version_.step, is_own ? first_step_of(pass) : 0) + 1;
         version_bytes_ = version_.bytes();
+    }
+
+    // Deletes the rows from version `oldest` on that the pass has not written. That needs only the columns that place
+    // them.
+    Status delete_rows_before(const std::string& pass, const RowVersion& oldest, std::int64_t kept_before_ms) {
+        begin_step(pass);
+        Fields placing = all_fields();
+        std::erase_if(placing, [](const ClickHouseField* field) { return !field->is_in_key; });
+        const std::string names = names_of(placing);
+        const RowVersion first{version_.era, leading_number<std::uint64_t>(pass), first_step_of(pass), 0};
+        return client_.run_long(concat("INSERT INTO ", table_.name, " (", names, ", _version, _deleted) SELECT ", names,
+                                       ", ", version_.literal(), ", 1 FROM ", table_.name,
+                                       " FINAL WHERE _version >= ", oldest.literal(), " AND _version < ",
+                                       first.literal(), from_window(kept_before_ms)));
     }
 
     std::string from_window(std::int64_t from_ms) const {
@@ -350,6 +374,7 @@ class ClickHouseTarget final : public Target {
     WriteNumber newest_;
     std::int64_t next_check_us_ = 0;
     std::string version_bytes_;
+    std::optional<RepeatedSweep> repeat_;
 };
 
 }  // namespace
