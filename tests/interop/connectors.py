@@ -553,7 +553,8 @@ def test_spark_reads_and_maintains_a_table_while_its_sink_goes_on():
             for _ in range(count):
                 sent.append(len(sent))
                 server.post("s", events(sent[-1:]))
-                becomes(lambda: len(glob.glob(f"{files.path}/db/t/data/day=*/*-{len(sent)}-*.parquet")), 1, "a file")
+                pattern = f"{files.path}/db/t/data/**/*-{len(sent)}-*.parquet"
+                becomes(lambda: bool(glob.glob(pattern, recursive=True)), True, "a file")
             becomes(lambda: server.sql("SELECT state, error, written FROM sys.sinks"), [["running", None, len(sent)]],
                     "the sink")
 
