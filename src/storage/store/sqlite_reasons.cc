@@ -1,5 +1,6 @@
 // The one place that reads SQLite's error messages. SQLite reports most faults of a statement with the same code.
 #include "base/reason.h"
+#include "base/text.h"
 #include "store/detail/sqlite.h"
 
 #include <string_view>
@@ -52,6 +53,14 @@ void classify(int code, std::string_view message, Error& error) {
         error.subject = message.substr(known.start.size());
         return;
     }
+}
+
+std::string keyword_advice(std::string_view message) {
+    constexpr std::string_view start = "near \"", end = "\": syntax error";
+    if (!message.starts_with(start) || !message.ends_with(end)) return {};
+    const std::string_view word = message.substr(start.size(), message.size() - start.size() - end.size());
+    if (sqlite3_keyword_check(word.data(), static_cast<int>(word.size())) == 0) return {};
+    return concat(". This word is a keyword; if you mean a name, write it in double quotes: \"", word, '"');
 }
 
 }  // namespace weir::store::detail

@@ -191,6 +191,8 @@ TEST_CASE("errors carry a position and a kind") {
     CHECK(column.position == 15);
     CHECK(f.error("SELECT * FROM absent").detail == "no such table: absent");
     CHECK(f.error("SELECT absent(1)").detail == "no such function: absent");
+    CHECK(f.error("SELECT order").detail.ends_with("write it in double quotes: \"order\""));
+    CHECK(f.error("SELECT 1 a b").detail == "near \"b\": syntax error");
     CHECK(f.error("SELECT * FROM _applied").detail == "no such table: _applied");
     for (const char* sql : {"SELECT * FROM pragma_table_info('access_1h')", "SELECT count(*) FROM dbstat"}) {
         const std::string detail = f.error(sql).detail;  // SQLite 3.46 does not find them at all

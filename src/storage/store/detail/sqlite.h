@@ -72,6 +72,8 @@ Error error_of(sqlite3* db, int code, std::string_view doing);
 // sqlite_reasons.cc. classify() sets the reason and the subject of `error`. It also knows the codes of
 // result_code_of().
 void classify(int code, std::string_view message, Error& error);
+// Returns a sentence to append to a syntax error at a keyword, as in SELECT order. Empty: it is another message.
+std::string keyword_advice(std::string_view message);
 int result_code_of(Reason reason);                                // for a function of ours that fails
 Status status_of(sqlite3* db, int code, std::string_view doing);  // the same, unless `code` is SQLITE_OK
 
