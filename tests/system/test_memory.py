@@ -142,7 +142,7 @@ def test_memory_rows_that_are_six_times_as_large_as_json_leave_in_parts():
 
         def ask(caller):
             with socket.create_connection(("127.0.0.1", server.port), timeout=120, source_address=(f"127.0.0.{caller}", 0)) as raw:
-                raw.sendall(b"POST /v1/sql HTTP/1.0\r\nContent-Length: %d\r\n\r\n" % len(query) + query)
+                raw.sendall(b"POST /v1/sql?timeout_ms=60000 HTTP/1.0\r\nContent-Length: %d\r\n\r\n" % len(query) + query)
                 head, size = raw.recv(12), 0
                 while part := raw.recv(1 << 20):
                     size += len(part)
