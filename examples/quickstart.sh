@@ -38,7 +38,7 @@ step "1/5 install what the build needs (Debian packages)"
 [ "$deps_only" = 0 ] || exit 0
 
 cd "$root"
-if [ -x build/release/weir ]; then step "2/5 build"; else step "2/5 build (the first time takes ten to fifteen minutes on two cores)"; fi
+if [ -x build/release/weir ]; then step "2/5 build"; else step "2/5 build (the first time takes 10 to 25 minutes on two cores)"; fi
 log=$(mktemp)
 # Shows a line such as "[31/113] compiled apply" for each step of the build that takes long.
 progress() { sed -unE 's#^(\[[0-9]+/[0-9]+\]) Building CXX object src/[a-z]+/([a-z]+)/CMakeFiles/weir_.*#\1 compiled \2#p'; }
