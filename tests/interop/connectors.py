@@ -553,8 +553,10 @@ def test_spark_reads_and_maintains_a_table_while_its_sink_goes_on():
             for _ in range(count):
                 sent.append(len(sent))
                 server.post("s", events(sent[-1:]))
-                pattern = f"{files.path}/db/t/data/**/*-{len(sent)}-*.parquet"
-                becomes(lambda: bool(glob.glob(pattern, recursive=True)), True, "a file")
+                # Once the table has other partitions, the sink writes into data/ itself, and numbers a commit's files.
+                data = files.path + "/db/t/data"
+                patterns = f"{data}/day=*/*-{len(sent)}-*.parquet", f"{data}/*-{len(sent)}-*-0.parquet"
+                becomes(lambda: sum(len(glob.glob(pattern)) for pattern in patterns), 1, "a file")
             becomes(lambda: server.sql("SELECT state, error, written FROM sys.sinks"), [["running", None, len(sent)]],
                     "the sink")
 
