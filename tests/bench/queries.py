@@ -245,12 +245,20 @@ def sequence_questions() -> Questions:
     return {name: (text, "") for name, text in questions.items()}
 
 
-def cpu_of(pid: int) -> float:
-    """Seconds, of a process and its children."""
+def children_of(thread: pathlib.Path) -> list[int]:
     try:
-        children = [int(child) for task in pathlib.Path(f"/proc/{pid}/task").iterdir()
-                    for child in (task / "children").read_text().split()]
-        return time.clock_gettime(~pid << 3 | 2) + sum(map(cpu_of, children))
+        return [int(child) for child in (thread / "children").read_text().split()]
+    except OSError:  # the thread has just ended
+        return []
+
+
+def cpu_of(pid: int) -> float:
+    """Seconds, of a process and its children, including those that have ended."""
+    try:
+        children = [child for thread in pathlib.Path(f"/proc/{pid}/task").iterdir() for child in children_of(thread)]
+        fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
+        ended = (int(fields[13]) + int(fields[14])) / os.sysconf("SC_CLK_TCK")
+        return time.clock_gettime(~pid << 3 | 2) + ended + sum(map(cpu_of, children))
     except OSError:
         return 0
 
