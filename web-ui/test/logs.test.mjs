@@ -130,6 +130,18 @@ test("a search finds an attribute by its short name, and a field that the newest
   await page.context().close();
 });
 
+test("an event keeps its row when the list gets more rows", async () => {
+  const page = await tab(`${node.url}/s/app`, { size: { width: 1360, height: 860 } });
+  const rows = page.locator(".tail-row:visible");
+  const newest = page.locator(".tail-row:visible", { hasText: "request 119 " });
+  const [id, before] = [await newest.getAttribute("id"), await rows.count()];
+  await page.setViewportSize({ width: 1360, height: 1200 });
+  await until(async () => (await rows.count()) > before + 5, "more rows");
+  assert.equal(await newest.getAttribute("id"), id);
+  noFaults(page);
+  await page.context().close();
+});
+
 test("json_regexp_like reads text that is not JSON as one value, and anchors are those of each value", async () => {
   const cases = [["[INFO] it is up", "info. it", true], ['{"a":["x",{"b":12.5}]}', "^12.5$", true], ['{"a":null,"b" : true}', "null|b", false], ['{"a":"x","b":"y"}', "x.*y", false], ['"cut', "cut", true]];
   for (const [json, pattern, want] of cases) assert.deepEqual((await node.sql(`SELECT json_regexp_like('${json}', '${pattern}', 'i')`)).rows, [[Number(want)]], json);

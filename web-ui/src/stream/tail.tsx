@@ -627,10 +627,13 @@ class Engine {
     this.fold.style.top = `${foldY}px`;
     const { scrollTop } = this.box;
     const top = Math.max(0, Math.floor((scrollTop - Math.min(Math.max(scrollTop - foldY, 0), this.foldPx)) / rowPx) - 1);
+    const newest = this.total - 1 - top;
+    // An event keeps its row while it is in sight, even if the number of rows changes.
+    const staying = new Map(rows.filter((row) => row.index > Math.max(newest - rows.length, -1) && row.index <= newest).map((row) => [row.index, row]));
+    const free = rows.filter((row) => !staying.has(row.index));
     let active = "";
-    for (let i = 0; i < rows.length; i++) {
-      const index = this.total - 1 - top - i;
-      const row = rows[((index % rows.length) + rows.length) % rows.length]!;
+    for (let index = newest; index > newest - rows.length; index--) {
+      const row = staying.get(index) ?? free.shift()!;
       const e = index >= first ? ring.get(index) : undefined;
       if (!e) {
         if (row.index !== -2) row.box.style.display = "none";
