@@ -131,3 +131,24 @@ def test_delete_guard_sees_a_hidden_member_in_every_kind_of_comparison() -> None
         server.sql("DELETE FROM v USING bl WHERE v.payload ->> 'name' = bl.name AND bl.total - bl.paid > bl.total / 10 "
                    "AND substr(bl.name, instr(bl.name, '@')) = '@a'")
         assert server.sql("SELECT name FROM v ORDER BY name") == [["bob@b"], ["cy@c"]]
+
+
+def test_delete_guard_refuses_a_join_that_reads_nothing_of_its_stream() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        fill(server)
+        server.sql("CREATE TABLE bl (id INTEGER PRIMARY KEY, uid INTEGER)")
+        server.sql("INSERT INTO bl VALUES (1, 2)")
+        server.sql("CREATE VIEW plain AS SELECT id FROM bl")
+        for rest in ("u USING bl WHERE id = 1", "u AS x USING bl WHERE uid = 2 AND id < 2",
+                     "u USING bl WHERE id = uid - 1", "u USING plain WHERE id IN (1, 5)",
+                     "u USING (VALUES (1)) AS v (id) WHERE id = 1"):
+            for said in refusal(server, "DELETE FROM " + rest, 400), failure(session, "DELETE FROM " + rest):
+                assert "reads no column of" in said and "write u.payload ->> '" in said, (rest, said)
+        assert left(server) == [[1, 2, 3]] * 2
+        session.execute("DELETE FROM u USING bl WHERE CAST(payload ->> 'id' AS INTEGER) = uid AND id = 1")
+        server.sql("DELETE FROM u AS x USING plain WHERE x.user = 'cy' AND id = 1")
+        assert left(server) == [[1, 2, 3], [1]]
+        # No member is hidden here, so the statements mean what they say.
+        server.sql("DELETE FROM u USING bl WHERE uid = 2")
+        session.execute("DELETE FROM d USING bl WHERE bl.id = 1")
+        assert left(server) == [[], []]

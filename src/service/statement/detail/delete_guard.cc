@@ -66,7 +66,8 @@ class DeleteGuard {
     Status check() {
         const std::vector<syntax::SelectedName> selected = syntax::names_selected_as_values(tree_);
         const auto repeats_column = [](const syntax::Expr& expr) { return !repeated_column(expr).empty(); };
-        describes_ = !selected.empty() || std::ranges::any_of(tree_.exprs, repeats_column);
+        const bool has_join = !searched_.joined_target.empty();
+        describes_ = has_join || !selected.empty() || std::ranges::any_of(tree_.exprs, repeats_column);
         reads_ =
             TRY(sql::query_reads(searched_.query, [this](std::string_view name) { return shape_of(name); })).columns;
         TRY(described_);
@@ -79,7 +80,7 @@ class DeleteGuard {
             if (const Columns sides = repeated_column(expr); !sides.empty())
                 TRY(check_sides_differ(*sides[0], *sides[1]));
         }
-        return {};
+        return has_join ? check_reads_target() : Status();
     }
 
   private:
@@ -138,30 +139,45 @@ class DeleteGuard {
             {Errc::invalid_argument, syntax::outer_name_text(selected.name->path[0].text, read->qualifier)});
     }
 
-    // A column hides another relation's member of the same name, so `id = p.id` may compare p.id with itself.
+    // `id = p.id` may compare p.id with itself.
     Status check_sides_differ(const syntax::Expr& left, const syntax::Expr& right) const {
         const sql::ColumnRead *a = read_of(left), *b = read_of(right);
         if (a == nullptr || b == nullptr || a->qualifier != b->qualifier || a->column != b->column ||
             a->member != b->member)
             return {};
+        return check_hides_no_member(*a, "compares a column with itself");
+    }
+
+    // `USING p WHERE id = 'a'` may test only p.id, and one such row of p then matches every event.
+    Status check_reads_target() const {
+        const auto is_of_target = [this](const sql::ColumnRead& read) {
+            return same_text(read.qualifier, searched_.joined_target);
+        };
+        if (std::ranges::any_of(reads_, is_of_target)) return {};
+        for (const sql::ColumnRead& read : reads_)
+            TRY(check_hides_no_member(read, concat("reads no column of ", searched_.joined_target)));
+        return {};
+    }
+
+    // A column hides another relation's member of the same name. `symptom` says why that member was probably meant.
+    Status check_hides_no_member(const sql::ColumnRead& read, std::string_view symptom) const {
         for (const auto& entry : shapes_) {
             const std::string& name = entry.first;
             const record::StreamPtr other = visible_.source(name);
-            if (other == nullptr || name == a->table || other->schema.column(a->column) >= 0) continue;
+            if (other == nullptr || name == read.table || other->schema.column(read.column) >= 0) continue;
             const int payload = other->schema.column("payload");
             if (payload < 0 ||
                 other->schema.columns[static_cast<std::size_t>(payload)].type != record::ColumnType::json)
                 continue;
             const sql::ColumnRead events{.table = name, .qualifier = name, .column = "payload"};
             // The translation from PostgreSQL's dialect renames the columns of a subquery.
-            const bool is_name_known = !a->table.empty();
-            if (is_name_known && !TRY(has_member(events, a->column))) continue;
+            const bool is_name_known = !read.table.empty();
+            if (is_name_known && !TRY(has_member(events, read.column))) continue;
             return with_reason(
                 Reason::ambiguous_column,
-                make_error(Errc::invalid_argument,
-                           "the condition compares a column with itself, so every row could match. ",
+                make_error(Errc::invalid_argument, "the condition ", symptom, ", so every row could match. ",
                            "Nothing was changed. For a member of ", name, ", write ", sql::quoted_if_needed(name),
-                           ".payload ->> ", sql::quote_string(is_name_known ? a->column : "...")));
+                           ".payload ->> ", sql::quote_string(is_name_known ? read.column : "...")));
         }
         return {};
     }
