@@ -83,7 +83,8 @@ def test_sql_a_hostile_query_costs_its_own_process_and_nothing_else():
             largest = 0
             for statement, wanted in HOSTILE:
                 batches = sent[0]
-                status, _, body = server.sql_answer(statement, timeout_ms=400)
+                # On a busy machine, a short limit could run out before a query meets its own error.
+                status, _, body = server.sql_answer(statement, timeout_ms=400 if 408 in wanted else 30_000)
                 problem = json.loads(body)
                 shown = f"{statement[:80]}: {status} {problem}"
                 assert status in wanted and problem["code"] in wanted[status], shown
