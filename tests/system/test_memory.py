@@ -372,7 +372,8 @@ def test_memory_a_view_of_wide_rows_beside_everything_else():
                         pass
             return seen
 
-        clients = [(post(b"/v1/sql", b"text/plain", query), 120, 2)] * 5 + [(upload(i), 120, 3) for i in range(4)] + [(get(b"/v1/streams/t/events?limit=10"), 120, 10)] * 3
+        clients = [(post(b"/v1/sql?timeout_ms=60000", b"text/plain", query), 120, 2)] * 5
+        clients += [(upload(i), 120, 3) for i in range(4)] + [(get(b"/v1/streams/t/events?limit=10"), 120, 10)] * 3
         clients += [(get(b"/v1/streams/t/tail?from=beginning"), 1, 2)] * 3 + [(get(b"/v1/views/v/tail"), 1, 2)] * 2
         with concurrent.futures.ThreadPoolExecutor(len(clients)) as pool:
             answers = list(pool.map(lambda one: ask(one[0] + 2, *one[1]), enumerate(clients)))
