@@ -42,7 +42,8 @@ if [ -x build/release/weir ]; then step "2/5 build"; else step "2/5 build (the f
 log=$(mktemp)
 # Shows a line such as "[31/113] compiled apply" for each step of the build that takes long.
 progress() { sed -unE 's#^(\[[0-9]+/[0-9]+\]) Building CXX object src/[a-z]+/([a-z]+)/CMakeFiles/weir_.*#\1 compiled \2#p'; }
-if ! { cmake --preset release -DWEIR_TESTS=OFF && cmake --build --preset release --target weir; } 2>&1 | tee "$log" | progress >&2; then
+# tests/run.sh sets WEIR_IS_BUILT while it compiles in the same folder.
+if [ -z "${WEIR_IS_BUILT:-}" ] && ! { cmake --preset release -DWEIR_TESTS=OFF && cmake --build --preset release --target weir; } 2>&1 | tee "$log" | progress >&2; then
   tail -n 40 "$log" >&2
   echo "error: the build failed; the whole log is $log" >&2
   exit 1

@@ -6,19 +6,20 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 1
 
 usage() {
   cat <<'TEXT'
-usage: tests/run.sh [--deep | --release | --threads | --ci | --part NAME ...]
+usage: tests/run.sh [--deep | --release | --threads | --ci | --part NAME ...] [--deadline SECONDS]
 
-  no option     the parts unit, system and page
+  no option     the parts system, page and unit
   --deep        all parts but interop and threads
   --release     all parts. It installs the neighbours' servers, and uses PyPI, npm, Maven, Go's modules and conda-forge
   --threads     --deep and threads
-  --ci          the parts lint, unit, system, page, clang-tidy and asan-sim, and one other of --deep, by the commit's day
+  --ci          the parts lint, system, page, unit and clang-tidy, and one other of --deep, by the commit's day
   --part NAME   only this part; can be repeated
+  --deadline N  after N seconds, ends or leaves out every part except lint, system, page and unit
 
   lint          the house style, the linters and the type checkers
-  unit          unit tests and the simulation
   system        the system tests that are not slow
   page          the page's tests, in a browser
+  unit          unit tests and the simulation
   clang-tidy    the C++ files that changed since its last clean pass
   asan-sim      the simulation under AddressSanitizer and UBSan
   slow          the system tests of tests/system/slow.txt
@@ -33,64 +34,35 @@ usage: tests/run.sh [--deep | --release | --threads | --ci | --part NAME ...]
 TEXT
 }
 
-usual=(unit system page)
-always=(lint "${usual[@]}" clang-tidy asan-sim)
-others=(slow tsan packages asan-storage asan-engine asan-service fuzz)
-deep=("${always[@]}" "${others[@]}")
-wanted=()
-in_turn=
-while [ $# -gt 0 ]; do
-  case "$1" in
-    --deep) wanted=("${deep[@]}") ;;
-    --release) wanted=("${deep[@]}" threads interop) ;;
-    --threads) wanted=("${deep[@]}" threads) ;;
-    --quick) ;;  # the default, under its earlier name
-    --part)
-      [[ " ${deep[*]} interop threads " == *" ${2:-} "* ]] || { usage >&2; exit 2; }
-      wanted+=("$2")
-      shift ;;
-    # By the day, so that the commit that repairs a failure meets the same part again.
-    --ci)
-      in_turn=${others[$(git log -1 --format=%ct) / 86400 % ${#others[@]}]}
-      wanted=("${always[@]}" "$in_turn") ;;
-    -h | --help) usage; exit 0 ;;
-    *) usage >&2; exit 2 ;;
-  esac
-  shift
-done
-[ "${#wanted[@]}" != 0 ] || wanted=("${usual[@]}")
+usual=(system page unit)
+required=(lint "${usual[@]}")
+others=(slow tsan packages asan-sim asan-storage asan-engine asan-service fuzz)
+deep=("${required[@]}" clang-tidy "${others[@]}")
+out_of_time=124  # the exit code of contain.py
 
-passed=0
-failed=0
-skipped=0
-logs=$(mktemp -d)
-trap 'jobs -pr | xargs -r kill; rm -rf "$logs"' EXIT
-
+# Each step runs in a process of its own, so the results are files in the folder `logs`:
+#   counts   lines with the numbers of tests that passed, failed and were skipped
+#   running  the output of the tests that are not counted yet
+#   again    what failed
+#   times    see contain.py
 say() { printf '\n=== [%4d s] %s\n' "$SECONDS" "$*"; }
+count() { echo "$1 $2 ${3:-0}" >>"$logs/counts"; rm -f "$logs/running"; }
+totals() { awk '{ good += $1; bad += $2; left += $3 } END { print good + 0, bad + 0, left + 0 }' "$logs/counts"; }
 # What failed is said once more at the end: it may be all that is left of a long output.
 again() { sed "s/^/$1: /" | head -n 20 >>"$logs/again"; }
-fail() { failed=$((failed + 1)); echo "FAILED: $*"; echo "$*" | again "FAILED"; }
+fail() { count 0 1; echo "FAILED: $*"; echo "$*" | again "FAILED"; }
+
+compile() { cmake --preset "$1" -DWEIR_TESTS=ON && cmake --build --preset "$1" --target "${@:2}"; }
 
 build() { # preset targets...
   local preset=$1
-  shift
-  [ "$preset" != fuzz ] || wait  # for build_ahead
-  say "build $preset: $*"
-  if ! { cmake --preset "$preset" -DWEIR_TESTS=ON && cmake --build --preset "$preset" --target "$@"; } >"$logs/$preset.log" 2>&1; then
+  say "build $preset: ${*:2}"
+  if ! compile "$@" >"$logs/$preset.log" 2>&1; then
     grep -E 'error|Error|FAILED' "$logs/$preset.log" | head -n 30
     tail -n 15 "$logs/$preset.log"
     fail "build of preset $preset"
     return 1
   fi
-}
-
-# The tests of the system and the page leave a core idle for much of their time, so the sanitizer's build uses it.
-# An error shows when its own part builds again.
-build_ahead() {
-  local target=sim_test
-  [[ " ${wanted[*]} " == *" asan-sim "* ]] && cmake --preset fuzz -DWEIR_TESTS=ON >/dev/null 2>&1 || return 0
-  [[ " ${wanted[*]} " != *" ${others[*]} "* ]] || target=all
-  nice -n 19 ninja -C build/fuzz -j 2 "$target" >/dev/null 2>&1 &
 }
 
 # Reads Catch2's output, and prints one line for each test case that it skipped. Its reason follows two lines below the place.
@@ -99,16 +71,14 @@ skipped_cases() {
 }
 
 unit_tests() { # preset programs...
-  local preset=$1 log=$logs/ctest.log
+  local preset=$1 log=$logs/running
   shift
-  build "$preset" "$@" || return 1
   say "unit tests, $preset"
   # Each ctest entry counts as one test. Where each block was allocated takes ASan an eighth of the time:
   # that is for whoever failed, who runs again.
   ASAN_OPTIONS=malloc_context_size=2 ctest --test-dir "build/$preset" --output-on-failure -j 2 -R "^($(IFS='|'; echo "$*"))([.][0-9])?\$" >"$log" 2>&1
   local code=$?
   skipped_cases <"build/$preset/Testing/Temporary/LastTest.log" | tee "$logs/skips"
-  skipped=$((skipped + $(wc -l <"$logs/skips")))
   if [ "$code" != 0 ]; then
     grep -E '\*\*\*(Failed|Timeout|Exception)|: FAILED:$|SUMMARY: [A-Za-z]+Sanitizer' "$log" | again "$preset"
     tail -n 60 "$log"
@@ -117,11 +87,12 @@ unit_tests() { # preset programs...
   fi
   local bad all
   read -r bad all < <(sed -nE 's/^[0-9]+% tests passed, ([0-9]+) tests? failed out of ([0-9]+)$/\1 \2/p' "$log")
+  count $((${all:-0} - ${bad:-0})) "${bad:-0}" "$(wc -l <"$logs/skips")"
   [ "${all:-0}" -ge $# ] || fail "ctest of preset $preset ran ${all:-none} of $# programs"
   echo "$preset: $((${all:-0} - ${bad:-0})) programs passed, ${bad:-0} failed"
-  passed=$((passed + ${all:-0} - ${bad:-0}))
-  failed=$((failed + ${bad:-0}))
 }
+
+sanitized_tests() { build "$@" && unit_tests "$@"; }
 
 # Sets `programs` to the unit tests of these groups of src/.
 tests_of_groups() {
@@ -132,21 +103,24 @@ tests_of_groups() {
   done
 }
 
+usual_programs() {
+  tests_of_groups platform storage engine replication service protocol app
+  programs+=(sim_test)
+}
+
 script() { # name command...
   local name=$1
   shift
   say "$name"
-  "$@" 2>&1 | tee "$logs/script.log"
+  "$@" 2>&1 | tee "$logs/running"
   local code=${PIPESTATUS[0]} good bad left
-  read -r good _ bad _ left _ < <(grep -E '^[0-9]+ passed, [0-9]+ failed(, [0-9]+ skipped)?$' "$logs/script.log" | tail -n 1)
+  read -r good _ bad _ left _ < <(grep -E '^[0-9]+ passed, [0-9]+ failed(, [0-9]+ skipped)?$' "$logs/running" | tail -n 1)
   if [ -z "$good" ]; then
     fail "$name ended with $code and told no result"
     return
   fi
-  passed=$((passed + good))
-  failed=$((failed + bad))
-  skipped=$((skipped + ${left:-0}))
-  [ "$bad" = 0 ] || { grep -E '^ *(FAILED|not ok) |: error: ' "$logs/script.log" || tail -n 5 "$logs/script.log"; } | again "$name"
+  [ "$bad" = 0 ] || { grep -E '^ *(FAILED|not ok) |: error: ' "$logs/running" || tail -n 5 "$logs/running"; } | again "$name"
+  count "$good" "$bad" "$left"
   if [ "$code" != 0 ] && [ "$bad" = 0 ]; then fail "$name ended with $code"; fi
 }
 
@@ -179,19 +153,19 @@ interop_tests() {
   done
 }
 
-# Runs one part. Returns 1 after a failed linter or build, because further parts would only repeat the failure.
+# Runs one part. Returns 1 after a failed build, because further parts would only repeat the failure.
 run_part() {
-  local programs failed_before=$failed
+  local programs
   case "$1" in
     lint)
       script tidy python3 tests/tidy/tidy.py
-      script lint python3 tests/tidy/lint.py
-      [ "$failed" = "$failed_before" ] ;;
-    unit) tests_of_groups platform storage engine replication service protocol app && unit_tests release "${programs[@]}" sim_test ;;
-    system) build release weir && build_ahead && script "system tests" python3 tests/system/run.py build/release/weir --quick ;;
-    slow) build release weir && script "slow system tests" python3 tests/system/run.py build/release/weir --slow ;;
-    interop) build release weir && interop_tests ;;
-    page) build release weir && script page page_tests ;;
+      script lint python3 tests/tidy/lint.py ;;
+    unit) usual_programs && unit_tests release "${programs[@]}" ;;
+    # One test runs the quickstart, which must not build in the folder where the unit tests are being compiled.
+    system) WEIR_IS_BUILT=1 script "system tests" python3 tests/system/run.py build/release/weir --quick ;;
+    slow) WEIR_IS_BUILT=1 script "slow system tests" python3 tests/system/run.py build/release/weir --slow ;;
+    interop) interop_tests ;;
+    page) script page page_tests ;;
     # It needs only the commands of a build, and the list of files that the room page generates.
     clang-tidy) build fuzz weir_page && script clang-tidy python3 tests/tidy/clang_tidy.py --build build/fuzz ;;
     packages)
@@ -201,21 +175,108 @@ run_part() {
       script packages python3 tests/packaging/run.py "$logs/packages" package portable ;;
     # Only rooms in which threads meet. The preset leaves out tests that are [one-thread], or [large]: megabytes take
     # minutes there, and smaller tests go the same ways.
-    tsan) unit_tests tsan os_test tls_test net_test obs_test ;;
-    threads) unit_tests tsan query_test cluster_test shard_test intake_test feed_test tcp_test http_test connect_test statement_test alert_test ;;
+    tsan) sanitized_tests tsan os_test tls_test net_test obs_test ;;
+    threads) sanitized_tests tsan query_test cluster_test shard_test intake_test feed_test tcp_test http_test connect_test statement_test alert_test ;;
     # Clang's build serves the tests and the fuzz targets with the same objects, under ASan and UBSan both.
-    asan-storage) tests_of_groups platform storage && unit_tests fuzz "${programs[@]}" ;;
-    asan-engine) tests_of_groups engine replication && unit_tests fuzz "${programs[@]}" ;;
-    asan-sim) unit_tests fuzz sim_test ;;
-    asan-service) tests_of_groups service protocol app && unit_tests fuzz "${programs[@]}" ;;
+    asan-storage) tests_of_groups platform storage && sanitized_tests fuzz "${programs[@]}" ;;
+    asan-engine) tests_of_groups engine replication && sanitized_tests fuzz "${programs[@]}" ;;
+    asan-sim) sanitized_tests fuzz sim_test ;;
+    asan-service) tests_of_groups service protocol app && sanitized_tests fuzz "${programs[@]}" ;;
     fuzz)
       mapfile -t programs < <(basename -s .cmake tests/fuzz/*.cmake)
       build fuzz "${programs[@]/#/fuzz_}" && script fuzz python3 tests/fuzz/run.py build/fuzz --seconds 4 --runs 30000 ;;
   esac
 }
 
-# Prints the CPU seconds of all programs that this script has waited for.
-cpu_seconds() { sed 's/.*) //' "/proc/$$/stat" | awk -v ticks="$(getconf CLK_TCK)" '{ printf "%d", ($14 + $15) / ticks }'; }
+# A step of the run below: tests/run.sh --step LOGS SECONDS FUNCTION ARGUMENTS...
+if [ "${1:-}" = --step ]; then
+  logs=$2 SECONDS=$3
+  "${@:4}"
+  exit
+fi
+
+step() { # name seconds function arguments...
+  tests/contain.py "$logs/times" "$1" "$2" tests/run.sh --step "$logs" "$SECONDS" "${@:3}"
+}
+
+# The tests of the system and the page leave a core idle for much of their time, so the unit tests are compiled beside them.
+# Their own part ends this build and does the rest at normal priority, which also shows any error.
+build_ahead() {
+  usual_programs
+  tests/contain.py "$logs/times" "build of the unit tests" 0 \
+    nice -n 19 tests/run.sh --step "$logs" 0 compile release "${programs[@]}" >/dev/null 2>&1 &
+}
+
+end_build_ahead() { jobs -pr | xargs -r kill 2>/dev/null; wait; }
+
+# Builds what a part needs in build/release. Only one build runs there at a time.
+build_for() {
+  case "$1" in
+    system | page | slow | interop)
+      [ "$has_weir" = 0 ] || return 0
+      step "build of weir" "$2" build release weir || return
+      has_weir=1
+      [[ " ${waiting[*]} " != *" unit "* ]] || build_ahead ;;
+    unit)
+      end_build_ahead
+      usual_programs
+      step "build of the unit tests" 0 build release "${programs[@]}" ;;
+  esac
+}
+
+# Calls the function with the part and the seconds until the deadline. A required part gets 0, which means no limit.
+in_time() { # function part
+  local seconds=0
+  if [ -n "$deadline" ] && [[ " ${required[*]} " != *" $2 "* ]]; then
+    seconds=$((deadline - SECONDS))
+    ((seconds > 0)) || return "$out_of_time"
+  fi
+  "$1" "$2" "$seconds"
+}
+
+test_part() { step "$1" "$2" run_part "$1"; }
+
+# What a part has passed before the deadline does not count. What it has failed does. $2: the totals before the part.
+leave_out() {
+  local good good_before failures
+  left_out+=("$1")
+  say "$1 is left out, because the deadline has passed"
+  read -r good_before _ <<<"$2"
+  read -r good _ < <(totals)
+  failures=$(grep -asE '^ *(FAILED|not ok) |Test +#[0-9]+: .*\*\*\*(Failed|Timeout|Exception)' "$logs/running")
+  [ -z "$failures" ] || again "$1" <<<"$failures"
+  count $((good_before - good)) "$(grep -c . <<<"$failures")"
+}
+
+wanted=()
+deadline=
+while [ $# -gt 0 ]; do
+  case "$1" in
+    --deep) wanted=("${deep[@]}") ;;
+    --release) wanted=("${deep[@]}" threads interop) ;;
+    --threads) wanted=("${deep[@]}" threads) ;;
+    --quick) ;;  # the default, under its earlier name
+    --part)
+      [[ " ${deep[*]} interop threads " == *" ${2:-} "* ]] || { usage >&2; exit 2; }
+      wanted+=("$2")
+      shift ;;
+    --deadline)
+      [[ ${2:-} =~ ^[0-9]+$ ]] || { usage >&2; exit 2; }
+      deadline=$((10#$2))
+      shift ;;
+    # By the day, so that the commit that repairs a failure meets the same part again.
+    --ci) wanted=("${required[@]}" clang-tidy "${others[$(git log -1 --format=%ct) / 86400 % ${#others[@]}]}") ;;
+    -h | --help) usage; exit 0 ;;
+    *) usage >&2; exit 2 ;;
+  esac
+  shift
+done
+[ "${#wanted[@]}" != 0 ] || wanted=("${usual[@]}")
+
+logs=$(mktemp -d)
+touch "$logs/counts" "$logs/times"
+trap 'end_build_ahead; rm -rf "$logs"' EXIT
+trap 'exit 130' INT
 
 say "install what is missing"
 needed=(--tests)
@@ -223,23 +284,30 @@ needed=(--tests)
 [[ " ${wanted[*]} " != *" interop "* ]] || needed+=(--neighbours --clients)
 packaging/install-deps.sh "${needed[@]}" || { echo "0 passed, 1 failed"; exit 1; }
 
-times=()
+has_weir=0
 left_out=()
-stopped=0
+waiting=("${wanted[@]}")
 for part in "${wanted[@]}"; do
-  # CI ends a run after 90 minutes. Only a slow machine with an empty compiler's cache gets here so late.
-  if [ "$stopped" = 1 ] || { [ "$part" = "$in_turn" ] && ((SECONDS > 75 * 60)); }; then
-    left_out+=("$part")
-    continue
+  waiting=("${waiting[@]:1}")
+  before=$(totals)
+  in_time build_for "$part" && in_time test_part "$part"
+  code=$?
+  read -r _ failed_before _ <<<"$before"
+  read -r _ failed _ < <(totals)
+  if [ "$code" = "$out_of_time" ]; then
+    leave_out "$part" "$before"
+  elif [ "$code" != 0 ] || { [ "$part" = lint ] && [ "$failed" != "$failed_before" ]; }; then
+    [ "$failed" != "$failed_before" ] || fail "$part ended with $code"
+    left_out+=("${waiting[@]}")
+    break
   fi
-  began=$SECONDS
-  cpu_before=$(cpu_seconds)
-  run_part "$part" || stopped=1
-  times+=("$(printf '%6d s %6d CPU s  %s' $((SECONDS - began)) $(($(cpu_seconds) - cpu_before)) "$part")")
 done
+end_build_ahead
 
 say "done"
-printf '%s\n' "${times[@]}"
+awk -F '\t' '!($3 in cpu) { names[++n] = $3 } { seconds[$3] += $1; cpu[$3] += $2 }
+  END { for (i = 1; i <= n; i++) printf "%6.0f s %6.0f CPU s  %s\n", seconds[names[i]], cpu[names[i]], names[i] }' "$logs/times"
+read -r passed failed skipped < <(totals)
 [ "${#left_out[@]}" = 0 ] || echo "Left out: ${left_out[*]}. To run one: tests/run.sh --part ${left_out[0]}"
 [ ! -s "$logs/again" ] || { echo; echo "What failed:"; cat "$logs/again"; }
 [ "$skipped" = 0 ] || echo "$skipped skipped: the reasons are above. This installs the servers that tests need: packaging/install-deps.sh --neighbours"
