@@ -3,12 +3,12 @@
 
 usage: run.py path/to/weir [--quick | --slow] [name-part ...]
 
-Every test_*.py beside this file is a topic, every function test_* in it a test. --slow runs only the tests that
+Every test_*.py below this folder is a topic, every function test_* in it a test. --slow runs only the tests that
 slow.txt lists, and --quick all others. Three tests run at a time, each in a process of its own.
 """
 import collections
 import glob
-import importlib
+import importlib.util
 import os
 import signal
 import sys
@@ -24,10 +24,18 @@ ALONE = ("test_memory",)  # Topics whose tests need the machine to themselves.
 OUTCOMES = ("ok", "FAILED", "SKIPPED")  # A test's process exits with the index of its outcome.
 
 
+def load_topic(path):
+    """The folders are not packages, because one named `kafka` would hide an installed package of that name."""
+    spec = importlib.util.spec_from_file_location(os.path.basename(path)[:-3], path)
+    topic = sys.modules[spec.name] = importlib.util.module_from_spec(spec)
+    spec.loader.exec_module(topic)
+    return topic
+
+
 def tests_of_all_topics():
     found = []
-    for path in sorted(glob.glob(os.path.join(HERE, "test_*.py"))):
-        topic = importlib.import_module(os.path.basename(path)[:-3])
+    for path in sorted(glob.glob(os.path.join(glob.escape(HERE), "**", "test_*.py"), recursive=True)):
+        topic = load_topic(path)
         found += [(name, test) for name, test in vars(topic).items() if name.startswith("test_") and callable(test)]
     return found
 

@@ -7,6 +7,7 @@ import tempfile
 import threading
 import urllib.parse
 
+import harness
 from harness import Server, wait_for
 from services import Service
 from targets import becomes
@@ -25,7 +26,7 @@ def send(server, numbers):
 
 
 def server_of_format_5(folder, env):
-    unpack(os.path.join(os.path.dirname(__file__), "released", "14ec06f"), "clean", folder + "/d")
+    unpack(os.path.join(harness.ROOT, "tests", "system", "released", "14ec06f"), "clean", folder + "/d")
     return Server(data=folder, env={**env, "WEIR_STORAGE_HOLD_FORMAT": "true"})
 
 

@@ -28,7 +28,7 @@ def group_command(server: Server, *words: str) -> Any:
 def run_with_debian_python(test: str) -> None:
     """Another Python does not see Debian's packages."""
     python = python_with("confluent_kafka", "python3-confluent-kafka")
-    done = subprocess.run([python, os.path.join(os.path.dirname(__file__), "run.py"), harness.WEIR, test],
+    done = subprocess.run([python, os.path.join(harness.ROOT, "tests", "system", "run.py"), harness.WEIR, test],
                           capture_output=True, text=True)
     assert done.returncode == 0, done.stdout + done.stderr
 

@@ -7,12 +7,13 @@ import shutil
 import tempfile
 import zipfile
 
+import harness
 from harness import Server, children_of
 from targets import Folder, becomes, settings
 from test_connectors import put_file
 from test_follow import append, following
 
-FILES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "files")
+FILES = os.path.join(harness.ROOT, "tests", "system", "files")
 
 
 def produce(server, stream, text, *words):

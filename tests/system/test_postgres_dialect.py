@@ -9,6 +9,7 @@ import subprocess
 import uuid
 from typing import Any
 
+import harness
 from harness import wait_for
 from neighbours import program
 from test_export import Postgres
@@ -24,7 +25,7 @@ ROWS = [
     [4, "50%", 2, -2.5, True, "2026-03-29T22:30:00Z", {"n": 100}, None, "ann"]]
 NUMBERS, TEXTS = (20, 21, 23, 26, 700, 701, 1700), (18, 19, 25, 1042, 1043)
 ZONES = ("UTC", "Europe/Berlin", "Asia/Kolkata")
-MANUAL = os.path.join(os.path.dirname(__file__), "..", "..", "web-ui", "manual", "postgres.md")
+MANUAL = os.path.join(harness.ROOT, "web-ui", "manual", "postgres.md")
 
 
 def answer(session: Any, zone: str, question: str) -> Any:

@@ -8,12 +8,13 @@ import os
 import random
 import re
 
+import harness
 from harness import Server, wait_live
 from test_export import Postgres
 from typed_expressions import COLUMNS, EVENTS, PLACE, load_events, typed, uses_of
 
 WANTED = int(os.environ.get("WEIR_TEST_QUERIES", "200"))
-RELEASED_VALUES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "released", "flow_values.jsonl")
+RELEASED_VALUES = os.path.join(harness.ROOT, "tests", "system", "released", "flow_values.jsonl")
 
 # How PostgreSQL shows a value as our HTTP results do.
 AS_OURS = {"S": "to_char({}, 'YYYY-MM-DD\"T\"HH24:MI:SS.MS\"Z\"')", "V": "extract(epoch FROM {}) * 1000",

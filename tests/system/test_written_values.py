@@ -1,6 +1,7 @@
 """Files whose amounts, durations, times and JSON are written as text."""
 import os
 
+import harness
 from harness import Server
 
 
@@ -89,7 +90,7 @@ def test_written_values_with_two_readings_stay_text_or_get_a_note():
 
 def test_written_values_durations_of_parquet_name_their_unit():
     with Server() as server:
-        path = os.path.join(os.path.dirname(os.path.abspath(__file__)), "files", "durations.parquet")
+        path = os.path.join(harness.ROOT, "tests", "system", "files", "durations.parquet")
         told = server.cli("produce", "s", path, "--declare")
         notes = [line for line in told.stderr.decode().splitlines() if "has durations" in line]
         assert len(notes) == 2 and "took" in notes[0] and "microseconds" in notes[0], told.stderr

@@ -32,11 +32,15 @@ def exempt_files() -> set[str]:
 
 
 def added_exemptions() -> set[str]:
-    """The lines that exempt.txt has gained, in later commits or in the working tree."""
-    commands = (["log", "--patch", "--format=", f"{EXEMPTIONS_CLOSED}..HEAD"], ["diff", "HEAD"])
-    patches = (subprocess.run(["git", *words, "--", HERE / "exempt.txt"], cwd=ROOT, capture_output=True, text=True)
+    """The lines that exempt.txt has gained, in later commits or in the working tree. A file may change its folder."""
+    commands = (["log", "--patch", "--format=%x00", f"{EXEMPTIONS_CLOSED}..HEAD"], ["diff", "HEAD"])
+    outputs = (subprocess.run(["git", *words, "--", HERE / "exempt.txt"], cwd=ROOT, capture_output=True, text=True)
                for words in commands)
-    return {line[1:] for patch in patches for line in patch.stdout.splitlines() if line[:1] == "+"} & exempt_files()
+    added: set[str] = set()
+    for patch in (patch.splitlines() for output in outputs for patch in output.stdout.split("\0")):
+        moved = {Path(line[1:]).name for line in patch if line[:1] == "-"}
+        added |= {line[1:] for line in patch if line[:1] == "+" and Path(line[1:]).name not in moved}
+    return added & exempt_files()
 
 
 def language(name: str) -> str | None:

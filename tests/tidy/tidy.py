@@ -348,6 +348,8 @@ def rule_tests():
     literal = r'"(?:[^"\\\n]|\\.)*"'
     for where, _, names in walk(os.path.join(ROOT, "tests")):
         folder = os.path.relpath(where, os.path.join(ROOT, "tests"))
+        if folder.startswith("system/"):  # The tables of rules do not tell its subfolders apart.
+            folder = "system"
         for name in sorted(names):
             path = os.path.join(where, name)
             shown = os.path.relpath(path, ROOT)
