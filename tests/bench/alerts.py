@@ -15,11 +15,11 @@ import time
 from typing import Any
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
-import harness  # noqa: E402
-from harness import wait_for  # noqa: E402
-from kafka_port import Wire, kafka_address  # noqa: E402
-from targets import Receiver, settings  # noqa: E402
-from three_nodes import Cluster, Node  # noqa: E402
+from support import harness  # noqa: E402
+from support.harness import wait_for  # noqa: E402
+from support.kafka_port import Wire, kafka_address  # noqa: E402
+from support.targets import Receiver, settings  # noqa: E402
+from support.three_nodes import Cluster, Node  # noqa: E402
 
 PIPELINE = """
 CREATE STREAM clicks (id TEXT, user_id TEXT, status INTEGER, ts TIMESTAMP, DEDUP KEY (id) WITHIN 10m,

@@ -14,9 +14,9 @@ import tempfile
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
-import harness  # noqa: E402
 from ingest import result_of, start_load  # noqa: E402
-from targets import settings, workers_of  # noqa: E402
+from support import harness  # noqa: E402
+from support.targets import settings, workers_of  # noqa: E402
 
 MIB = 1 << 20
 RATIO_MIN = 0.85

@@ -13,8 +13,8 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
-import harness  # noqa: E402
-from kafka_port import KafkaServer, Wire, one_partition, pack  # noqa: E402
+from support import harness  # noqa: E402
+from support.kafka_port import KafkaServer, Wire, one_partition, pack  # noqa: E402
 from test_kafka_produce import PRODUCE, batch, varint  # noqa: E402
 from test_registry import avro, register  # noqa: E402
 from test_schemas import framed, string  # noqa: E402

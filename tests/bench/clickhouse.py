@@ -15,10 +15,10 @@ import urllib.request
 
 TESTS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path[:0] = [os.path.join(TESTS, "system"), os.path.join(TESTS, "interop")]
-import harness  # noqa: E402
-from harness import Server, wait_for  # noqa: E402
 from sinks import COLUMNS, body, ingest, seconds_of  # noqa: E402
-from targets import settings  # noqa: E402
+from support import harness  # noqa: E402
+from support.harness import Server, wait_for  # noqa: E402
+from support.targets import settings  # noqa: E402
 from warehouse_servers import ClickHouse  # noqa: E402
 
 

@@ -15,8 +15,8 @@ import threading
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
-import harness  # noqa: E402
-from kafka_port import KafkaServer, Wire, kcat  # noqa: E402
+from support import harness  # noqa: E402
+from support.kafka_port import KafkaServer, Wire, kcat  # noqa: E402
 
 
 def topic_bytes(data: str) -> int:

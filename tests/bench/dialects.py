@@ -14,8 +14,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system"))
-import foreign  # noqa: E402
-import harness  # noqa: E402
+from support import foreign, harness  # noqa: E402
 
 BATCH = 1000
 TIME = "2023-11-14T22:13:20.123Z"

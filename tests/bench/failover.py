@@ -11,8 +11,8 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
-import harness  # noqa: E402
-from three_nodes import Cluster, Load  # noqa: E402
+from support import harness  # noqa: E402
+from support.three_nodes import Cluster, Load  # noqa: E402
 
 LEADER, FOLLOWER = 0, 1
 

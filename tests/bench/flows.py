@@ -17,7 +17,7 @@ from typing import NamedTuple
 from ingest import cpu_by_thread
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
-import harness  # noqa: E402
+from support import harness  # noqa: E402
 
 BATCH, CONNECTIONS, PRODUCTS = 1000, 4, 100_000
 OVERTAKING = 8  # requests that may pass an earlier one. Each holds a second of events, so none is late

@@ -19,7 +19,7 @@ import time
 from typing import Any
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
-import harness  # noqa: E402
+from support import harness  # noqa: E402
 
 TAIL_EVENTS = 2_000  # of each partition, that get no column file
 EVENT = json.dumps({"event_id": "a" * 24, "text": "x" * 210})  # for Redis, as large as ours

@@ -18,9 +18,9 @@ import time
 import psycopg
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
-import harness  # noqa: E402
-from harness import Server, wait_for, wait_live  # noqa: E402
-from targets import settings  # noqa: E402
+from support import harness  # noqa: E402
+from support.harness import Server, wait_for, wait_live  # noqa: E402
+from support.targets import settings  # noqa: E402
 from test_mirrors import LogicalPostgres  # noqa: E402
 
 COLUMNS = "(id bigint PRIMARY KEY, name text, path text, amount float8, ts timestamptz)"

@@ -15,8 +15,8 @@ import threading
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
-import harness  # noqa: E402
-from three_nodes import VIEW, Cluster, events  # noqa: E402
+from support import harness  # noqa: E402
+from support.three_nodes import VIEW, Cluster, events  # noqa: E402
 
 MEMORY_BUDGET = 512 << 20
 STREAM = "CREATE STREAM s (id TEXT, n INTEGER, ts TIMESTAMP, EVENT TIME ts, DEDUP KEY (id) WITHIN 1m) RETAIN 1d MAX 1GB"

@@ -11,7 +11,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system"))
-import harness  # noqa: E402
+from support import harness  # noqa: E402
 from test_activity import keys  # noqa: E402
 
 BATCH, SENDERS, ROUNDS = 100, 4, 3

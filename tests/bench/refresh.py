@@ -8,7 +8,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
-import harness  # noqa: E402
+from support import harness  # noqa: E402
 
 SLOW = ("WITH RECURSIVE r(i) AS (SELECT count(*) FROM s UNION ALL SELECT i + 1 FROM r WHERE i < 5000000) "
         "SELECT count(*) AS n FROM r")

@@ -15,7 +15,7 @@ import sys
 import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
-import harness  # noqa: E402
+from support import harness  # noqa: E402
 from test_export import Postgres  # noqa: E402
 
 CLIENTS, ROWS_EACH, RATIO_MIN = 64, 10, 0.5

@@ -27,8 +27,8 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any, NamedTuple
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
-from harness import cpu_ticks, wait_for  # noqa: E402
-from three_nodes import events  # noqa: E402
+from support.harness import cpu_ticks, wait_for  # noqa: E402
+from support.three_nodes import events  # noqa: E402
 
 # nodes: at least this rate, and at most these bytes and this CPU of the busiest node, as ratios to three nodes
 WANTED = {6: (1.6, 0.55, 0.7), 12: (3.0, 0.3, 0.4)}

@@ -15,9 +15,9 @@ import time
 import psycopg
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
-import harness  # noqa: E402
-from harness import Server, resident_bytes, wait_for  # noqa: E402
-from targets import PostgresTarget, settings  # noqa: E402
+from support import harness  # noqa: E402
+from support.harness import Server, resident_bytes, wait_for  # noqa: E402
+from support.targets import PostgresTarget, settings  # noqa: E402
 
 COLUMNS = "(id TEXT, n INTEGER, path TEXT, amount REAL, ts TIMESTAMP, EVENT TIME ts)"
 

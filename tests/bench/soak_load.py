@@ -19,9 +19,9 @@ from typing import Any
 import confluent_kafka
 import psycopg
 
-from harness import Server
-from sharded import Sharded
-from three_nodes import Node
+from support.harness import Server
+from support.sharded import Sharded
+from support.three_nodes import Node
 
 KEY, OPS_KEY = secrets.token_hex(16), secrets.token_hex(16)  # the first has a rate limit, so it cannot add keys
 PATIENCE = 240  # seconds; less than the streams remember their ids, so a retry is never stored twice

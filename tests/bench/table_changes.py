@@ -14,7 +14,7 @@ import time
 from upserts import written_bytes
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
-import harness  # noqa: E402
+from support import harness  # noqa: E402
 
 BATCH, LAG_SECONDS_MAX, QUIET_SECONDS = 5000, 1, 3
 STATEMENTS = ["ALTER TABLE t ADD COLUMN tier TEXT DEFAULT 'gold'", "ALTER TABLE t DROP COLUMN mail",

@@ -23,8 +23,8 @@ import confluent_kafka.admin
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(os.path.dirname(HERE), "system"))
-import harness  # noqa: E402
-from kafka_port import KafkaServer  # noqa: E402
+from support import harness  # noqa: E402
+from support.kafka_port import KafkaServer  # noqa: E402
 
 RECORD = os.urandom(500).hex().encode()
 PATIENCE = 120

@@ -18,7 +18,7 @@ from typing import NamedTuple
 from ingest import cpu_by_thread
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
-import harness  # noqa: E402
+from support import harness  # noqa: E402
 
 BATCH, CONNECTIONS = 1000, 4
 STEADY_BATCH, STEADY_RATE = 170, 1700

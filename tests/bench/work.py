@@ -16,7 +16,7 @@ from collections.abc import Iterator
 
 from consumers import consume_with_librdkafka
 from ingest import cpu_seconds, harness, result_of, start_load
-from kafka_port import KafkaServer, Wire
+from support.kafka_port import KafkaServer, Wire
 
 PARTITIONS = 4
 IDLE_SECONDS = 7  # longer than the time between two checkpoints, after which segments are compressed

@@ -11,15 +11,15 @@ import signal
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
-import harness  # noqa: E402
 import run as runner  # noqa: E402
-from archives import (Vault, loses_only_the_last_uploads, survives_a_drop_and_the_loss_of_all_disks,  # noqa: E402
-                      wait_for_alert, wait_for_state)
 from connectors import S3, Mongo  # noqa: E402
-from harness import Server, wait_for  # noqa: E402
-from networks import FlakyHttp  # noqa: E402
+from support import harness  # noqa: E402
+from support.archives import (Vault, loses_only_the_last_uploads,  # noqa: E402
+                              survives_a_drop_and_the_loss_of_all_disks, wait_for_alert, wait_for_state)
+from support.harness import Server, wait_for  # noqa: E402
+from support.networks import FlakyHttp  # noqa: E402
+from support.three_nodes import STREAM, events  # noqa: E402
 from test_after_restore import go_on_without_a_gap  # noqa: E402
-from three_nodes import STREAM, events  # noqa: E402
 
 COUNT = "SELECT count(*) FROM s"
 

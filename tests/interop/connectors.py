@@ -21,16 +21,16 @@ import tempfile
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
-import harness  # noqa: E402
 import run as runner  # noqa: E402
-from harness import Server, Skip, free_ports  # noqa: E402
 from jars import java  # noqa: E402
-from kafka_port import KafkaServer  # noqa: E402
-from neighbours import program  # noqa: E402
-from networks import FlakyHttp, FlakyTcp  # noqa: E402
-from silence import SilentRelay, outlives_silence  # noqa: E402
-from targets import (REFUSED, STREAM, Folder, Program, Redis, Target, becomes, events, settings,  # noqa: E402
-                     survives_faults)
+from support import harness  # noqa: E402
+from support.harness import Server, Skip, free_ports  # noqa: E402
+from support.kafka_port import KafkaServer  # noqa: E402
+from support.neighbours import program  # noqa: E402
+from support.networks import FlakyHttp, FlakyTcp  # noqa: E402
+from support.silence import SilentRelay, outlives_silence  # noqa: E402
+from support.targets import (REFUSED, STREAM, Folder, Program, Redis, Target, becomes, events, settings,  # noqa: E402
+                             survives_faults)
 from test_kafka_produce import batch, produce  # noqa: E402
 from test_mirrors import LogicalPostgres  # noqa: E402
 from test_sink_options import (ROWS, ROWS_STREAM, has_written, iceberg_summaries, measured_verify,  # noqa: E402

@@ -22,9 +22,9 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "system"))
 
-import harness  # noqa: E402
 import run as runner  # noqa: E402
-from harness import Skip, wait_for  # noqa: E402
+from support import harness  # noqa: E402
+from support.harness import Skip, wait_for  # noqa: E402
 from test_manual import MANUAL, blocks  # noqa: E402
 
 CHART = ROOT / "packaging/helm/weir"

@@ -16,12 +16,12 @@ import tempfile
 
 from connectors import java
 
-import harness
 import run as runner
-from harness import free_ports, wait_for
-from kafka_port import KafkaServer
-from neighbours import program
-from targets import becomes
+from support import harness
+from support.harness import free_ports, wait_for
+from support.kafka_port import KafkaServer
+from support.neighbours import program
+from support.targets import becomes
 from test_mirrors import CHANGES, LogicalPostgres
 
 WORKER = """

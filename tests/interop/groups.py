@@ -22,12 +22,12 @@ from typing import Any
 from connectors import module
 from jars import java
 
-import harness
 import run as runner
-from harness import Server, Skip, wait_for
-from kafka_port import KafkaServer, kafka_address
-from neighbours import program
-from three_nodes import Cluster
+from support import harness
+from support.harness import Server, Skip, wait_for
+from support.kafka_port import KafkaServer, kafka_address
+from support.neighbours import program
+from support.three_nodes import Cluster
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 BUILT = tempfile.TemporaryDirectory(prefix="weir-members-")

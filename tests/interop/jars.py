@@ -2,7 +2,7 @@
 import pathlib
 import subprocess
 
-from neighbours import program
+from support.neighbours import program
 
 FOLDER = pathlib.Path(__file__).resolve().parents[2] / "build" / "jars"
 LOGGER = "org.slf4j:slf4j-simple:2.0.17"

@@ -20,7 +20,7 @@ import tempfile
 from typing import Any
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "system"))
-import harness  # noqa: E402
+from support import harness  # noqa: E402
 
 KEY = "the-key-of-this-run"
 BEARER = {"Authorization": f"Bearer {KEY}"}

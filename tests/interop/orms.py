@@ -17,9 +17,9 @@ import sys
 import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
-import harness  # noqa: E402
 from connectors import module  # noqa: E402
 from run import run_all  # noqa: E402
+from support import harness  # noqa: E402
 from test_export import Postgres  # noqa: E402
 from test_postgres_port import PostgresServer  # noqa: E402
 

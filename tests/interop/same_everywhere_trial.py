@@ -15,9 +15,9 @@ import confluent_kafka
 import duckdb
 import psycopg
 import psycopg.types.json
-from harness import wait_for
 from same_everywhere_cases import CARRIERS, EXCUSES, ROLES, SINKS, TYPES, WAYS_IN, WAYS_OUT, Role, excused
-from targets import range_files
+from support.harness import wait_for
+from support.targets import range_files
 
 PATIENCE = 90  # seconds
 ZONE = "America/New_York"  # Every session on the PostgreSQL port has this zone.

@@ -25,9 +25,9 @@ import avro.schema
 from google.protobuf import descriptor_pb2, descriptor_pool, message, message_factory
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
-import harness  # noqa: E402
-from kafka_port import KafkaServer, Wire  # noqa: E402
-from targets import becomes  # noqa: E402
+from support import harness  # noqa: E402
+from support.kafka_port import KafkaServer, Wire  # noqa: E402
+from support.targets import becomes  # noqa: E402
 from test_evolving import settled, warnings_of  # noqa: E402
 from test_kafka_produce import batch, produce  # noqa: E402
 from test_registry import register, registry  # noqa: E402

@@ -19,12 +19,11 @@ import urllib.parse
 import urllib.request
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system"))
-import foreign  # noqa: E402
-import harness  # noqa: E402
-from neighbours import free_port, running  # noqa: E402
 from run import run_all  # noqa: E402
+from support import foreign, harness  # noqa: E402
+from support.neighbours import free_port, running  # noqa: E402
+from support.three_nodes import Cluster  # noqa: E402
 from test_keys import keys_variable  # noqa: E402
-from three_nodes import Cluster  # noqa: E402
 
 KEY = "till"  # it can only send
 CHUNK, AHEAD_MAX = 1000, 5000

@@ -17,15 +17,15 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "system"))
 
-import harness  # noqa: E402
-from archives import Vault, wait_for_state  # noqa: E402
-from harness import FORMAT, Server, wait_for  # noqa: E402
 from run import run_all  # noqa: E402
-from sharded import Sharded  # noqa: E402
-from targets import settings  # noqa: E402
+from support import harness  # noqa: E402
+from support.archives import Vault, wait_for_state  # noqa: E402
+from support.harness import FORMAT, Server, wait_for  # noqa: E402
+from support.sharded import Sharded  # noqa: E402
+from support.targets import settings  # noqa: E402
+from support.three_nodes import PATIENCE, Cluster, Load, Node  # noqa: E402
 from test_mirrors import CHANGES, Case, LogicalPostgres  # noqa: E402
 from test_postgres_port import FLAG, connect, port_in, state  # noqa: E402
-from three_nodes import PATIENCE, Cluster, Load, Node  # noqa: E402
 
 RELEASE = "44fb55eb"
 HOLD = "WEIR_STORAGE_HOLD_FORMAT"

@@ -16,8 +16,8 @@ import uuid
 
 from connectors import module
 from jars import java
-from networks import Http, forward
-from targets import Program, Redis, Target
+from support.networks import Http, forward
+from support.targets import Program, Redis, Target
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 

@@ -19,13 +19,13 @@ import uuid
 from decimal import Decimal
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
-import harness  # noqa: E402
 import run as runner  # noqa: E402
 from connectors import duckdb_with_iceberg, module  # noqa: E402
-from harness import Server, wait_for  # noqa: E402
-from networks import FlakyHttp, FlakyTcp, Store, forward  # noqa: E402
-from silence import SilentRelay, outlives_silence  # noqa: E402
-from targets import REFUSED, STREAM, VIEW, becomes, events, settings, survives_faults  # noqa: E402
+from support import harness  # noqa: E402
+from support.harness import Server, wait_for  # noqa: E402
+from support.networks import FlakyHttp, FlakyTcp, Store, forward  # noqa: E402
+from support.silence import SilentRelay, outlives_silence  # noqa: E402
+from support.targets import REFUSED, STREAM, VIEW, becomes, events, settings, survives_faults  # noqa: E402
 from test_after_restore import go_on_without_a_gap  # noqa: E402
 from test_existing_tables import sink_says  # noqa: E402
 from test_sink_options import has_written, three_differences, verify  # noqa: E402

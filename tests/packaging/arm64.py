@@ -16,9 +16,9 @@ import tempfile
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(ROOT, "tests", "system"))
 
-import harness  # noqa: E402
 import run as runner  # noqa: E402
-from three_nodes import Cluster  # noqa: E402
+from support import harness  # noqa: E402
+from support.three_nodes import Cluster  # noqa: E402
 
 # The quickstart's answers, released data, and what depends on the signedness of char or on floating point.
 SYSTEM_TESTS = {"test_main_job": "test_example_file_equals", "test_released": "test_", "test_values": "test_",

@@ -20,12 +20,9 @@ import time
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(ROOT, "tests", "system"))
 
-import harness  # noqa: E402
-import neighbours  # noqa: E402
 import run as runner  # noqa: E402
-import targets  # noqa: E402
-import three_nodes  # noqa: E402
-from harness import Skip, wait_for  # noqa: E402
+from support import harness, neighbours, targets, three_nodes  # noqa: E402
+from support.harness import Skip, wait_for  # noqa: E402
 from test_manual import MANUAL, README, blocks, pages  # noqa: E402
 
 INSTALL = os.path.join(MANUAL, "install.md")

@@ -16,7 +16,7 @@ import tempfile
 import time
 import traceback
 
-import harness
+from support import harness
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 AT_ONCE = 3  # A test waits for three quarters of its time.

@@ -17,7 +17,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
-import harness
+from support import harness
 from test_export import Postgres
 from test_postgres_port import PostgresServer, connect, driver
 

@@ -11,13 +11,13 @@ import urllib.parse
 from pathlib import Path
 from typing import Any
 
-from foreign import rsyslog
-from harness import FORMAT, Server, wait_for
-from kafka_port import KafkaServer, Wire, one_partition, pack
+from support.foreign import rsyslog
+from support.harness import FORMAT, Server, wait_for
+from support.kafka_port import KafkaServer, Wire, one_partition, pack
+from support.three_nodes import PATIENCE, Cluster
 from test_kafka_produce import PRODUCE, batch
 from test_keys import Client
 from test_tcp import connect, events, port_of
-from three_nodes import PATIENCE, Cluster
 
 USAGE = "SELECT key, sum(events), sum(bytes), sum(queries), sum(throttled) FROM sys.usage GROUP BY key ORDER BY key"
 

@@ -2,8 +2,8 @@
 import os
 import stat
 
-from harness import Server
-from three_nodes import Cluster
+from support.harness import Server
+from support.three_nodes import Cluster
 
 
 def add(server, data, name, url):

@@ -3,15 +3,15 @@ import contextlib
 import json
 import shutil
 
-from archives import Vault, wait_for_alert, wait_for_state
-from harness import Server, wait_for
-from kafka_port import KafkaServer, Wire
-from targets import STREAM, VIEW, Folder, PostgresTarget, Receiver, Redis, becomes, events, iceberg_table
+from support.archives import Vault, wait_for_alert, wait_for_state
+from support.harness import Server, wait_for
+from support.kafka_port import KafkaServer, Wire
+from support.targets import STREAM, VIEW, Folder, PostgresTarget, Receiver, Redis, becomes, events, iceberg_table
+from support.three_nodes import PATIENCE
 from test_archive import COUNT, begin, refused_start, send
 from test_dashboards import BOARD, ask
 from test_kafka_produce import batch, new_producer, produce
 from test_mirrors import LogicalPostgres
-from three_nodes import PATIENCE
 
 OUT_OF_ORDER = 45
 

@@ -7,12 +7,12 @@ import contextlib
 import os
 import random
 
-from ageing import DAY, Pipeline
-from archives import wait_for_state
-from harness import wait_for
-from migrations import Application
-from targets import becomes
-from three_nodes import PATIENCE
+from support.ageing import DAY, Pipeline
+from support.archives import wait_for_state
+from support.harness import wait_for
+from support.migrations import Application
+from support.targets import becomes
+from support.three_nodes import PATIENCE
 
 
 def new_prices(p):

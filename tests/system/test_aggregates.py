@@ -3,7 +3,7 @@ import json
 import math
 import random
 
-from harness import Server, wait_for, wait_live
+from support.harness import Server, wait_for, wait_live
 from test_decimals import PATIENCE, wait_for_column_files
 
 GROUPS, EVENTS, FILLERS = 6, 90, 6000

@@ -2,9 +2,9 @@
 import json
 from typing import Any
 
-from harness import Server, problem, wait_for
+from support.harness import Server, problem, wait_for
+from support.three_nodes import PATIENCE, Cluster
 from test_alerts import QUICK, Chat, wait_for_checks
-from three_nodes import PATIENCE, Cluster
 
 DOWN = "SELECT host, sum(n) AS n FROM h GROUP BY host HAVING sum(n) > 0"
 

@@ -1,6 +1,6 @@
 """Alerts stay truthful when their rows are not current, and when their receiver changes."""
-from harness import Server
-from targets import becomes
+from support.harness import Server
+from support.targets import becomes
 from test_alert_groups import DOWN, change, hears
 from test_alerts import Chat, wait_for_checks
 from test_health import mirror_with_views, stop_mirror

@@ -9,13 +9,13 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from harness import Server, becomes_true, preloaded, problem, wait_for
-from kafka_port import KafkaServer, Wire
-from neighbours import certificate
-from sharded import Sharded
-from targets import Receiver, settings
+from support.harness import Server, becomes_true, preloaded, problem, wait_for
+from support.kafka_port import KafkaServer, Wire
+from support.neighbours import certificate
+from support.sharded import Sharded
+from support.targets import Receiver, settings
+from support.three_nodes import FAULTS_SOURCE, PATIENCE, Cluster
 from test_tls import TlsServer
-from three_nodes import FAULTS_SOURCE, PATIENCE, Cluster
 
 QUICK = {"WEIR_ALERTS_TO": "ops", "WEIR_ALERTS_EVERY": "50ms"}
 LEVELS = "CREATE MATERIALIZED VIEW {}_level AS SELECT id, sum(n) AS n FROM {} GROUP BY id"

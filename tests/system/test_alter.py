@@ -7,16 +7,16 @@ import threading
 from collections.abc import Iterator
 from typing import Any
 
-from harness import Server, wait_for, wait_live
-from kafka_port import DELETE_GROUPS, KafkaServer, Wire, pack
-from sharded import Sharded
-from targets import Folder, PostgresTarget, becomes, settings
+from support.harness import Server, wait_for, wait_live
+from support.kafka_port import DELETE_GROUPS, KafkaServer, Wire, pack
+from support.sharded import Sharded
+from support.targets import Folder, PostgresTarget, becomes, settings
+from support.three_nodes import PATIENCE, Cluster
 from test_connectors import stops
 from test_kafka_produce import TOPIC, batch, new_producer, produce
 from test_keys import Client, keys_variable
 from test_postgres_port import PostgresServer, connect, state
 from test_scans import files, send
-from three_nodes import PATIENCE, Cluster
 
 
 def refusal(server: Any, statement: str, status: int = 409) -> str:

@@ -5,9 +5,9 @@ import os
 import re
 import tempfile
 
-from harness import ROOT, Server, free_ports, wait_for
-from sharded import Sharded
-from targets import settings
+from support.harness import ROOT, Server, free_ports, wait_for
+from support.sharded import Sharded
+from support.targets import settings
 from test_mirrors import LogicalPostgres
 
 # Readers come before what they read, so that the order is the plan's work.

@@ -8,13 +8,14 @@ import shutil
 import socket
 import subprocess
 
-import harness
-from archives import (Vault, index_of, loses_only_the_last_uploads, stored_numbers,
-                      survives_a_drop_and_the_loss_of_all_disks, wait_for_alert, wait_for_state)
-from harness import Server, problem, wait_for
-from kafka_port import KafkaServer, Wire
-from sharded import Sharded
-from targets import Receiver, becomes, settings, workers_of
+from support import harness
+from support.archives import (Vault, index_of, loses_only_the_last_uploads, stored_numbers,
+                              survives_a_drop_and_the_loss_of_all_disks, wait_for_alert, wait_for_state)
+from support.harness import Server, problem, wait_for
+from support.kafka_port import KafkaServer, Wire
+from support.sharded import Sharded
+from support.targets import Receiver, becomes, settings, workers_of
+from support.three_nodes import FAULTS_SOURCE, PATIENCE, STREAM, VIEW, Cluster, events, reserve_port
 from test_damage import flip, segments
 from test_delete import files_with
 from test_erased import wait_slowly
@@ -23,7 +24,6 @@ from test_logins import KEYS, add_key, bearer, key_command, log_in, rows, status
 from test_main_job import fill, small_disk, wait_until_full
 from test_mirrors import LogicalPostgres
 from test_postgres_port import PostgresServer, connect, driver
-from three_nodes import FAULTS_SOURCE, PATIENCE, STREAM, VIEW, Cluster, events, reserve_port
 
 COUNT = "SELECT count(*) FROM s"
 DAY = 86_400

@@ -3,9 +3,9 @@ import datetime
 import os
 import re
 
-from archives import Vault, index_of
-from harness import Server
-from targets import becomes
+from support.archives import Vault, index_of
+from support.harness import Server
+from support.targets import becomes
 from test_archive import COUNT, ahead, begin, send
 from test_damage import flip
 from test_logins import KEYS, add_key, bearer, key_command, rows, status_for

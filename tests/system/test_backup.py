@@ -6,8 +6,8 @@ import shutil
 import tempfile
 import threading
 
-import harness
-from harness import Server, wait_for
+from support import harness
+from support.harness import Server, wait_for
 
 STREAM = "CREATE STREAM s (id TEXT, n INTEGER, ts TIMESTAMP, EVENT TIME ts, DEDUP KEY (id) WITHIN 1d)"
 VIEW = "CREATE MATERIALIZED VIEW v AS SELECT window_start, count(*) AS c FROM TUMBLE(s, 1m) GROUP BY window_start"

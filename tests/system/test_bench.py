@@ -5,7 +5,7 @@ import signal
 import subprocess
 import tempfile
 
-from harness import WEIR, wait_for
+from support.harness import WEIR, wait_for
 
 EVERY = {"bench", "ok", "conditions", "bound_by"}
 LOAD = EVERY | {"events_per_s", "mb_per_s", "p50_ms", "p99_ms", "cpu_ns_per_event", "rss_mb"}

@@ -4,7 +4,7 @@ import os
 import re
 import tempfile
 
-from harness import Server, wait_for, wait_live
+from support.harness import Server, wait_for, wait_live
 from test_export import Postgres
 
 ZONES = ["America/Los_Angeles", "Europe/Berlin", "Asia/Kolkata", "Pacific/Auckland"]

@@ -5,12 +5,12 @@ import gzip
 import json
 import threading
 
-from harness import Server, wait_for, wait_live
-from services import Service
-from silence import SilentRelay
-from targets import becomes
+from support.harness import Server, wait_for, wait_live
+from support.services import Service
+from support.silence import SilentRelay
+from support.targets import becomes
+from support.three_nodes import PATIENCE, Cluster
 from test_apply import applies
-from three_nodes import PATIENCE, Cluster
 
 PAYMENTS = "CREATE STREAM payments (n INTEGER, card TEXT, ts TIMESTAMP, EVENT TIME ts DELAY 1m, " \
            "DEDUP KEY (n) WITHIN 1d) PARTITIONS 3 BY card"

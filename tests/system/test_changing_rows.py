@@ -6,12 +6,12 @@ import glob
 import json
 import os
 
-from harness import Server, wait_for
-from kafka_port import KafkaServer
-from targets import Folder, PostgresTarget, becomes, iceberg_table, range_files, settings
+from support.harness import Server, wait_for
+from support.kafka_port import KafkaServer
+from support.targets import Folder, PostgresTarget, becomes, iceberg_table, range_files, settings
+from support.three_nodes import PATIENCE, Cluster
 from test_kafka_produce import batch, produce
 from test_sink_options import verify
-from three_nodes import PATIENCE, Cluster
 
 
 def summary(folder):

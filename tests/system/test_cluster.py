@@ -7,8 +7,8 @@ import os
 import tempfile
 import threading
 
-from harness import wait_for, wait_live
-from three_nodes import PATIENCE, VIEW, Cluster, Load
+from support.harness import wait_for, wait_live
+from support.three_nodes import PATIENCE, VIEW, Cluster, Load
 
 
 @contextlib.contextmanager

@@ -5,8 +5,8 @@ import shutil
 import socket
 import threading
 
-from harness import Server, wait_for
-from three_nodes import PATIENCE, Cluster, Load, events, reserve_port
+from support.harness import Server, wait_for
+from support.three_nodes import PATIENCE, Cluster, Load, events, reserve_port
 
 
 def run_until_accepted(node, *words):

@@ -5,9 +5,9 @@ import json
 import os
 import time
 
-from harness import wait_for
+from support.harness import wait_for
+from support.three_nodes import PATIENCE, Cluster, Load
 from test_main_job import fill, small_disk
-from three_nodes import PATIENCE, Cluster, Load
 
 
 def count_and_staleness(node):

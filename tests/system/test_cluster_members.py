@@ -5,10 +5,10 @@ import shutil
 import tarfile
 import time
 
-import harness
-from harness import wait_for, wait_live
+from support import harness
+from support.harness import wait_for, wait_live
+from support.three_nodes import PATIENCE, VIEW, Cluster, Load
 from test_released import RELEASED, gives_the_recorded_answers, knows_its_events
-from three_nodes import PATIENCE, VIEW, Cluster, Load
 
 
 def test_cluster_is_not_founded_by_mistake():

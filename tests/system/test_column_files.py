@@ -8,7 +8,7 @@ import tempfile
 from typing import Any
 
 import test_released
-from harness import Server, preloaded, wait_for
+from support.harness import Server, preloaded, wait_for
 from test_scans import files
 
 STREAM = """CREATE STREAM {} (n INTEGER, ts TIMESTAMP, fine TIMESTAMP(6), epoch TIMESTAMP, price DECIMAL(12, 2), o JSON,

@@ -1,8 +1,8 @@
 """Columns under their usual types, the digits that sinks write of them, and windows that name their time column."""
 import json
 
-from harness import Server
-from targets import PostgresTarget, becomes, settings
+from support.harness import Server
+from support.targets import PostgresTarget, becomes, settings
 
 
 def test_sinks_write_the_digits_that_an_event_has() -> None:

@@ -6,7 +6,7 @@ import signal
 import subprocess
 import tempfile
 
-from harness import Server, WEIR, wait_for
+from support.harness import WEIR, Server, wait_for
 
 
 class Demo:

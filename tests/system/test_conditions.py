@@ -15,14 +15,14 @@ import tempfile
 from collections.abc import Iterator
 from unittest import mock
 
-import harness
-from harness import Server, Skip, becomes_true, children_of, wait_for
+from support import harness
+from support.harness import Server, Skip, becomes_true, children_of, wait_for
+from support.three_nodes import PATIENCE, Cluster
 from test_activity import keys, post
 from test_alerts import QUICK, Chat
 from test_main_job import fill, small_disk
 from test_rules import DEAF
 from test_tcp import port_of
-from three_nodes import PATIENCE, Cluster
 
 
 @contextlib.contextmanager

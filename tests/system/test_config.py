@@ -9,7 +9,7 @@ import subprocess
 import tempfile
 import time
 
-from harness import ROOT, Server, WEIR, children_of, problem, wait_for
+from support.harness import ROOT, WEIR, Server, children_of, problem, wait_for
 
 KEYS = {"reader": "read-" + "r" * 30, "writer": "write-" + "w" * 30, "admin": "own-" + "a" * 30}
 

@@ -8,12 +8,12 @@ import signal
 import tempfile
 import threading
 
-from harness import Server, problem, wait_for
-from kafka_port import KafkaServer
-from neighbours import certificate
-from targets import (STREAM, VIEW, Folder, PostgresTarget, Receiver, Redis, becomes, events, settings,
-                     survives_faults, workers_of)
-from three_nodes import PATIENCE, Cluster
+from support.harness import Server, problem, wait_for
+from support.kafka_port import KafkaServer
+from support.neighbours import certificate
+from support.targets import (STREAM, VIEW, Folder, PostgresTarget, Receiver, Redis, becomes, events, settings,
+                             survives_faults, workers_of)
+from support.three_nodes import PATIENCE, Cluster
 
 
 def state_of(server, name, columns="state, error", table="sinks"):

@@ -7,7 +7,7 @@ import random
 import re
 import threading
 
-from harness import Server, counters, example_lines, problem, wait_for
+from support.harness import Server, counters, example_lines, problem, wait_for
 
 
 def ndjson(events):

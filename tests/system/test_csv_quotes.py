@@ -1,5 +1,5 @@
 """Tables from programs that do not escape quotes, or whose header is too short."""
-from harness import Server
+from support.harness import Server
 
 
 def declare(server, table):

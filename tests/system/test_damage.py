@@ -6,9 +6,9 @@ import shutil
 import subprocess
 import tempfile
 
-import harness
-from harness import Server, wait_for
-from three_nodes import PATIENCE, Cluster
+from support import harness
+from support.harness import Server, wait_for
+from support.three_nodes import PATIENCE, Cluster
 
 # MAX makes segments of 64 KiB or more, so that a few batches seal some.
 STREAM = "CREATE STREAM s (id TEXT, n INTEGER) PARTITIONS 1 RETAIN 7d MAX 1MB"

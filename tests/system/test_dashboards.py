@@ -2,7 +2,7 @@
 import hashlib
 import json
 
-from harness import Server
+from support.harness import Server
 
 BOARD = {"title": "Shop", "columns": 2, "tiles": [{"title": "Answer", "sql": "SELECT 42", "display": {"unit": "€"}}]}
 

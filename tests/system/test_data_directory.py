@@ -5,8 +5,8 @@ import shutil
 import subprocess
 import tempfile
 
-import harness
-from harness import Server
+from support import harness
+from support.harness import Server
 
 
 def failed_start(data, program=None, **how):

@@ -9,9 +9,9 @@ import tempfile
 import urllib.request
 from decimal import Decimal
 
-from harness import FORMAT, Server, wait_for
-from sharded import Sharded
-from targets import PostgresTarget, becomes, settings
+from support.harness import FORMAT, Server, wait_for
+from support.sharded import Sharded
+from support.targets import PostgresTarget, becomes, settings
 from test_doctor import diagnosis
 from test_export import Postgres
 from test_postgres_port import PostgresServer, connect

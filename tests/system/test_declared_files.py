@@ -2,7 +2,7 @@
 import pathlib
 import tempfile
 
-from harness import Server
+from support.harness import Server
 from test_text_logs import declare
 
 YEARLESS = {

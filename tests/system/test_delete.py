@@ -10,15 +10,15 @@ import zlib
 from collections.abc import Iterator
 from typing import Any
 
-from harness import Server, becomes_true, wait_for, wait_live
-from kafka_port import KafkaServer, Wire
-from sharded import Sharded
-from targets import REFUSED, Receiver, settings
+from support.harness import Server, becomes_true, wait_for, wait_live
+from support.kafka_port import KafkaServer, Wire
+from support.sharded import Sharded
+from support.targets import REFUSED, Receiver, settings
+from support.three_nodes import PATIENCE, Cluster
 from test_kafka_produce import TOPIC, batch, crc32c, delete_records, produce
 from test_kafka_transactions import Producer
 from test_keys import Client, keys_variable
 from test_postgres_port import FLAG, connect, port_in
-from three_nodes import PATIENCE, Cluster
 
 ANN = "ann.q7@example.com"
 ORDERS = ("CREATE STREAM orders (id INTEGER, customer TEXT, n INTEGER, ts TIMESTAMP, EVENT TIME ts, "

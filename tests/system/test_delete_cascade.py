@@ -2,7 +2,7 @@
 import json
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import Server, wait_for, wait_live
+from support.harness import Server, wait_for, wait_live
 from test_row_joins import reason_for_stop
 
 FLOWS = {

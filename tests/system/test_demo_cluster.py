@@ -5,7 +5,7 @@ import re
 import signal
 import subprocess
 
-from harness import WEIR, wait_for
+from support.harness import WEIR, wait_for
 from test_commands import Demo, is_alive
 
 

@@ -10,8 +10,8 @@ import struct
 import subprocess
 import tempfile
 
-import harness
-from harness import Server
+from support import harness
+from support.harness import Server
 
 VIEW = "CREATE MATERIALIZED VIEW v AS SELECT window_start, count(*) AS n FROM TUMBLE(s, 1h) GROUP BY window_start LATENESS 0s"
 

@@ -7,7 +7,7 @@ import random
 import socket
 import threading
 
-from harness import ACCESS_SQL, Server, Work, example_lines, peak_memory, wait_for
+from support.harness import ACCESS_SQL, Server, Work, example_lines, peak_memory, wait_for
 
 
 def zstd_of(data):

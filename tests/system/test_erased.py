@@ -7,12 +7,12 @@ import threading
 from collections.abc import Callable
 from typing import Any
 
-from harness import Server, noise, wait_for, wait_live
-from targets import Folder, settings, workers_of
+from support.harness import Server, noise, wait_for, wait_live
+from support.targets import Folder, settings, workers_of
+from support.three_nodes import PATIENCE, Cluster
 from test_damage import flip, flip_text
 from test_delete import ANN, ERASE, ORDERS, TOTALS, delete, files_with, order, send, wait_until_done
 from test_main_job import small_disk
-from three_nodes import PATIENCE, Cluster
 
 MIB = 1 << 20
 

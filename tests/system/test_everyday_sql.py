@@ -5,7 +5,7 @@ import random
 import re
 from datetime import datetime, timezone
 
-from harness import Server, wait_for, wait_live
+from support.harness import Server, wait_for, wait_live
 from test_export import Postgres
 
 COLUMNS = "id INTEGER, name TEXT, qty INTEGER, price {real}, paid BOOLEAN, ts {time}, done {time}, payload {json}"

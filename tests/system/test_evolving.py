@@ -6,9 +6,10 @@ import os
 import tempfile
 import threading
 
-from harness import FORMAT, Server, preloaded, wait_for, wait_live
-from sharded import Sharded
-from targets import Folder, PostgresTarget, becomes, settings
+from support.harness import FORMAT, Server, preloaded, wait_for, wait_live
+from support.sharded import Sharded
+from support.targets import Folder, PostgresTarget, becomes, settings
+from support.three_nodes import PATIENCE, Cluster
 from test_alter import refusal
 from test_connectors import state_of, stops
 from test_decimals import wait_for_column_files
@@ -17,7 +18,6 @@ from test_live import Tail
 from test_mirrors import Case, LogicalPostgres
 from test_postgres_port import PostgresServer, connect
 from test_released import CLOCK_SOURCE, WITH_DELETIONS, recorded, unpack
-from three_nodes import PATIENCE, Cluster
 
 
 def warnings_of(server, statement):

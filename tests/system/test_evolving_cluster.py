@@ -4,11 +4,11 @@ import http.client
 import json
 import threading
 
-from harness import FORMAT, wait_for
-from targets import Folder, PostgresTarget, becomes, settings
+from support.harness import FORMAT, wait_for
+from support.targets import Folder, PostgresTarget, becomes, settings
+from support.three_nodes import PATIENCE, Cluster
 from test_evolving import iceberg_fields
 from test_replacing import settled
-from three_nodes import PATIENCE, Cluster
 
 SUMS = "MATERIALIZED VIEW sums AS SELECT {} FROM pay GROUP BY g"
 PIPELINE = [

@@ -10,8 +10,8 @@ lacks. It also has `extra`, and is partitioned by `g`. These are the calls of su
 """
 import json
 
-from harness import Server
-from targets import STREAM, Folder, PostgresTarget, becomes, events, settings
+from support.harness import Server
+from support.targets import STREAM, Folder, PostgresTarget, becomes, events, settings
 from test_after_restore import warnings_of
 from test_http_sinks import server_of_format_5
 from test_sink_options import verify

@@ -5,8 +5,8 @@ import shutil
 import subprocess
 import tempfile
 
-from harness import ROOT, Server, wait_for
-from neighbours import postgres_programs, python_with
+from support.harness import ROOT, Server, wait_for
+from support.neighbours import postgres_programs, python_with
 
 EXAMPLE = os.path.join(ROOT, "examples", "export_postgres.py")
 

@@ -2,9 +2,9 @@
 import pathlib
 import subprocess
 
-from harness import Server
-from kafka_port import KafkaServer, kcat
-from targets import Folder, becomes, settings
+from support.harness import Server
+from support.kafka_port import KafkaServer, kcat
+from support.targets import Folder, becomes, settings
 from test_after_restore import warnings_of
 from test_apply import applies
 

@@ -3,7 +3,7 @@ import json
 import os
 import tempfile
 
-from harness import Server
+from support.harness import Server
 
 ORDERS = """CREATE STREAM {} (order_id TEXT, customer TEXT, placed_at TIMESTAMP, total REAL, paid BOOLEAN, note TEXT,
             EVENT TIME placed_at, DEDUP KEY (order_id) WITHIN 7d)"""

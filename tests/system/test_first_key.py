@@ -8,10 +8,10 @@ import stat
 import subprocess
 import tempfile
 
-import harness
-from harness import Server
+from support import harness
+from support.harness import Server
+from support.three_nodes import Cluster
 from test_keys import Client
-from three_nodes import Cluster
 
 OTHER_ADMIN = {"WEIR_AUTH_KEYS": f"boss:admin:{hashlib.sha256(b'boss').hexdigest()}"}
 

@@ -1,8 +1,8 @@
 """The health of flows that wait for a quiet partition, and of views that count deleted events."""
-from harness import Server, wait_for
+from support.harness import Server, wait_for
+from support.three_nodes import Cluster
 from test_health import unhealthy, warnings
 from test_row_views import START, send
-from three_nodes import Cluster
 
 QUICK = {"WEIR_ALERTS_EVERY": "50ms"}
 HOUR = 3_600_000

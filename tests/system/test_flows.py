@@ -4,10 +4,10 @@ import json
 import random
 from typing import Any, Callable
 
-from harness import Server, problem, wait_for, wait_live
+from support.harness import Server, problem, wait_for, wait_live
+from support.three_nodes import Cluster
 from test_keys import Client, keys_variable
 from test_live import Tail
-from three_nodes import Cluster
 
 Event = dict[str, Any]
 Request = tuple[str, list[Event]]

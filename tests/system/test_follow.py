@@ -11,9 +11,9 @@ import tempfile
 import threading
 import urllib.parse
 
-import harness
-from harness import Server, wait_for
-from targets import Folder, becomes, settings, workers_of
+from support import harness
+from support.harness import Server, wait_for
+from support.targets import Folder, becomes, settings, workers_of
 from test_connectors import put_file
 
 

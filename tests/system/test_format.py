@@ -8,9 +8,9 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-import harness
-from harness import FORMAT, Server, wait_for
-from three_nodes import PATIENCE, Cluster, Load
+from support import harness
+from support.harness import FORMAT, Server, wait_for
+from support.three_nodes import PATIENCE, Cluster, Load
 
 HOLD = "WEIR_STORAGE_HOLD_FORMAT"
 

@@ -2,7 +2,7 @@
 import json
 from typing import Any
 
-from harness import Server, problem, wait_for
+from support.harness import Server, problem, wait_for
 from test_alerts import Chat, create_levels, send
 from test_apply import applies
 from test_serving import bearer, serving, sql

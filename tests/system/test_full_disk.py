@@ -3,7 +3,7 @@ import json
 import os
 import subprocess
 
-from harness import Server, noise, wait_for
+from support.harness import Server, noise, wait_for
 from test_main_job import fill, is_allocated, small_disk, turned_away, wait_until_full
 
 MIB = 1 << 20

@@ -7,10 +7,10 @@ import signal
 import subprocess
 import threading
 
-from harness import Server, wait_for, wait_live
-from kafka_port import FETCH, PATIENCE, KafkaServer, Wire, kcat, one_partition, pack
-from neighbours import program
-from targets import Folder, PostgresTarget, Receiver, becomes, settings, workers_of
+from support.harness import Server, wait_for, wait_live
+from support.kafka_port import FETCH, PATIENCE, KafkaServer, Wire, kcat, one_partition, pack
+from support.neighbours import program
+from support.targets import Folder, PostgresTarget, Receiver, becomes, settings, workers_of
 from test_doctor import diagnosis
 from test_kafka_produce import batch, produce
 from test_live import Tail

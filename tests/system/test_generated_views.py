@@ -5,14 +5,12 @@ the SELECTs. SEED chooses other views, and SCALE multiplies their number.
 """
 import os
 
-import generated_joins
-import generated_steps
-import generated_streams
-from harness import Server, wait_for
+from support import generated_joins, generated_steps, generated_streams
+from support.harness import Server, wait_for
+from support.three_nodes import PATIENCE, Cluster
 from test_row_steps import now_ms
 from test_row_views import create, send
 from test_stream_joins import SPELLINGS, with_clause
-from three_nodes import PATIENCE, Cluster
 
 SEED = int(os.environ.get("SEED", 5))
 SCALE = int(os.environ.get("SCALE", 1))

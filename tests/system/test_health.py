@@ -1,14 +1,14 @@
 """Health: rows that cannot be trusted say so wherever they are read, and only while that is true."""
 import json
 
-from harness import Server, wait_for, wait_live
-from sharded import Sharded
-from targets import becomes, settings
+from support.harness import Server, wait_for, wait_live
+from support.sharded import Sharded
+from support.targets import becomes, settings
+from support.three_nodes import Cluster
 from test_keys import Client, keys_variable
 from test_live import Tail
 from test_mirrors import Case, LogicalPostgres
 from test_postgres_port import FLAG, PostgresServer, connect, port_in, state
-from three_nodes import Cluster
 
 ORDERS = "CREATE TABLE @ (id int PRIMARY KEY, total int, discount int); INSERT INTO @ VALUES (1, 10, 1), (2, 20, 2)"
 PAIRS = "SELECT count(*) AS n FROM {0} a JOIN {0} b ON a.k = b.k"  # it stops at a million pairs

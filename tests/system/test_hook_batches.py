@@ -7,8 +7,8 @@ import json
 import pathlib
 import threading
 
-from archives import Vault, wait_for_state
-from harness import Server, counters, wait_for
+from support.archives import Vault, wait_for_state
+from support.harness import Server, counters, wait_for
 from test_hooks import KEYS, OPS, STANDARD_SECRET, beacon, deliver, hook_table, public_key, rows, signed
 
 HOOK = {"WEIR_HOOKS": f"{{ h = {hook_table('standard')} }}"}

@@ -16,9 +16,9 @@ import subprocess
 import tempfile
 import time
 
-import harness
-from harness import Server, wait_for
-from sharded import Sharded
+from support import harness
+from support.harness import Server, wait_for
+from support.sharded import Sharded
 
 SECRET, NEXT_SECRET = "a secret of the provider", "the secret that replaces it"
 STANDARD_SECRET = "whsec_" + base64.b64encode(SECRET.encode()).decode()

@@ -8,8 +8,8 @@ import socket
 import subprocess
 import threading
 
-import harness
-from harness import Server, Skip, children_of, wait_for
+from support import harness
+from support.harness import Server, Skip, children_of, wait_for
 
 LIMIT = 512 << 20  # [limits] memory by default
 

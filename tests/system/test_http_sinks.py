@@ -7,15 +7,15 @@ import tempfile
 import threading
 import urllib.parse
 
-import harness
-from harness import Server, wait_for
-from services import Service
-from targets import becomes
+from support import harness
+from support.harness import Server, wait_for
+from support.services import Service
+from support.targets import becomes
+from support.three_nodes import PATIENCE
 from test_apply import applies
 from test_calls import LETTERS, connection, has, refusal, sink
 from test_released import unpack
 from test_sink_options import connections, private_file
-from three_nodes import PATIENCE
 
 STREAM = "CREATE STREAM s (n INTEGER) PARTITIONS 1"
 HOOK = "CREATE SINK score FROM s INTO scorer"

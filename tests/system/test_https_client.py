@@ -5,7 +5,7 @@ import signal
 import subprocess
 import tempfile
 
-from harness import WEIR, Server
+from support.harness import WEIR, Server
 
 
 class HttpsServer(Server):

@@ -7,9 +7,9 @@ import os
 import pathlib
 import threading
 
-from harness import Server
-from sharded import Sharded
-from targets import Folder, becomes, events, settings
+from support.harness import Server
+from support.sharded import Sharded
+from support.targets import Folder, becomes, events, settings
 
 TABLES = "namespaces/lake/tables"
 

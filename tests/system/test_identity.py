@@ -1,7 +1,7 @@
 """Which events are the same one: in undeclared streams, and by a DEDUP KEY."""
 import json
 
-from harness import Server
+from support.harness import Server
 
 
 def send(server, stream, *events):

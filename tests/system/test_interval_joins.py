@@ -2,8 +2,8 @@
 import json
 import random
 
-from harness import Server, problem, wait_for
-from three_nodes import Cluster
+from support.harness import Server, problem, wait_for
+from support.three_nodes import Cluster
 
 START, DELAY, LATENESS = 1_711_497_600_000, 1000, 20_000
 STREAMS = [f"CREATE STREAM {name} (id INTEGER, k {kind}, ts TIMESTAMP, EVENT TIME ts DELAY 1s) PARTITIONS 1"

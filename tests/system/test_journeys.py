@@ -3,8 +3,8 @@ import os
 import subprocess
 import tempfile
 
-import harness
 import test_manual
+from support import harness
 
 
 def test_journeys_of_the_guide_give_its_results_as_queries_and_as_views():

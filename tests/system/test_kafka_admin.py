@@ -2,7 +2,7 @@
 import json
 import pathlib
 
-from kafka_port import METADATA, KafkaServer, Wire, kcat, pack
+from support.kafka_port import METADATA, KafkaServer, Wire, kcat, pack
 from test_apply import applies
 from test_kafka_clients import alter_config
 from test_kafka_faults import logged_in

@@ -2,11 +2,11 @@
 import json
 import struct
 
-import kafka_port as kafka
-from harness import wait_for
-from kafka_port import PATIENCE, KafkaServer, Wire, kafka_address, kcat, pack
+from support import kafka_port as kafka
+from support.harness import wait_for
+from support.kafka_port import PATIENCE, KafkaServer, Wire, kafka_address, kcat, pack
+from support.three_nodes import Cluster
 from test_kafka_produce import NO_OFFSET, batch, new_producer, produce
-from three_nodes import Cluster
 
 DESCRIBE_CONFIGS, REASSIGN, LIST_REASSIGNMENTS = 32, 45, 46
 TOPIC, SET, REMOVE, DYNAMIC = 2, 0, 1, 1

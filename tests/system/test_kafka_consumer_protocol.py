@@ -5,10 +5,10 @@ import struct
 import tempfile
 from typing import Any
 
-import kafka_port as kafka
-from harness import wait_for
-from kafka_port import PATIENCE, KafkaServer, Wire, kafka_address, pack
-from sharded import Sharded
+from support import kafka_port as kafka
+from support.harness import wait_for
+from support.kafka_port import PATIENCE, KafkaServer, Wire, kafka_address, pack
+from support.sharded import Sharded
 from test_kafka_faults import DESCRIBE_GROUPS, logged_in
 from test_kafka_transactions import Producer, ask_flexible
 from test_keys import Client, keys_variable

@@ -3,10 +3,10 @@ import contextlib
 import json
 from typing import Any
 
-import kafka_port as kafka
-from harness import wait_for
-from kafka_port import PATIENCE, KafkaServer, Wire, kafka_address, kcat, one_partition, pack
-from sharded import Sharded
+from support import kafka_port as kafka
+from support.harness import wait_for
+from support.kafka_port import PATIENCE, KafkaServer, Wire, kafka_address, kcat, one_partition, pack
+from support.sharded import Sharded
 from test_kafka_produce import PRODUCE, batch, consume, new_producer, produce, retried
 from test_keys import Client, keys_variable
 from test_registry import register, registry

@@ -6,12 +6,11 @@ import subprocess
 from collections.abc import Callable
 from typing import Any
 
-import harness
-import kafka_port as kafka
-from harness import Server, becomes_true, wait_for
-from kafka_port import PATIENCE, KafkaServer, Wire, kafka_address, kcat, one_partition, pack
-from neighbours import python_with
-from three_nodes import Cluster, Node
+from support import harness, kafka_port as kafka
+from support.harness import Server, becomes_true, wait_for
+from support.kafka_port import PATIENCE, KafkaServer, Wire, kafka_address, kcat, one_partition, pack
+from support.neighbours import python_with
+from support.three_nodes import Cluster, Node
 
 
 def send_numbers(server: Server, numbers: range, partitions: int = 1) -> None:

@@ -7,11 +7,10 @@ import subprocess
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
 
-import harness
-import kafka_port as kafka
-from harness import Server, Skip, example_lines, forget_peak_memory, peak_memory, resident_bytes, wait_for
-from kafka_port import KafkaServer, Wire, kcat, pack
-from neighbours import certificate
+from support import harness, kafka_port as kafka
+from support.harness import Server, Skip, example_lines, forget_peak_memory, peak_memory, resident_bytes, wait_for
+from support.kafka_port import KafkaServer, Wire, kcat, pack
+from support.neighbours import certificate
 
 
 def with_numbers(server: Server, batches: int = 3) -> None:

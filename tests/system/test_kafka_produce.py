@@ -13,11 +13,10 @@ import time
 from collections.abc import Callable, Sequence
 from typing import Any
 
-import harness
-import three_nodes
-from harness import wait_for
-from kafka_port import KafkaServer, Wire, kcat, one_partition, pack
-from neighbours import program
+from support import harness, three_nodes
+from support.harness import wait_for
+from support.kafka_port import KafkaServer, Wire, kcat, one_partition, pack
+from support.neighbours import program
 
 TOPIC = ("(key TEXT FROM KEY, at TIMESTAMP FROM TIMESTAMP, payload JSON FROM '$', EVENT TIME at) "
          "PARTITIONS {} ON ERROR KEEP")

@@ -6,11 +6,11 @@ import subprocess
 import tempfile
 import urllib.parse
 
-import harness
-from harness import Server, wait_for
-from kafka_port import DELETE_TOPICS, KafkaServer, Wire, pack
+from support import harness
+from support.harness import Server, wait_for
+from support.kafka_port import DELETE_TOPICS, KafkaServer, Wire, pack
+from support.three_nodes import Cluster
 from test_live import WebSocket
-from three_nodes import Cluster
 
 # name: role and streams. The secret of a key is its name.
 KEYS = {"ops": "admin", "analyst": "reader", "till": "sender", "shop_till": "sender:shop_*",

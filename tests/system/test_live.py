@@ -12,7 +12,8 @@ import subprocess
 import threading
 import time
 
-from harness import ROOT, Server, WEIR, Work, cpu_ticks, example_lines, resident_bytes, send_all, view_table, wait_for
+from support.harness import (ROOT, WEIR, Server, Work, cpu_ticks, example_lines, resident_bytes, send_all, view_table,
+                             wait_for)
 
 
 class Tail:

@@ -7,9 +7,9 @@ import shutil
 import tempfile
 import zipfile
 
-import harness
-from harness import Server, children_of
-from targets import Folder, becomes, settings
+from support import harness
+from support.harness import Server, children_of
+from support.targets import Folder, becomes, settings
 from test_connectors import put_file
 from test_follow import append, following
 

@@ -11,10 +11,10 @@ import tempfile
 import threading
 import urllib.parse
 
-import harness
-from harness import Server, wait_for
-from kafka_port import Wire, kafka_address
-from sharded import Sharded
+from support import harness
+from support.harness import Server, wait_for
+from support.kafka_port import Wire, kafka_address
+from support.sharded import Sharded
 from test_postgres_port import PostgresServer, connect, driver
 from test_tls import TlsServer
 

@@ -15,9 +15,8 @@ import tempfile
 import threading
 import time
 
-from harness import (
-    ACCESS_SQL, EVENTS, Server, Skip, WEIR, Work, children_of, counters, cpu_ticks, example_lines, send_all, truth, view_table, wait_for,
-    wait_live)
+from support.harness import (ACCESS_SQL, EVENTS, WEIR, Server, Skip, Work, children_of, counters, cpu_ticks,
+                             example_lines, send_all, truth, view_table, wait_for, wait_live)
 
 
 def test_example_file_equals_an_independent_recomputation():

@@ -18,8 +18,8 @@ import signal
 import subprocess
 import tempfile
 
-import harness
-from harness import ROOT, Server, free_ports
+from support import harness
+from support.harness import ROOT, Server, free_ports
 
 README = os.path.join(ROOT, "README.md")
 MANUAL = os.path.join(ROOT, "web-ui", "manual")

@@ -5,7 +5,7 @@ import os
 import threading
 from urllib.parse import quote
 
-from harness import Server, wait_for
+from support.harness import Server, wait_for
 
 
 def by_all(count, work, threads=8):

@@ -1,7 +1,7 @@
 """A query that joins a stream on a JSON member looks its events up, and answers what a scan would."""
 import json
 
-from harness import Server
+from support.harness import Server
 
 VALUES = [1, 2, 2, 2.0, 2.5, "2", "02", "x", "X", "1e3", 1000, True, None, [1], "2024-03-27T00:00:00Z"]
 LOOKED_UP = [

@@ -8,7 +8,7 @@ import select
 import socket
 import threading
 
-from harness import Server, forget_peak_memory, peak_memory, resident_bytes, wait_for
+from support.harness import Server, forget_peak_memory, peak_memory, resident_bytes, wait_for
 
 LIMIT = 512 << 20  # [limits] memory by default
 STREAM_SQL = "CREATE STREAM t (event_id TEXT, event_type TEXT, n INTEGER, DEDUP KEY (event_id) WITHIN 1h)"

@@ -2,7 +2,7 @@
 import json
 import math
 
-from harness import Server
+from support.harness import Server
 
 START = 1_767_225_600  # 2026-01-01T00:00:00Z
 DELTA, CUMULATIVE = 1, 2

@@ -6,9 +6,9 @@ import os
 import random
 from decimal import Decimal
 
-from harness import Server, wait_for
-from sharded import Sharded
-from targets import Folder, PostgresTarget, becomes, settings
+from support.harness import Server, wait_for
+from support.sharded import Sharded
+from support.targets import Folder, PostgresTarget, becomes, settings
 from test_decimals import (PATIENCE, answer_to, are_alike, calls_of_all_functions, comes_to, refusal, send, shown,
                            stored_part_of_tail, wait_for_column_files)
 from test_export import Postgres

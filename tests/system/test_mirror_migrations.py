@@ -5,9 +5,9 @@ import os
 import random
 import subprocess
 
-from harness import Server
-from migrations import Application
-from targets import becomes, settings
+from support.harness import Server
+from support.migrations import Application
+from support.targets import becomes, settings
 from test_alerts import send, wait_for_checks
 from test_mirror_sources import agrees, begin, columns_of, table_is, table_of, verified
 from test_mirrors import Case, LogicalPostgres, open_transaction, side_by_side

@@ -2,7 +2,7 @@
 import re
 import tempfile
 
-from targets import becomes, settings
+from support.targets import becomes, settings
 from test_http_sinks import server_of_format_5
 from test_mirror_migrations import EQUAL, ORDERS, begin_with_view, has_sum
 from test_mirror_sources import begin, columns_of, table_is, table_of, verified, warnings_of

@@ -1,9 +1,9 @@
 """Sources of several PostgreSQL tables: one slot, copies in pieces, VERIFY, migrations and odd values."""
 import json
 
-from harness import Server
-from sharded import Sharded
-from targets import becomes, settings
+from support.harness import Server
+from support.sharded import Sharded
+from support.targets import becomes, settings
 from test_keys import Client, keys_variable
 from test_mirrors import LARGE, Case, LogicalPostgres, open_transaction, side_by_side
 from test_postgres_port import PostgresServer, connect

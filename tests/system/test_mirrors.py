@@ -6,11 +6,11 @@ import os
 import shutil
 import subprocess
 
-from harness import Server, wait_for
-from sharded import Sharded
-from targets import becomes, settings
+from support.harness import Server, wait_for
+from support.sharded import Sharded
+from support.targets import becomes, settings
+from support.three_nodes import PATIENCE, Cluster
 from test_export import Postgres
-from three_nodes import PATIENCE, Cluster
 
 CHANGES = "(op TEXT, before JSON, after JSON, unchanged JSON, ts_ms TIMESTAMP, EVENT TIME ts_ms) PARTITIONS 1"
 LARGE = "(SELECT string_agg(md5(n::text), E'\"\\n') FROM generate_series(1, 300) n)"  # PostgreSQL stores it apart

@@ -4,9 +4,9 @@ import glob
 import http.client
 import os
 
-from harness import Server, wait_for
+from support.harness import Server, wait_for
+from support.three_nodes import PATIENCE, VIEW, Cluster, events
 from test_damage import flip_text, scrub
-from three_nodes import PATIENCE, VIEW, Cluster, events
 
 STREAM = "CREATE STREAM s (id TEXT, n INTEGER, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1 RETAIN 7d MAX 1MB"
 TOTALS = "SELECT count(id), sum(n) FROM s"

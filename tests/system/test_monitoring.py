@@ -11,10 +11,10 @@ import urllib.request
 from pathlib import Path
 from typing import Any
 
-from harness import ROOT, Server, wait_for
-from kafka_port import KafkaServer, Wire
-from neighbours import free_port, program, running
-from targets import settings
+from support.harness import ROOT, Server, wait_for
+from support.kafka_port import KafkaServer, Wire
+from support.neighbours import free_port, program, running
+from support.targets import settings
 from test_activity import keys
 from test_keys import Client
 

@@ -4,9 +4,9 @@ import collections
 import json
 import os
 
-from harness import ROOT, Server, noise, wait_for, wait_live
+from support.harness import ROOT, Server, noise, wait_for, wait_live
+from support.three_nodes import Cluster
 from test_hooks import FIREFOX, KEYS, OPS, SHOP, beacon, otlp_logs, public_key, rows
-from three_nodes import Cluster
 
 BEHIND_PROXY = KEYS | {"WEIR_HTTP_PROXIES": "127.0.0.1"}
 AHEAD_MS = 59 * 60_000

@@ -1,5 +1,5 @@
 """Statements as people write them for other systems: each refusal or notice names a way out, and that way works."""
-from harness import Server, wait_for
+from support.harness import Server, wait_for
 from test_postgres_changes import failure, notices_of
 from test_postgres_port import PostgresServer, connect
 

@@ -1,7 +1,7 @@
 """A view that has taken a text as NULL says so for as long as it may have that row."""
 import json
 
-from harness import Server, wait_for
+from support.harness import Server, wait_for
 
 OTHERS = ", ".join(f"max(short || '{n}') AS s{n}" for n in range(60))  # they leave each text about 250 KB
 

@@ -1,7 +1,7 @@
 """What the page asks beside streams and SQL: histograms, one event, dry runs, saved queries."""
 import json
 
-from harness import Server, counters
+from support.harness import Server, counters
 
 
 def test_a_histogram_counts_what_sql_counts():

@@ -5,7 +5,7 @@ import shutil
 import subprocess
 import tempfile
 
-from harness import Server, Skip, WEIR
+from support.harness import WEIR, Server, Skip
 
 
 def completed(server, *typed, line=None, words=()):

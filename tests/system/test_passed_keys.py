@@ -2,7 +2,7 @@
 import json
 from typing import Any
 
-from harness import Server
+from support.harness import Server
 
 # {x} becomes NOT INDEXED, or nothing.
 QUERIES = [

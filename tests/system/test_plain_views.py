@@ -2,8 +2,8 @@
 import json
 from typing import Any
 
-from harness import Server
-from sharded import Sharded
+from support.harness import Server
+from support.sharded import Sharded
 from test_keys import Client, keys_variable
 
 

@@ -6,9 +6,9 @@ import json
 import subprocess
 from typing import Any
 
-from harness import wait_for
-from neighbours import program
-from sharded import Sharded
+from support.harness import wait_for
+from support.neighbours import program
+from support.sharded import Sharded
 from test_postgres_port import FLAG, PATIENCE, PostgresServer, Wire, connect, driver, port_in, state
 
 CHECKED = "CREATE STREAM s (n INTEGER CHECK (n > 0)) PARTITIONS 1"

@@ -7,9 +7,9 @@ import struct
 import subprocess
 from typing import Any
 
-from harness import wait_for
-from neighbours import program
-from sharded import Sharded
+from support.harness import wait_for
+from support.neighbours import program
+from support.sharded import Sharded
 from test_postgres_changes import CHECKED, failure, notices_of, numbers
 from test_postgres_port import AT, FLAG, KINDS, NAME, PATIENCE, PostgresServer, Wire, connect, driver, port_in
 

@@ -9,9 +9,9 @@ import subprocess
 import uuid
 from typing import Any
 
-import harness
-from harness import wait_for
-from neighbours import program
+from support import harness
+from support.harness import wait_for
+from support.neighbours import program
 from test_export import Postgres
 from test_postgres_port import PostgresServer, connect, driver, state
 

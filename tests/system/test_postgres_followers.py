@@ -1,10 +1,10 @@
 """Changes that a client sends to the PostgreSQL port of a follower."""
 from pathlib import Path
 
-from harness import wait_for
+from support.harness import wait_for
+from support.three_nodes import Cluster
 from test_postgres_port import connect, port_in, state
 from test_postgres_tools import rows
-from three_nodes import Cluster
 
 
 def test_postgres_followers_check_keys_and_selected_rows_and_agree_on_defaults() -> None:

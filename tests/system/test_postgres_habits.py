@@ -3,7 +3,7 @@ import hashlib
 import json
 import tempfile
 
-from kafka_port import KafkaServer
+from support.kafka_port import KafkaServer
 from test_apply import applies
 from test_kafka_produce import batch, new_producer, produce
 from test_postgres_changes import failure, notices_of as later_notices_of

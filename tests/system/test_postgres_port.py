@@ -16,9 +16,9 @@ import threading
 from collections.abc import Sequence
 from typing import Any
 
-from harness import Server, Skip, resident_bytes, wait_for
-from neighbours import certificate, program
-from sharded import Sharded
+from support.harness import Server, Skip, resident_bytes, wait_for
+from support.neighbours import certificate, program
+from support.sharded import Sharded
 
 PATIENCE = 60  # seconds; only a test that fails waits this long
 FLAG = ["--postgres", "127.0.0.1:0"]

@@ -5,7 +5,7 @@ import datetime
 import hashlib
 from typing import Any
 
-from harness import wait_for
+from support.harness import wait_for
 from test_decimals import wait_for_column_files
 from test_postgres_port import ENDLESS, PATIENCE, PostgresServer, connect, driver, refusal, state
 

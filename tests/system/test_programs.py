@@ -7,7 +7,7 @@ import subprocess
 import tempfile
 import threading
 
-from harness import Server, Skip
+from support.harness import Server, Skip
 from test_manual import MANUAL, blocks
 
 KEY = "the-secret-of-a-sender"

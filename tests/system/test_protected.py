@@ -1,18 +1,18 @@
 """PROTECTED on each port, in plans, in a cluster and for mirrors. tests/sql/protected.sql has the statements."""
 import subprocess
 
-from harness import Server
-from kafka_port import KafkaServer, Wire
-from neighbours import program
-from sharded import Sharded
-from targets import becomes, settings
+from support.harness import Server
+from support.kafka_port import KafkaServer, Wire
+from support.neighbours import program
+from support.sharded import Sharded
+from support.targets import becomes, settings
+from support.three_nodes import Cluster
 from test_apply import applies, apply, definitions
 from test_kafka_clients import alter_config
 from test_kafka_produce import batch, delete_records, produce
 from test_keys import Client, keys_variable
 from test_mirrors import Case, LogicalPostgres, side_by_side
 from test_postgres_port import PostgresServer
-from three_nodes import Cluster
 
 POLICY_VIOLATION = 44
 

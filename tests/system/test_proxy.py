@@ -6,8 +6,8 @@ import socket
 import ssl
 import tempfile
 
-from harness import ROOT, Server
-from neighbours import HOST, certificate, curl, free_port, nginx
+from support.harness import ROOT, Server
+from support.neighbours import HOST, certificate, curl, free_port, nginx
 from test_tls import read_until
 
 

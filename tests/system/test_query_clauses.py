@@ -2,7 +2,7 @@
 import json
 from urllib.parse import quote
 
-from harness import Server, wait_live
+from support.harness import Server, wait_live
 from test_everyday_sql import COLUMNS, load, orders, same
 from test_export import Postgres
 

@@ -3,7 +3,7 @@ import json
 import re
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import Server, wait_for
+from support.harness import Server, wait_for
 from test_keys import Client, keys_variable
 
 COUNTING = "WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c) "

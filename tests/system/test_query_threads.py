@@ -2,7 +2,7 @@
 import json
 import random
 
-from harness import Server
+from support.harness import Server
 
 KEYS = ("k", "t", "k % 3, t", "lower(t)", "id / 7", "doc->>'m'", "date_part('minute', ts)", "r > 0")
 NUMBERS = ("r", "r * k", "r / (k + 1)", "id", "sqrt(abs(r))", "doc->>'x'")

@@ -3,7 +3,7 @@ import json
 import os
 import tempfile
 
-from harness import Server, free_ports
+from support.harness import Server, free_ports
 
 
 def codes(answer):

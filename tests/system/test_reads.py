@@ -1,7 +1,7 @@
 """Planners go by the tree and the binder, so spelling does not matter, and a word is a column only where it is one."""
 import json
 
-from harness import Server, wait_live
+from support.harness import Server, wait_live
 from test_alter import refusal
 
 

@@ -6,9 +6,9 @@ import json
 import socket
 import urllib.parse
 
-from harness import Server, wait_for
+from support.harness import Server, wait_for
+from support.three_nodes import PATIENCE, Cluster
 from test_tcp import connect, listeners
-from three_nodes import PATIENCE, Cluster
 
 COUNT = {"type": "object", "properties": {"n": {"type": "integer", "minimum": 0}}, "additionalProperties": False}
 

@@ -15,11 +15,11 @@ import tarfile
 import tempfile
 import time
 
-import harness
-from harness import Server, becomes_true, preloaded
-from targets import settings
+from support import harness
+from support.harness import Server, becomes_true, preloaded
+from support.targets import settings
+from support.three_nodes import Cluster
 from test_apply import matches_its_definitions
-from three_nodes import Cluster
 
 RELEASED = os.path.join(harness.ROOT, "tests", "system", "released", "efb9b14")
 WITH_CLUSTERS = os.path.join(harness.ROOT, "tests", "system", "released", "533dc04")

@@ -2,9 +2,10 @@
 import json
 import struct
 
-from harness import Server
-from kafka_port import KafkaServer, Wire
-from targets import Folder, PostgresTarget, becomes, settings
+from support.harness import Server
+from support.kafka_port import KafkaServer, Wire
+from support.targets import Folder, PostgresTarget, becomes, settings
+from support.three_nodes import Cluster
 from test_alter import refusal
 from test_apply import applies, apply, matches_its_definitions
 from test_connectors import state_of
@@ -13,7 +14,6 @@ from test_evolving import columns_of, doctor, send, settled, statement_of, warni
 from test_kafka_produce import batch, produce, varint
 from test_registry import register, registry
 from test_schemas import framed, string
-from three_nodes import Cluster
 
 TRIPS = """CREATE STREAM s (car TEXT, km INTEGER, email TEXT) PARTITIONS 1 MASK ('$.email' AS HASH);
            CREATE STREAM whole AS SELECT * FROM s WHERE km > 0;

@@ -1,8 +1,8 @@
 """Stored SQL does not read another column that takes the name or the position of a dropped one."""
 from typing import Any
 
-from harness import wait_for
-from sharded import Sharded
+from support.harness import wait_for
+from support.sharded import Sharded
 from test_stored_sql import LEAK, OWN, PIPELINE, QUERIES, Keyed, fill, read, run, token_for
 
 

@@ -3,15 +3,15 @@ import json
 import pathlib
 import random
 
-from harness import FORMAT, Server, wait_for, wait_live
-from sharded import Sharded
-from targets import Folder, PostgresTarget, becomes, settings
+from support.harness import FORMAT, Server, wait_for, wait_live
+from support.sharded import Sharded
+from support.targets import Folder, PostgresTarget, becomes, settings
+from support.three_nodes import PATIENCE
 from test_alter import refusal
 from test_evolving import columns_of, doctor, send, settled, warnings_of
 from test_keys import Client, keys_variable
 from test_live import Tail
 from test_postgres_port import PostgresServer, connect
-from three_nodes import PATIENCE
 
 HOUR = 3_600_000
 START = 1_700_000_000_000 // HOUR * HOUR

@@ -2,9 +2,9 @@
 import json
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import Server
+from support.harness import Server
+from support.three_nodes import Cluster
 from test_keys import Client, keys_variable
-from three_nodes import Cluster
 
 CREATE = "CREATE STREAM shop_log (n INTEGER, status INTEGER NOT NULL)"
 PATH = "/v1/streams/shop_log/dead-letters/resend"

@@ -1,11 +1,11 @@
 """Views with a KEEP of their own, which go on counting the windows that their source removes."""
 import random
 
-from harness import Server, wait_for
-from targets import Receiver, becomes, settings
+from support.harness import Server, wait_for
+from support.targets import Receiver, becomes, settings
+from support.three_nodes import Cluster
 from test_row_steps import send, warnings_of
 from test_row_views import START, create, refusal
-from three_nodes import Cluster
 
 MINUTE, HOUR = 60_000, 3_600_000
 EVENTS = ("CREATE STREAM s (g INTEGER, n INTEGER, d DATE, m DECIMAL(9, 2), ts TIMESTAMP, EVENT TIME ts DELAY 0) "

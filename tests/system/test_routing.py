@@ -11,18 +11,18 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from foreign import export_request, log_record
-from harness import wait_for
-from kafka_port import ALTER_CONFIGS, FIND_COORDINATOR, Wire, kafka_address, kcat, pack
-from sharded import Sharded
-from targets import Receiver, settings
+from support.foreign import export_request, log_record
+from support.harness import wait_for
+from support.kafka_port import ALTER_CONFIGS, FIND_COORDINATOR, Wire, kafka_address, kcat, pack
+from support.sharded import Sharded
+from support.targets import Receiver, settings
+from support.three_nodes import PATIENCE, Node
 from test_kafka_produce import batch, new_producer, produce
 from test_keys import Client, keys_variable
 from test_live import Tail, WebSocket
 from test_registry import avro, register
 from test_schemas import framed, string
 from test_tcp import listeners
-from three_nodes import PATIENCE, Node
 
 COLUMNS = "(id TEXT, n INTEGER, g TEXT, ts TIMESTAMP, EVENT TIME ts, DEDUP KEY (id) WITHIN 1d)"
 LEADER_NOT_AVAILABLE, NOT_LEADER, NOT_COORDINATOR = 5, 6, 16

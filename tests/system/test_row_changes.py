@@ -7,9 +7,9 @@ import os
 import random
 from typing import Any
 
-from harness import Server, wait_for, wait_live
-from sharded import Sharded
-from targets import settings
+from support.harness import Server, wait_for, wait_live
+from support.sharded import Sharded
+from support.targets import settings
 from test_export import Postgres
 from test_health import PAIRS, mirror_with_views, too_many_pairs, unhealthy, warnings
 from test_keys import Client, keys_variable

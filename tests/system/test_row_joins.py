@@ -2,12 +2,12 @@
 import json
 import re
 
-import generated_joins
-from harness import Server, wait_for
-from targets import Receiver, becomes, settings
+from support import generated_joins
+from support.harness import Server, wait_for
+from support.targets import Receiver, becomes, settings
+from support.three_nodes import Cluster
 from test_keys import Client, keys_variable
 from test_row_views import START, create, refusal, send
-from three_nodes import Cluster
 
 EVENTS = "CREATE STREAM s (k INTEGER, t TEXT, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1"
 # Forms that the generator does not make.

@@ -5,10 +5,10 @@ The generators of views (generated_joins.py, generated_steps.py) compare their r
 import datetime
 import json
 
-import generated_joins
 import test_row_joins
 import test_row_steps
-from harness import Server
+from support import generated_joins
+from support.harness import Server
 from test_row_views import create, refusal, send
 
 TABLES = ["CREATE TABLE invoices (id INTEGER PRIMARY KEY, currency TEXT, day DATE, at TIMESTAMP, amount INTEGER)",

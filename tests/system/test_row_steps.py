@@ -1,15 +1,15 @@
 """Window functions, UNION ALL, json_each and the clock in views, each against its own SELECT run as a query."""
 import json
 
-import generated_steps
 import test_row_joins
-from generated_steps import HOUR
-from harness import Server, wait_for, wait_live
-from targets import Receiver, becomes, settings
+from support import generated_steps
+from support.generated_steps import HOUR
+from support.harness import Server, wait_for, wait_live
+from support.targets import Receiver, becomes, settings
+from support.three_nodes import Cluster
 from test_keys import Client, keys_variable
 from test_live import Tail
 from test_row_views import create, refusal, send
-from three_nodes import Cluster
 
 # Forms that the generator does not make.
 SPELLINGS = {

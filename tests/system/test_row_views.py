@@ -2,11 +2,11 @@
 import json
 import random
 
-from harness import Server, wait_for, wait_live
-from targets import Receiver, becomes, settings
+from support.harness import Server, wait_for, wait_live
+from support.targets import Receiver, becomes, settings
+from support.three_nodes import Cluster
 from test_keys import Client, keys_variable
 from test_live import Tail
-from three_nodes import Cluster
 
 START = 1_711_497_600_000
 SOURCES = [

@@ -10,7 +10,8 @@ import shutil
 import tempfile
 import threading
 
-from harness import Server, becomes_true, children_of, counters, example_lines, is_running, preloaded, problem, send_all, truth, view_table, wait_for
+from support.harness import (Server, becomes_true, children_of, counters, example_lines, is_running, preloaded, problem,
+                             send_all, truth, view_table, wait_for)
 from test_sql import DEAF
 
 # Stops the server's apply thread where it looks at the disk's free space: it opens the FIFO that WEIR_TEST_GATE names,

@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 from typing import Any
 
-from harness import ROOT, Server, wait_for
+from support.harness import ROOT, Server, wait_for
 
 # MAX makes segments of 256 KiB.
 STREAM = "CREATE STREAM s (id TEXT, n INTEGER, DEDUP KEY (id) WITHIN 1d) PARTITIONS 1 RETAIN 7d MAX 2MiB"

@@ -2,8 +2,9 @@
 import json
 import struct
 
-from kafka_port import KafkaServer, Wire, kafka_address
-from targets import becomes
+from support.kafka_port import KafkaServer, Wire, kafka_address
+from support.targets import becomes
+from support.three_nodes import Cluster
 from test_alter import refusal
 from test_apply import matches_its_definitions
 from test_decimals import wait_for_column_files
@@ -12,7 +13,6 @@ from test_kafka_produce import batch, delete_records, new_producer, produce, ret
 from test_registry import json_schema, register, registry
 from test_renaming import field, publish, record
 from test_schemas import framed, send, string
-from three_nodes import Cluster
 
 COUNTS = "SELECT schema_id, cause, records FROM sys.undecoded ORDER BY 1, 2"
 

@@ -5,12 +5,12 @@ import os
 import struct
 import subprocess
 
-from harness import wait_for
-from kafka_port import PATIENCE, KafkaServer, Wire, kafka_address, kcat
-from neighbours import python_with
+from support.harness import wait_for
+from support.kafka_port import PATIENCE, KafkaServer, Wire, kafka_address, kcat
+from support.neighbours import python_with
+from support.three_nodes import Cluster
 from test_kafka_produce import batch, new_producer, produce, retried, varint
 from test_registry import COUNT, avro, json_schema, register, registry
-from three_nodes import Cluster
 
 TOPIC_EXISTS = 36
 

@@ -7,11 +7,11 @@ import os
 import subprocess
 import tempfile
 
-import harness
-from harness import wait_for
-from kafka_port import PATIENCE, SASL_AUTHENTICATE, SASL_HANDSHAKE, KafkaServer, Wire, kafka_address, kcat, pack
-from neighbours import program
-from sharded import Sharded
+from support import harness
+from support.harness import wait_for
+from support.kafka_port import PATIENCE, SASL_AUTHENTICATE, SASL_HANDSHAKE, KafkaServer, Wire, kafka_address, kcat, pack
+from support.neighbours import program
+from support.sharded import Sharded
 from test_kafka_groups import run_with_debian_python
 from test_logins import KEYS, add_key, bearer, key_command, rows
 from test_postgres_port import PostgresServer, connect, driver, port_in, state

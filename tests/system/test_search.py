@@ -6,11 +6,11 @@ import subprocess
 import tempfile
 from urllib.parse import quote
 
-import harness
-from harness import Server, wait_for
-from kafka_port import KafkaServer, Wire, kcat
+from support import harness
+from support.harness import Server, wait_for
+from support.kafka_port import KafkaServer, Wire, kcat
+from support.three_nodes import Cluster
 from test_schemas import avro, framed, register, send as send_values, string, varint
-from three_nodes import Cluster
 
 WORDS = ["web", "Webshop", "EU", "dead", "Köln", "a/b", "it's"]
 NUMBERS = [0, 7, 404, 450, 500, 1404]

@@ -4,9 +4,9 @@ import os
 import shutil
 import signal
 
-from harness import wait_live
-from kafka_port import KafkaServer
-from targets import becomes, settings, workers_of
+from support.harness import wait_live
+from support.kafka_port import KafkaServer
+from support.targets import becomes, settings, workers_of
 
 PIPELINE = """
 CREATE STREAM orders (id TEXT, shop TEXT, total DECIMAL(10, 2), ts TIMESTAMP, EVENT TIME ts DELAY 1h,

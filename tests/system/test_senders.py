@@ -5,10 +5,10 @@ import gzip
 import json
 import urllib.parse
 
-from foreign import START_NS, export_request, field, log_record, rsyslog
-from harness import Server, wait_for
+from support.foreign import START_NS, export_request, field, log_record, rsyslog
+from support.harness import Server, wait_for
+from support.three_nodes import Cluster
 from test_keys import keys_variable
-from three_nodes import Cluster
 
 START = "2023-11-14T22:13:20.000Z"
 PROTOBUF = {"Content-Type": "application/x-protobuf"}

@@ -4,7 +4,7 @@ import signal
 import socket
 import tempfile
 
-from harness import Server, wait_for
+from support.harness import Server, wait_for
 from test_tls import TlsServer
 
 

@@ -10,9 +10,9 @@ import urllib.parse
 from collections.abc import Iterator
 from typing import Any
 
-from harness import ROOT, Server, wait_for
-from kafka_port import Wire, kafka_address
-from sharded import Sharded
+from support.harness import ROOT, Server, wait_for
+from support.kafka_port import Wire, kafka_address
+from support.sharded import Sharded
 from test_health import PAIRS, too_many_pairs
 from test_postgres_port import connect, driver, port_in
 

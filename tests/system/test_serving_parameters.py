@@ -6,8 +6,8 @@ import tempfile
 import uuid
 from typing import Any
 
-from harness import Server, wait_for
-from sharded import Sharded
+from support.harness import Server, wait_for
+from support.sharded import Sharded
 from test_serving import (BOARD, ENDLESS, KEYS, OWN, ask, bearer, begin, mint, refusal, rows, running_for_tokens,
                           serving, sql, token)
 

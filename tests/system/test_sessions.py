@@ -3,9 +3,9 @@ import collections
 import random
 import statistics
 
-from computed_views import over_kills_and_when_built, send
-from harness import Server, wait_for
-from three_nodes import Cluster
+from support.computed_views import over_kills_and_when_built, send
+from support.harness import Server, wait_for
+from support.three_nodes import Cluster
 
 MINUTE = 60_000
 START = 1_711_497_600_000

@@ -10,10 +10,10 @@ import tempfile
 from collections.abc import Iterator
 from typing import Any
 
-import harness
-from harness import wait_for
-from sharded import Sharded
-from three_nodes import PATIENCE, Node
+from support import harness
+from support.harness import wait_for
+from support.sharded import Sharded
+from support.three_nodes import PATIENCE, Node
 
 # The file WEIR_TEST_HANG.kill says "N PID PART": the Nth sync of a path with that part kills PID (0: this process).
 KILL_SOURCE = r"""

@@ -1,5 +1,5 @@
 """An undeclared stream can keep its events for less than the day for which it remembers their ids."""
-from harness import Server, wait_for
+from support.harness import Server, wait_for
 
 
 def test_short_retain_of_an_undeclared_stream_keeps_the_ids():

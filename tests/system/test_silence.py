@@ -4,12 +4,12 @@ import json
 import subprocess
 import tempfile
 
-from archives import wait_for_state
-from harness import Server
-from kafka_port import KafkaServer
-from networks import Store
-from silence import CONNECTORS, RECOVERY_WITHIN, SilentRelay, outlives_silence, wait_for_each
-from targets import Receiver, Redis, becomes, settings
+from support.archives import wait_for_state
+from support.harness import Server
+from support.kafka_port import KafkaServer
+from support.networks import Store
+from support.silence import CONNECTORS, RECOVERY_WITHIN, SilentRelay, outlives_silence, wait_for_each
+from support.targets import Receiver, Redis, becomes, settings
 from test_mirrors import LogicalPostgres
 
 

@@ -1,6 +1,6 @@
 """A PostgreSQL sink with columns that PostgreSQL generates, and with values that need more than their text."""
-from harness import Server
-from targets import PostgresTarget, becomes, settings
+from support.harness import Server
+from support.targets import PostgresTarget, becomes, settings
 
 
 def refusals(server):

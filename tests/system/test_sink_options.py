@@ -14,11 +14,11 @@ import threading
 import time
 import urllib.parse
 
-import harness
-from harness import Server, forget_peak_memory, peak_memory, problem, wait_for
-from targets import (STREAM, Folder, PostgresTarget, Receiver, Redis, becomes, events, iceberg_table, settings,
-                     workers_of)
-from three_nodes import PATIENCE, Cluster
+from support import harness
+from support.harness import Server, forget_peak_memory, peak_memory, problem, wait_for
+from support.targets import (STREAM, Folder, PostgresTarget, Receiver, Redis, becomes, events, iceberg_table, settings,
+                             workers_of)
+from support.three_nodes import PATIENCE, Cluster
 
 ROWS = int(os.environ.get("VERIFY_ROWS", 300))
 ROWS_STREAM = "CREATE STREAM s (n INTEGER, t TEXT, price DECIMAL(9, 2), ok BOOLEAN, ts TIMESTAMP, EVENT TIME ts) " \

@@ -1,8 +1,8 @@
 """Copies, new types and dropped columns: each keeps the values, or says that it does not."""
 import json
 
-from harness import Server
-from targets import PostgresTarget, becomes, settings
+from support.harness import Server
+from support.targets import PostgresTarget, becomes, settings
 from test_apply import applies, apply, edited, matches_its_definitions, refuses
 from test_connectors import stops
 from test_evolving import send, settled, warnings_of

@@ -1,5 +1,5 @@
 """Sorts, groups and percentiles that are larger than a query's memory spill to disk, within a budget."""
-from harness import Server
+from support.harness import Server
 
 SORT = ("SELECT count(*), sum(n = value) FROM (SELECT value, row_number() OVER (ORDER BY printf('%01000d', value)) "
         "AS n FROM generate_series(1, {}))")

@@ -7,7 +7,7 @@ import sqlite3
 import threading
 from urllib.parse import quote
 
-from harness import Server, children_of, is_running, peak_memory, wait_for, wait_live
+from support.harness import Server, children_of, is_running, peak_memory, wait_for, wait_live
 
 ENDLESS = "WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c) SELECT count(*) FROM c"
 # One function call that looks up each of 300,000 members among as many: SQLite checks no deadline for minutes.

@@ -3,8 +3,8 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-import harness
 from sql_files import faults_on_ports
+from support import harness
 
 FOLDER = Path(harness.ROOT, "tests", "sql")
 

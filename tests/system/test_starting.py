@@ -6,8 +6,8 @@ import os
 import pathlib
 import signal
 
-from harness import wait_for
-from three_nodes import PATIENCE, Cluster, Node
+from support.harness import wait_for
+from support.three_nodes import PATIENCE, Cluster, Node
 
 
 def bearer(name: str) -> dict[str, str]:

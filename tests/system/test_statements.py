@@ -4,8 +4,8 @@ import json
 import random
 from typing import Any
 
-from harness import Server, wait_for, wait_live
-from targets import Folder, settings
+from support.harness import Server, wait_for, wait_live
+from support.targets import Folder, settings
 from test_alter import refusal
 from test_keys import Client, keys_variable
 from test_postgres_changes import notices_of

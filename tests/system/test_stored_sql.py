@@ -7,8 +7,8 @@ import random
 from typing import Any
 from unittest import mock
 
-from harness import Server, wait_for
-from sharded import Sharded
+from support.harness import Server, wait_for
+from support.sharded import Sharded
 from test_apply import apply
 
 LEAK = "SELECT page FROM visits WHERE site_id IN (SELECT site_id FROM sites WHERE owner = :owner)"

@@ -2,14 +2,12 @@
 import json
 import time
 
-import generated_ids
-import generated_joins
-import generated_streams
-from harness import Server, wait_for
+from support import generated_ids, generated_joins, generated_streams
+from support.harness import Server, wait_for
+from support.three_nodes import Cluster
 from test_apply import apply, matches_its_definitions
 from test_row_joins import check, follow_changes
 from test_row_views import START, create, refusal, send
-from three_nodes import Cluster
 
 DAY = 86_400_000
 SHOP = ["CREATE STREAM o (cust INTEGER, sku TEXT, amt DECIMAL(9, 2), ts TIMESTAMP, EVENT TIME ts)",

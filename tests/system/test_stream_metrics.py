@@ -1,9 +1,9 @@
 """Metrics by stream."""
 import re
 
-from harness import Server, wait_for
-from sharded import Sharded
-from three_nodes import PATIENCE, Cluster
+from support.harness import Server, wait_for
+from support.sharded import Sharded
+from support.three_nodes import PATIENCE, Cluster
 
 
 def test_stream_metrics_count_each_outcome_in_a_bounded_number_of_series() -> None:

@@ -3,11 +3,11 @@ import ipaddress
 import json
 import random
 
-from harness import Server, problem, wait_for
-from targets import Receiver, settings
+from support.harness import Server, problem, wait_for
+from support.targets import Receiver, settings
+from support.three_nodes import Cluster
 from test_keys import Client, keys_variable
 from test_live import Tail
-from three_nodes import Cluster
 
 START, DELAY, LATENESS = 1_711_497_600_000, 1000, 20_000
 STREAMS = [

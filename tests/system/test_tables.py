@@ -2,8 +2,8 @@
 import json
 import subprocess
 
-import harness
-from harness import Server, wait_live
+from support import harness
+from support.harness import Server, wait_live
 from test_delete import ANN, check_doctor, files_with, send, wait_until_done
 
 PEOPLE = "CREATE TABLE people (id INTEGER PRIMARY KEY, mail TEXT, n INTEGER)"

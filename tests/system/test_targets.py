@@ -4,9 +4,9 @@ import glob
 import json
 import random
 
-from harness import Server
-from kafka_port import KafkaServer, kcat
-from targets import Folder, PostgresTarget, Redis, becomes, events, settings
+from support.harness import Server
+from support.kafka_port import KafkaServer, kcat
+from support.targets import Folder, PostgresTarget, Redis, becomes, events, settings
 from test_kafka_produce import TOPIC, batch, produce, varint
 from test_registry import avro, register, registry
 

@@ -8,10 +8,10 @@ import subprocess
 import tempfile
 import threading
 
-from harness import Server, counters, wait_for
-from neighbours import HOST, certificate, curl, free_port, nginx, program, running
+from support.harness import Server, counters, wait_for
+from support.neighbours import HOST, certificate, curl, free_port, nginx, program, running
+from support.three_nodes import Cluster
 from test_tls import TlsServer
-from three_nodes import Cluster
 
 
 def listeners(*formats, tls=False):

@@ -12,8 +12,8 @@ import tempfile
 import termios
 import time
 
-import harness
-from harness import Server, wait_for
+from support import harness
+from support.harness import Server, wait_for
 
 
 class Terminal:

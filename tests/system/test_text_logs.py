@@ -1,7 +1,7 @@
 """Lines of text get their own time and level, through columns with MATCH."""
 import json
 
-from harness import Server, wait_for
+from support.harness import Server, wait_for
 
 # A line as each program writes it, its time in UTC, and its level.
 LAYOUTS = {

@@ -4,7 +4,7 @@ import json
 import re
 import threading
 
-from harness import Server, wait_for, wait_live
+from support.harness import Server, wait_for, wait_live
 
 MINUTES = "SELECT window_start, count(*) AS n FROM TUMBLE(s, 1m) GROUP BY window_start"
 

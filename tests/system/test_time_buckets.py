@@ -1,8 +1,8 @@
 """Buckets with an offset, an origin or a zone, in queries, in views and on the PostgreSQL port."""
 import json
 
-from harness import Server, wait_for
-from targets import PostgresTarget
+from support.harness import Server, wait_for
+from support.targets import PostgresTarget
 from test_evolving import settled
 from test_postgres_port import PostgresServer, connect
 

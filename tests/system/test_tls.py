@@ -10,8 +10,8 @@ import ssl
 import subprocess
 import tempfile
 
-from harness import Server, wait_for
-from neighbours import HOST, certificate, curl, program
+from support.harness import Server, wait_for
+from support.neighbours import HOST, certificate, curl, program
 
 
 class TlsServer(Server):

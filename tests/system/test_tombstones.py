@@ -1,8 +1,8 @@
 """Tombstones in declared streams, and CREATE TABLE ... FROM TOPIC."""
 import json
 
-from kafka_port import KafkaServer, kcat
-from targets import becomes
+from support.kafka_port import KafkaServer, kcat
+from support.targets import becomes
 from test_doctor import diagnosis
 from test_kafka_produce import NO_OFFSET, TOPIC, batch, produce
 

@@ -8,16 +8,16 @@ import json
 import struct
 import tempfile
 
-from harness import Server
-from kafka_port import LEAVE_GROUP, KafkaServer, Wire, kcat, pack
-from sharded import Sharded
-from targets import becomes, settings
+from support.harness import Server
+from support.kafka_port import LEAVE_GROUP, KafkaServer, Wire, kcat, pack
+from support.sharded import Sharded
+from support.targets import becomes, settings
+from support.three_nodes import Cluster
 from test_alerts import QUICK, Chat
 from test_kafka_faults import offset_of
 from test_kafka_produce import TOPIC, batch, create_partitions, delete_records, produce, varint
 from test_registry import avro, register, registry
 from test_view_columns import alter, planned
-from three_nodes import Cluster
 
 NO_LEADER, LOADING = 5, 14
 

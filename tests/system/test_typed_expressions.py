@@ -8,10 +8,10 @@ import os
 import random
 import re
 
-import harness
-from harness import Server, wait_live
+from support import harness
+from support.harness import Server, wait_live
+from support.typed_expressions import COLUMNS, EVENTS, PLACE, load_events, typed, uses_of
 from test_export import Postgres
-from typed_expressions import COLUMNS, EVENTS, PLACE, load_events, typed, uses_of
 
 WANTED = int(os.environ.get("WEIR_TEST_QUERIES", "200"))
 RELEASED_VALUES = os.path.join(harness.ROOT, "tests", "system", "released", "flow_values.jsonl")

@@ -2,7 +2,7 @@
 import json
 import urllib.parse
 
-from harness import Server, wait_for, wait_live
+from support.harness import Server, wait_for, wait_live
 
 EVENT = {"a": "2026-03-01T23:30:00Z", "b": "2026-03-05T23:30:00Z", "x": 10, "paid": True,
          "j": {"user": 42, "ok": True, "tags": ["a", "b"]}}

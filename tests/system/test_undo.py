@@ -7,14 +7,14 @@ import select
 import socket
 import subprocess
 
-from archives import Vault, acknowledged, stored_numbers, wait_for_state
-from harness import Server, wait_for, wait_live
-from kafka_port import KafkaServer, Wire, kafka_address
-from networks import Listener
-from sharded import Sharded
-from targets import becomes, settings
+from support.archives import Vault, acknowledged, stored_numbers, wait_for_state
+from support.harness import Server, wait_for, wait_live
+from support.kafka_port import KafkaServer, Wire, kafka_address
+from support.networks import Listener
+from support.sharded import Sharded
+from support.targets import becomes, settings
+from support.three_nodes import PATIENCE, Cluster, Load
 from test_kafka_produce import batch, delete_records, produce, retried
-from three_nodes import PATIENCE, Cluster, Load
 
 HOUR = 3_600_000
 START = 1_700_000_000_000 // HOUR * HOUR

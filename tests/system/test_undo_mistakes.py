@@ -6,16 +6,16 @@ import random
 import subprocess
 import threading
 
-from archives import Vault, wait_for_state
-from harness import Server, wait_for
-from kafka_port import Wire, kafka_address
-from networks import Listener
-from targets import becomes, settings
+from support.archives import Vault, wait_for_state
+from support.harness import Server, wait_for
+from support.kafka_port import Wire, kafka_address
+from support.networks import Listener
+from support.targets import becomes, settings
+from support.three_nodes import PATIENCE, Cluster
 from test_kafka_produce import batch, delete_records, produce, retried
 from test_keys import Client, keys_variable
 from test_postgres_port import PostgresServer, connect
 from test_undo import START, Gate, assert_sound, run, send
-from three_nodes import PATIENCE, Cluster
 
 WITH_KAFKA = {"WEIR_KAFKA_LISTEN": "127.0.0.1:0"}
 CUSTOMERS = ["CREATE TABLE customers (id INTEGER PRIMARY KEY)",

@@ -1,8 +1,8 @@
 """Jobs that people bring from PostgreSQL, TimescaleDB and ksqlDB. PostgreSQL gives the right value where it can."""
 import json
 
-from harness import Server, wait_for
-from targets import PostgresTarget, becomes
+from support.harness import Server, wait_for
+from support.targets import PostgresTarget, becomes
 from test_alter import refusal
 from test_evolving import doctor, send, settled, warnings_of
 from test_postgres_changes import notices_of

@@ -1,7 +1,7 @@
 """Values: times and numbers as people and programs write them, wherever the product reads them."""
 import json
 
-from harness import Server, wait_live
+from support.harness import Server, wait_live
 
 AT = "2025-03-05T08:15:00.000Z"
 # What stands in the event, and the time that it is. None: it is refused, as it may mean several.

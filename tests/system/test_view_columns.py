@@ -2,9 +2,10 @@
 import json
 import random
 
-from harness import Server, wait_for
-from sharded import Sharded
-from targets import Folder, PostgresTarget, becomes, settings
+from support.harness import Server, wait_for
+from support.sharded import Sharded
+from support.targets import Folder, PostgresTarget, becomes, settings
+from support.three_nodes import Cluster
 from test_alter import refusal
 from test_apply import applies, apply, definitions, edited, matches_its_definitions, refuses
 from test_evolving import columns_of, doctor, send, settled
@@ -12,7 +13,6 @@ from test_keys import Client, keys_variable
 from test_live import Tail
 from test_postgres_port import PostgresServer, connect
 from test_replacing import EVENTS, HOUR, START, TIMED_EVENTS, assert_follow, expire_all, replace
-from three_nodes import Cluster
 
 HOUR_NUMBER = f"(epoch_ms(window_start) - {START}) / {HOUR}"
 

@@ -1,5 +1,5 @@
 """Answers that must be the same in a view and in a query, and totals over windows that expire."""
-from harness import Server, wait_for
+from support.harness import Server, wait_for
 from test_row_views import START, create, refusal, send
 from test_stream_joins import DAY, rows, warnings_of
 

@@ -7,7 +7,7 @@ import random
 import time
 from fractions import Fraction
 
-from harness import Server, example_lines, wait_for, wait_live
+from support.harness import Server, example_lines, wait_for, wait_live
 
 
 def test_view_distinct_first_last_and_having_equal_a_recomputation():

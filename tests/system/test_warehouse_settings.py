@@ -4,10 +4,10 @@ import os
 import subprocess
 import tempfile
 
-import harness
-from harness import Server
-from networks import Store
-from targets import STREAM, becomes, settings
+from support import harness
+from support.harness import Server
+from support.networks import Store
+from support.targets import STREAM, becomes, settings
 
 
 def test_warehouse_settings_say_what_is_wrong():

@@ -4,9 +4,9 @@ import struct
 import subprocess
 import tempfile
 
-import harness
-from harness import Server, wait_for
-from kafka_port import KafkaServer, Wire
+from support import harness
+from support.harness import Server, wait_for
+from support.kafka_port import KafkaServer, Wire
 from test_registry import register
 from test_schemas import framed, send
 

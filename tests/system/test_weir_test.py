@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from xml.etree import ElementTree
 
-import harness
+from support import harness
 
 PIPELINE = """CREATE MATERIALIZED VIEW totals AS SELECT k, sum(n) AS n FROM s GROUP BY k;
 CREATE STREAM s (k TEXT, n INTEGER CHECK (n > 0));

@@ -1,5 +1,5 @@
 """A table without any decimals does not show whether 2.500 has a decimal point."""
-from harness import Server
+from support.harness import Server
 
 
 def test_whole_amounts_are_read_by_the_dates_and_the_currency():

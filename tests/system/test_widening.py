@@ -1,12 +1,12 @@
 """A wider type under flows and sinks."""
 import random
 
-from harness import Server
-from targets import Folder, PostgresTarget, becomes, settings
+from support.harness import Server
+from support.targets import Folder, PostgresTarget, becomes, settings
+from support.three_nodes import Cluster
 from test_alter import refusal
 from test_connectors import stops
 from test_evolving import doctor, send, settled, warnings_of
-from three_nodes import Cluster
 
 HOUR = 3_600_000
 START = 1_700_000_000_000 // HOUR * HOUR

@@ -1,7 +1,7 @@
 """A query gives the same rows whether a scan or SQLite computes its window functions."""
 import json
 
-from harness import Server
+from support.harness import Server
 
 LAG = "lag(id) OVER (PARTITION BY n ORDER BY id DESC)"
 RANKS = "SELECT id, row_number() OVER (ORDER BY n) AS a, row_number() OVER (ORDER BY t) AS b FROM {s}"

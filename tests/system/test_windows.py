@@ -3,10 +3,10 @@ import collections
 import datetime
 import random
 
-from computed_views import over_kills_and_when_built, send
-from harness import Server, problem, wait_for
+from support.computed_views import over_kills_and_when_built, send
+from support.harness import Server, problem, wait_for
+from support.three_nodes import Cluster
 from test_live import Tail
-from three_nodes import Cluster
 
 HOUR, DAY = 3_600_000, 86_400_000
 UTC = datetime.timezone.utc

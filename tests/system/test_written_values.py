@@ -1,8 +1,8 @@
 """Files whose amounts, durations, times and JSON are written as text."""
 import os
 
-import harness
-from harness import Server
+from support import harness
+from support.harness import Server
 
 
 def declare(server, stream, text, *options):

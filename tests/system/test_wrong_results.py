@@ -1,7 +1,7 @@
 """Readers of a flow that may have wrong values get a warning, and its health stays `current`."""
 import json
 
-from harness import Server, wait_for
+from support.harness import Server, wait_for
 
 
 def warnings_of(server, name):

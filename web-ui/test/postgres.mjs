@@ -2,6 +2,6 @@
 import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 
-const found = spawnSync("python3", [fileURLToPath(new URL("../../tests/system/neighbours.py", import.meta.url)), "postgres"], { encoding: "utf8" });
+const found = spawnSync("python3", ["-m", "support.neighbours", "postgres"], { cwd: fileURLToPath(new URL("../../tests/system", import.meta.url)), encoding: "utf8" });
 
 export const postgres = { programs: found.stdout.trim(), absence: found.status !== 0 && found.stderr.trim() };

@@ -3,7 +3,7 @@ import contextlib
 import json
 from typing import Any, Callable, Iterable, Iterator
 
-from harness import Server, wait_live
+from support.harness import Server, wait_live
 
 Events = list[dict[str, Any]]
 

@@ -5,7 +5,7 @@ once the source has seen a migration, a mirror that says `running` equals its ta
 """
 import itertools
 
-from targets import becomes
+from support.targets import becomes
 
 NUMBERS = ["int", "bigint", "numeric(12, 2)", "numeric(14, 4)", "numeric"]
 TYPES = [*NUMBERS, "text", "varchar(40)", "float8"]

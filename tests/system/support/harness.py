@@ -16,7 +16,7 @@ import tempfile
 import threading
 import time
 
-ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", "..", ".."))
 EVENTS = os.path.join(ROOT, "examples", "events.ndjson.gz")
 ACCESS_SQL = os.path.join(ROOT, "examples", "access.sql")
 WEIR = None

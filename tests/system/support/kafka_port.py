@@ -6,8 +6,8 @@ import subprocess
 from collections.abc import Iterable
 from typing import Any
 
-from harness import Server
-from neighbours import program
+from support.harness import Server
+from support.neighbours import program
 
 PATIENCE = 60  # seconds; only a test that fails waits this long
 FETCH, LIST_OFFSETS, METADATA, OFFSET_COMMIT, OFFSET_FETCH, FIND_COORDINATOR = 1, 2, 3, 8, 9, 10

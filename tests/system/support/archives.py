@@ -9,10 +9,10 @@ import tempfile
 from collections.abc import Iterator
 from typing import Any
 
-import harness
-from harness import Server, wait_for
-from targets import becomes, settings
-from three_nodes import PATIENCE, Cluster, Load, events
+from support import harness
+from support.harness import Server, wait_for
+from support.targets import becomes, settings
+from support.three_nodes import PATIENCE, Cluster, Load, events
 
 
 class Vault:

@@ -1,7 +1,7 @@
 """Makes views that join ids of mixed types from a seed, over undeclared streams and tables, and their inputs."""
 import random
 
-import generated_joins
+from support import generated_joins
 
 STREAMS = ("u", "w")  # undeclared
 SOURCES = ["CREATE TABLE numbered (id INTEGER PRIMARY KEY, k INTEGER, n INTEGER, t TEXT)",

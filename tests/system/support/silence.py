@@ -7,8 +7,8 @@ import threading
 from collections.abc import Callable
 from typing import Any
 
-from harness import Server, becomes_true
-from networks import Listener
+from support.harness import Server, becomes_true
+from support.networks import Listener
 
 LAG_WITHIN = 30  # seconds, as the manual promises
 RECOVERY_WITHIN = 150  # the longest deadline, and the longest pause between two attempts, with room to spare

@@ -13,8 +13,8 @@ import tempfile
 import threading
 import time
 
-import harness
-from harness import wait_for
+from support import harness
+from support.harness import wait_for
 
 PATIENCE = 60  # seconds; only a test that fails waits this long
 

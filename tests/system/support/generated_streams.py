@@ -1,7 +1,7 @@
 """Makes views that join streams and tables in any form from a seed, and events for those streams."""
 import random
 
-import generated_joins
+from support import generated_joins
 
 STREAMS = ("e", "f")
 SOURCES = [

@@ -7,7 +7,7 @@ import socket
 import struct
 import tempfile
 
-from neighbours import free_port, program, rsyslog_for_elasticsearch, running
+from support.neighbours import free_port, program, rsyslog_for_elasticsearch, running
 
 START_NS = 1_700_000_000_000_000_000
 

@@ -1,7 +1,7 @@
 """Real programs that run next to a server in tests, such as PostgreSQL and nginx, and certificates for them.
 
 Every test asks here whether such a neighbour is installed, and is skipped if it is not. For the page's tests,
-`neighbours.py postgres` prints the folder of PostgreSQL's programs, or fails with the reason.
+`python3 -m support.neighbours postgres` prints the folder of its programs, or fails with the reason.
 """
 import contextlib
 import glob
@@ -11,7 +11,7 @@ import socket
 import subprocess
 import sys
 
-from harness import Skip, wait_for
+from support.harness import Skip, wait_for
 
 HOST = "weir.example.com"
 

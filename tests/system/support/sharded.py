@@ -2,8 +2,8 @@
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from harness import wait_for
-from three_nodes import PATIENCE, Cluster, Node
+from support.harness import wait_for
+from support.three_nodes import PATIENCE, Cluster, Node
 
 
 class Sharded(Cluster):

@@ -16,15 +16,15 @@ import random
 import struct
 import threading
 
-from archives import Vault
-from harness import wait_for
-from kafka_port import Wire, kafka_address
-from targets import becomes
+from support.archives import Vault
+from support.harness import wait_for
+from support.kafka_port import Wire, kafka_address
+from support.targets import becomes
+from support.three_nodes import PATIENCE, Cluster
 from test_kafka_produce import batch, new_producer, produce, retried, varint
 from test_mirrors import LogicalPostgres
 from test_registry import avro, register
 from test_schemas import TOPIC_EXISTS, framed, string
-from three_nodes import PATIENCE, Cluster
 
 HOUR = 3_600_000
 DAY = 24 * HOUR

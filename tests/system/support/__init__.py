@@ -1,0 +1,1 @@
+"""What the system tests share with each other and with tests/interop, tests/bench and tests/packaging."""
