@@ -14,10 +14,9 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
 from support import harness  # noqa: E402
+from support.kafka import PRODUCE, batch, varint  # noqa: E402
 from support.kafka_port import KafkaServer, Wire, one_partition, pack  # noqa: E402
-from test_kafka_produce import PRODUCE, batch, varint  # noqa: E402
-from test_registry import avro, register  # noqa: E402
-from test_schemas import framed, string  # noqa: E402
+from support.registry import avro, framed, register, string  # noqa: E402
 
 BATCH, IN_FLIGHT, RUNS = 2000, 8, 3
 SCHEMA = avro(("event_id", "string"), ("seen_at", {"type": "long", "logicalType": "timestamp-millis"}),

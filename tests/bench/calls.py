@@ -13,9 +13,9 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
 from support import harness  # noqa: E402
+from support.calls import ANSWERED, LETTERS, PAYMENTS, SCORE, connection, doubled, payments, sink  # noqa: E402
 from support.harness import Server, wait_for  # noqa: E402
 from support.services import Request, Service  # noqa: E402
-from test_calls import ANSWERED, LETTERS, PAYMENTS, SCORE, connection, doubled, payments, sink  # noqa: E402
 
 CALLS_A_SECOND = 250
 chance = random.Random(1)

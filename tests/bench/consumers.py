@@ -19,8 +19,8 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
 from support import harness  # noqa: E402
+from support.kafka import PRODUCE, batch  # noqa: E402
 from support.kafka_port import CREATE_TOPICS, KafkaServer, Wire, kcat, one_partition, pack  # noqa: E402
-from test_kafka_produce import PRODUCE, batch  # noqa: E402
 
 RATE = 200
 PARTITIONS = 4

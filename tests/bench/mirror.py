@@ -19,9 +19,9 @@ import psycopg
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
 from support import harness  # noqa: E402
+from support.databases import LogicalPostgres  # noqa: E402
 from support.harness import Server, wait_for, wait_live  # noqa: E402
 from support.targets import settings  # noqa: E402
-from test_mirrors import LogicalPostgres  # noqa: E402
 
 COLUMNS = "(id bigint PRIMARY KEY, name text, path text, amount float8, ts timestamptz)"
 COMMITS_A_SECOND = 200

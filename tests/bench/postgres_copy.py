@@ -15,7 +15,7 @@ from collections.abc import Callable
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
 from support import harness  # noqa: E402
-from test_postgres_port import PostgresServer, connect  # noqa: E402
+from support.postgres import PostgresServer, connect  # noqa: E402
 
 ROWS, RUNS, MEMORY_MAX = 25_000, 3, 512 << 20
 STREAM = ("CREATE STREAM hits (id TEXT, seen_at TIMESTAMP, path TEXT, agent TEXT, status INTEGER, bytes INTEGER, "

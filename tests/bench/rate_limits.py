@@ -12,7 +12,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system"))
 from support import harness  # noqa: E402
-from test_activity import keys  # noqa: E402
+from support.named_keys import keys  # noqa: E402
 
 BATCH, SENDERS, ROUNDS = 100, 4, 3
 QUIET_PER_SECOND = 200

@@ -16,7 +16,7 @@ import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
 from support import harness  # noqa: E402
-from test_export import Postgres  # noqa: E402
+from support.databases import Postgres  # noqa: E402
 
 CLIENTS, ROWS_EACH, RATIO_MIN = 64, 10, 0.5
 SELECT = "SELECT page, views FROM pages WHERE site = :site ORDER BY page LIMIT 100"

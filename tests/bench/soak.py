@@ -32,11 +32,11 @@ sys.path[:0] = os.path.join(TESTS, "system"), os.path.join(TESTS, "interop")
 from connectors import Mongo  # noqa: E402
 from soak_load import KEY, OPS_KEY, PATIENCE, Load, becomes  # noqa: E402
 from support import harness  # noqa: E402
+from support.databases import LogicalPostgres  # noqa: E402
+from support.disks import flip  # noqa: E402
 from support.sharded import Sharded  # noqa: E402
 from support.targets import Receiver, Redis, settings  # noqa: E402
 from support.three_nodes import Node, reserve_port  # noqa: E402
-from test_damage import flip  # noqa: E402
-from test_mirrors import LogicalPostgres  # noqa: E402
 
 # The files of each kind, below a data directory. Only the first two kinds are flipped while the node runs.
 FILES = {"sealed segment": "shards/*/streams/*/p*/*.log*", "index": "shards/*/streams/*/p*/*.idx",

@@ -14,9 +14,9 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
 from support import harness  # noqa: E402
+from support.kafka import TOPIC  # noqa: E402
 from support.kafka_port import KafkaServer, kcat  # noqa: E402
 from support.targets import settings  # noqa: E402
-from test_kafka_produce import TOPIC  # noqa: E402
 
 
 def main(count):

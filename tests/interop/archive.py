@@ -18,8 +18,8 @@ from support.archives import (Vault, loses_only_the_last_uploads,  # noqa: E402
                               survives_a_drop_and_the_loss_of_all_disks, wait_for_alert, wait_for_state)
 from support.harness import Server, wait_for  # noqa: E402
 from support.networks import FlakyHttp  # noqa: E402
+from support.restores import go_on_without_a_gap  # noqa: E402
 from support.three_nodes import STREAM, events  # noqa: E402
-from test_after_restore import go_on_without_a_gap  # noqa: E402
 
 COUNT = "SELECT count(*) FROM s"
 

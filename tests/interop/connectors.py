@@ -24,17 +24,17 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(
 import run as runner  # noqa: E402
 from jars import java  # noqa: E402
 from support import harness  # noqa: E402
+from support.databases import LogicalPostgres  # noqa: E402
 from support.harness import Server, Skip, free_ports  # noqa: E402
+from support.kafka import batch, produce  # noqa: E402
 from support.kafka_port import KafkaServer  # noqa: E402
 from support.neighbours import program  # noqa: E402
 from support.networks import FlakyHttp, FlakyTcp  # noqa: E402
 from support.silence import SilentRelay, outlives_silence  # noqa: E402
+from support.sinks import (ROWS, ROWS_STREAM, has_written, iceberg_summaries, measured_verify, send_rows,  # noqa: E402
+                           send_scattered_days, three_differences, verify)
 from support.targets import (REFUSED, STREAM, Folder, Program, Redis, Target, becomes, events, settings,  # noqa: E402
                              survives_faults)
-from test_kafka_produce import batch, produce  # noqa: E402
-from test_mirrors import LogicalPostgres  # noqa: E402
-from test_sink_options import (ROWS, ROWS_STREAM, has_written, iceberg_summaries, measured_verify,  # noqa: E402
-                               send_rows, send_scattered_days, three_differences, verify)
 
 
 def module(name):

@@ -25,7 +25,7 @@ sys.path.insert(0, str(ROOT / "tests" / "system"))
 import run as runner  # noqa: E402
 from support import harness  # noqa: E402
 from support.harness import Skip, wait_for  # noqa: E402
-from test_manual import MANUAL, blocks  # noqa: E402
+from support.manual import MANUAL, blocks  # noqa: E402
 
 CHART = ROOT / "packaging/helm/weir"
 KEY, HEALTH_KEY, SECRET = "key-of-an-admin", "key-of-a-reader", "5" * 64

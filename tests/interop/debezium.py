@@ -18,11 +18,12 @@ from connectors import java
 
 import run as runner
 from support import harness
+from support.databases import LogicalPostgres
 from support.harness import free_ports, wait_for
 from support.kafka_port import KafkaServer
+from support.mirrors import CHANGES
 from support.neighbours import program
 from support.targets import becomes
-from test_mirrors import CHANGES, LogicalPostgres
 
 WORKER = """
 bootstrap.servers={brokers}

@@ -19,10 +19,9 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(
 import run as runner  # noqa: E402
 from connectors import S3, duckdb_with_iceberg, module  # noqa: E402
 from support import harness  # noqa: E402
+from support.sinks import has_written, respects_its_table, sink_says, verify  # noqa: E402
 from support.targets import STREAM, Folder, becomes, events, settings  # noqa: E402
 from support.three_nodes import reserve_port  # noqa: E402
-from test_existing_tables import respects_its_table, sink_says  # noqa: E402
-from test_sink_options import has_written, verify  # noqa: E402
 from warehouse_servers import CatalogFront, ClickHouse, IcebergCatalog  # noqa: E402
 from warehouses import run, serving  # noqa: E402
 

@@ -19,12 +19,12 @@ import run as runner  # noqa: E402
 from connectors import Kafka, module  # noqa: E402
 from support import harness  # noqa: E402
 from support.harness import Server, wait_for  # noqa: E402
+from support.kafka import varint  # noqa: E402
 from support.kafka_port import KafkaServer, kafka_address  # noqa: E402
+from support.registry import avro, register  # noqa: E402
 from support.targets import becomes, settings  # noqa: E402
 from support.three_nodes import Cluster  # noqa: E402
-from test_kafka_produce import varint  # noqa: E402
-from test_registry import avro, register  # noqa: E402
-from test_topic_mirrors import definition, records, refusal, shows, verified, warnings  # noqa: E402
+from support.topic_mirrors import definition, records, refusal, shows, verified, warnings  # noqa: E402
 
 PATIENCE = 120
 PAYMENTS, STOCK, ORDERS = "shop.payments", "shop.stock", "shop.orders"

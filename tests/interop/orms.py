@@ -20,8 +20,8 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(
 from connectors import module  # noqa: E402
 from run import run_all  # noqa: E402
 from support import harness  # noqa: E402
-from test_export import Postgres  # noqa: E402
-from test_postgres_port import PostgresServer  # noqa: E402
+from support.databases import Postgres  # noqa: E402
+from support.postgres import PostgresServer  # noqa: E402
 
 AT = datetime.datetime(2026, 3, 29, 0, 30, 0, 123000, datetime.timezone.utc)
 

@@ -28,8 +28,8 @@ from run import run_all  # noqa: E402
 from support import harness  # noqa: E402
 from support.kafka_port import kafka_address  # noqa: E402
 from support.neighbours import program  # noqa: E402
+from support.postgres import PostgresServer  # noqa: E402
 from support.targets import becomes  # noqa: E402
-from test_postgres_port import PostgresServer  # noqa: E402
 
 AT = datetime.datetime(2026, 3, 29, 0, 30, 0, 123000, datetime.timezone.utc)
 ROW = {"id": 1, "name": "Zoë's \\ \"x\"", "price": 0.1, "paid": True, "at": AT}

@@ -34,10 +34,10 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(
 from same_everywhere_cases import CHANGES, SINKS, TABLES, cover  # noqa: E402
 from same_everywhere_trial import Refused, Trial, loads, until  # noqa: E402
 from support import harness  # noqa: E402
+from support.databases import Postgres  # noqa: E402
 from support.kafka_port import kafka_address  # noqa: E402
+from support.postgres import port_in  # noqa: E402
 from support.targets import settings  # noqa: E402
-from test_export import Postgres  # noqa: E402
-from test_postgres_port import port_in  # noqa: E402
 from warehouse_servers import ClickHouse, IcebergCatalog  # noqa: E402
 
 SERVERS_AT_ONCE = 4

@@ -26,12 +26,12 @@ from google.protobuf import descriptor_pb2, descriptor_pool, message, message_fa
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
 from support import harness  # noqa: E402
+from support.evolving import warnings_of  # noqa: E402
+from support.kafka import batch, produce  # noqa: E402
 from support.kafka_port import KafkaServer, Wire  # noqa: E402
+from support.registry import framed, register, registry  # noqa: E402
+from support.statements import settled  # noqa: E402
 from support.targets import becomes  # noqa: E402
-from test_evolving import settled, warnings_of  # noqa: E402
-from test_kafka_produce import batch, produce  # noqa: E402
-from test_registry import register, registry  # noqa: E402
-from test_schemas import framed  # noqa: E402
 
 UNREADABLE = object()
 RECORDS = 4  # of each version

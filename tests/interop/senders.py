@@ -21,9 +21,9 @@ import urllib.request
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system"))
 from run import run_all  # noqa: E402
 from support import foreign, harness  # noqa: E402
+from support.keys import keys_variable  # noqa: E402
 from support.neighbours import free_port, running  # noqa: E402
 from support.three_nodes import Cluster  # noqa: E402
-from test_keys import keys_variable  # noqa: E402
 
 KEY = "till"  # it can only send
 CHUNK, AHEAD_MAX = 1000, 5000

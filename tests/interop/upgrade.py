@@ -20,12 +20,13 @@ sys.path.insert(0, str(ROOT / "tests" / "system"))
 from run import run_all  # noqa: E402
 from support import harness  # noqa: E402
 from support.archives import Vault, wait_for_state  # noqa: E402
+from support.databases import LogicalPostgres  # noqa: E402
 from support.harness import FORMAT, Server, wait_for  # noqa: E402
+from support.mirrors import CHANGES, Case  # noqa: E402
+from support.postgres import FLAG, connect, port_in, state  # noqa: E402
 from support.sharded import Sharded  # noqa: E402
 from support.targets import settings  # noqa: E402
 from support.three_nodes import PATIENCE, Cluster, Load, Node  # noqa: E402
-from test_mirrors import CHANGES, Case, LogicalPostgres  # noqa: E402
-from test_postgres_port import FLAG, connect, port_in, state  # noqa: E402
 
 RELEASE = "44fb55eb"
 HOLD = "WEIR_STORAGE_HOLD_FORMAT"

@@ -24,11 +24,10 @@ from connectors import duckdb_with_iceberg, module  # noqa: E402
 from support import harness  # noqa: E402
 from support.harness import Server, wait_for  # noqa: E402
 from support.networks import FlakyHttp, FlakyTcp, Store, forward  # noqa: E402
+from support.restores import go_on_without_a_gap  # noqa: E402
 from support.silence import SilentRelay, outlives_silence  # noqa: E402
+from support.sinks import has_written, sink_says, three_differences, verify  # noqa: E402
 from support.targets import REFUSED, STREAM, VIEW, becomes, events, settings, survives_faults  # noqa: E402
-from test_after_restore import go_on_without_a_gap  # noqa: E402
-from test_existing_tables import sink_says  # noqa: E402
-from test_sink_options import has_written, three_differences, verify  # noqa: E402
 from warehouse_servers import CatalogFront, ClickHouse, IcebergCatalog, failing  # noqa: E402
 
 EVENTS_TABLE = f"""CREATE TABLE events (n Int32, ts DateTime, CONSTRAINT lucky CHECK n != {REFUSED}) ENGINE = MergeTree

@@ -23,7 +23,7 @@ sys.path.insert(0, os.path.join(ROOT, "tests", "system"))
 import run as runner  # noqa: E402
 from support import harness, neighbours, targets, three_nodes  # noqa: E402
 from support.harness import Skip, wait_for  # noqa: E402
-from test_manual import MANUAL, README, blocks, pages  # noqa: E402
+from support.manual import MANUAL, README, blocks, pages  # noqa: E402
 
 INSTALL = os.path.join(MANUAL, "install.md")
 PACKAGES = None

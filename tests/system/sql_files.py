@@ -18,8 +18,8 @@ from pathlib import Path
 from typing import Any
 
 from support import harness
-from test_export import Postgres
-from test_postgres_port import PostgresServer, connect, driver
+from support.databases import Postgres
+from support.postgres import PostgresServer, connect, driver
 
 MARKS = {"": {"http"}, "standard": {"http", "port", "postgres"}, "standard, port only": {"port", "postgres"},
          "port only": {"port"}}

@@ -1,6 +1,5 @@
 """Rate limits on each door, sys.usage and sys.audit."""
 import contextlib
-import hashlib
 import json
 import os
 import signal
@@ -9,34 +8,17 @@ import tempfile
 import time
 import urllib.parse
 from pathlib import Path
-from typing import Any
 
 from support.foreign import rsyslog
 from support.harness import FORMAT, Server, wait_for
+from support.kafka import PRODUCE, batch
 from support.kafka_port import KafkaServer, Wire, one_partition, pack
+from support.keys import Client
+from support.named_keys import digest, keys, post
+from support.tcp import connect, events, port_of
 from support.three_nodes import PATIENCE, Cluster
-from test_kafka_produce import PRODUCE, batch
-from test_keys import Client
-from test_tcp import connect, events, port_of
 
 USAGE = "SELECT key, sum(events), sum(bytes), sum(queries), sum(throttled) FROM sys.usage GROUP BY key ORDER BY key"
-
-
-def digest(name: str) -> str:
-    return hashlib.sha256(name.encode()).hexdigest()
-
-
-def keys(**others: str) -> dict[str, str]:
-    """The admin `ops`, and keys such as bi="reader:shop_*". The secret of a key is its name."""
-    entries = []
-    for name, rights in {"ops": "admin", **others}.items():
-        role, colon, rest = rights.partition(":")
-        entries.append(f"{name}:{role}:{digest(name)}{colon}{rest}")
-    return {"WEIR_AUTH_KEYS": ",".join(entries)}
-
-
-def post(server: Server, key: str, path: str, body: bytes, kind: str = "application/x-ndjson") -> Any:
-    return server.request("POST", path, body, {"Authorization": f"Bearer {key}", "Content-Type": kind})
 
 
 def restart(server: Server) -> None:

@@ -9,13 +9,14 @@ import urllib.parse
 import urllib.request
 from pathlib import Path
 
+from support.alerts import QUICK
 from support.foreign import START_NS, field, label_fields, loki_stream, prometheus, series, snappy
 from support.harness import Server, counters, peak_memory, wait_for
+from support.keys import keys_variable
+from support.listeners import Chat
+from support.senders import ADMIN, JSON, PROTOBUF, START, query
 from support.three_nodes import Cluster
-from test_alerts import QUICK, Chat
-from test_keys import keys_variable
-from test_routing import three_shards
-from test_senders import ADMIN, JSON, PROTOBUF, START, query
+from support.three_shards import three_shards
 
 WRITE, PUSH = "/api/v1/write", "/loki/api/v1/push"
 SNAPPY = {**PROTOBUF, "Content-Encoding": "snappy"}

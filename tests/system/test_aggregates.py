@@ -3,8 +3,8 @@ import json
 import math
 import random
 
+from support.decimals import PATIENCE, wait_for_column_files
 from support.harness import Server, wait_for, wait_live
-from test_decimals import PATIENCE, wait_for_column_files
 
 GROUPS, EVENTS, FILLERS = 6, 90, 6000
 STREAM = ("CREATE STREAM s (id INTEGER, g INTEGER, n INTEGER, r REAL, d DECIMAL(12, 2), t TEXT, j JSON, ok BOOLEAN, "

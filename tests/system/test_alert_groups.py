@@ -1,24 +1,10 @@
 """Alerts whose queries have groups, with and without EACH, and the share of a limit that a flow uses."""
 import json
-from typing import Any
 
+from support.alerts import DOWN, QUICK, change, hears, wait_for_checks
 from support.harness import Server, problem, wait_for
+from support.listeners import Chat
 from support.three_nodes import PATIENCE, Cluster
-from test_alerts import QUICK, Chat, wait_for_checks
-
-DOWN = "SELECT host, sum(n) AS n FROM h GROUP BY host HAVING sum(n) > 0"
-
-
-def change(server: Server, n: int, *hosts: str) -> None:
-    """With n = 1 these hosts fail, and with -1 they return."""
-    body = "".join(json.dumps({"host": host, "n": n}) + "\n" for host in hosts)
-    wait_for(lambda: server.post("h", body)[0] == 200, "a write", PATIENCE)
-
-
-def hears(chat: Chat, host: str, *states: str) -> Any:
-    wait_for(lambda: len(chat.states("down", host)) >= len(states), f"{host}: {states}", PATIENCE)
-    assert chat.states("down", host) == list(states)
-    return chat.told("down", host)[-1]
 
 
 def warnings(server: Server, statement: str) -> str:

@@ -1,10 +1,10 @@
 """Alerts stay truthful when their rows are not current, and when their receiver changes."""
+from support.alerts import DOWN, change, hears, wait_for_checks
+from support.databases import LogicalPostgres
 from support.harness import Server
+from support.health import mirror_with_views, stop_mirror
+from support.listeners import Chat
 from support.targets import becomes
-from test_alert_groups import DOWN, change, hears
-from test_alerts import Chat, wait_for_checks
-from test_health import mirror_with_views, stop_mirror
-from test_mirrors import LogicalPostgres
 
 
 def test_alert_trust_names_incomplete_and_stopped_rows() -> None:

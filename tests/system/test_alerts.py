@@ -6,19 +6,17 @@ import http.client
 import json
 import os
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from typing import Any
 
+from support.alerts import LEVELS, QUICK, alert_row, create_levels, send, wait_for_checks
 from support.harness import Server, becomes_true, preloaded, problem, wait_for
 from support.kafka_port import KafkaServer, Wire
+from support.listeners import Chat
 from support.neighbours import certificate
 from support.sharded import Sharded
-from support.targets import Receiver, settings
 from support.three_nodes import FAULTS_SOURCE, PATIENCE, Cluster
-from test_tls import TlsServer
-
-QUICK = {"WEIR_ALERTS_TO": "ops", "WEIR_ALERTS_EVERY": "50ms"}
-LEVELS = "CREATE MATERIALIZED VIEW {}_level AS SELECT id, sum(n) AS n FROM {} GROUP BY id"
+from support.tls import TlsServer
 
 # While the file WEIR_TEST_FULL exists, 200 MiB are free. While WEIR_TEST_STUCK exists, writes to view.db wait.
 DISK_SOURCE = r"""
@@ -43,74 +41,6 @@ ssize_t pwrite64(int fd, const void* bytes, size_t size, off64_t at) {
     return syscall(SYS_pwrite64, fd, bytes, size, at);
 }
 """
-
-
-class Chat(Receiver):
-    """Checks signatures, and answers `status`. It also lists the messages that it did not accept."""
-    status = 204
-
-    def status_of(self, headers: Any, body: bytes) -> int:
-        status = self.status
-        assert super().status_of(headers, body) == 204, "a wrong signature"
-        return status
-
-    def env(self, **more: str) -> dict[str, str]:
-        return {**settings(self.folder, ops=self.url, **more)}
-
-    def attempts(self, alert: str) -> list[Any]:
-        bodies = [(headers["webhook-id"], json.loads(body)) for headers, body in list(self.messages)]
-        assert all(sent_as == body["id"] for sent_as, body in bodies)
-        return [body for _, body in bodies if body["alert"] == alert]
-
-    def told(self, alert: str, about: str | None = None) -> list[Any]:
-        """Without retries."""
-        by_id: dict[str, Any] = {}
-        for body in self.attempts(alert):
-            assert by_id.setdefault(body["id"], body) == body, "one id, two bodies"
-        return [body for body in by_id.values() if body["object"] == about]
-
-    def states(self, alert: str, about: str | None = None) -> list[str]:
-        return [body["state"] for body in self.told(alert, about)]
-
-    def hears(self, alert: str, *states: str) -> Any:
-        wait_for(lambda: len(self.told(alert)) >= len(states), f"{alert}: {states}", PATIENCE)
-        assert self.states(alert) == list(states)
-        return self.told(alert)[-1]
-
-    def fires(self, alert: str, about: str, next_step: str, cause: Callable[[], Any] = lambda: None) -> None:
-        """Repeats `cause` until then."""
-        def has_fired() -> bool:
-            cause()
-            return becomes_true(lambda: bool(self.told(alert, about)), 0.1)
-        wait_for(has_fired, f"{alert} fires for {about}", PATIENCE)
-        first = self.told(alert, about)[0]
-        assert first["state"] == "firing" and about in first["text"] and next_step in first["text"], first
-
-    def resolves(self, alert: str, about: str, cure: Callable[[], Any] = lambda: None) -> None:
-        def has_resolved() -> bool:
-            cure()
-            return becomes_true(lambda: self.states(alert, about)[-1] == "resolved", 0.1)
-        wait_for(has_resolved, f"{alert} resolves for {about}", PATIENCE)
-
-
-def alert_row(server: Server, name: str, columns: str = "state") -> Any:
-    return server.sql(f"SELECT {columns} FROM sys.alerts WHERE name = '{name}'")[0]
-
-
-def create_levels(server: Server, stream: str = "s") -> None:
-    server.sql(f"CREATE STREAM {stream} (id TEXT, n INTEGER)")
-    server.sql(LEVELS.format(stream, stream))
-
-
-def send(server: Server, stream: str = "s", count: int = 1, **event: Any) -> None:
-    assert server.post(stream, (json.dumps(event) + "\n") * count)[0] in (200, 400)
-
-
-def wait_for_checks(server: Server, count: int) -> None:
-    def checks() -> float:
-        return float(server.metric('weir_alert_checks_total{result="ok"}'))
-    enough = checks() + count
-    wait_for(lambda: checks() >= enough, "more checks", PATIENCE)
 
 
 @contextlib.contextmanager

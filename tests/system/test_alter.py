@@ -3,49 +3,19 @@ import contextlib
 import datetime
 import json
 import tempfile
-import threading
-from collections.abc import Iterator
 from typing import Any
 
+from support.connectors import stops
 from support.harness import Server, wait_for, wait_live
+from support.kafka import TOPIC, batch, new_producer, produce
 from support.kafka_port import DELETE_GROUPS, KafkaServer, Wire, pack
+from support.keys import Client, keys_variable
+from support.postgres import PostgresServer, connect, state
+from support.scans import files, send
 from support.sharded import Sharded
+from support.statements import refusal, sender
 from support.targets import Folder, PostgresTarget, becomes, settings
 from support.three_nodes import PATIENCE, Cluster
-from test_connectors import stops
-from test_kafka_produce import TOPIC, batch, new_producer, produce
-from test_keys import Client, keys_variable
-from test_postgres_port import PostgresServer, connect, state
-from test_scans import files, send
-
-
-def refusal(server: Any, statement: str, status: int = 409) -> str:
-    answer = server.sql_answer(statement)
-    assert answer[0] == status, (statement, answer)
-    return str(json.loads(answer[2])["detail"])
-
-
-@contextlib.contextmanager
-def sender(server: Any, stream: str) -> Iterator[list[int]]:
-    """Sends events with the ids s0, s1 ... before, during and after the block. None may be refused."""
-    statuses: list[int] = []
-    stop = threading.Event()
-
-    def run() -> None:
-        while not stop.is_set():
-            status, answer = server.post(stream, json.dumps({"id": f"s{len(statuses)}", "amount": 1}))
-            statuses.append(status if answer.get("accepted") == 1 else -status)
-    thread = threading.Thread(target=run)
-    thread.start()
-    try:
-        wait_for(lambda: statuses, "the first event", PATIENCE)
-        yield statuses
-        sent = len(statuses)
-        wait_for(lambda: len(statuses) > sent + 1, "more events", PATIENCE)
-    finally:
-        stop.set()
-        thread.join()
-    assert set(statuses) == {200}, statuses
 
 
 def test_alter_a_wrong_type_takes_one_statement_and_one_resend() -> None:
@@ -290,11 +260,11 @@ def test_alter_and_drop_count_on_every_node_once_they_are_answered() -> None:
             assert "accepted" in answer, answer
             return int(answer["accepted"])
 
-        for changer, sender in [(leader, one), (one, leader), (one, other)] * 8:
+        for changer, receiver in [(leader, one), (one, leader), (one, other)] * 8:
             changer.sql("CREATE STREAM s (n INTEGER)")
-            assert accepted(sender, {"n": 0.5}) == 0
+            assert accepted(receiver, {"n": 0.5}) == 0
             changer.sql("ALTER STREAM s ALTER n TYPE REAL")
-            assert accepted(sender, {"n": 0.5}) == 1
+            assert accepted(receiver, {"n": 0.5}) == 1
             changer.sql("DROP STREAM s")
         with other.suspended():
             leader.sql("CREATE STREAM s (n INTEGER)")

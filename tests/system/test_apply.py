@@ -5,10 +5,11 @@ import os
 import re
 import tempfile
 
+from support.applying import applies, apply, definitions, edited, in_lower_case, matches_its_definitions, refuses
+from support.databases import LogicalPostgres
 from support.harness import ROOT, Server, free_ports, wait_for
 from support.sharded import Sharded
 from support.targets import settings
-from test_mirrors import LogicalPostgres
 
 # Readers come before what they read, so that the order is the plan's work.
 SHOP = """
@@ -24,56 +25,6 @@ CREATE STREAM orders (
   EVENT TIME ts DELAY 1m, DEDUP KEY (id) WITHIN 1d
 ) RETAIN 30d MASK ('$.card' AS HASH);
 """
-
-
-def apply(server, script, *words):
-    """Returns the exit code, the steps that are not `unchanged` or `unlisted`, and all steps."""
-    ran = server.cli("apply", "-", "-o", "json", *words, input=script.encode())
-    assert ran.returncode in (0, 6, 7) and b'"steps"' in ran.stdout, ran
-    steps = json.loads(ran.stdout)["steps"]
-    return ran.returncode, [step for step in steps if step["action"] not in ("unchanged", "unlisted")], steps
-
-
-def applies(server, script, *words):
-    code, changes, _ = apply(server, script, *words)
-    assert code == 0, [step for step in changes if step["action"] == "refused"] or changes
-    return [step["statement"] if step["statement"].startswith(("ALTER", "DROP")) else f"{step['action']} {step['name']}"
-            for step in changes]
-
-
-def definitions(server, *words):
-    ran = server.cli("definitions", *words)
-    assert ran.returncode == 0, ran
-    return ran.stdout.decode()
-
-
-def refuses(server, script, name, why, *words):
-    before = definitions(server)
-    code, changes, _ = apply(server, script, *words)
-    notes = [step["notes"][0] for step in changes if step["action"] == "refused" and step["name"] == name]
-    assert code == 6 and len(notes) == 1 and why in notes[0], (code, changes)
-    assert definitions(server) == before
-
-
-def in_lower_case(script):
-    """For scripts that write only keywords and types in capitals."""
-    return re.sub(r"""'[^']*'|"[^"]*"|\b([A-Z][A-Z_]+)\b""", lambda word: (word[1] or "").lower() or word[0], script)
-
-
-def matches_its_definitions(server):
-    script = definitions(server)
-    code, changes, steps = apply(server, script)
-    assert code == 0 and steps and {step["action"] for step in steps} == {"unchanged"}, (changes, script)
-    assert apply(server, in_lower_case(script), "--dry-run")[:2] == (0, []), script
-    assert not any(word in script for word in ("SEMANTICS", "PRINTED", " EXACT", " NUMBER ", "REVISION")), script
-    return script
-
-
-def edited(script, *pairs):
-    for old, new in zip(pairs[::2], pairs[1::2]):
-        assert old in script, old
-        script = script.replace(old, new)
-    return script
 
 
 def open_shop(server):

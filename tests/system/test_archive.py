@@ -9,49 +9,20 @@ import socket
 import subprocess
 
 from support import harness
+from support.archived_streams import COUNT, DAY, ahead, begin, refused_start, send
 from support.archives import (Vault, index_of, loses_only_the_last_uploads, stored_numbers,
                               survives_a_drop_and_the_loss_of_all_disks, wait_for_alert, wait_for_state)
+from support.databases import LogicalPostgres
+from support.deletions import files_with, wait_slowly
+from support.disks import fill, flip, segments, small_disk, wait_until_full
 from support.harness import Server, problem, wait_for
+from support.kafka import batch, produce
 from support.kafka_port import KafkaServer, Wire
+from support.logins import KEYS, add_key, bearer, key_command, log_in, rows, status_for
+from support.postgres import PostgresServer, connect, driver
 from support.sharded import Sharded
 from support.targets import Receiver, becomes, settings, workers_of
-from support.three_nodes import FAULTS_SOURCE, PATIENCE, STREAM, VIEW, Cluster, events, reserve_port
-from test_damage import flip, segments
-from test_delete import files_with
-from test_erased import wait_slowly
-from test_kafka_produce import batch, produce
-from test_logins import KEYS, add_key, bearer, key_command, log_in, rows, status_for
-from test_main_job import fill, small_disk, wait_until_full
-from test_mirrors import LogicalPostgres
-from test_postgres_port import PostgresServer, connect, driver
-
-COUNT = "SELECT count(*) FROM s"
-DAY = 86_400
-
-
-def begin(vault, server, count=10):
-    """The stream s and its view get into the log after the first base."""
-    wait_for_state(server, "running")
-    server.sql(STREAM)
-    server.sql(VIEW.format("v"))
-    send(server, range(count))
-    vault.wait_for(server)
-
-
-def send(server, numbers, compressible=True):
-    status, answer = server.post("s", events(numbers, compressible))
-    assert (status, answer.get("accepted")) == (200, len(numbers)), answer
-
-
-def ahead(vault, days):
-    return {"LD_PRELOAD": harness.preloaded(vault.folder, FAULTS_SOURCE), "WEIR_TEST_SECONDS_AHEAD": str(days * DAY)}
-
-
-def refused_start(data, env=None):
-    done = subprocess.run([harness.WEIR, "serve", "--data", data + "/d", "--http", "127.0.0.1:0"], text=True,
-                          capture_output=True, timeout=PATIENCE, env=dict(os.environ, **(env or {})))
-    assert done.returncode != 0, done
-    return done.stderr
+from support.three_nodes import PATIENCE, STREAM, VIEW, Cluster, events, reserve_port
 
 
 def test_archive_survives_a_killed_leader_a_drop_and_wiped_disks():

@@ -3,12 +3,12 @@ import datetime
 import os
 import re
 
+from support.archived_streams import COUNT, ahead, begin, send
 from support.archives import Vault, index_of
+from support.disks import flip
 from support.harness import Server
+from support.logins import KEYS, add_key, bearer, key_command, rows, status_for
 from support.targets import becomes
-from test_archive import COUNT, ahead, begin, send
-from test_damage import flip
-from test_logins import KEYS, add_key, bearer, key_command, rows, status_for
 
 
 def test_archive_restore_reads_a_missing_mark_from_the_log_or_says_that_it_cannot():

@@ -4,8 +4,8 @@ import os
 import re
 import tempfile
 
+from support.databases import Postgres
 from support.harness import Server, wait_for, wait_live
-from test_export import Postgres
 
 ZONES = ["America/Los_Angeles", "Europe/Berlin", "Asia/Kolkata", "Pacific/Auckland"]
 # Around the changes of the clocks in those zones, and around a new year.

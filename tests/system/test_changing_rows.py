@@ -7,11 +7,11 @@ import json
 import os
 
 from support.harness import Server, wait_for
+from support.kafka import batch, produce
 from support.kafka_port import KafkaServer
+from support.sinks import verify
 from support.targets import Folder, PostgresTarget, becomes, iceberg_table, range_files, settings
 from support.three_nodes import PATIENCE, Cluster
-from test_kafka_produce import batch, produce
-from test_sink_options import verify
 
 
 def summary(folder):

@@ -5,9 +5,9 @@ import json
 import os
 import time
 
+from support.disks import fill, small_disk
 from support.harness import wait_for
 from support.three_nodes import PATIENCE, Cluster, Load
-from test_main_job import fill, small_disk
 
 
 def count_and_staleness(node):

@@ -7,8 +7,8 @@ import time
 
 from support import harness
 from support.harness import wait_for, wait_live
+from support.released import RELEASED, gives_the_recorded_answers, knows_its_events
 from support.three_nodes import PATIENCE, VIEW, Cluster, Load
-from test_released import RELEASED, gives_the_recorded_answers, knows_its_events
 
 
 def test_cluster_is_not_founded_by_mistake():

@@ -7,9 +7,9 @@ import random
 import tempfile
 from typing import Any
 
-import test_released
 from support.harness import Server, preloaded, wait_for
-from test_scans import files
+from support.released import CLOCK_SOURCE, WITH_STORED_TABLES, gives_the_recorded_answers, recorded, unpack
+from support.scans import files
 
 STREAM = """CREATE STREAM {} (n INTEGER, ts TIMESTAMP, fine TIMESTAMP(6), epoch TIMESTAMP, price DECIMAL(12, 2), o JSON,
   amount DECIMAL FROM '$.o.amount', huge DECIMAL) PARTITIONS 1"""
@@ -73,13 +73,13 @@ def test_column_files_give_every_spelling_of_a_time_and_a_decimal() -> None:
 
 
 def test_column_files_derive_values_from_format_7_on_and_older_ones_stay() -> None:
-    release, events = test_released.WITH_STORED_TABLES, events_of(0)
+    release, events = WITH_STORED_TABLES, events_of(0)
     with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:
-        age = test_released.unpack(release, "clean", os.path.join(folder, "d"))
-        clock = {"LD_PRELOAD": preloaded(folder, test_released.CLOCK_SOURCE), "WEIR_TEST_SECONDS_BACK": str(age)}
+        age = unpack(release, "clean", os.path.join(folder, "d"))
+        clock = {"LD_PRELOAD": preloaded(folder, CLOCK_SOURCE), "WEIR_TEST_SECONDS_BACK": str(age)}
         released = column_files(folder)
         with Server(folder, env=clock | {"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
-            test_released.gives_the_recorded_answers(server, test_released.recorded("answers.json.gz", release))
+            gives_the_recorded_answers(server, recorded("answers.json.gz", release))
             older = fill(server, "older", events)
             assert b"residuals" not in older and b"units" not in older
         with Server(folder, env=clock) as server:

@@ -6,57 +6,8 @@ import signal
 import subprocess
 import tempfile
 
+from support.commands import Demo, is_alive
 from support.harness import WEIR, Server, wait_for
-
-
-class Demo:
-    """`weir demo` with its standard error in a file."""
-
-    def __init__(self, *words, env=None, prefix=()):
-        self.folder = tempfile.mkdtemp(prefix="weir-test-")
-        self.log_path = os.path.join(self.folder, "log")
-        with open(self.log_path, "w") as log:
-            self.process = subprocess.Popen([*prefix, WEIR, "demo", "--http", "127.0.0.1:0", *words], stdout=subprocess.PIPE, stderr=log,
-                                            env=dict(os.environ, TMPDIR=self.folder, **(env or {})))
-        try:
-            wait_for(lambda: "Ctrl-C to stop" in self.log() or self.process.poll() is not None, "the demo's banner", 60)
-        except AssertionError:
-            self.process.kill()  # or it would load the machine during all later tests
-            raise
-
-    def log(self):
-        with open(self.log_path) as file:
-            return file.read()
-
-    def server(self):
-        return re.search(r"http://127\.0\.0\.1:\d+", self.log()).group(0)
-
-    def sql(self, statement):
-        ran = subprocess.run([WEIR, "sql", "--server", self.server(), "-o", "json", statement], capture_output=True, text=True, timeout=60)
-        assert ran.returncode == 0, ran.stderr
-        return json.loads(ran.stdout)["rows"]
-
-    def processes(self):
-        """Of the demo and all below it."""
-        found = [self.process.pid]
-        for pid in found:
-            below = subprocess.run(["ps", "-o", "pid=", "--ppid", str(pid)], capture_output=True, text=True).stdout.split()
-            found += [int(p) for p in below]
-        return found
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        if self.process.poll() is None:
-            self.process.send_signal(signal.SIGTERM)
-            self.process.wait(timeout=60)
-        self.process.stdout.close()
-        subprocess.run(["rm", "-rf", self.folder])
-
-
-def is_alive(pid):
-    return os.path.exists(f"/proc/{pid}") and " Z " not in open(f"/proc/{pid}/stat").read()
 
 
 def test_demo_has_something_to_show_and_leaves_nothing():

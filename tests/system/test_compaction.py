@@ -7,12 +7,12 @@ import tempfile
 from collections.abc import Callable
 from typing import Any
 
+from support.disks import flip, segments
 from support.harness import FORMAT, noise, wait_for
+from support.kafka import TOPIC, batch, crc32c, new_producer, produce, retried
 from support.kafka_port import KafkaServer, kafka_address, kcat
 from support.targets import Folder, settings, workers_of
 from support.three_nodes import PATIENCE, Cluster
-from test_damage import flip, segments
-from test_kafka_produce import TOPIC, batch, crc32c, new_producer, produce, retried
 
 CREATE = "CREATE STREAM t " + TOPIC.format(1) + " WITH ('cleanup.policy' = 'compact'{})"
 RECORDS = "SELECT _offset, key, payload->>'n' FROM t ORDER BY _offset"

@@ -8,11 +8,12 @@ import struct
 import subprocess
 import tempfile
 
+from support.damage import scrub
+from support.disks import flip, segments
 from support.harness import Server, wait_for
+from support.kafka import TOPIC, batch, crc32c, produce
 from support.kafka_port import FETCH, KafkaServer, Wire, kcat, one_partition, pack
 from support.three_nodes import PATIENCE, Cluster
-from test_damage import flip, scrub, segments
-from test_kafka_produce import TOPIC, batch, crc32c, produce
 
 MARK, ZSTD = 0x1000, 4
 STREAM = "CREATE STREAM s (n INTEGER, who TEXT) PARTITIONS 1"

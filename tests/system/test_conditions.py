@@ -16,13 +16,14 @@ from collections.abc import Iterator
 from unittest import mock
 
 from support import harness
+from support.alerts import QUICK
+from support.disks import fill, small_disk
 from support.harness import Server, Skip, becomes_true, children_of, wait_for
+from support.listeners import Chat
+from support.named_keys import keys, post
+from support.statements import DEAF
+from support.tcp import port_of
 from support.three_nodes import PATIENCE, Cluster
-from test_activity import keys, post
-from test_alerts import QUICK, Chat
-from test_main_job import fill, small_disk
-from test_rules import DEAF
-from test_tcp import port_of
 
 
 @contextlib.contextmanager

@@ -8,29 +8,13 @@ import signal
 import tempfile
 import threading
 
+from support.connectors import put_file, state_of, stops
 from support.harness import Server, problem, wait_for
 from support.kafka_port import KafkaServer
 from support.neighbours import certificate
 from support.targets import (STREAM, VIEW, Folder, PostgresTarget, Receiver, Redis, becomes, events, settings,
                              survives_faults, workers_of)
 from support.three_nodes import PATIENCE, Cluster
-
-
-def state_of(server, name, columns="state, error", table="sinks"):
-    return server.sql(f"SELECT {columns} FROM sys.{table} WHERE name = '{name}'")[0]
-
-
-def stops(server, name, table="sinks"):
-    becomes(lambda: state_of(server, name, table=table)[0], "stopped", name)
-    return state_of(server, name, table=table)[1]
-
-
-def put_file(path, content):
-    """It looks as if it had not changed for a while."""
-    with open(path + ".new", "wb") as file:
-        file.write(content)
-    os.utime(path + ".new", (1e9, 1e9))
-    os.rename(path + ".new", path)
 
 
 def test_connectors_sinks_survive_faults():

@@ -3,10 +3,11 @@ import glob
 import os
 import re
 import shutil
-import subprocess
 import tempfile
 
 from support import harness
+from support.damage import refusal, scrub
+from support.disks import flip, flip_text, segments
 from support.harness import Server, wait_for
 from support.three_nodes import PATIENCE, Cluster
 
@@ -20,37 +21,6 @@ def send(node, batches, first=0, compressible=True):
         lines = "".join(f'{{"id":"e{n}","n":{n},"pad":"{"x" * 900 if compressible else harness.noise(900, n)}"}}\n'
                         for n in range(batch * 50, batch * 50 + 50))
         assert node.post("s", lines)[0] == 200
-
-
-def flip(path, at=None):
-    with open(path, "r+b") as file:
-        file.seek(os.path.getsize(path) // 2 if at is None else at)
-        byte = file.read(1)[0]
-        file.seek(-1, os.SEEK_CUR)
-        file.write(bytes([byte ^ 1]))
-
-
-def flip_text(path, text):
-    with open(path, "rb") as file:
-        flip(path, file.read().rindex(text) + 1)
-
-
-def segments(data):
-    """Of a stopped node. Where one has both forms, the plain one is read."""
-    paths = sorted(glob.glob(data + "/shards/0/streams/*/p0/*.log*"), reverse=True)
-    return sorted({path.removesuffix(".zst"): path for path in paths}.values())
-
-
-def scrub(node, *words):
-    assert node.cli("node", "scrub", *words).returncode == 0
-    wait_for(lambda: node.sql("SELECT max(scrubbing) FROM sys.nodes")[0][0] in (0, False), "the scrub ends", PATIENCE)
-
-
-def refusal(data):
-    start = subprocess.run([harness.WEIR, "serve", "--data", data, "--http", "127.0.0.1:0"], capture_output=True,
-                           text=True, timeout=PATIENCE)
-    assert start.returncode == 74, start
-    return start.stderr
 
 
 def test_damage_on_a_single_node_is_named_and_not_copied():

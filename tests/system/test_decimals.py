@@ -1,64 +1,25 @@
 """DECIMAL is exact in every engine and output, and its held text never shows. Join keys and parameters convert as in a
 query."""
 import json
-import math
 import os
 import random
 import re
 import tempfile
-import urllib.request
 from decimal import Decimal
 
+from support.databases import Postgres
+from support.decimals import (HELD, PATIENCE, answer_to, are_alike, calls_of_all_functions, comes_to, refusal, send,
+                              shown, stored_part_of_tail, wait_for_column_files)
+from support.disks import diagnosis
 from support.harness import FORMAT, Server, wait_for
+from support.postgres import PostgresServer, connect
+from support.released import WITH_DELETIONS, unpack
 from support.sharded import Sharded
 from support.targets import PostgresTarget, becomes, settings
-from test_doctor import diagnosis
-from test_export import Postgres
-from test_postgres_port import PostgresServer, connect
-from test_released import WITH_DELETIONS, unpack
 
 LONG = "12345678901234567890.123456789012345678"
 NEXT = "12345678901234567890.123456789012345679"
-HELD = re.compile(rb"[\x01-\x03]|\\u000[1-3]")  # the first byte of a held value, also as JSON escapes it
 TIME_FROM_ID = "ts TIMESTAMP FORMAT '%s' FROM '$.id', EVENT TIME ts"
-PATIENCE = 120
-
-
-def answer_to(server, statement, params=""):
-    """Returns the answer with each number as the text that was sent. `params` are pieces of JSON."""
-    body = f'{{"query":{json.dumps(statement)},"params":[{params}],"max_rows":100000,"timeout_ms":60000}}'
-    status, _, answer = server.request("POST", "/v1/sql", body, {"Content-Type": "application/json"})
-    assert status == 200 and not HELD.search(answer), (statement, answer)
-    return json.loads(answer, parse_float=str, parse_int=str)
-
-
-def shown(server, statement, params=""):
-    """Returns the rows as psql prints them."""
-    return ["|".join("" if x is None else str(x) for x in row) for row in answer_to(server, statement, params)["rows"]]
-
-
-def comes_to(server, statement, rows):
-    becomes(lambda: shown(server, statement), rows, statement)
-
-
-def refusal(server, statement):
-    status, _, body = server.sql_answer(statement)
-    assert status >= 400, (statement, body)
-    return json.loads(body)["detail"]
-
-
-def send(server, stream, *events):
-    """Returns the codes of the warnings."""
-    status, answer = server.post(stream, "\n".join(events))
-    assert status == 200 and answer["rejected"] == 0, answer
-    return sorted(warning["code"] for warning in answer.get("warnings", []))
-
-
-def wait_for_column_files(server, query):
-    def uses_files():
-        server.sql(query)
-        return "column file" in str(server.sql("EXPLAIN " + query))
-    becomes(uses_files, True, "column files")
 
 
 # -- Generated expressions --
@@ -201,29 +162,6 @@ QUERIES = [
     "SELECT * FROM (VALUES ((SELECT @ FROM s)))",
     "SELECT x FROM s, generate_series(@, 14) x", "SELECT value FROM s, json_each(json_array(@))", "SELECT @ FROM plain",
 ]
-# These depend on the clock or on chance, or tell a whole DECIMAL such as 13 from the REAL 13.0.
-INCOMPARABLE = "now random randomblob ago mask_hash search current_date current_time current_timestamp"
-
-
-def calls_of_all_functions(server):
-    """Returns calls with @ in each place of an argument, and whether a derived stream can make them."""
-    calls = {}
-    for name, call, kind, in_flows in server.sql("SELECT name, call, kind, in_flows FROM sys.functions"):
-        count = min(call.count(",") + 1, 3)
-        if name in INCOMPARABLE.split() or kind == "table" or call.endswith("()"):
-            continue
-        lists = [["@"] * n for n in range(1, count + 1)]
-        lists += [["@" if i == place else "2" for i in range(count)] for place in range(count)]
-        for arguments in lists:
-            text = f"{name}({', '.join(arguments)})" + (" OVER ()" if kind == "window" else "")
-            calls[text] = in_flows and kind == "scalar"
-    return calls
-
-
-def are_alike(a, b):
-    if isinstance(a, list) and isinstance(b, list):
-        return len(a) == len(b) and all(map(are_alike, a, b))
-    return math.isclose(a, b) if isinstance(a, (int, float)) and isinstance(b, (int, float)) else a == b
 
 
 def test_decimal_passes_through_every_function_and_operator_as_a_real_of_its_value_does():
@@ -270,11 +208,6 @@ def test_decimal_passes_through_every_function_and_operator_as_a_real_of_its_val
             got, want = (server.sql(f"SELECT * FROM {column}{first}")[0] for column in "dr")
             wrong += [(call, a, b) for call, a, b in zip(part, got, want) if not are_alike(a, b)]
         assert not wrong, wrong
-
-
-def stored_part_of_tail(server, path):
-    with urllib.request.urlopen(f"http://127.0.0.1:{server.port}/v1/{path}", timeout=PATIENCE) as lines:
-        return b"".join(iter(lines.readline, b"event: live\n"))
 
 
 def test_decimal_has_its_digits_in_every_output():

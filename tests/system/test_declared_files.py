@@ -2,8 +2,8 @@
 import pathlib
 import tempfile
 
+from support.commands import declare
 from support.harness import Server
-from test_text_logs import declare
 
 YEARLESS = {
     "syslog": ("Dec  9 06:55:46 host sshd[1]: Invalid user", "000"),

@@ -3,7 +3,7 @@ import json
 from concurrent.futures import ThreadPoolExecutor
 
 from support.harness import Server, wait_for, wait_live
-from test_row_joins import reason_for_stop
+from support.row_joins import reason_for_stop
 
 FLOWS = {
     "named": "STREAM {} AS SELECT o.id, o.total, c.name FROM orders o JOIN people c ON c.id = o.person",

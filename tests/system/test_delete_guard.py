@@ -2,10 +2,8 @@
 import json
 from typing import Any
 
-from test_alter import refusal
-from test_postgres_changes import failure, notices_of
-from test_postgres_port import PostgresServer, connect
-from test_statements import answer_of
+from support.postgres import PostgresServer, connect, failure, notices_of
+from support.statements import answer_of, refusal
 
 
 def fill(server: Any) -> None:

@@ -5,8 +5,8 @@ import re
 import signal
 import subprocess
 
+from support.commands import Demo, is_alive
 from support.harness import WEIR, wait_for
-from test_commands import Demo, is_alive
 
 
 def weir(server, *words):

@@ -11,20 +11,10 @@ import subprocess
 import tempfile
 
 from support import harness
+from support.disks import diagnosis, doctor
 from support.harness import Server
 
 VIEW = "CREATE MATERIALIZED VIEW v AS SELECT window_start, count(*) AS n FROM TUMBLE(s, 1h) GROUP BY window_start LATENESS 0s"
-
-
-def doctor(data, *words):
-    return subprocess.run([harness.WEIR, "doctor", "--data", data, *words], capture_output=True, text=True, timeout=120)
-
-
-def diagnosis(data):
-    ran = doctor(data, "-o", "json")
-    document = json.loads(ran.stdout)
-    assert ran.returncode == (0 if document["healthy"] else 1), ran
-    return {check["check"]: check for check in document["checks"]}
 
 
 def failed(data):

@@ -4,27 +4,16 @@ import os
 import re
 import shutil
 import threading
-from collections.abc import Callable
 from typing import Any
 
+from support.deletions import (ANN, ERASE, ORDERS, TOTALS, delete, files_with, log_of, order, send, wait_slowly,
+                               wait_until_done)
+from support.disks import flip, flip_text, small_disk
 from support.harness import Server, noise, wait_for, wait_live
 from support.targets import Folder, settings, workers_of
 from support.three_nodes import PATIENCE, Cluster
-from test_damage import flip, flip_text
-from test_delete import ANN, ERASE, ORDERS, TOTALS, delete, files_with, order, send, wait_until_done
-from test_main_job import small_disk
 
 MIB = 1 << 20
-
-
-def wait_slowly(condition: Callable[[], Any], what: str) -> None:
-    """For a condition that is expensive to check."""
-    wait_for(lambda: condition() or threading.Event().wait(1), what, 120)
-
-
-def log_of(server: Server) -> str:
-    with open(server.log.name) as file:
-        return file.read()
 
 
 def notes(server: Any, statement: str) -> dict[str, str]:

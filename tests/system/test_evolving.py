@@ -6,53 +6,20 @@ import os
 import tempfile
 import threading
 
+from support.connectors import state_of, stops
+from support.databases import LogicalPostgres
+from support.decimals import wait_for_column_files
+from support.evolving import columns_of, doctor, iceberg_fields, send, statement_of, warnings_of
 from support.harness import FORMAT, Server, preloaded, wait_for, wait_live
+from support.keys import Client, keys_variable
+from support.listeners import Tail
+from support.mirrors import Case
+from support.postgres import PostgresServer, connect
+from support.released import CLOCK_SOURCE, WITH_DELETIONS, recorded, unpack
 from support.sharded import Sharded
+from support.statements import refusal, settled
 from support.targets import Folder, PostgresTarget, becomes, settings
 from support.three_nodes import PATIENCE, Cluster
-from test_alter import refusal
-from test_connectors import state_of, stops
-from test_decimals import wait_for_column_files
-from test_keys import Client, keys_variable
-from test_live import Tail
-from test_mirrors import Case, LogicalPostgres
-from test_postgres_port import PostgresServer, connect
-from test_released import CLOCK_SOURCE, WITH_DELETIONS, recorded, unpack
-
-
-def warnings_of(server, statement):
-    status, _, body = server.sql_answer(statement)
-    assert status == 200, (statement, body)
-    return " ".join(json.loads(body).get("warnings", []))
-
-
-def send(server, stream, *events):
-    """Returns when the flows show the events, which can take longer than a query waits by itself."""
-    status, answer = server.post(stream, "\n".join(map(json.dumps, events)))
-    assert status == 200 and answer["rejected"] == 0, answer
-    server.sql("SELECT 1", min_index=answer["applied_index"])
-
-
-def settled(server):
-    """Waits until nothing is being built."""
-    builds = "SELECT name FROM sys.views WHERE state <> 'live' OR replacement_progress IS NOT NULL"
-    becomes(lambda: server.sql(builds), [], "the builds")
-
-
-def statement_of(server, stream):
-    return json.loads(server.request("GET", "/v1/streams/" + stream)[2])["settings"]["statement"]
-
-
-def columns_of(server, name):
-    return [row[0] for row in server.sql(f"DESCRIBE {name}")]
-
-
-def doctor(server):
-    server.stop()
-    done = server.cli("doctor", "--data", server.data + "/d")
-    assert done.returncode == 0, done
-    server.start()
-    return done.stdout.decode()
 
 
 def test_evolving_a_default_from_now_leaves_stored_events_alone():
@@ -336,15 +303,6 @@ def test_evolving_a_table_as_select_gains_columns_for_later_changes():
             assert columns_of(server, "v") == ["k", "at", "n"] and server.sql("SELECT sum(n) FROM v") == [[6]]
             server.kill()
             server.start()
-
-
-def iceberg_fields(folder, table):
-    """Returns the ids of the table's columns, by their names."""
-    metadata = os.path.join(folder.path, table, "metadata")
-    with open(f"{metadata}/version-hint.text") as hint, open(f"{metadata}/v{hint.read()}.metadata.json") as file:
-        newest = json.load(file)
-    schema, = (one for one in newest["schemas"] if one["schema-id"] == newest["current-schema-id"])
-    return {field["name"]: field["id"] for field in schema["fields"] if not field["name"].startswith("_")}
 
 
 def test_evolving_sinks_follow_a_rename_or_keep_filling_the_old_column():

@@ -4,11 +4,11 @@ import http.client
 import json
 import threading
 
+from support.evolving import iceberg_fields
 from support.harness import FORMAT, wait_for
+from support.statements import settled
 from support.targets import Folder, PostgresTarget, becomes, settings
 from support.three_nodes import PATIENCE, Cluster
-from test_evolving import iceberg_fields
-from test_replacing import settled
 
 SUMS = "MATERIALIZED VIEW sums AS SELECT {} FROM pay GROUP BY g"
 PIPELINE = [

@@ -2,7 +2,7 @@
 import json
 from typing import Any
 
-from test_stored_sql import Keyed, read, run, token_for
+from support.stored_sql import Keyed, read, run, token_for
 
 CUSTOMERS = [7, "7", "007", "7.0", "7e0", " 7", "+7", '"7"', 8, "7 8", "x"]
 OPERANDS = ["name", "customer", "payload ->> 'customer'", "document", "lower(name)"]

@@ -11,77 +11,10 @@ lacks. It also has `extra`, and is partitioned by `g`. These are the calls of su
 import json
 
 from support.harness import Server
+from support.released import server_of_format_5
+from support.restores import warnings_of
+from support.sinks import respects_its_table
 from support.targets import STREAM, Folder, PostgresTarget, becomes, events, settings
-from test_after_restore import warnings_of
-from test_http_sinks import server_of_format_5
-from test_sink_options import verify
-
-
-def sink_says(server, column, part, name="a"):
-    becomes(lambda: part in (text := server.sql(f"SELECT {column} FROM sys.sinks WHERE name = '{name}'")[0][0] or "")
-            or text, True, f"{column} of {name}")
-
-
-def respects_its_table(target, table):
-    with Server(env=settings(getattr(target, "folder", None), out=target.url)) as server:
-        def has(*ranges):
-            becomes(lambda: sorted(table.rows()), [(n, n // 40, None) for part in ranges for n in part], "the rows")
-            becomes(lambda: server.sql("SELECT state, lag FROM sys.sinks"), [["running", 0]], "the sink")
-
-        def warns(of_loss):
-            becomes(lambda: "a RESEND MISSING EVENTS" in str(server.sql("SELECT warning FROM sys.sinks")), of_loss,
-                    "the warning")
-        columns = table.columns()
-        server.sql(STREAM)
-        server.post("s", events(range(50)))
-        target.stop()
-        server.sql("CREATE SINK a FROM s INTO out" + target.into("theirs"))
-        target.start()
-        if table.allow_owner:
-            sink_says(server, "state || error", "requires a value in the column owner, which s does not have")
-            assert (table.columns(), table.rows()) == (columns, [])
-            table.allow_owner()
-            columns = table.columns()
-            server.sql("RESUME SINK a")
-        has(range(50))
-
-        server.post("s", events([-1], n=2**31) + events([-2], n=None))
-        becomes(lambda: server.sql("SELECT dead_letters, lag FROM sys.sinks"), [[2, 0]], "too wide, and NULL")
-        restore = table.backup()
-        server.post("s", events(range(50, 70)))
-        has(range(70))
-        warns(False)
-
-        # The sink goes on, so the gap is in the middle.
-        restore()
-        server.post("s", events(range(70, 90)))
-        has(range(50), range(70, 90))
-        warns(True)
-        server.kill()
-        server.start()
-        server.post("s", events(range(90, 100)))
-        has(range(50), range(70, 100))
-        warns(True)
-        for _ in range(2):
-            server.sql("ALTER SINK a RESEND MISSING EVENTS")
-            has(range(100))
-            warns(False)
-        server.post("s", events([100]))
-        has(range(101))
-        assert verify(server, "a")["missing"] == 2
-
-        # A start notices it without any new event. This time the rows are meant to be gone.
-        server.sql("PAUSE SINK a")
-        restore()
-        server.sql("RESUME SINK a")
-        warns(True)
-        server.sql("ALTER SINK a DISCARD MISSING EVENTS")
-        warns(False)
-        server.sql("RESUME SINK a")
-        server.post("s", events([101]))
-        has(range(50), [101])
-        warns(False)
-        assert columns.items() <= table.columns().items()
 
 
 class PostgresTable:

@@ -1,55 +1,12 @@
 """examples/export_postgres.py against a real PostgreSQL: each event arrives once, whichever process is killed."""
 import json
 import os
-import shutil
 import subprocess
-import tempfile
 
+from support.databases import Postgres
 from support.harness import ROOT, Server, wait_for
-from support.neighbours import postgres_programs, python_with
 
 EXAMPLE = os.path.join(ROOT, "examples", "export_postgres.py")
-
-
-class Postgres:
-    """A database of its own, reachable only through a socket in its folder. POSTGRES_BIN names other programs."""
-
-    def __init__(self):
-        self.programs = postgres_programs()
-        python_with("psycopg", "python3-psycopg")
-        self.user = "postgres" if os.geteuid() == 0 else None  # it refuses to run as root
-        self.folder = tempfile.mkdtemp(prefix="weir-postgres-")
-        if self.user:
-            shutil.chown(self.folder, self.user)
-        self.address = f"host={self.folder} user=postgres dbname=postgres"
-        self.run("initdb", "--no-sync", "--auth=trust", "--username=postgres", "--encoding=UTF8", "--locale=C")
-        self.start()
-
-    def run(self, program, *words):
-        subprocess.run([os.path.join(self.programs, program), "-D", "data", *words], cwd=self.folder, user=self.user,
-                       check=True, stdout=subprocess.DEVNULL, timeout=60)
-
-    def start(self):
-        self.run("pg_ctl", "start", "-l", "log", "-o", f"-c listen_addresses= -c fsync=off -k {self.folder}")
-
-    def crash(self):
-        self.run("pg_ctl", "stop", "--mode=immediate")
-
-    def psql(self):
-        return [os.path.join(self.programs, "psql"), self.address, "-XAtq", "-v", "ON_ERROR_STOP=1"]
-
-    def rows(self, statement, *words):
-        done = subprocess.run([*self.psql(), *words, "-c", statement], capture_output=True, text=True, timeout=60)
-        assert done.returncode == 0, done.stderr
-        return done.stdout.splitlines()
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        if os.path.exists(os.path.join(self.folder, "data", "postmaster.pid")):
-            self.crash()
-        shutil.rmtree(self.folder)
 
 
 def begin_export(server, postgres, *words, stream="orders"):

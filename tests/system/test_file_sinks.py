@@ -2,11 +2,11 @@
 import pathlib
 import subprocess
 
+from support.applying import applies
 from support.harness import Server
 from support.kafka_port import KafkaServer, kcat
+from support.restores import warnings_of
 from support.targets import Folder, becomes, settings
-from test_after_restore import warnings_of
-from test_apply import applies
 
 TOPIC = "(key TEXT FROM KEY, at TIMESTAMP FROM TIMESTAMP, payload JSON FROM '$', EVENT TIME at) " \
         "PARTITIONS 2 ON ERROR KEEP"

@@ -10,8 +10,8 @@ import tempfile
 
 from support import harness
 from support.harness import Server
+from support.keys import Client
 from support.three_nodes import Cluster
-from test_keys import Client
 
 OTHER_ADMIN = {"WEIR_AUTH_KEYS": f"boss:admin:{hashlib.sha256(b'boss').hexdigest()}"}
 

@@ -1,8 +1,8 @@
 """The health of flows that wait for a quiet partition, and of views that count deleted events."""
 from support.harness import Server, wait_for
+from support.health import unhealthy, warnings
+from support.row_views import START, send
 from support.three_nodes import Cluster
-from test_health import unhealthy, warnings
-from test_row_views import START, send
 
 QUICK = {"WEIR_ALERTS_EVERY": "50ms"}
 HOUR = 3_600_000

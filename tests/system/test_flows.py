@@ -5,9 +5,9 @@ import random
 from typing import Any, Callable
 
 from support.harness import Server, problem, wait_for, wait_live
+from support.keys import Client, keys_variable
+from support.listeners import Tail
 from support.three_nodes import Cluster
-from test_keys import Client, keys_variable
-from test_live import Tail
 
 Event = dict[str, Any]
 Request = tuple[str, list[Event]]

@@ -6,20 +6,14 @@ import http.server
 import os
 import shutil
 import signal
-import subprocess
 import tempfile
 import threading
 import urllib.parse
 
-from support import harness
+from support.commands import append, following
+from support.connectors import put_file
 from support.harness import Server, wait_for
 from support.targets import Folder, becomes, settings, workers_of
-from test_connectors import put_file
-
-
-def append(path, text):
-    with open(path, "ab") as file:
-        file.write(text)
 
 
 def compress(path):
@@ -52,18 +46,6 @@ def local_http(handler):
             yield f"http://127.0.0.1:{server.server_port}"
         finally:
             server.shutdown()
-
-
-@contextlib.contextmanager
-def following(url, folder, *words):
-    """It ends with SIGKILL."""
-    process = subprocess.Popen([harness.WEIR, "produce", "s", "--follow", *words, "--server", url],
-                               env=dict(os.environ, XDG_STATE_HOME=folder), stderr=subprocess.PIPE, text=True)
-    try:
-        yield process
-    finally:
-        process.kill()
-        process.communicate()
 
 
 def test_follow_stores_each_line_once():

@@ -2,10 +2,11 @@
 import json
 from typing import Any
 
+from support.alerts import create_levels, send
+from support.applying import applies
 from support.harness import Server, problem, wait_for
-from test_alerts import Chat, create_levels, send
-from test_apply import applies
-from test_serving import bearer, serving, sql
+from support.listeners import Chat
+from support.serving import bearer, serving, sql
 
 TILE = {"title": "Hosts", "form": {"stream": "hidden"},
         "sql": "SELECT id FROM s WHERE (:host IS NULL OR id IN (:host)) ORDER BY 1"}

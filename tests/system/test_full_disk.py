@@ -3,8 +3,8 @@ import json
 import os
 import subprocess
 
+from support.disks import fill, is_allocated, small_disk, turned_away, wait_until_full
 from support.harness import Server, noise, wait_for
-from test_main_job import fill, is_allocated, small_disk, turned_away, wait_until_full
 
 MIB = 1 << 20
 EVENTS = "\n".join(json.dumps({"text": noise(65_000, n)}) for n in range(64))  # 4 MiB

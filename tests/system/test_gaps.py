@@ -7,14 +7,14 @@ import signal
 import subprocess
 import threading
 
+from support.disks import diagnosis
 from support.harness import Server, wait_for, wait_live
+from support.kafka import batch, produce
 from support.kafka_port import FETCH, PATIENCE, KafkaServer, Wire, kcat, one_partition, pack
+from support.listeners import Tail
 from support.neighbours import program
+from support.sinks import verify
 from support.targets import Folder, PostgresTarget, Receiver, becomes, settings, workers_of
-from test_doctor import diagnosis
-from test_kafka_produce import batch, produce
-from test_live import Tail
-from test_sink_options import verify
 
 
 class Topic:

@@ -1,6 +1,6 @@
 """time_bucket_gapfill(), locf(), interpolate() and unnest(), over HTTP, in views and on the PostgreSQL port."""
-from test_evolving import settled
-from test_postgres_port import PostgresServer, connect
+from support.postgres import PostgresServer, connect
+from support.statements import settled
 
 LEVELS = """INSERT INTO levels VALUES ('a', 1, '2024-05-01T01:10:00Z'), ('a', 3, '2024-05-01T01:20:00Z'),
     ('a', 8, '2024-05-01T04:00:00Z'), (NULL, 5, '2024-05-01T00:00:00Z'), (NULL, NULL, '2024-05-01T02:00:00Z'),

@@ -7,10 +7,10 @@ import os
 
 from support import generated_joins, generated_steps, generated_streams
 from support.harness import Server, wait_for
+from support.row_steps import now_ms
+from support.row_views import create, send
+from support.stream_joins import SPELLINGS, with_clause
 from support.three_nodes import PATIENCE, Cluster
-from test_row_steps import now_ms
-from test_row_views import create, send
-from test_stream_joins import SPELLINGS, with_clause
 
 SEED = int(os.environ.get("SEED", 5))
 SCALE = int(os.environ.get("SCALE", 1))

@@ -1,32 +1,18 @@
 """Health: rows that cannot be trusted say so wherever they are read, and only while that is true."""
 import json
 
+from support.databases import LogicalPostgres
 from support.harness import Server, wait_for, wait_live
+from support.health import ORDERS, PAIRS, answer, mirror_with_views, stop_mirror, too_many_pairs, unhealthy, warnings
+from support.keys import Client, keys_variable
+from support.listeners import Tail
+from support.mirrors import Case
+from support.postgres import FLAG, PostgresServer, connect, port_in, state
 from support.sharded import Sharded
 from support.targets import becomes, settings
 from support.three_nodes import Cluster
-from test_keys import Client, keys_variable
-from test_live import Tail
-from test_mirrors import Case, LogicalPostgres
-from test_postgres_port import FLAG, PostgresServer, connect, port_in, state
 
-ORDERS = "CREATE TABLE @ (id int PRIMARY KEY, total int, discount int); INSERT INTO @ VALUES (1, 10, 1), (2, 20, 2)"
-PAIRS = "SELECT count(*) AS n FROM {0} a JOIN {0} b ON a.k = b.k"  # it stops at a million pairs
 EVERYTHING = "SELECT name, health, since, cause, message FROM sys.health ORDER BY name"
-
-
-def answer(server, statement):
-    status, _, body = server.sql_answer(statement)
-    assert status == 200, (statement, body)
-    return json.loads(body)
-
-
-def warnings(server, statement):
-    return answer(server, statement).get("warnings", [])
-
-
-def unhealthy(server):
-    return {name: health for name, _, health, *_ in server.sql("SHOW HEALTH")}
 
 
 def notices(session, statement):
@@ -43,29 +29,9 @@ def next_health(tail):
             return data
 
 
-def mirror_with_views(postgres, server):
-    t = Case(postgres, server, "orders")
-    t.there(ORDERS)
-    t.begin()
-    server.sql("CREATE MATERIALIZED VIEW revenue AS SELECT sum(total) AS total FROM orders")
-    wait_live(server, "revenue")
-    server.sql("CREATE MATERIALIZED VIEW doubled AS SELECT 2 * total AS total FROM revenue")
-    wait_live(server, "doubled")
-    return t
-
-
-def stop_mirror(t):
-    t.there("CREATE TABLE away (LIKE orders INCLUDING ALL); INSERT INTO away TABLE orders; DROP TABLE orders")
-    t.is_in("stopped", "has no table")
-
-
 def resume_mirror(t):
     t.there("ALTER TABLE away RENAME TO orders")
     t.here("RESUME SOURCE orders")
-
-
-def too_many_pairs(table):
-    return f"INSERT INTO {table} SELECT value, 1 FROM generate_series(1, 1001)"
 
 
 def test_health_a_stopped_mirror_is_named_wherever_its_rows_are_read():

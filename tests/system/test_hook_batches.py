@@ -9,7 +9,7 @@ import threading
 
 from support.archives import Vault, wait_for_state
 from support.harness import Server, counters, wait_for
-from test_hooks import KEYS, OPS, STANDARD_SECRET, beacon, deliver, hook_table, public_key, rows, signed
+from support.hooks import KEYS, OPS, STANDARD_SECRET, beacon, deliver, hook_table, public_key, rows, signed
 
 HOOK = {"WEIR_HOOKS": f"{{ h = {hook_table('standard')} }}"}
 EVENTS = "CREATE STREAM events (n INTEGER, id TEXT FROM '$._request.webhook_id', DEDUP KEY (id) WITHIN 1h)"

@@ -2,20 +2,18 @@
 import base64
 import collections
 import json
-import os
 import tempfile
 import threading
 import urllib.parse
 
-from support import harness
+from support.applying import applies
+from support.calls import LETTERS, connection, has, refusal, sink
 from support.harness import Server, wait_for
+from support.released import server_of_format_5
 from support.services import Service
+from support.sinks import connections, private_file
 from support.targets import becomes
 from support.three_nodes import PATIENCE
-from test_apply import applies
-from test_calls import LETTERS, connection, has, refusal, sink
-from test_released import unpack
-from test_sink_options import connections, private_file
 
 STREAM = "CREATE STREAM s (n INTEGER) PARTITIONS 1"
 HOOK = "CREATE SINK score FROM s INTO scorer"
@@ -23,11 +21,6 @@ HOOK = "CREATE SINK score FROM s INTO scorer"
 
 def send(server, numbers):
     assert server.post("s", "".join(json.dumps({"n": n}) + "\n" for n in numbers))[0] == 200
-
-
-def server_of_format_5(folder, env):
-    unpack(os.path.join(harness.ROOT, "tests", "system", "released", "14ec06f"), "clean", folder + "/d")
-    return Server(data=folder, env={**env, "WEIR_STORAGE_HOLD_FORMAT": "true"})
 
 
 def numbers_in(request):

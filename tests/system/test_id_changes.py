@@ -4,13 +4,13 @@ import json
 import os
 import threading
 
+from support.evolving import doctor, warnings_of
 from support.harness import Server, wait_for, wait_live
 from support.kafka_port import KafkaServer, kcat
+from support.keys import Client, keys_variable
+from support.postgres import PostgresServer, connect
+from support.statements import refusal
 from support.three_nodes import PATIENCE, Cluster
-from test_alter import refusal
-from test_evolving import doctor, warnings_of
-from test_keys import Client, keys_variable
-from test_postgres_port import PostgresServer, connect
 
 ORDERS = "CREATE STREAM s (shop TEXT, id INTEGER, serial INTEGER, DEDUP KEY (serial) WITHIN 1d) PARTITIONS 2"
 

@@ -3,13 +3,12 @@ import os
 import subprocess
 import tempfile
 
-import test_manual
-from support import harness
+from support import harness, manual
 
 
 def test_journeys_of_the_guide_give_its_results_as_queries_and_as_views():
-    page = os.path.join(test_manual.MANUAL, "journeys.md")
-    events, sessions, funnel, retention, paths, visits = (text for _, _, text in test_manual.blocks(page))
+    page = os.path.join(manual.MANUAL, "journeys.md")
+    events, sessions, funnel, retention, paths, visits = (text for _, _, text in manual.blocks(page))
     script = [events, sessions, funnel, retention, paths, visits, "SELECT * FROM visits;" + sessions.split(";")[1]]
     for name, block, clause in (("funnel", funnel, "REFRESH EVERY 5m"), ("retention", retention, ""),
                                 ("paths", paths, "REFRESH EVERY 5m")):

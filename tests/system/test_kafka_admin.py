@@ -2,12 +2,11 @@
 import json
 import pathlib
 
+from support.applying import applies
+from support.kafka import consume, logged_in
+from support.kafka_configs import alter_config
 from support.kafka_port import METADATA, KafkaServer, Wire, kcat, pack
-from test_apply import applies
-from test_kafka_clients import alter_config
-from test_kafka_faults import logged_in
-from test_kafka_produce import consume
-from test_keys import Client, keys_variable
+from support.keys import Client, keys_variable
 
 OPERATIONS = {3: "read", 4: "write", 5: "create", 6: "delete", 7: "alter", 8: "describe", 10: "describe_configs",
               11: "alter_configs", 12: "idempotent_write"}

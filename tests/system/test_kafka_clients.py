@@ -4,12 +4,12 @@ import struct
 
 from support import kafka_port as kafka
 from support.harness import wait_for
+from support.kafka import NO_OFFSET, batch, new_producer, produce
+from support.kafka_configs import DYNAMIC, TOPIC, alter_config
 from support.kafka_port import PATIENCE, KafkaServer, Wire, kafka_address, kcat, pack
 from support.three_nodes import Cluster
-from test_kafka_produce import NO_OFFSET, batch, new_producer, produce
 
 DESCRIBE_CONFIGS, REASSIGN, LIST_REASSIGNMENTS = 32, 45, 46
-TOPIC, SET, REMOVE, DYNAMIC = 2, 0, 1, 1
 WEEK = "604800000"
 
 
@@ -62,12 +62,6 @@ def set_configs(wire, topic):
     body = pack("Ab", [pack("bSA", TOPIC, topic, None)], False)
     configs = wire.ask(DESCRIBE_CONFIGS, 1, body, "i[hSbS[SSbbb[SSb]]]")[1][0][4]
     return {name: value for name, value, _, source, *_ in configs if source == DYNAMIC}
-
-
-def alter_config(wire, topic, name, value):
-    change = pack("SbS", name, REMOVE if value is None else SET, value)
-    body = pack("Ab", [pack("bSA", TOPIC, topic, [change])], False)
-    return wire.ask(kafka.ALTER_CONFIGS, 0, body, "i[hSbS]")[1][0][0]
 
 
 def test_kafka_clients_a_config_that_is_set_to_its_default_stays_set():

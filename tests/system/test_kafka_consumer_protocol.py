@@ -6,14 +6,14 @@ import tempfile
 from typing import Any
 
 from support import kafka_port as kafka
+from support.disks import fill, small_disk, wait_until_full
 from support.harness import wait_for
+from support.kafka import DESCRIBE_GROUPS, logged_in
 from support.kafka_port import PATIENCE, KafkaServer, Wire, kafka_address, pack
+from support.kafka_transactions import Producer, ask_flexible
+from support.keys import Client, keys_variable
+from support.released import WITH_DELETIONS, unpack
 from support.sharded import Sharded
-from test_kafka_faults import DESCRIBE_GROUPS, logged_in
-from test_kafka_transactions import Producer, ask_flexible
-from test_keys import Client, keys_variable
-from test_main_job import fill, small_disk, wait_until_full
-from test_released import WITH_DELETIONS, unpack
 
 CONSUMER_HEARTBEAT, CONSUMER_DESCRIBE = 68, 69
 LOADING, NOT_AVAILABLE, NOT_COORDINATOR, ILLEGAL_GENERATION, UNKNOWN_MEMBER, REBALANCING = 14, 15, 16, 22, 25, 27

@@ -5,26 +5,12 @@ from typing import Any
 
 from support import kafka_port as kafka
 from support.harness import wait_for
+from support.kafka import (CREATE_ACLS, DELETE_ACLS, DESCRIBE_ACLS, DESCRIBE_GROUPS, PRODUCE, batch, consume, logged_in,
+                           new_producer, offset_of, produce, retried)
 from support.kafka_port import PATIENCE, KafkaServer, Wire, kafka_address, kcat, one_partition, pack
+from support.keys import Client, keys_variable
+from support.registry import register, registry
 from support.sharded import Sharded
-from test_kafka_produce import PRODUCE, batch, consume, new_producer, produce, retried
-from test_keys import Client, keys_variable
-from test_registry import register, registry
-
-DESCRIBE_GROUPS, DESCRIBE_ACLS, CREATE_ACLS, DELETE_ACLS = 15, 29, 30, 31
-
-
-def logged_in(server: KafkaServer, key: str) -> Wire:
-    wire = Wire(server.kafka)
-    assert wire.log_in(key, key) == 0
-    return wire
-
-
-def offset_of(wire: Wire, group: str, topic: str) -> tuple[int, ...]:
-    """The code of the group, then the offset and the code of partition 0."""
-    topics, code = wire.ask(kafka.OFFSET_FETCH, 2, pack("SA", group, one_partition(topic, pack("i", 0))),
-                            "[S[iqSh]]h")
-    return (code, *topics[0][1][0][1::2]) if topics else (code,)
 
 
 def test_kafka_faults_an_undeclared_stream_delivers_a_record_or_refuses_it() -> None:

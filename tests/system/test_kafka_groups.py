@@ -1,15 +1,13 @@
 """Consumer groups: real consumers, their lag, restarts, failovers and the data format."""
 import importlib
 import json
-import os
-import subprocess
 from collections.abc import Callable
 from typing import Any
 
-from support import harness, kafka_port as kafka
+from support import kafka_port as kafka
 from support.harness import Server, becomes_true, wait_for
+from support.kafka import run_with_debian_python
 from support.kafka_port import PATIENCE, KafkaServer, Wire, kafka_address, kcat, one_partition, pack
-from support.neighbours import python_with
 from support.three_nodes import Cluster, Node
 
 
@@ -22,14 +20,6 @@ def group_command(server: Server, *words: str) -> Any:
     done = server.cli("group", *words, "-o", "json")
     assert done.returncode == 0, done
     return json.loads(done.stdout)
-
-
-def run_with_debian_python(test: str) -> None:
-    """Another Python does not see Debian's packages."""
-    python = python_with("confluent_kafka", "python3-confluent-kafka")
-    done = subprocess.run([python, os.path.join(harness.ROOT, "tests", "system", "run.py"), harness.WEIR, test],
-                          capture_output=True, text=True)
-    assert done.returncode == 0, done.stdout + done.stderr
 
 
 def test_kafka_two_consumers_share_partitions_and_read_each_event_once() -> None:

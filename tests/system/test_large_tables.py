@@ -10,10 +10,11 @@ import subprocess
 import threading
 
 from support.archives import Vault
+from support.damage import refusal
+from support.deletions import ANN, check_doctor, files_with, send, wait_until_done
+from support.disks import flip
 from support.harness import Server, wait_for
 from support.three_nodes import PATIENCE, Cluster
-from test_damage import flip, refusal
-from test_delete import ANN, check_doctor, files_with, send, wait_until_done
 
 # The rows have 20 MB. With this setting, apply caches 12 MiB of rows, and SQLite 8 MiB of pages.
 SMALL = {"WEIR_LIMITS_MEMORY": "64MiB"}

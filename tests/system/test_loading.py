@@ -8,10 +8,10 @@ import tempfile
 import zipfile
 
 from support import harness
+from support.commands import append, following
+from support.connectors import put_file
 from support.harness import Server, children_of
 from support.targets import Folder, becomes, settings
-from test_connectors import put_file
-from test_follow import append, following
 
 FILES = os.path.join(harness.ROOT, "tests", "system", "files")
 

@@ -1,6 +1,6 @@
 """Joins that look their tables up inside a scan, and those that start again as ordinary joins."""
-from test_passed_keys import answer, load
-from test_postgres_port import PostgresServer, driver
+from support.passed_keys import answer, load
+from support.postgres import PostgresServer, driver
 
 # {x} becomes NOT INDEXED, or nothing.
 STAR = ("SELECT city, shops, count(*), sum(price), max(opened) FROM sales {x} JOIN shops ON shops.id = shop "

@@ -1,6 +1,5 @@
 """The main job end to end: ingest, duplicates, rejects, windows, restarts, kills, the command line."""
 import collections
-import contextlib
 import gzip
 import http.client
 import json
@@ -15,6 +14,7 @@ import tempfile
 import threading
 import time
 
+from support.disks import fill, is_allocated, small_disk, turned_away, wait_until_full
 from support.harness import (ACCESS_SQL, EVENTS, WEIR, Server, Skip, Work, children_of, counters, cpu_ticks,
                              example_lines, send_all, truth, view_table, wait_for, wait_live)
 
@@ -407,49 +407,6 @@ def test_an_acknowledgement_follows_the_flush():
         assert written < synced < answered, (written, synced, answered)
     finally:
         os.unlink(trace.name)
-
-
-@contextlib.contextmanager
-def small_disk(size):
-    if os.geteuid() != 0:
-        raise Skip("mounting a small file system needs root")
-    point = tempfile.mkdtemp(prefix="weir-full-")
-    if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=" + size, "tmpfs", point], capture_output=True).returncode != 0:
-        os.rmdir(point)
-        raise Skip("cannot mount tmpfs here")
-    try:
-        yield point
-    finally:
-        subprocess.run(["umount", "-l", point])
-        os.rmdir(point)
-
-
-def fill(point):
-    """Leaves no byte free. Returns what fills it."""
-    ballast = os.path.join(point, "ballast")
-    with open(ballast, "wb", buffering=0) as f:
-        for piece in (1 << 20, 4096):
-            try:
-                while True:
-                    f.write(b"\0" * piece)
-            except OSError:
-                pass
-    return ballast
-
-
-def is_allocated(reserve):
-    """The file is empty while its blocks are allocated, and a kill at that moment leaves it so."""
-    return os.path.exists(reserve) and os.path.getsize(reserve) == 32 << 20
-
-
-def turned_away(server, stream):
-    status, answer = server.post(stream, '{"event_id":"during"}')
-    return status == 503 and answer["code"] == "disk_full"
-
-
-def wait_until_full(server, stream="t"):
-    """A request that does not fit is refused at once; the node as a whole is full at its next look at the disk."""
-    wait_for(lambda: turned_away(server, stream) and server.request("GET", "/readyz")[0] == 503, "503 disk_full", 10)
 
 
 def test_a_full_disk_is_503_and_heals():

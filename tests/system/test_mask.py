@@ -5,17 +5,17 @@ import json
 import os
 from typing import Any
 
+from support.connectors import put_file
+from support.deletions import unpacked
 from support.harness import Server, wait_for
+from support.kafka import batch, new_producer, produce
 from support.kafka_port import KafkaServer, Wire, kcat
+from support.kafka_transactions import Producer
 from support.sharded import Sharded
+from support.statements import refusal, sender
 from support.targets import Folder, becomes, settings
+from support.tcp import connect, listeners, wait_for_lines
 from support.three_nodes import PATIENCE
-from test_alter import refusal, sender
-from test_connectors import put_file
-from test_delete import unpacked
-from test_kafka_produce import batch, new_producer, produce
-from test_kafka_transactions import Producer
-from test_tcp import connect, listeners, wait_for_lines
 
 MASK = " MASK ('$.password' AS NULL, '$.email' AS HASH, '$.cards[*].number' AS LAST 4)"
 COLUMNS = " (id TEXT, email TEXT, n INTEGER) PARTITIONS 1"

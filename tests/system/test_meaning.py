@@ -3,9 +3,9 @@ import itertools
 import json
 import random
 
+from support.decimals import answer_to, comes_to, refusal, shown
 from support.harness import Server
 from support.targets import becomes
-from test_decimals import answer_to, comes_to, refusal, shown
 
 LOWER = "a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11"
 UPPER = LOWER.upper()

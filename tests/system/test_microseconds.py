@@ -6,13 +6,13 @@ import os
 import random
 from decimal import Decimal
 
+from support.databases import Postgres
+from support.decimals import (PATIENCE, answer_to, are_alike, calls_of_all_functions, comes_to, refusal, send, shown,
+                              stored_part_of_tail, wait_for_column_files)
 from support.harness import Server, wait_for
+from support.postgres import PostgresServer, connect
 from support.sharded import Sharded
 from support.targets import Folder, PostgresTarget, becomes, settings
-from test_decimals import (PATIENCE, answer_to, are_alike, calls_of_all_functions, comes_to, refusal, send, shown,
-                           stored_part_of_tail, wait_for_column_files)
-from test_export import Postgres
-from test_postgres_port import PostgresServer, connect
 
 FIRST, SECOND = "2026-03-05T08:15:00.000001Z", "2026-03-05T08:15:00.000002Z"
 WHOLE = "2026-03-05T08:15:00.000Z"

@@ -5,27 +5,16 @@ import os
 import random
 import subprocess
 
+from support.alerts import send, wait_for_checks
+from support.databases import LogicalPostgres
 from support.harness import Server
 from support.migrations import Application
+from support.mirrors import (EQUAL, ORDERS, Case, agrees, begin, begin_with_view, columns_of, has_sum, open_transaction,
+                             side_by_side, table_is, table_of, verified)
 from support.targets import becomes, settings
-from test_alerts import send, wait_for_checks
-from test_mirror_sources import agrees, begin, columns_of, table_is, table_of, verified
-from test_mirrors import Case, LogicalPostgres, open_transaction, side_by_side
 
-ORDERS = "CREATE TABLE a (id int PRIMARY KEY, total {}); INSERT INTO a VALUES (1, 4), (2, 6)"
 REPLACE = ["ALTER TABLE @.a ADD total_new {}; UPDATE @.a SET total_new = total::int + 250",
            "ALTER TABLE @.a DROP total", "ALTER TABLE @.a RENAME total_new TO total"]
-EQUAL = ["equal", 0, 0, 0, []]
-
-
-def has_sum(t, view, want):
-    becomes(lambda: t.here(f"SELECT total FROM @_{view}"), [[want]], f"the view {view} of {t.name}")
-
-
-def begin_with_view(t, old_type="int"):
-    begin(t, ORDERS.format(old_type))
-    t.here("CREATE MATERIALIZED VIEW @_sum AS SELECT sum(total) AS total FROM @_a")
-    has_sum(t, "sum", 10)
 
 
 def replace_in_steps(t, new_type, after_adding=None):

@@ -2,11 +2,11 @@
 import re
 import tempfile
 
+from support.databases import LogicalPostgres
+from support.mirrors import (CHANGES, EQUAL, ORDERS, Case, begin, begin_with_view, columns_of, has_sum, side_by_side,
+                             table_is, table_of, verified, warnings_of)
+from support.released import server_of_format_5
 from support.targets import becomes, settings
-from test_http_sinks import server_of_format_5
-from test_mirror_migrations import EQUAL, ORDERS, begin_with_view, has_sum
-from test_mirror_sources import begin, columns_of, table_is, table_of, verified, warnings_of
-from test_mirrors import CHANGES, Case, LogicalPostgres, side_by_side
 
 SWAP = ["ALTER TABLE @.a ADD total_new int; UPDATE @.a SET total_new = total + 250",
         "ALTER TABLE @.a RENAME total TO total_old", "ALTER TABLE @.a RENAME total_new TO total"]

@@ -1,54 +1,12 @@
 """Sources of several PostgreSQL tables: one slot, copies in pieces, VERIFY, migrations and odd values."""
-import json
-
+from support.databases import LogicalPostgres
 from support.harness import Server
+from support.keys import Client, keys_variable
+from support.mirrors import (LARGE, Case, agrees, begin, columns_of, open_transaction, side_by_side, table_is, table_of,
+                             verified)
+from support.postgres import PostgresServer, connect
 from support.sharded import Sharded
 from support.targets import becomes, settings
-from test_keys import Client, keys_variable
-from test_mirrors import LARGE, Case, LogicalPostgres, open_transaction, side_by_side
-from test_postgres_port import PostgresServer, connect
-
-
-def warnings_of(t, statement):
-    status, _, body = t.server.sql_answer(t.own(statement))
-    assert status == 200, body
-    return " ".join(json.loads(body).get("warnings", []))
-
-
-def table_of(t, table, columns):
-    return t.here(f"SELECT {columns} FROM sys.source_tables WHERE source = '@' AND target = '@.{table}'")[0]
-
-
-def table_is(t, table, state, *words):
-    def read():
-        now, error = table_of(t, table, "state, coalesce(error, '')")
-        return now == state and all(word in error for word in words) or (now, error)
-    becomes(read, True, f"{table} is {state} with {words}")
-
-
-def begin(t, tables, clauses=""):
-    """The tables are in a schema of the case's name, and their mirrors have that name as their prefix."""
-    t.there("CREATE SCHEMA @; SET search_path = @; " + tables)
-    warnings = warnings_of(t, "CREATE SOURCE @ FROM pg('@.*') PREFIX @_ " + clauses)
-    t.is_in("running")
-    return warnings
-
-
-def agrees(t, table, columns="*"):
-    want = t.postgres.table(f"SELECT {columns} FROM {t.name}.{table} ORDER BY 1")
-    becomes(lambda: t.here(f"SELECT {columns} FROM @_{table} ORDER BY 1"), want, f"the mirror of {table}")
-
-
-def columns_of(t, table):
-    return [row[0] for row in t.here(f"DESCRIBE @_{table}")]
-
-
-def verified(t):
-    t.here("ALTER SOURCE @ VERIFY")
-    read = "SELECT state, missing, extra, changed, differences FROM sys.source_verifications WHERE source = '@'"
-    becomes(lambda: t.here(read)[0][0] in ("waiting", "running"), False, "the verification ends")
-    *counts, differences = t.here(read)[0]
-    return [*counts, sorted((differences or "").splitlines())]
 
 
 def is_alerted(t, words):

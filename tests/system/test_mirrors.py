@@ -1,98 +1,14 @@
 """A PostgreSQL source against a real PostgreSQL. Cases that need no restart share one, and run side by side."""
-import concurrent.futures
-import contextlib
-import json
 import os
 import shutil
 import subprocess
 
+from support.databases import LogicalPostgres
 from support.harness import Server, wait_for
+from support.mirrors import CHANGES, LARGE, Case, open_transaction, side_by_side
 from support.sharded import Sharded
 from support.targets import becomes, settings
 from support.three_nodes import PATIENCE, Cluster
-from test_export import Postgres
-
-CHANGES = "(op TEXT, before JSON, after JSON, unchanged JSON, ts_ms TIMESTAMP, EVENT TIME ts_ms) PARTITIONS 1"
-LARGE = "(SELECT string_agg(md5(n::text), E'\"\\n') FROM generate_series(1, 300) n)"  # PostgreSQL stores it apart
-
-
-class LogicalPostgres(Postgres):
-    def __init__(self, level="logical"):
-        self.level = level
-        super().__init__()
-        self.url = f"postgresql://postgres@/postgres?host={self.folder}"
-
-    def start(self):
-        self.run("pg_ctl", "start", "-l", "log", "-o",
-                 f"-c listen_addresses= -c fsync=off -k {self.folder} -c wal_level={self.level} -c max_wal_senders=40 "
-                 "-c max_replication_slots=40 -c timezone=Asia/Tokyo -c datestyle=German -c bytea_output=escape")
-
-    def table(self, query):
-        return json.loads("".join(self.rows(f"SELECT coalesce(json_agg(q), '[]') FROM ({query}) q")),
-                          object_pairs_hook=lambda pairs: [value for _, value in pairs])
-
-
-class Case:
-    """A table of PostgreSQL, a source and its relation, all of one name."""
-
-    def __init__(self, postgres, server, name, connection="pg"):
-        self.postgres, self.server, self.name, self.connection = postgres, server, name, connection
-
-    def own(self, statement):
-        return statement.replace("@", self.name).replace(" pg(", f" {self.connection}(")
-
-    def there(self, statements):
-        return self.postgres.rows(statements.replace("@", self.name))
-
-    def here(self, statement):
-        return self.server.sql(self.own(statement))
-
-    def source(self, columns):
-        return self.here(f"SELECT {columns} FROM sys.sources WHERE name = '@'")[0]
-
-    def is_in(self, state, *words):
-        def read():
-            now, error = self.source("state, error")
-            return now == state and all(word in error for word in words) or (now, error)
-        becomes(read, True, f"source {self.name} is {state} with {words}")
-
-    def begin(self, clauses=""):
-        self.here("CREATE SOURCE @ FROM pg('public.@') INTO @ " + clauses)
-        self.is_in("running")
-
-    def is_refused(self, *words, statement="CREATE SOURCE @ FROM pg('@') INTO @"):
-        status, _, answer = self.server.sql_answer(self.own(statement))
-        assert status in (400, 409) and all(word in answer.decode() for word in words), answer
-
-    def agrees(self, query="SELECT * FROM @ ORDER BY 1, 2"):
-        want = self.postgres.table(query.replace("@", self.name))
-        becomes(lambda: self.here(query), want, f"the mirror {self.name}")
-
-    def events(self):
-        found = [json.loads(event) for event, in self.here("SELECT _value FROM @ ORDER BY _offset")]
-        return [tuple(value for name, value in event.items() if name != "ts_ms") for event in found]
-
-    def has_events(self, *want):
-        becomes(self.events, list(want), f"the events of {self.name}")
-
-    def pause(self):
-        self.here("PAUSE SOURCE @")
-        slot, = self.source("slot")
-        becomes(lambda: self.there(f"SELECT active FROM pg_replication_slots WHERE slot_name = '{slot}'"), ["f"], slot)
-        return slot
-
-
-def side_by_side(*cases, alone=()):
-    """Each case has a connection of its own, and so its own slot."""
-    def run(case):
-        case(Case(postgres, server, case.__name__, case.__name__))
-    with LogicalPostgres() as postgres:
-        connections = {case.__name__: postgres.url for case in (*cases, *alone)}
-        with Server(env={"WEIR_ALERTS_EVERY": "200ms", **settings(None, **connections)}) as server:
-            with concurrent.futures.ThreadPoolExecutor(4) as pool:
-                list(pool.map(run, cases))
-            for case in alone:
-                run(case)
 
 
 def keys_and_truncate(t):
@@ -434,15 +350,6 @@ def masked_key(t):
     t.is_in("running")
     agrees()
     assert t.source("written") == [1]  # a copy writes only what differs
-
-
-@contextlib.contextmanager
-def open_transaction(t, statements):
-    with subprocess.Popen(t.postgres.psql(), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as session:
-        print(f"BEGIN; {statements.replace('@', t.name)}; SELECT 'done';", file=session.stdin, flush=True)
-        assert session.stdout.readline() == "done\n"
-        yield
-        print("COMMIT;", file=session.stdin)
 
 
 def from_now(t):

@@ -11,10 +11,10 @@ import re
 import subprocess
 import threading
 
+from support.databases import Postgres
 from support.harness import wait_for
 from support.targets import becomes, settings
 from support.three_nodes import PATIENCE, Cluster
-from test_export import Postgres
 
 NUMBERED = 46  # with accounts, branches, history and visits, there are 50 tables
 SCHEMA = """

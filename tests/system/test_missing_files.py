@@ -4,9 +4,10 @@ import glob
 import http.client
 import os
 
+from support.damage import scrub
+from support.disks import flip_text
 from support.harness import Server, wait_for
 from support.three_nodes import PATIENCE, VIEW, Cluster, events
-from test_damage import flip_text, scrub
 
 STREAM = "CREATE STREAM s (id TEXT, n INTEGER, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1 RETAIN 7d MAX 1MB"
 TOTALS = "SELECT count(id), sum(n) FROM s"

@@ -13,10 +13,10 @@ from typing import Any
 
 from support.harness import ROOT, Server, wait_for
 from support.kafka_port import KafkaServer, Wire
+from support.keys import Client
+from support.named_keys import keys
 from support.neighbours import free_port, program, running
 from support.targets import settings
-from test_activity import keys
-from test_keys import Client
 
 RULES = os.path.join(ROOT, "config", "prometheus-rules.yml")
 DASHBOARD = os.path.join(ROOT, "config", "grafana-dashboard.json")

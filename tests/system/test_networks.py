@@ -7,15 +7,16 @@ import tempfile
 import threading
 import time
 
+from support.alerts import alert_row
+from support.databases import LogicalPostgres
 from support.harness import Server, wait_for
 from support.kafka_port import KafkaServer
+from support.listeners import Chat
 from support.neighbours import certificate, free_port, nginx
 from support.networks import FlakyHttp, FlakyTcp, ForwardProxy, Metadata, Store
+from support.sinks import ROWS_STREAM, connections, has_written, private_file, send_scattered_days, verify
 from support.targets import STREAM, Folder, PostgresTarget, Receiver, Redis, becomes, events, settings, workers_of
 from support.three_nodes import PATIENCE
-from test_alerts import Chat, alert_row
-from test_mirrors import LogicalPostgres
-from test_sink_options import ROWS_STREAM, connections, has_written, private_file, send_scattered_days, verify
 
 COUNTS = "CREATE MATERIALIZED VIEW v AS SELECT g, count(*) AS events FROM s GROUP BY g HAVING count(*) < 3"
 

@@ -5,8 +5,8 @@ import json
 import os
 
 from support.harness import ROOT, Server, noise, wait_for, wait_live
+from support.hooks import FIREFOX, KEYS, OPS, SHOP, beacon, otlp_logs, public_key, rows
 from support.three_nodes import Cluster
-from test_hooks import FIREFOX, KEYS, OPS, SHOP, beacon, otlp_logs, public_key, rows
 
 BEHIND_PROXY = KEYS | {"WEIR_HTTP_PROXIES": "127.0.0.1"}
 AHEAD_MS = 59 * 60_000

@@ -1,7 +1,6 @@
 """Statements as people write them for other systems: each refusal or notice names a way out, and that way works."""
 from support.harness import Server, wait_for
-from test_postgres_changes import failure, notices_of
-from test_postgres_port import PostgresServer, connect
+from support.postgres import PostgresServer, connect, failure, notices_of
 
 TRIPS = "CREATE STREAM trips (car TEXT, km INTEGER, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1"
 VIEW = "CREATE MATERIALIZED VIEW v"

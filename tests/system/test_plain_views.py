@@ -3,8 +3,8 @@ import json
 from typing import Any
 
 from support.harness import Server
+from support.keys import Client, keys_variable
 from support.sharded import Sharded
-from test_keys import Client, keys_variable
 
 
 def refusal(server: Any, statement: str) -> tuple[int, str, str]:

@@ -4,35 +4,12 @@ import decimal
 import hashlib
 import json
 import subprocess
-from typing import Any
 
 from support.harness import wait_for
 from support.neighbours import program
+from support.postgres import (CHECKED, FLAG, PATIENCE, PostgresServer, Wire, connect, driver, failure, notices_of,
+                              numbers, port_in, state)
 from support.sharded import Sharded
-from test_postgres_port import FLAG, PATIENCE, PostgresServer, Wire, connect, driver, port_in, state
-
-CHECKED = "CREATE STREAM s (n INTEGER CHECK (n > 0)) PARTITIONS 1"
-
-
-def notices_of(session: Any) -> list[str]:
-    notices: list[str] = []
-    session.add_notice_handler(lambda notice: notices.append(notice.message_primary))
-    return notices
-
-
-def failure(session: Any, statement: str, rows: Any = None) -> str:
-    try:
-        if rows is None:
-            session.execute(statement)
-        else:
-            session.cursor().executemany(statement, rows)
-    except driver().Error as error:
-        return f"{error.sqlstate} {error.diag.message_primary}"
-    raise AssertionError(statement + " did not fail")
-
-
-def numbers(server: Any, stream: str = "s") -> list[int]:
-    return [row[0] for row in server.sql(f"SELECT n FROM {stream} ORDER BY n")]
 
 
 def test_postgres_changes_delete_removes_what_select_shows() -> None:

@@ -9,9 +9,9 @@ from typing import Any
 
 from support.harness import wait_for
 from support.neighbours import program
+from support.postgres import (AT, CHECKED, FLAG, KINDS, NAME, PATIENCE, PostgresServer, Wire, connect, driver, failure,
+                              notices_of, numbers, port_in)
 from support.sharded import Sharded
-from test_postgres_changes import CHECKED, failure, notices_of, numbers
-from test_postgres_port import AT, FLAG, KINDS, NAME, PATIENCE, PostgresServer, Wire, connect, driver, port_in
 
 WIDE = "CREATE STREAM wide (n INTEGER, t TEXT)"
 WIDE_ROWS = "".join(f"{n}\t{'x' * 10_000}\n" for n in range(300))  # a batch and a half

@@ -10,10 +10,10 @@ import uuid
 from typing import Any
 
 from support import harness
+from support.databases import Postgres
 from support.harness import wait_for
 from support.neighbours import program
-from test_export import Postgres
-from test_postgres_port import PostgresServer, connect, driver, state
+from support.postgres import PostgresServer, connect, driver, state
 
 STREAM = "id INTEGER, name TEXT, n INTEGER, price REAL, paid BOOLEAN, at TIMESTAMP, doc JSON, raw BLOB, userName TEXT"
 TABLE = 'id int8, name text, n int8, price float8, paid bool, at timestamptz, doc jsonb, raw bytea, "userName" text'

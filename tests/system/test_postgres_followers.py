@@ -2,9 +2,8 @@
 from pathlib import Path
 
 from support.harness import wait_for
+from support.postgres import connect, port_in, rows, state
 from support.three_nodes import Cluster
-from test_postgres_port import connect, port_in, state
-from test_postgres_tools import rows
 
 
 def test_postgres_followers_check_keys_and_selected_rows_and_agree_on_defaults() -> None:

@@ -3,13 +3,11 @@ import hashlib
 import json
 import tempfile
 
+from support.applying import applies
+from support.kafka import batch, new_producer, produce
 from support.kafka_port import KafkaServer
-from test_apply import applies
-from test_kafka_produce import batch, new_producer, produce
-from test_postgres_changes import failure, notices_of as later_notices_of
-from test_postgres_models import notices_of
-from test_postgres_port import PostgresServer, connect, state
-from test_postgres_tools import rows
+from support.postgres import PostgresServer, connect, failure, notices_of as later_notices_of, rows, state
+from support.postgres_notices import notices_of
 
 
 def test_postgres_habits_concatenate_jsonb() -> None:

@@ -1,20 +1,8 @@
 """What ORMs need of the PostgreSQL port: keys and views in the catalog, and their ways to write some types."""
 import uuid
-from typing import Any
 
-from test_postgres_port import PostgresServer, connect, state
-from test_postgres_tools import rows
-
-
-def notices_of(session: Any, statement: str) -> str:
-    heard: list[str] = []
-
-    def hear(notice: Any) -> None:
-        heard.append(notice.message_primary)
-    session.add_notice_handler(hear)
-    session.execute(statement)
-    session.remove_notice_handler(hear)
-    return " ".join(heard)
+from support.postgres import PostgresServer, connect, rows, state
+from support.postgres_notices import notices_of
 
 
 def test_postgres_models_find_primary_keys_and_definitions() -> None:

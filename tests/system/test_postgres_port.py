@@ -2,109 +2,21 @@
 import datetime
 import decimal
 import hashlib
-import importlib
-import json
 import os
-import re
 import signal
 import socket
 import struct
 import subprocess
-import sys
 import tempfile
 import threading
-from collections.abc import Sequence
-from typing import Any
 
-from support.harness import Server, Skip, resident_bytes, wait_for
+from support.harness import resident_bytes, wait_for
 from support.neighbours import certificate, program
+from support.postgres import (AT, ENDLESS, FLAG, NAME, PATIENCE, PostgresServer, Wire, connect, driver, port_in,
+                              refusal, state)
 from support.sharded import Sharded
 
-PATIENCE = 60  # seconds; only a test that fails waits this long
-FLAG = ["--postgres", "127.0.0.1:0"]
-KINDS = "CREATE STREAM kinds (id INTEGER, name TEXT, price REAL, paid BOOLEAN, at TIMESTAMP, doc JSON, raw BLOB)"
-NAME = 'Zoë "x" \\ \t,\n'
-FIRST = {"id": 1, "name": NAME, "price": 0.1, "paid": True, "at": "2026-03-29T00:30:00.123Z", "doc": {"a": [1]},
-         "raw": "AP8Q"}
-AT = datetime.datetime(2026, 3, 29, 0, 30, 0, 123000, datetime.timezone.utc)
 MANY = "SELECT a.id * 150 + b.id, '" + "x" * 80 + "' FROM numbers a, numbers b"  # 22,500 rows, 2 MB
-ENDLESS = "SELECT count(*) FROM numbers a, numbers b, numbers c, numbers d, numbers e " \
-    "WHERE a.id + b.id + c.id + d.id + e.id < 0"
-
-
-class PostgresServer(Server):
-    PORT = Server.PORT.replace("http:", "https?:")
-
-    def __init__(self, extra: Sequence[str] = (), **options: Any) -> None:
-        super().__init__(extra=[*FLAG, *extra], **options)
-        with open(self.log.name) as log:
-            self.postgres = port_in(log.read())
-
-    def fill(self) -> None:
-        self.sql(KINDS)
-        self.sql("CREATE STREAM numbers (id INTEGER)")
-        assert self.post("kinds", json.dumps(FIRST) + '\n{"id": 2}')[0] == 200
-        assert self.post("numbers", "\n".join(f'{{"id": {i}}}' for i in range(150)))[0] == 200
-
-
-def port_in(log: str) -> int:
-    return int(re.findall(r"PostgreSQL 127\.0\.0\.1:(\d+)", log)[0])
-
-
-def driver() -> Any:
-    sys.path.append("/usr/lib/python3/dist-packages")  # Debian's psycopg is pure Python, so any python3 can use it
-    try:
-        return importlib.import_module("psycopg")
-    except ImportError:
-        raise Skip("psycopg 3 is not installed (Debian: python3-psycopg)") from None
-    finally:
-        sys.path.pop()
-
-
-def connect(port: int, user: str = "ann", autocommit: bool = True, **more: Any) -> Any:
-    more.setdefault("password", user.upper())
-    return driver().connect(host="127.0.0.1", port=port, user=user, dbname="weir", autocommit=autocommit, **more)
-
-
-def state(session: Any, statement: str) -> str | None:
-    try:
-        session.execute(statement)
-    except driver().Error as error:
-        return str(error.sqlstate)
-    return None
-
-
-def refusal(port: int, user: str, **more: Any) -> str:
-    try:
-        connect(port, user, **more).close()
-    except driver().OperationalError as error:
-        return str(error)
-    return ""
-
-
-class Wire:
-    """A session on a server without keys."""
-
-    def __init__(self, port: int) -> None:
-        self.socket = socket.create_connection(("127.0.0.1", port), PATIENCE)
-        self.input = self.socket.makefile("rb")
-        self.send("", struct.pack(">i", 3 << 16) + b"user\0ann\0\0")
-        assert self.read().endswith("Z")
-
-    def send(self, kind: str, body: bytes = b"") -> None:
-        self.socket.sendall(kind.encode() + struct.pack(">i", len(body) + 4) + body)
-
-    def read(self) -> str:
-        """The types of the messages up to ReadyForQuery, or to the end of the connection."""
-        kinds = ""
-        while not kinds.endswith("Z") and (head := self.input.read(5)):
-            self.input.read(int.from_bytes(head[1:], "big") - 4)
-            kinds += chr(head[0])
-        return kinds
-
-    def close(self) -> None:
-        self.input.close()
-        self.socket.close()
 
 
 def test_postgres_port_gives_values_to_psql_and_psycopg() -> None:

@@ -5,15 +5,11 @@ import datetime
 import hashlib
 from typing import Any
 
+from support.decimals import wait_for_column_files
 from support.harness import wait_for
-from test_decimals import wait_for_column_files
-from test_postgres_port import ENDLESS, PATIENCE, PostgresServer, connect, driver, refusal, state
+from support.postgres import ENDLESS, PATIENCE, PostgresServer, connect, driver, refusal, rows, state
 
 IS_NEW = "age({}.xmin) <= coalesce(nullif(greatest(age('1'::varchar::xid), -1), -1), 2147483647)"
-
-
-def rows(session: Any, statement: str) -> list[tuple[Any, ...]]:
-    return list(session.execute(statement).fetchall())
 
 
 def running(server: Any, count: int) -> None:

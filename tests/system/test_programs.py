@@ -8,7 +8,7 @@ import tempfile
 import threading
 
 from support.harness import Server, Skip
-from test_manual import MANUAL, blocks
+from support.manual import MANUAL, blocks
 
 KEY = "the-secret-of-a-sender"
 

@@ -1,18 +1,19 @@
 """PROTECTED on each port, in plans, in a cluster and for mirrors. tests/sql/protected.sql has the statements."""
 import subprocess
 
+from support.applying import applies, apply, definitions
+from support.databases import LogicalPostgres
 from support.harness import Server
+from support.kafka import batch, delete_records, produce
+from support.kafka_configs import alter_config
 from support.kafka_port import KafkaServer, Wire
+from support.keys import Client, keys_variable
+from support.mirrors import Case, side_by_side
 from support.neighbours import program
+from support.postgres import PostgresServer
 from support.sharded import Sharded
 from support.targets import becomes, settings
 from support.three_nodes import Cluster
-from test_apply import applies, apply, definitions
-from test_kafka_clients import alter_config
-from test_kafka_produce import batch, delete_records, produce
-from test_keys import Client, keys_variable
-from test_mirrors import Case, LogicalPostgres, side_by_side
-from test_postgres_port import PostgresServer
 
 POLICY_VIOLATION = 44
 

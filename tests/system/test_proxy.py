@@ -8,7 +8,7 @@ import tempfile
 
 from support.harness import ROOT, Server
 from support.neighbours import HOST, certificate, curl, free_port, nginx
-from test_tls import read_until
+from support.tls import read_until
 
 
 def proxy(folder, server, port, listen="", lines=""):

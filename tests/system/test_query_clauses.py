@@ -2,9 +2,9 @@
 import json
 from urllib.parse import quote
 
+from support.databases import Postgres
+from support.everyday_sql import COLUMNS, load, orders, same
 from support.harness import Server, wait_live
-from test_everyday_sql import COLUMNS, load, orders, same
-from test_export import Postgres
 
 PRICES = [{"name": name, "since": f"2026-{month:02}-10T00:00:00Z", "cents": month * 100 + len(name)}
           for name in ("Bea", "bob-7", "ada-x") for month in (3, 1, 2)]

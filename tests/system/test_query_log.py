@@ -4,7 +4,7 @@ import re
 from concurrent.futures import ThreadPoolExecutor
 
 from support.harness import Server, wait_for
-from test_keys import Client, keys_variable
+from support.keys import Client, keys_variable
 
 COUNTING = "WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c) "
 ENDLESS = COUNTING + "SELECT count(*) FROM c"

@@ -2,7 +2,7 @@
 import json
 
 from support.harness import Server, wait_live
-from test_alter import refusal
+from support.statements import refusal
 
 
 def test_reads_a_join_finds_its_interval_however_it_is_written():

@@ -3,16 +3,16 @@ import datetime
 import json
 import threading
 
+from support.applying import applies, definitions, refuses
+from support.archived_streams import ahead
 from support.archives import Vault, wait_for_state
+from support.deletions import ANN, check_doctor, delete, files_with, wait_until_done
 from support.harness import Server, wait_for
+from support.keys import Client, keys_variable
+from support.postgres import PostgresServer, connect
 from support.sharded import Sharded
 from support.targets import PostgresTarget, Receiver, Redis, becomes, range_files, settings
 from support.three_nodes import PATIENCE, Cluster
-from test_apply import applies, definitions, refuses
-from test_archive import ahead
-from test_delete import ANN, check_doctor, delete, files_with, wait_until_done
-from test_keys import Client, keys_variable
-from test_postgres_port import PostgresServer, connect
 
 TABLE = "CREATE TABLE t (g INTEGER PRIMARY KEY, events INTEGER)"
 ENDLESS = "WITH RECURSIVE r(i) AS (SELECT g FROM t UNION ALL SELECT i + 1 FROM r) "

@@ -1,43 +1,13 @@
 """The schema registry: its API, keys and commands; SCHEMA over HTTP and TCP; sys.fields."""
-import base64
 import concurrent.futures
 import hashlib
 import json
 import socket
-import urllib.parse
 
 from support.harness import Server, wait_for
-from support.three_nodes import PATIENCE, Cluster
-from test_tcp import connect, listeners
-
-COUNT = {"type": "object", "properties": {"n": {"type": "integer", "minimum": 0}}, "additionalProperties": False}
-
-
-def avro(*fields, name="Order"):
-    """A field is (name, type) or (name, type, default)."""
-    listed = [dict(zip(("name", "type", "default"), field)) for field in fields]
-    return {"schema": json.dumps({"type": "record", "name": name, "fields": listed})}
-
-
-def json_schema(schema):
-    return {"schemaType": "JSON", "schema": json.dumps(schema)}
-
-
-def registry(server, method, path, body=None, key=None):
-    """The answer, or the error code. An election makes it ask again."""
-    headers = {"Content-Type": "application/vnd.schemaregistry.v1+json"}
-    if key:
-        headers["Authorization"] = "Basic " + base64.b64encode(f"{key}:{key}".encode()).decode()
-    text, answers = None if body is None else json.dumps(body), []
-    wait_for(lambda: answers.append(server.request(method, "/registry/" + path, text, headers))
-             or answers[-1][0] not in (503, 504), "an answer of the registry", PATIENCE)
-    status, _, answer = answers[-1]
-    return json.loads(answer) if status == 200 else json.loads(answer).get("error_code", status)
-
-
-def register(server, subject, schema, key=None):
-    answer = registry(server, "POST", f"subjects/{urllib.parse.quote(subject, safe='')}/versions", schema, key)
-    return answer["id"] if isinstance(answer, dict) else -answer
+from support.registry import COUNT, avro, json_schema, register, registry
+from support.tcp import connect, listeners
+from support.three_nodes import Cluster
 
 
 def test_registry_versions_ids_and_deletions_survive_a_kill():

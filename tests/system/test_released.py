@@ -6,63 +6,24 @@ From 533dc04 on, answers.killed.json.gz is that of the killed server. cluster.ta
 with answers.cluster.json.gz. From ab9975a on, after.*.ndjson are events that meet open joins, sessions and windows, and answers.after.json.gz
 has the rows after them. From 14ec06f on, archive.tar.xz has the folder vault of an archive, with answers.archive.json.gz.
 """
-import gzip
 import json
 import os
 import shutil
 import subprocess
-import tarfile
 import tempfile
-import time
 
 from support import harness
-from support.harness import Server, becomes_true, preloaded
+from support.applying import matches_its_definitions
+from support.harness import Server, preloaded
+from support.released import (CLOCK_SOURCE, RELEASED, WITH_ARCHIVE, WITH_CLUSTERS, WITH_DELETIONS, WITH_FLOWS,
+                              WITH_STORED_TABLES, gives_the_recorded_answers, knows_its_events, recorded, unpack)
 from support.targets import settings
 from support.three_nodes import Cluster
-from test_apply import matches_its_definitions
-
-RELEASED = os.path.join(harness.ROOT, "tests", "system", "released", "efb9b14")
-WITH_CLUSTERS = os.path.join(harness.ROOT, "tests", "system", "released", "533dc04")
-WITH_FLOWS = os.path.join(harness.ROOT, "tests", "system", "released", "ab9975a")
-WITH_DELETIONS = os.path.join(harness.ROOT, "tests", "system", "released", "d9b18bf")
-WITH_ARCHIVE = os.path.join(harness.ROOT, "tests", "system", "released", "14ec06f")
-WITH_STORED_TABLES = os.path.join(harness.ROOT, "tests", "system", "released", "44fb55e")
-
-# Answers that a later change altered on purpose: statement -> (the rows now, why).
-CHANGED = {}
-# A node carries out a replayed compaction in the background. Until then, this query also shows older records of a key.
-COMPACTED = "SELECT _offset, sku, pieces FROM stock ORDER BY 1"
-
-# Puts the wall clock back by so many seconds: to when the data were written, before their events and ids expire.
-CLOCK_SOURCE = r"""
-#define _GNU_SOURCE
-#include <stdlib.h>
-#include <sys/syscall.h>
-#include <time.h>
-#include <unistd.h>
-int clock_gettime(clockid_t clock, struct timespec* out) {
-    const int failed = syscall(SYS_clock_gettime, clock, out);
-    if (clock == CLOCK_REALTIME) out->tv_sec -= atoll(getenv("WEIR_TEST_SECONDS_BACK"));
-    return failed;
-}
-"""
-
-
-def recorded(name, release=RELEASED):
-    with gzip.open(os.path.join(release, name)) as file:
-        return json.load(file)
 
 
 def check_health(folder):
     ran = subprocess.run([harness.WEIR, "doctor", "--data", os.path.join(folder, "d"), "-o", "json"], capture_output=True, text=True, timeout=120)
     assert ran.returncode == 0 and json.loads(ran.stdout)["healthy"], ran
-
-
-def unpack(release, kind, folder):
-    """Returns how many seconds ago the data were written."""
-    with tarfile.open(os.path.join(release, kind + ".tar.xz")) as tar:
-        tar.extractall(folder)
-        return int(time.time() - max(member.mtime for member in tar))
 
 
 def opens(release, kind, keyed_at, answers="answers.json.gz"):
@@ -85,31 +46,6 @@ def serves(release, folder, age, answers, keyed_at, is_held=False):
         continues_its_flows(server, release)
         assert server.stop() == 0
     check_health(folder)
-
-
-def gives_the_recorded_answers(server, answers=None):
-    for statement, rows in (answers or recorded("answers.json.gz")).items():
-        rows, why = CHANGED.get(statement, (rows, "unchanged"))
-        if statement == COMPACTED:
-            becomes_true(lambda: server.sql(statement) == rows, 20)
-        given = server.sql(statement)
-        assert given == rows, f"{statement} ({why})\n{given}\nand not\n{rows}"
-
-
-def knows_its_events(server, keyed_at="0:81"):
-    for stream, kind in (("access", "application/x-ndjson"), ("typed", "application/x-ndjson"), ("plain", "application/x-ndjson"), ("ce", "application/cloudevents+json")):
-        events = [row[0] for row in server.sql(f"SELECT _value FROM {stream}")]
-        status, answer = server.post(stream, "\n".join(events), kind)
-        assert (status, answer["accepted"], answer["duplicates"]) == (200, 0, len(events)), (stream, answer)
-    # In an undeclared stream an event that differs is another one, also where the earlier program knew the id alone.
-    status, answer = server.post("plain", '{"event_id":"p0","differs":true}')
-    assert (status, answer["accepted"]) == (200, 1), answer
-    assert server.sql("SELECT count(*) FROM plain WHERE event_id = 'p0'") == [[2]]
-    once = {"Content-Type": "application/json", "Idempotency-Key": '"k1"'}
-    status, headers, answer = server.request("POST", "/v1/streams/typed/events", '{"id":"keyed","r":1}', once)
-    assert (status, headers["idempotency-replayed"]) == (200, "true"), (status, headers)
-    first = {"stream": "typed", "accepted": 1, "duplicates": 0, "rejected": 0, "partitions": [{"partition": 1, "base_offset": 18, "count": 1}], "applied_index": keyed_at}
-    assert first.items() <= json.loads(answer).items(), answer
 
 
 def takes_new_events(server):

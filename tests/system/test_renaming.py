@@ -1,19 +1,17 @@
 """A field gets another name or a wider type while its senders and readers go on."""
-import json
 import struct
 
+from support.applying import applies, apply, matches_its_definitions
+from support.connectors import state_of
+from support.decimals import wait_for_column_files
+from support.evolving import columns_of, doctor, send, statement_of, warnings_of
 from support.harness import Server
+from support.kafka import batch, produce, varint
 from support.kafka_port import KafkaServer, Wire
+from support.registry import field, framed, publish, record, register, registry, string
+from support.statements import refusal, settled
 from support.targets import Folder, PostgresTarget, becomes, settings
 from support.three_nodes import Cluster
-from test_alter import refusal
-from test_apply import applies, apply, matches_its_definitions
-from test_connectors import state_of
-from test_decimals import wait_for_column_files
-from test_evolving import columns_of, doctor, send, settled, statement_of, warnings_of
-from test_kafka_produce import batch, produce, varint
-from test_registry import register, registry
-from test_schemas import framed, string
 
 TRIPS = """CREATE STREAM s (car TEXT, km INTEGER, email TEXT) PARTITIONS 1 MASK ('$.email' AS HASH);
            CREATE STREAM whole AS SELECT * FROM s WHERE km > 0;
@@ -22,18 +20,6 @@ TRIPS = """CREATE STREAM s (car TEXT, km INTEGER, email TEXT) PARTITIONS 1 MASK 
            CREATE TABLE latest AS SELECT car, km FROM twice PRIMARY KEY (car);
            CREATE MATERIALIZED VIEW by_km AS SELECT km, count(*) AS n FROM s GROUP BY km;
            CREATE MATERIALIZED VIEW total AS SELECT sum(km) AS total FROM twice;"""
-
-
-def record(*fields):
-    return {"schema": json.dumps({"type": "record", "name": "R", "fields": list(fields)})}
-
-
-def field(name, kind, **more):
-    return {"name": name, "type": kind, **more}
-
-
-def publish(server, schema_id, body, key=b"k"):
-    assert produce(server.kafka, "t", batch([(key, framed(schema_id, body))]))[0] == 0
 
 
 def test_renaming_old_and_new_senders_reach_every_flow_and_so_does_delete():

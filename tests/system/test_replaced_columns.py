@@ -3,7 +3,7 @@ from typing import Any
 
 from support.harness import wait_for
 from support.sharded import Sharded
-from test_stored_sql import LEAK, OWN, PIPELINE, QUERIES, Keyed, fill, read, run, token_for
+from support.stored_sql import LEAK, OWN, PIPELINE, QUERIES, Keyed, fill, read, run, token_for
 
 
 def after(query: str, change: str) -> Any:

@@ -3,32 +3,16 @@ import json
 import pathlib
 import random
 
+from support.evolving import columns_of, doctor, send, warnings_of
 from support.harness import FORMAT, Server, wait_for, wait_live
+from support.keys import Client, keys_variable
+from support.listeners import Tail
+from support.postgres import PostgresServer, connect
+from support.replacing import EVENTS, HOUR, START, TIMED_EVENTS, assert_follow, expire_all, replace
 from support.sharded import Sharded
+from support.statements import refusal, settled
 from support.targets import Folder, PostgresTarget, becomes, settings
 from support.three_nodes import PATIENCE
-from test_alter import refusal
-from test_evolving import columns_of, doctor, send, settled, warnings_of
-from test_keys import Client, keys_variable
-from test_live import Tail
-from test_postgres_port import PostgresServer, connect
-
-HOUR = 3_600_000
-START = 1_700_000_000_000 // HOUR * HOUR
-EVENTS = "CREATE STREAM {} (g INTEGER, h INTEGER, n INTEGER) PARTITIONS 1"
-TIMED_EVENTS = EVENTS.replace(")", ", ts TIMESTAMP, EVENT TIME ts)")
-
-
-def replace(server, name, query):
-    server.sql(f"CREATE OR REPLACE MATERIALIZED VIEW {name} AS {query}")
-    settled(server)
-
-
-def assert_follow(server, readers):
-    """Each view equals its own SELECT, run as a query."""
-    for name, query in readers.items():
-        rows = sorted(server.sql("SELECT * FROM " + name), key=repr)
-        assert rows and rows == sorted(server.sql(query), key=repr), name
 
 
 def test_replacing_readers_get_the_new_rows_and_lose_the_old_ones():
@@ -201,12 +185,6 @@ def test_replacing_a_rebuild_forgets_deleted_events_and_takes_the_present_table(
         settled(server)
         server.sql("DELETE FROM s WHERE g = 1 CASCADE")
         assert server.sql("SELECT count(*) FROM shown") == [[0]]
-
-
-def expire_all(server, stream):
-    server.sql(f"ALTER STREAM {stream} SET RETAIN 1s")
-    wait_for(lambda: server.sql(f"SELECT count(*) FROM {stream}") == [[0]], "RETAIN removes the events", PATIENCE)
-    server.sql(f"ALTER STREAM {stream} SET RETAIN 1d")
 
 
 def test_replacing_with_keep_history_keeps_the_windows_that_lost_events():

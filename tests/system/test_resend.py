@@ -3,8 +3,8 @@ import json
 from concurrent.futures import ThreadPoolExecutor
 
 from support.harness import Server
+from support.keys import Client, keys_variable
 from support.three_nodes import Cluster
-from test_keys import Client, keys_variable
 
 CREATE = "CREATE STREAM shop_log (n INTEGER, status INTEGER NOT NULL)"
 PATH = "/v1/streams/shop_log/dead-letters/resend"

@@ -2,10 +2,10 @@
 import random
 
 from support.harness import Server, wait_for
+from support.row_steps import warnings_of
+from support.row_views import START, create, refusal, send
 from support.targets import Receiver, becomes, settings
 from support.three_nodes import Cluster
-from test_row_steps import send, warnings_of
-from test_row_views import START, create, refusal
 
 MINUTE, HOUR = 60_000, 3_600_000
 EVENTS = ("CREATE STREAM s (g INTEGER, n INTEGER, d DATE, m DECIMAL(9, 2), ts TIMESTAMP, EVENT TIME ts DELAY 0) "

@@ -7,45 +7,23 @@ import os
 import re
 import socket
 import tempfile
-from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from support.foreign import export_request, log_record
 from support.harness import wait_for
+from support.kafka import batch, new_producer, produce
 from support.kafka_port import ALTER_CONFIGS, FIND_COORDINATOR, Wire, kafka_address, kcat, pack
+from support.keys import Client, keys_variable
+from support.listeners import Tail, WebSocket
+from support.registry import avro, framed, register, string
 from support.sharded import Sharded
 from support.targets import Receiver, settings
+from support.tcp import listeners
 from support.three_nodes import PATIENCE, Node
-from test_kafka_produce import batch, new_producer, produce
-from test_keys import Client, keys_variable
-from test_live import Tail, WebSocket
-from test_registry import avro, register
-from test_schemas import framed, string
-from test_tcp import listeners
+from support.three_shards import COLUMNS, numbered, three_shards
 
-COLUMNS = "(id TEXT, n INTEGER, g TEXT, ts TIMESTAMP, EVENT TIME ts, DEDUP KEY (id) WITHIN 1d)"
 LEADER_NOT_AVAILABLE, NOT_LEADER, NOT_COORDINATOR = 5, 6, 16
-
-
-def numbered(numbers: range, pad: int = 0) -> str:
-    return "".join(json.dumps({"id": f"e{n}", "n": n, "g": f"g{n % 3}", "ts": 1_700_000_000_000 + n, "pad": "x" * pad})
-                   + "\n" for n in numbers)
-
-
-@contextlib.contextmanager
-def three_shards(**options: Any) -> Iterator[tuple[Sharded, list[Node]]]:
-    """One node each. Shard k has the stream sK with 30 events, and the view vK."""
-    with Sharded(sizes=(1, 1, 1), **options) as cluster:
-        cluster.start()
-        nodes = [shard[0] for shard in cluster.shards]
-        for k in range(3):
-            nodes[k - 1].sql(f"CREATE STREAM s{k} {COLUMNS} SHARD {k}")
-            nodes[k - 2].sql(f"CREATE MATERIALIZED VIEW v{k} AS SELECT g, count(*) AS events FROM s{k} GROUP BY g")
-            status, answer = nodes[k - 1].post(f"s{k}", numbered(range(30)))
-            assert (status, answer["accepted"], answer["applied_index"][:2]) == (200, 30, f"{k}:"), answer
-            wait_for(lambda: nodes[k].sql_answer(f"SELECT * FROM v{k}")[0] == 200, "the view is built", PATIENCE)
-        yield cluster, nodes
 
 
 def refusal(answer: tuple[int, Any, bytes]) -> tuple[int, str]:

@@ -7,15 +7,14 @@ import os
 import random
 from typing import Any
 
+from support.databases import LogicalPostgres, Postgres
 from support.harness import Server, wait_for, wait_live
+from support.health import PAIRS, mirror_with_views, too_many_pairs, unhealthy, warnings
+from support.keys import Client, keys_variable
+from support.mirrors import Case
+from support.postgres import FLAG, PostgresServer, connect, driver, failure, notices_of, port_in
 from support.sharded import Sharded
 from support.targets import settings
-from test_export import Postgres
-from test_health import PAIRS, mirror_with_views, too_many_pairs, unhealthy, warnings
-from test_keys import Client, keys_variable
-from test_mirrors import Case, LogicalPostgres
-from test_postgres_changes import failure, notices_of
-from test_postgres_port import FLAG, PostgresServer, connect, driver, port_in
 
 INT2, INT4, INT8, TEXT, UUID = 21, 23, 20, 25, 2950
 

@@ -3,13 +3,13 @@ import json
 import re
 
 from support import generated_joins
-from support.harness import Server, wait_for
+from support.harness import Server
+from support.keys import Client, keys_variable
+from support.row_joins import change, check, define, follow_changes, reason_for_stop
+from support.row_views import START, create, refusal, send
 from support.targets import Receiver, becomes, settings
 from support.three_nodes import Cluster
-from test_keys import Client, keys_variable
-from test_row_views import START, create, refusal, send
 
-EVENTS = "CREATE STREAM s (k INTEGER, t TEXT, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1"
 # Forms that the generator does not make.
 SPELLINGS = {
     "inner_using": "SELECT * FROM (SELECT id, k FROM a) x JOIN (SELECT k, t FROM b) y USING (k) WHERE k > 0",
@@ -40,52 +40,6 @@ SPELLINGS = {
     "over_pairs": "SELECT v.id, count(*) AS n FROM crossed v JOIN crossed w ON v.n = w.id GROUP BY 1",
     "latest": "SELECT id, (SELECT t FROM s WHERE s.k = a.id ORDER BY ts DESC LIMIT 1) AS t FROM a",
 }
-
-
-def define(server, views):
-    for statement in [*generated_joins.SOURCES, EVENTS]:
-        server.sql(statement)
-    for name, select in views.items():
-        create(server, name, select)
-
-
-def check(ask, views):
-    """Returns how many of the views have rows."""
-    filled = 0
-    for name, select in views.items():
-        got, wanted = ask(f"SELECT * FROM {name}"), ask(select)
-        assert sorted(got, key=repr) == sorted(wanted, key=repr), (select, got, wanted)
-        filled += bool(got)
-    return filled
-
-
-def change(server, seed, count):
-    """Changes all sources, and waits until the views have the changes."""
-    for table, rows in generated_joins.changes(seed, count).items():
-        send(server, table, rows)
-    answer = server.post("s", json.dumps({"k": seed % 7, "t": "xyz"[seed % 3], "ts": START + 1000 * seed}))[1]
-    wait_for(lambda: server.sql_answer("SELECT count(*) FROM s", min_index=answer["applied_index"])[0] == 200,
-             "apply catches up", 120)
-
-
-def follow_changes(views, define=define, change=change, check=check, first_changes=20):
-    early, late = dict(list(views.items())[::2]), dict(list(views.items())[1::2])
-    with Server() as server:
-        define(server, early)
-        change(server, 1, first_changes)
-        for name, select in late.items():
-            create(server, name, select)
-        assert check(server.sql, views) > len(views) / 2
-        for seed in range(2, 8):
-            change(server, seed, 2)
-        check(server.sql, views)
-        server.kill()
-        server.start()
-        change(server, 8, 30)
-        check(server.sql, views)
-        server.stop()
-        doctor = server.cli("doctor", "--data", server.data + "/d")
-        assert doctor.returncode == 0 and b"not compared" not in doctor.stdout, doctor.stdout + doctor.stderr
 
 
 def test_row_joins_generated_views_equal_their_queries():
@@ -192,12 +146,6 @@ def test_row_joins_refusals_say_where_why_and_what_works():
                  "follow ts")]:
             detail, rest = refusal(server, "CREATE MATERIALIZED VIEW v AS " + select)
             assert words in detail and rest.startswith(where), (select, detail, rest)
-
-
-def reason_for_stop(server, view):
-    query = f"SELECT state FROM sys.views WHERE name = '{view}' AND state LIKE 'stopped%'"
-    wait_for(lambda: server.sql(query), f"{view} stops")
-    return server.sql(query)[0][0]
 
 
 def test_row_joins_with_too_many_pairs_stop_and_name_the_join():

@@ -5,11 +5,9 @@ The generators of views (generated_joins.py, generated_steps.py) compare their r
 import datetime
 import json
 
-import test_row_joins
-import test_row_steps
-from support import generated_joins
+from support import generated_joins, row_joins, row_steps
 from support.harness import Server
-from test_row_views import create, refusal, send
+from support.row_views import create, refusal, send
 
 TABLES = ["CREATE TABLE invoices (id INTEGER PRIMARY KEY, currency TEXT, day DATE, at TIMESTAMP, amount INTEGER)",
           "CREATE TABLE rates (currency TEXT, valid_from DATE, valid_to DATE, rate INTEGER, "
@@ -33,7 +31,7 @@ def define(server):
 
 
 def test_row_ranges_generated_joins_equal_their_queries():
-    test_row_joins.follow_changes(generated_joins.range_views(4, 40))
+    row_joins.follow_changes(generated_joins.range_views(4, 40))
 
 
 def test_row_ranges_convert_values_as_their_conditions_do():
@@ -44,11 +42,11 @@ def test_row_ranges_convert_values_as_their_conditions_do():
                       + (f" AND {x.format('x')} >= {pairs[i - 1][1].format('y')}" if i % 3 == 2 else "")
              for i, (x, y) in enumerate(pairs)}
     with Server() as server:
-        test_row_steps.define(server, {})
-        test_row_steps.change(server, 1, 40)
+        row_steps.define(server, {})
+        row_steps.change(server, 1, 40)
         for name, select in views.items():
             create(server, name, select)
-        assert test_row_joins.check(server.sql, views) > len(views) / 2
+        assert row_joins.check(server.sql, views) > len(views) / 2
 
 
 def test_row_ranges_invoices_meet_only_the_rate_of_their_day():
@@ -65,7 +63,7 @@ def test_row_ranges_invoices_meet_only_the_rate_of_their_day():
             assert status == 200 and not json.loads(body).get("warnings"), body
         create(server, "counts_all", WITH_RATES["by_day"] + " SEMANTICS 6")
         send(server, "invoices", invoices)
-        assert "too many pairs: the join with r has 1000 and 1100 rows" in test_row_joins.reason_for_stop(
+        assert "too many pairs: the join with r has 1000 and 1100 rows" in row_joins.reason_for_stop(
             server, "counts_all")
         for name in WITH_RATES:
             assert server.sql(f"SELECT * FROM {name}") == [[1000, total]], name
@@ -114,7 +112,7 @@ def test_row_ranges_a_window_over_a_view_replaces_its_bounds():
 
 def test_row_ranges_refusals_say_where_why_and_what_works():
     with Server() as server:
-        test_row_steps.define(server, {})
+        row_steps.define(server, {})
         count = "SELECT window_start, count(*) AS n FROM {} GROUP BY window_start"
         over = "SELECT id, {} OVER (ORDER BY {} RANGE {} PRECEDING) AS r FROM a"
         for select, where, words in [

@@ -1,15 +1,13 @@
 """Window functions, UNION ALL, json_each and the clock in views, each against its own SELECT run as a query."""
-import json
-
-import test_row_joins
-from support import generated_steps
+from support import generated_steps, row_joins
 from support.generated_steps import HOUR
 from support.harness import Server, wait_for, wait_live
+from support.keys import Client, keys_variable
+from support.listeners import Tail
+from support.row_steps import change, define, now_ms, warnings_of
+from support.row_views import create, refusal, send
 from support.targets import Receiver, becomes, settings
 from support.three_nodes import Cluster
-from test_keys import Client, keys_variable
-from test_live import Tail
-from test_row_views import create, refusal, send
 
 # Forms that the generator does not make.
 SPELLINGS = {
@@ -30,22 +28,6 @@ SPELLINGS = {
 }
 
 
-def now_ms(server):
-    return server.sql("SELECT CAST(round(extract(epoch FROM now()) * 1000) AS INTEGER)")[0][0]
-
-
-def define(server, views):
-    for statement in generated_steps.SOURCES:
-        server.sql(statement)
-    for name, select in views.items():
-        create(server, name, select)
-
-
-def change(server, seed, count):
-    for source, rows in generated_steps.changes(seed, count, now_ms(server)).items():
-        send(server, source, rows)
-
-
 def check(ask, views):
     """Compares each view with its SELECT at the view's own clock. Returns how many of them have rows."""
     filled = 0
@@ -60,7 +42,7 @@ def check(ask, views):
 
 
 def follow_changes(views):
-    test_row_joins.follow_changes(views, define, change, check, first_changes=25)
+    row_joins.follow_changes(views, define, change, check, first_changes=25)
 
 
 def test_row_steps_generated_views_equal_their_queries():
@@ -137,12 +119,6 @@ def test_row_steps_delete_reaches_the_events_that_the_clock_keeps():
         assert server.sql("SELECT * FROM recent") == [["y", 2]]
         # Its clock, two events, and the two items of their group. The event that had not entered yet is gone too.
         assert "its steps keep 5 rows and values" in str(server.sql("EXPLAIN VIEW recent"))
-
-
-def warnings_of(server, statement):
-    status, _, body = server.sql_answer(statement)
-    assert status == 200, body
-    return " ".join(json.loads(body).get("warnings", []))
 
 
 def test_row_steps_create_warns_of_expensive_changes_and_sys_views_counts_them():

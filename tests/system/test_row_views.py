@@ -1,14 +1,13 @@
 """Views over tables and views, top-N, and joins that follow both sides, each against its own SELECT run as a query."""
-import json
 import random
 
-from support.harness import Server, wait_for, wait_live
+from support.harness import Server, wait_for
+from support.keys import Client, keys_variable
+from support.listeners import Tail
+from support.row_views import START, create, refusal, send
 from support.targets import Receiver, becomes, settings
 from support.three_nodes import Cluster
-from test_keys import Client, keys_variable
-from test_live import Tail
 
-START = 1_711_497_600_000
 SOURCES = [
     "CREATE TABLE items (id INTEGER PRIMARY KEY, kind TEXT, qty INTEGER, price REAL, owner INTEGER, at TIMESTAMP)",
     "CREATE STREAM edits (op TEXT, after JSON) PARTITIONS 1",
@@ -58,23 +57,10 @@ WINDOWED = "SELECT window_start, item, count(*) AS n FROM TUMBLE(sales, 20s) GRO
 BUCKETED = "SELECT bucket(ts, '20s'), item, count(*) AS n FROM sales GROUP BY 1, 2 ORDER BY n DESC, 1, 2 LIMIT 6"
 
 
-def create(server, name, select, kind="MATERIALIZED VIEW"):
-    server.sql(f"CREATE {kind} {name} AS {select}")
-    wait_live(server, name)
-
-
 def create_views(server, suffix=""):
     for name, select in VIEWS.items():
         create(server, name + suffix, "".join(part.split("}")[-1] for part in select.split("{")))
     create(server, "windowed" + suffix, WINDOWED)
-
-
-def send(server, stream, events):
-    """Returns when the views show the events, which can take longer than a query waits by itself."""
-    if events:
-        status, answer = server.post(stream, "\n".join(map(json.dumps, events)))
-        assert status == 200, answer
-        server.sql("SELECT 1", min_index=answer["applied_index"])
 
 
 def random_changes(seed, count=150):
@@ -96,14 +82,6 @@ def check_views(ask, suffix=""):
     for name, select in [*VIEWS.items(), ("windowed", BUCKETED)]:
         got, wanted = ask(f"SELECT * FROM {name}{suffix}"), ask(select.replace("{", "").replace("}", ""))
         assert sorted(got, key=repr) == sorted(wanted, key=repr), (name, got, wanted)
-
-
-def refusal(server, statement):
-    """What it says, and the text from its position on."""
-    answer = server.sql_answer(statement)
-    assert 400 <= answer[0] < 500, answer
-    said = json.loads(answer[2])
-    return said["detail"], statement[said.get("position", 0):]
 
 
 def test_row_views_equal_their_queries_for_any_request_size_over_kills_and_when_created_later():

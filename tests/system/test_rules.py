@@ -12,7 +12,7 @@ import threading
 
 from support.harness import (Server, becomes_true, children_of, counters, example_lines, is_running, preloaded, problem,
                              send_all, truth, view_table, wait_for)
-from test_sql import DEAF
+from support.statements import DEAF
 
 # Stops the server's apply thread where it looks at the disk's free space: it opens the FIFO that WEIR_TEST_GATE names,
 # which blocks until somebody opens it for writing. Without the FIFO it goes on.

@@ -9,22 +9,11 @@ import tempfile
 from typing import Any
 
 from support.harness import ROOT, Server, wait_for
+from support.scans import files, send
 
 # MAX makes segments of 256 KiB.
 STREAM = "CREATE STREAM s (id TEXT, n INTEGER, DEDUP KEY (id) WITHIN 1d) PARTITIONS 1 RETAIN 7d MAX 2MiB"
 QUESTION = "SELECT _value->>'kind', count(*), sum(n), median(n) FROM s {} WHERE n >= 10 GROUP BY 1"
-
-
-def send(server: Any, first: int, last: int) -> None:
-    """In batches that are too small to be compressed before their segment is."""
-    for start in range(first, last, 30):
-        lines = (json.dumps({"id": str(n), "n": n, "kind": "abc"[n % 3], "text": "x" * 150})
-                 for n in range(start, start + 30))
-        assert server.post("s", "\n".join(lines))[1]["accepted"] == 30
-
-
-def files(folder: str, pattern: str) -> list[str]:
-    return sorted(glob.glob(os.path.join(folder, "d", "shards", "0", pattern)))
 
 
 def is_compacted(folder: str) -> bool:

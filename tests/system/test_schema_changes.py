@@ -2,17 +2,15 @@
 import json
 import struct
 
+from support.applying import matches_its_definitions
+from support.decimals import wait_for_column_files
+from support.evolving import doctor, warnings_of
+from support.kafka import batch, delete_records, new_producer, produce, retried, varint
 from support.kafka_port import KafkaServer, Wire, kafka_address
+from support.registry import field, framed, json_schema, publish, record, register, registry, send, string
+from support.statements import refusal, settled
 from support.targets import becomes
 from support.three_nodes import Cluster
-from test_alter import refusal
-from test_apply import matches_its_definitions
-from test_decimals import wait_for_column_files
-from test_evolving import doctor, settled, warnings_of
-from test_kafka_produce import batch, delete_records, new_producer, produce, retried, varint
-from test_registry import json_schema, register, registry
-from test_renaming import field, publish, record
-from test_schemas import framed, send, string
 
 COUNTS = "SELECT schema_id, cause, records FROM sys.undecoded ORDER BY 1, 2"
 

@@ -6,25 +6,11 @@ import struct
 import subprocess
 
 from support.harness import wait_for
+from support.kafka import batch, new_producer, produce, retried, varint
 from support.kafka_port import PATIENCE, KafkaServer, Wire, kafka_address, kcat
 from support.neighbours import python_with
+from support.registry import COUNT, TOPIC_EXISTS, avro, framed, json_schema, register, registry, send, string
 from support.three_nodes import Cluster
-from test_kafka_produce import batch, new_producer, produce, retried, varint
-from test_registry import COUNT, avro, json_schema, register, registry
-
-TOPIC_EXISTS = 36
-
-
-def string(text):
-    return varint(len(text.encode())) + text.encode()
-
-
-def framed(schema_id, body):
-    return struct.pack(">bi", 0, schema_id) + body
-
-
-def send(address, topic, values):
-    assert produce(address, topic, batch([(None, value) for value in values]))[0] == 0
 
 
 def agrees(ours, theirs):

@@ -9,12 +9,12 @@ import tempfile
 
 from support import harness
 from support.harness import wait_for
+from support.kafka import run_with_debian_python
 from support.kafka_port import PATIENCE, SASL_AUTHENTICATE, SASL_HANDSHAKE, KafkaServer, Wire, kafka_address, kcat, pack
+from support.logins import KEYS, add_key, bearer, key_command, rows
 from support.neighbours import program
+from support.postgres import PostgresServer, connect, driver, port_in, state
 from support.sharded import Sharded
-from test_kafka_groups import run_with_debian_python
-from test_logins import KEYS, add_key, bearer, key_command, rows
-from test_postgres_port import PostgresServer, connect, driver, port_in, state
 
 MECHANISMS = {"SCRAM-SHA-256": "sha256", "SCRAM-SHA-512": "sha512"}
 FAILED = 58  # SASL_AUTHENTICATION_FAILED

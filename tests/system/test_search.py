@@ -8,9 +8,10 @@ from urllib.parse import quote
 
 from support import harness
 from support.harness import Server, wait_for
+from support.kafka import varint
 from support.kafka_port import KafkaServer, Wire, kcat
+from support.registry import avro, framed, register, send as send_values, string
 from support.three_nodes import Cluster
-from test_schemas import avro, framed, register, send as send_values, string, varint
 
 WORDS = ["web", "Webshop", "EU", "dead", "Köln", "a/b", "it's"]
 NUMBERS = [0, 7, 404, 450, 500, 1404]

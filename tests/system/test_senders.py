@@ -3,22 +3,12 @@ import base64
 import contextlib
 import gzip
 import json
-import urllib.parse
 
 from support.foreign import START_NS, export_request, field, log_record, rsyslog
 from support.harness import Server, wait_for
+from support.keys import keys_variable
+from support.senders import JSON, PROTOBUF, START, query
 from support.three_nodes import Cluster
-from test_keys import keys_variable
-
-START = "2023-11-14T22:13:20.000Z"
-PROTOBUF = {"Content-Type": "application/x-protobuf"}
-JSON = {"Content-Type": "application/json"}
-ADMIN = {"Authorization": "Bearer ops"}
-
-
-def query(server, statement):
-    status, _, body = server.request("GET", "/v1/sql?query=" + urllib.parse.quote(statement), None, ADMIN)
-    return json.loads(body)["rows"] if status == 200 else status
 
 
 def bulk(server, lines, path="/es/_bulk", headers=None):

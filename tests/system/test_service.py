@@ -5,7 +5,7 @@ import socket
 import tempfile
 
 from support.harness import Server, wait_for
-from test_tls import TlsServer
+from support.tls import TlsServer
 
 
 def heard(manager, wanted):

@@ -7,9 +7,9 @@ import uuid
 from typing import Any
 
 from support.harness import Server, wait_for
+from support.serving import (BOARD, ENDLESS, KEYS, OWN, ask, bearer, begin, mint, refusal, rows, running_for_tokens,
+                             serving, sql, token)
 from support.sharded import Sharded
-from test_serving import (BOARD, ENDLESS, KEYS, OWN, ask, bearer, begin, mint, refusal, rows, running_for_tokens,
-                          serving, sql, token)
 
 IDS = [str(uuid.UUID(int=0xABCDEF << 100 | n)) for n in range(100)]
 # A type, the values of the rows 1 to 3, and a wrong value. The DECIMALs are equal as doubles.

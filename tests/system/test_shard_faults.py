@@ -4,11 +4,10 @@ import os
 import time
 
 from support.harness import wait_for
+from support.kafka import offset_of, retried
 from support.kafka_port import Wire, kafka_address
 from support.sharded import Sharded
 from support.three_nodes import PATIENCE
-from test_kafka_faults import offset_of
-from test_kafka_produce import retried
 
 
 def test_shard_faults_a_missing_shard_is_named_and_a_wrong_clock_expires_nothing() -> None:

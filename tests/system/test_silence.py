@@ -5,12 +5,12 @@ import subprocess
 import tempfile
 
 from support.archives import wait_for_state
+from support.databases import LogicalPostgres
 from support.harness import Server
 from support.kafka_port import KafkaServer
 from support.networks import Store
 from support.silence import CONNECTORS, RECOVERY_WITHIN, SilentRelay, outlives_silence, wait_for_each
 from support.targets import Receiver, Redis, becomes, settings
-from test_mirrors import LogicalPostgres
 
 
 def postgres_relay(postgres: LogicalPostgres, bytes_per_second: int | None = None) -> SilentRelay:

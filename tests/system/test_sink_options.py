@@ -11,70 +11,14 @@ import shutil
 import subprocess
 import tempfile
 import threading
-import time
 import urllib.parse
 
 from support import harness
-from support.harness import Server, forget_peak_memory, peak_memory, problem, wait_for
-from support.targets import (STREAM, Folder, PostgresTarget, Receiver, Redis, becomes, events, iceberg_table, settings,
-                             workers_of)
+from support.harness import Server, problem, wait_for
+from support.sinks import (ROWS, ROWS_STREAM, connections, has_written, iceberg_summaries, measured_verify,
+                           private_file, send_rows, send_scattered_days, three_differences, verify)
+from support.targets import STREAM, Folder, PostgresTarget, Receiver, Redis, becomes, events, settings
 from support.three_nodes import PATIENCE, Cluster
-
-ROWS = int(os.environ.get("VERIFY_ROWS", 300))
-ROWS_STREAM = "CREATE STREAM s (n INTEGER, t TEXT, price DECIMAL(9, 2), ok BOOLEAN, ts TIMESTAMP, EVENT TIME ts) " \
-              "PARTITIONS 1"
-
-
-def private_file(path, text, mode=0o600):
-    with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, mode), "w") as file:
-        file.write(text)
-    return path
-
-
-def connections(**tables):
-    def table(keys):
-        return "{ " + ", ".join(f"{key} = {json.dumps(value)}" for key, value in keys.items()) + " }"
-    return {"WEIR_CONNECTIONS": "{ " + ", ".join(f"{name} = {table(keys)}" for name, keys in tables.items()) + " }"}
-
-
-def has_written(server, sink, count):
-    def written():
-        return server.sql(f"SELECT written, error FROM sys.sinks WHERE name = '{sink}'")
-    wait_for(lambda: written()[0][0] >= count - 100_000 or threading.Event().wait(0.5), "most rows", 600)
-    becomes(written, [[count, None]], sink)
-
-
-def verify(server, sink):
-    """The counts that are not 0, without those of all rows, and the differences."""
-    done = server.cli("sink", "verify", sink, "-o", "json")
-    assert done.returncode in (0, 7), done.stdout + done.stderr
-    found = json.loads(done.stdout)
-    assert (done.returncode == 7) == bool(found["differences"])
-    return {name: value for name, value in found.items() if value and "rows" not in name}
-
-
-def send_rows(server):
-    for first in range(0, ROWS, 20_000):
-        body = "".join(f'{{"n":{n},"t":"row {n}","price":{n % 999}.5,"ok":true,"ts":{1_700_000_000_000 + n}}}\n'
-                       for n in range(first, min(first + 20_000, ROWS)))
-        wait_for(lambda: server.post("s", body)[0] == 200, "events are accepted", PATIENCE)
-
-
-def measured_verify(server, sink):
-    """The sink is the only one that runs."""
-    wait_for(lambda: len(workers_of(server.pid())) == 1, "one process", PATIENCE)
-    worker, began = workers_of(server.pid())[0], time.monotonic()
-    forget_peak_memory(worker)
-    found = verify(server, sink)
-    assert server.sql(f"SELECT rows FROM sys.sink_verifications WHERE sink = '{sink}'") == [[ROWS]]
-    if "VERIFY_ROWS" in os.environ:
-        print(f"{sink}: {ROWS} rows, {time.monotonic() - began:.1f} s, peak {peak_memory(worker) >> 20} MiB: {found}")
-    return found
-
-
-def three_differences(changed, extra, missing):
-    return {"missing": 1, "extra": 1, "changed": 1,
-            "differences": [f"changed {changed}", f"extra {extra}", f"missing {missing}"]}
 
 
 def test_verify_finds_a_changed_a_missing_and_an_extra_row():
@@ -363,18 +307,6 @@ def test_retry_after_can_have_a_fraction():
             server.post("s", "{}")
             server.sql("CREATE SINK out FROM s INTO hook")
             becomes(lambda: "Retry-After" in str(server.sql("SELECT error FROM sys.sinks")), True, "the sink pauses")
-
-
-def iceberg_summaries(path):
-    return [snapshot["summary"] for snapshot in iceberg_table(path)["snapshots"]]
-
-
-def send_scattered_days(server, commits, days):
-    for commit in range(commits):
-        server.post("s", "".join(json.dumps({"n": commit * days + day, "t": "é" * day, "price": day / 4, "ok": day > 1,
-                                             "ts": 1_700_000_000_000 + day * 86_400_000}) + "\n"
-                                 for day in range(days)))
-        has_written(server, "lake", (commit + 1) * days)
 
 
 def test_iceberg_merges_the_files_of_finished_days():

@@ -4,13 +4,13 @@ import json
 import tempfile
 import time
 
+from support.connectors import state_of, stops
 from support.harness import Server, problem, wait_for
+from support.kafka import TOPIC, batch, produce
 from support.kafka_port import KafkaServer, kcat
+from support.released import WITH_FLOWS, unpack
 from support.targets import STREAM, Folder, PostgresTarget, Receiver, Redis, becomes, events, settings
 from support.three_nodes import PATIENCE, Cluster
-from test_connectors import state_of, stops
-from test_kafka_produce import TOPIC, batch, produce
-from test_released import WITH_FLOWS, unpack
 
 
 def letters(server, sink, column="data ->> '$.n'"):

@@ -1,13 +1,14 @@
 """Copies, new types and dropped columns: each keeps the values, or says that it does not."""
 import json
 
+from support.applying import applies, apply, edited, matches_its_definitions, refuses
+from support.connectors import stops
+from support.evolving import send, warnings_of
 from support.harness import Server
+from support.keys import Client, keys_variable
+from support.replacing import expire_all
+from support.statements import settled
 from support.targets import PostgresTarget, becomes, settings
-from test_apply import applies, apply, edited, matches_its_definitions, refuses
-from test_connectors import stops
-from test_evolving import send, settled, warnings_of
-from test_keys import Client, keys_variable
-from test_replacing import expire_all
 
 SALES = """
 CREATE STREAM s (shop TEXT, code TEXT, price REAL);

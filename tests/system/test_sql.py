@@ -8,11 +8,9 @@ import threading
 from urllib.parse import quote
 
 from support.harness import Server, children_of, is_running, peak_memory, wait_for, wait_live
+from support.statements import DEAF
 
 ENDLESS = "WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c) SELECT count(*) FROM c"
-# One function call that looks up each of 300,000 members among as many: SQLite checks no deadline for minutes.
-MEMBERS = "'{' || replace(printf('%.*c', 300000, 'x'), 'x', '\"NAME\":1,') || '\"z\":1}'"
-DEAF = f"SELECT length(json_patch({MEMBERS.replace('NAME', 'a')}, {MEMBERS.replace('NAME', 'z')}))"
 IS_OLD_SQLITE = sqlite3.sqlite_version_info < (3, 46)   # that of Debian 12
 RUNS_OUT = {408: {"deadline"}, 413: {"too_large"}}   # which comes first is the machine's affair
 HIDDEN = {400: {"sql_error"}} if IS_OLD_SQLITE else {404: {"not_found"}}

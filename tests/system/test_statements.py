@@ -5,11 +5,10 @@ import random
 from typing import Any
 
 from support.harness import Server, wait_for, wait_live
+from support.keys import Client, keys_variable
+from support.postgres import PATIENCE, PostgresServer, connect, notices_of
+from support.statements import answer_of, refusal
 from support.targets import Folder, settings
-from test_alter import refusal
-from test_keys import Client, keys_variable
-from test_postgres_changes import notices_of
-from test_postgres_port import PATIENCE, PostgresServer, connect
 
 ZONES = ("UTC", "America/Los_Angeles", "Asia/Kolkata")
 NAMES = ("test1", "Test2", "TEST_3", "te*st", "a%b", "", "7", "1.5x", None)
@@ -28,12 +27,6 @@ def condition(chance: random.Random, terms: tuple[str, ...]) -> str:
         pattern=chance.choice(("test%", "%ST_", "te*%", "a\\%b", "_")), n=chance.randrange(10),
         day=chance.choice(("2025-12-31", "2026-01-01", "2026-01-02"))) + ")" for _ in range(chance.randint(1, 3))]
     return chance.choice((" AND ", " OR ")).join(parts)
-
-
-def answer_of(server: Any, statement: str) -> tuple[Any, list[str]]:
-    status, _, body = server.sql_answer(statement)
-    assert status == 200, (statement, body)
-    return json.loads(body).get("rows"), json.loads(body).get("warnings", [])
 
 
 def warnings_of(server: Any, statement: str) -> str:

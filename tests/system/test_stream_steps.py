@@ -4,10 +4,10 @@ import json
 import random
 
 from support.harness import Server, problem, wait_for
+from support.keys import Client, keys_variable
+from support.listeners import Tail
 from support.targets import Receiver, settings
 from support.three_nodes import Cluster
-from test_keys import Client, keys_variable
-from test_live import Tail
 
 START, DELAY, LATENESS = 1_711_497_600_000, 1000, 20_000
 STREAMS = [

@@ -4,14 +4,13 @@ import os
 import random
 import tempfile
 
+from support.applying import apply
 from support.archives import Vault
+from support.deletions import ANN, check_doctor, files_with, log_of, send, wait_until_done
+from support.disks import fill, is_allocated, small_disk, turned_away
 from support.harness import Server, noise, preloaded, wait_for
+from support.released import WITH_STORED_TABLES, unpack
 from support.three_nodes import FAULTS_SOURCE, PATIENCE, Cluster
-from test_apply import apply
-from test_delete import ANN, check_doctor, files_with, send, wait_until_done
-from test_erased import log_of
-from test_main_job import fill, is_allocated, small_disk, turned_away
-from test_released import WITH_STORED_TABLES, unpack
 
 MIB = 1 << 20
 TABLE = "CREATE TABLE t (mail TEXT, id INTEGER PRIMARY KEY, note TEXT)"

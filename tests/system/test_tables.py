@@ -3,8 +3,8 @@ import json
 import subprocess
 
 from support import harness
+from support.deletions import ANN, check_doctor, files_with, send, wait_until_done
 from support.harness import Server, wait_live
-from test_delete import ANN, check_doctor, files_with, send, wait_until_done
 
 PEOPLE = "CREATE TABLE people (id INTEGER PRIMARY KEY, mail TEXT, n INTEGER)"
 TOTAL = "CREATE MATERIALIZED VIEW total AS SELECT count(*) AS people, sum(n) AS n FROM people"

@@ -5,10 +5,10 @@ import json
 import random
 
 from support.harness import Server
+from support.kafka import TOPIC, batch, produce, varint
 from support.kafka_port import KafkaServer, kcat
+from support.registry import avro, register, registry
 from support.targets import Folder, PostgresTarget, Redis, becomes, events, settings
-from test_kafka_produce import TOPIC, batch, produce, varint
-from test_registry import avro, register, registry
 
 
 def state_of(server, name, columns="state", table="sinks"):

@@ -1,6 +1,7 @@
 """Lines of text get their own time and level, through columns with MATCH."""
 import json
 
+from support.commands import declare
 from support.harness import Server, wait_for
 
 # A line as each program writes it, its time in UTC, and its level.
@@ -27,12 +28,6 @@ LAYOUTS = {
     "compact": ("20260305 08:15:00.123 INFO paid", "08:15:00.123", "INFO"),
     "request": ('Started GET "/cart" for 192.0.2.7 at 2026-03-05 09:15:00 +0100', "08:15:00.000", None),
 }
-
-
-def declare(server, stream, text, *options):
-    told = server.cli("produce", stream, "--declare", *options, input=text.encode())
-    assert told.returncode == 0, told.stderr
-    return told.stderr.decode()
 
 
 def test_text_logs_of_the_usual_layouts_get_their_time_and_level():

@@ -2,9 +2,9 @@
 import json
 
 from support.harness import Server, wait_for
+from support.postgres import PostgresServer, connect
+from support.statements import settled
 from support.targets import PostgresTarget
-from test_evolving import settled
-from test_postgres_port import PostgresServer, connect
 
 ROWS = """INSERT INTO readings VALUES (1, '2024-03-30T14:50:00Z'), (2, '2024-03-30T15:00:00Z'),
     (4, '2024-03-30T15:00:00.999750Z'), (8, '2024-03-30T15:00:01Z'), (16, '2024-03-31T05:59:59Z'),

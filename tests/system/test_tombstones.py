@@ -1,10 +1,10 @@
 """Tombstones in declared streams, and CREATE TABLE ... FROM TOPIC."""
 import json
 
+from support.disks import diagnosis
+from support.kafka import NO_OFFSET, TOPIC, batch, produce
 from support.kafka_port import KafkaServer, kcat
 from support.targets import becomes
-from test_doctor import diagnosis
-from test_kafka_produce import NO_OFFSET, TOPIC, batch, produce
 
 COMPACT = " WITH ('cleanup.policy' = 'compact')"
 STRICT = ("(sku TEXT CHECK (sku <> 'bad') FROM KEY, id TEXT NOT NULL, n INTEGER CHECK (n IS NOT NULL), "

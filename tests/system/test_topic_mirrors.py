@@ -8,16 +8,17 @@ import json
 import struct
 import tempfile
 
+from support.alerts import QUICK
+from support.applying import alter, planned
 from support.harness import Server
-from support.kafka_port import LEAVE_GROUP, KafkaServer, Wire, kcat, pack
+from support.kafka import TOPIC, batch, create_partitions, delete_records, offset_of, produce, varint
+from support.kafka_port import LEAVE_GROUP, KafkaServer, Wire, pack
+from support.listeners import Chat
+from support.registry import avro, register, registry
 from support.sharded import Sharded
 from support.targets import becomes, settings
 from support.three_nodes import Cluster
-from test_alerts import QUICK, Chat
-from test_kafka_faults import offset_of
-from test_kafka_produce import TOPIC, batch, create_partitions, delete_records, produce, varint
-from test_registry import avro, register, registry
-from test_view_columns import alter, planned
+from support.topic_mirrors import definition, records, refusal, shows, verified, warnings
 
 NO_LEADER, LOADING = 5, 14
 
@@ -33,37 +34,6 @@ def both(**env):
 
 def send(server, topic, numbers, partition=0):
     return produce(server.kafka, topic, batch([(b"%d" % n, b'{"n":%d}' % n) for n in numbers]), partition)
-
-
-def records(address, topic):
-    return sorted(kcat(address, "-C", "-t", topic, "-e", "-q", "-Z", "-X", "fetch.wait.max.ms=10",
-                       "-f", "%p %o %T %k %h %s\n").splitlines())
-
-
-def warnings(server, statement):
-    status, _, body = server.sql_answer(statement)
-    assert status == 200, body
-    return json.dumps(json.loads(body).get("warnings", []))
-
-
-def refusal(server, statement):
-    status, _, body = server.sql_answer(statement)
-    assert 400 <= status < 500, (statement, status, body)
-    return json.loads(body)["detail"]
-
-
-def definition(server, stream):
-    return json.loads(server.request("GET", "/v1/streams/" + stream)[2])["settings"]["statement"]
-
-
-def shows(server, query, rows):
-    becomes(lambda: server.sql(query), rows, query)
-
-
-def verified(server):
-    server.sql("ALTER SOURCE old VERIFY")
-    shows(server, "SELECT count(*) FROM sys.source_verifications WHERE time IS NOT NULL", [[1]])
-    return server.sql("SELECT state, rows, missing, extra, changed FROM sys.source_verifications")[0]
 
 
 def test_topic_mirror_keeps_offsets_for_every_reader_until_it_is_promoted():

@@ -9,9 +9,9 @@ import random
 import re
 
 from support import harness
+from support.databases import Postgres
 from support.harness import Server, wait_live
 from support.typed_expressions import COLUMNS, EVENTS, PLACE, load_events, typed, uses_of
-from test_export import Postgres
 
 WANTED = int(os.environ.get("WEIR_TEST_QUERIES", "200"))
 RELEASED_VALUES = os.path.join(harness.ROOT, "tests", "system", "released", "flow_values.jsonl")

@@ -3,21 +3,17 @@ import glob
 import json
 import os
 import random
-import select
-import socket
 import subprocess
 
 from support.archives import Vault, acknowledged, stored_numbers, wait_for_state
 from support.harness import Server, wait_for, wait_live
+from support.kafka import batch, delete_records, produce, retried
 from support.kafka_port import KafkaServer, Wire, kafka_address
-from support.networks import Listener
 from support.sharded import Sharded
 from support.targets import becomes, settings
 from support.three_nodes import PATIENCE, Cluster, Load
-from test_kafka_produce import batch, delete_records, produce, retried
+from support.undoing import HOUR, START, Gate, assert_sound, run, send
 
-HOUR = 3_600_000
-START = 1_700_000_000_000 // HOUR * HOUR
 SHOP = [
     "CREATE STREAM orders (id TEXT, mail TEXT, n INTEGER CHECK (n >= 0), ts TIMESTAMP, EVENT TIME ts, "
     "DEDUP KEY (id) WITHIN 1d) MASK ('$.mail' AS HASH) PARTITIONS 2",
@@ -36,38 +32,8 @@ SHOP_QUERIES = [EVENTS.format("orders"), EVENTS.format("large"), EVENTS.format("
                 "SELECT * FROM sys.changes WHERE statement NOT LIKE '-- restored%' ORDER BY stream, time, statement"]
 
 
-class Gate(Listener):
-    """Stands before a server, and shows `look` each piece of a request first."""
-
-    def __init__(self, server, look):
-        self.upstream, self.look = server.port, look
-        super().__init__(lambda client, *_: self.serve(client))
-
-    def serve(self, client):
-        with socket.create_connection(("127.0.0.1", self.upstream)) as server:
-            while True:
-                for source in select.select([client, server], [], [])[0]:
-                    piece = source.recv(1 << 20)
-                    if not piece:
-                        return
-                    if source is client:
-                        self.look(piece)
-                    (server if source is client else client).sendall(piece)
-
-
 def order(n):
     return json.dumps({"id": f"o{n}", "mail": f"m{n}@example.org", "n": n, "ts": START + n * HOUR // 2})
-
-
-def send(server, stream, lines):
-    status, answer = server.post(stream, "\n".join(lines))
-    assert status == 200, answer
-    return answer
-
-
-def run(server, *statements):
-    for statement in statements:
-        server.sql(statement)
 
 
 def answers(server, queries):
@@ -77,12 +43,6 @@ def answers(server, queries):
 def assert_same(server, before):
     for query, rows in before.items():
         assert server.sql(query, max_rows=100_000) == rows, (query, server.sql(query), rows)
-
-
-def assert_sound(server):
-    assert server.stop() == 0
-    checked = server.cli("doctor", "--data", server.data + "/d")
-    assert checked.returncode == 0, checked
 
 
 def open_shop(server, kafka):

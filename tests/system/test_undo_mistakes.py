@@ -8,14 +8,14 @@ import threading
 
 from support.archives import Vault, wait_for_state
 from support.harness import Server, wait_for
+from support.kafka import batch, delete_records, produce, retried
 from support.kafka_port import Wire, kafka_address
+from support.keys import Client, keys_variable
 from support.networks import Listener
+from support.postgres import PostgresServer, connect
 from support.targets import becomes, settings
 from support.three_nodes import PATIENCE, Cluster
-from test_kafka_produce import batch, delete_records, produce, retried
-from test_keys import Client, keys_variable
-from test_postgres_port import PostgresServer, connect
-from test_undo import START, Gate, assert_sound, run, send
+from support.undoing import START, Gate, assert_sound, run, send
 
 WITH_KAFKA = {"WEIR_KAFKA_LISTEN": "127.0.0.1:0"}
 CUSTOMERS = ["CREATE TABLE customers (id INTEGER PRIMARY KEY)",

@@ -5,15 +5,14 @@ import http.client
 import json
 import threading
 
+from support.databases import LogicalPostgres
 from support.harness import Server, wait_for
+from support.listeners import Tail
+from support.postgres import FLAG, PostgresServer, connect, failure, notices_of, port_in
 from support.sharded import Sharded
 from support.targets import becomes, settings
 from support.three_nodes import PATIENCE, Cluster
-from test_live import Tail
-from test_mirrors import LogicalPostgres
-from test_postgres_changes import failure, notices_of
-from test_postgres_port import FLAG, PostgresServer, connect, port_in
-from test_upserts import check_refused
+from support.upserts import check_refused
 
 STOCK = "CREATE TABLE stock (id INTEGER PRIMARY KEY, name TEXT, n INTEGER CHECK (n >= 0))"
 FILL = "INSERT INTO stock VALUES (1, 'Mug', 10), (2, 'mug', 20), (3, NULL, 30)"

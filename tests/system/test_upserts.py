@@ -1,26 +1,12 @@
 """INSERT ... ON CONFLICT, and the errors for a table's NOT NULL and for text that is not JSON."""
 import json
 
-from test_postgres_port import PostgresServer, connect, driver
+from support.postgres import PostgresServer, connect
+from support.upserts import check_refused, failure
 
 STOCK = "CREATE TABLE stock (shop TEXT, id INTEGER, name TEXT, pieces INTEGER DEFAULT 7, PRIMARY KEY (shop, id))"
 SET_ALL = "DO UPDATE SET name = EXCLUDED.name, pieces = excluded.pieces"
 UPSERT = f"ON CONFLICT (id, shop) {SET_ALL}"
-
-
-def failure(session, statement, values=None):
-    try:
-        session.execute(statement, values)
-    except driver().Error as error:
-        return error.sqlstate, error.diag.message_primary
-    raise AssertionError(statement)
-
-
-def check_refused(server, session, statement, sqlstate, advice):
-    got, message = failure(session, statement)
-    assert got == sqlstate and advice in message, (statement, got, message)
-    status, _, answer = server.sql_answer(statement)
-    assert 400 <= status < 500 and json.loads(answer)["detail"] == message, (statement, status, answer)
 
 
 def test_upserts_replace_rows_and_drop_duplicates():

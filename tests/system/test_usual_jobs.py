@@ -1,12 +1,11 @@
 """Jobs that people bring from PostgreSQL, TimescaleDB and ksqlDB. PostgreSQL gives the right value where it can."""
 import json
 
+from support.evolving import doctor, send, warnings_of
 from support.harness import Server, wait_for
+from support.postgres import PostgresServer, connect, notices_of
+from support.statements import refusal, settled
 from support.targets import PostgresTarget, becomes
-from test_alter import refusal
-from test_evolving import doctor, send, settled, warnings_of
-from test_postgres_changes import notices_of
-from test_postgres_port import PostgresServer, connect
 
 COLUMNS = "car TEXT, km INTEGER, ts TIMESTAMP"
 ROWS = """INSERT INTO trips VALUES ('a', 1, '2024-01-01 10:00:00'), ('a', 2, '2024-01-01 10:30:00'),

@@ -2,41 +2,23 @@
 import json
 import random
 
+from support.applying import alter, applies, change, definitions, edited, matches_its_definitions, planned, refuses
+from support.evolving import columns_of, doctor, send
 from support.harness import Server, wait_for
+from support.keys import Client, keys_variable
+from support.listeners import Tail
+from support.postgres import PostgresServer, connect
+from support.replacing import EVENTS, HOUR, START, TIMED_EVENTS, assert_follow, expire_all, replace
 from support.sharded import Sharded
+from support.statements import refusal, settled
 from support.targets import Folder, PostgresTarget, becomes, settings
 from support.three_nodes import Cluster
-from test_alter import refusal
-from test_apply import applies, apply, definitions, edited, matches_its_definitions, refuses
-from test_evolving import columns_of, doctor, send, settled
-from test_keys import Client, keys_variable
-from test_live import Tail
-from test_postgres_port import PostgresServer, connect
-from test_replacing import EVENTS, HOUR, START, TIMED_EVENTS, assert_follow, expire_all, replace
 
 HOUR_NUMBER = f"(epoch_ms(window_start) - {START}) / {HOUR}"
 
 
-def change(server, statement):
-    """Returns the notice and the warnings of its answer, once all builds have ended."""
-    status, _, body = server.sql_answer(statement)
-    assert status == 200, (statement, body)
-    settled(server)
-    answer = json.loads(body)
-    return answer.get("notice", ""), " ".join(answer.get("warnings", []))
-
-
-def alter(server, name, what):
-    return change(server, f"ALTER MATERIALIZED VIEW {name} {what}")
-
-
 def at(server, hour, g, n, stream="s"):
     send(server, stream, {"g": g, "h": n % 3, "n": n, "ts": START + hour * HOUR + 1})
-
-
-def planned(server, script, *words):
-    """Returns what a dry run says of the rows of each object that it would change."""
-    return {step["name"]: step for step in apply(server, script, "--dry-run", *words)[1]}
 
 
 def test_view_columns_a_filter_in_front_needs_a_clause_when_events_are_gone():

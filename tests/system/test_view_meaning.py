@@ -1,7 +1,7 @@
 """Answers that must be the same in a view and in a query, and totals over windows that expire."""
 from support.harness import Server, wait_for
-from test_row_views import START, create, refusal, send
-from test_stream_joins import DAY, rows, warnings_of
+from support.row_views import START, create, refusal, send
+from support.stream_joins import DAY, rows, warnings_of
 
 HOUR = 3_600_000
 HOURS = ["CREATE STREAM s (k TEXT, v INTEGER, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1",

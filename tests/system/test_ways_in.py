@@ -7,8 +7,7 @@ import tempfile
 from support import harness
 from support.harness import Server, wait_for
 from support.kafka_port import KafkaServer, Wire
-from test_registry import register
-from test_schemas import framed, send
+from support.registry import framed, register, send
 
 PRICES = "CREATE STREAM p (price REAL FORMAT 'money', off REAL FORMAT 'percent', stock REAL) PARTITIONS 1"
 

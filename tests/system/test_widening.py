@@ -1,12 +1,12 @@
 """A wider type under flows and sinks."""
 import random
 
+from support.connectors import stops
+from support.evolving import doctor, send, warnings_of
 from support.harness import Server
+from support.statements import refusal, settled
 from support.targets import Folder, PostgresTarget, becomes, settings
 from support.three_nodes import Cluster
-from test_alter import refusal
-from test_connectors import stops
-from test_evolving import doctor, send, settled, warnings_of
 
 HOUR = 3_600_000
 START = 1_700_000_000_000 // HOUR * HOUR

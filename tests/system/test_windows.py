@@ -5,8 +5,8 @@ import random
 
 from support.computed_views import over_kills_and_when_built, send
 from support.harness import Server, problem, wait_for
+from support.listeners import Tail
 from support.three_nodes import Cluster
-from test_live import Tail
 
 HOUR, DAY = 3_600_000, 86_400_000
 UTC = datetime.timezone.utc

@@ -15,7 +15,7 @@ const times = [...every(5, "2025-03-07T00:20:00Z", 160), ...every(3, "2024-12-31
 function barsOfPostgres() {
   const queries = zones.flatMap((zone) => Object.entries(labels).map(([unit, label]) =>
     `SELECT '${zone} ${unit}', to_char(ts AT TIME ZONE '${zone}', '${label}'), count(*) FROM unnest('{${times}}'::timestamptz[]) AS ts GROUP BY 2`));
-  const program = "import sys; from test_export import Postgres\nwith Postgres() as p: print(*p.rows(sys.stdin.read()), sep='\\n')";
+  const program = "import sys; from support.databases import Postgres\nwith Postgres() as p: print(*p.rows(sys.stdin.read()), sep='\\n')";
   const lines = execFileSync("python3", ["-c", program], { cwd: new URL("../../tests/system", import.meta.url), input: `${queries.join(" UNION ALL ")} ORDER BY 2 DESC`, encoding: "utf8" });
   const bars = {};
   for (const [key, label, count] of lines.trim().split("\n").map((line) => line.split("|"))) (bars[key] ??= []).push(`${label} ${count}`);

@@ -17,14 +17,13 @@ import struct
 import threading
 
 from support.archives import Vault
+from support.databases import LogicalPostgres
 from support.harness import wait_for
+from support.kafka import batch, new_producer, produce, retried, varint
 from support.kafka_port import Wire, kafka_address
+from support.registry import TOPIC_EXISTS, avro, framed, register, string
 from support.targets import becomes
 from support.three_nodes import PATIENCE, Cluster
-from test_kafka_produce import batch, new_producer, produce, retried, varint
-from test_mirrors import LogicalPostgres
-from test_registry import avro, register
-from test_schemas import TOPIC_EXISTS, framed, string
 
 HOUR = 3_600_000
 DAY = 24 * HOUR

@@ -18,10 +18,10 @@ import subprocess
 import tempfile
 import threading
 
+from support.databases import Postgres
 from support.harness import becomes_true, children_of, is_running, wait_for
 from support.neighbours import accepts, program
 from support.three_nodes import PATIENCE, Cluster, reserve_port
-from test_export import Postgres
 
 REFUSED = 13
 STREAM = "CREATE STREAM s (id TEXT, n INTEGER, g INTEGER, ts TIMESTAMP, EVENT TIME ts, DEDUP KEY (id) WITHIN 1d)"

@@ -1,0 +1,65 @@
+"""A real PostgreSQL on loopback, with or without logical replication."""
+import json
+import os
+import shutil
+import subprocess
+import tempfile
+
+from support.neighbours import postgres_programs, python_with
+
+
+class Postgres:
+    """A database of its own, reachable only through a socket in its folder. POSTGRES_BIN names other programs."""
+
+    def __init__(self):
+        self.programs = postgres_programs()
+        python_with("psycopg", "python3-psycopg")
+        self.user = "postgres" if os.geteuid() == 0 else None  # it refuses to run as root
+        self.folder = tempfile.mkdtemp(prefix="weir-postgres-")
+        if self.user:
+            shutil.chown(self.folder, self.user)
+        self.address = f"host={self.folder} user=postgres dbname=postgres"
+        self.run("initdb", "--no-sync", "--auth=trust", "--username=postgres", "--encoding=UTF8", "--locale=C")
+        self.start()
+
+    def run(self, program, *words):
+        subprocess.run([os.path.join(self.programs, program), "-D", "data", *words], cwd=self.folder, user=self.user,
+                       check=True, stdout=subprocess.DEVNULL, timeout=60)
+
+    def start(self):
+        self.run("pg_ctl", "start", "-l", "log", "-o", f"-c listen_addresses= -c fsync=off -k {self.folder}")
+
+    def crash(self):
+        self.run("pg_ctl", "stop", "--mode=immediate")
+
+    def psql(self):
+        return [os.path.join(self.programs, "psql"), self.address, "-XAtq", "-v", "ON_ERROR_STOP=1"]
+
+    def rows(self, statement, *words):
+        done = subprocess.run([*self.psql(), *words, "-c", statement], capture_output=True, text=True, timeout=60)
+        assert done.returncode == 0, done.stderr
+        return done.stdout.splitlines()
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        if os.path.exists(os.path.join(self.folder, "data", "postmaster.pid")):
+            self.crash()
+        shutil.rmtree(self.folder)
+
+
+class LogicalPostgres(Postgres):
+    def __init__(self, level="logical"):
+        self.level = level
+        super().__init__()
+        self.url = f"postgresql://postgres@/postgres?host={self.folder}"
+
+    def start(self):
+        self.run("pg_ctl", "start", "-l", "log", "-o",
+                 f"-c listen_addresses= -c fsync=off -k {self.folder} -c wal_level={self.level} -c max_wal_senders=40 "
+                 "-c max_replication_slots=40 -c timezone=Asia/Tokyo -c datestyle=German -c bytea_output=escape")
+
+    def table(self, query):
+        return json.loads("".join(self.rows(f"SELECT coalesce(json_agg(q), '[]') FROM ({query}) q")),
+                          object_pairs_hook=lambda pairs: [value for _, value in pairs])

@@ -1,0 +1,84 @@
+"""Small disks that fill up, flipped bytes, and what `weir doctor` says of a data directory."""
+import contextlib
+import glob
+import json
+import os
+import subprocess
+import tempfile
+
+from support import harness
+from support.harness import Skip, wait_for
+
+
+@contextlib.contextmanager
+def small_disk(size):
+    if os.geteuid() != 0:
+        raise Skip("mounting a small file system needs root")
+    point = tempfile.mkdtemp(prefix="weir-full-")
+    if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=" + size, "tmpfs", point],
+                      capture_output=True).returncode != 0:
+        os.rmdir(point)
+        raise Skip("cannot mount tmpfs here")
+    try:
+        yield point
+    finally:
+        subprocess.run(["umount", "-l", point])
+        os.rmdir(point)
+
+
+def fill(point):
+    """Leaves no byte free. Returns what fills it."""
+    ballast = os.path.join(point, "ballast")
+    with open(ballast, "wb", buffering=0) as f:
+        for piece in (1 << 20, 4096):
+            try:
+                while True:
+                    f.write(b"\0" * piece)
+            except OSError:
+                pass
+    return ballast
+
+
+def is_allocated(reserve):
+    """The file is empty while its blocks are allocated, and a kill at that moment leaves it so."""
+    return os.path.exists(reserve) and os.path.getsize(reserve) == 32 << 20
+
+
+def turned_away(server, stream):
+    status, answer = server.post(stream, '{"event_id":"during"}')
+    return status == 503 and answer["code"] == "disk_full"
+
+
+def wait_until_full(server, stream="t"):
+    """A request that does not fit is refused at once; the node as a whole is full at its next look at the disk."""
+    wait_for(lambda: turned_away(server, stream) and server.request("GET", "/readyz")[0] == 503, "503 disk_full", 10)
+
+
+def flip(path, at=None):
+    with open(path, "r+b") as file:
+        file.seek(os.path.getsize(path) // 2 if at is None else at)
+        byte = file.read(1)[0]
+        file.seek(-1, os.SEEK_CUR)
+        file.write(bytes([byte ^ 1]))
+
+
+def flip_text(path, text):
+    with open(path, "rb") as file:
+        flip(path, file.read().rindex(text) + 1)
+
+
+def segments(data):
+    """Of a stopped node. Where one has both forms, the plain one is read."""
+    paths = sorted(glob.glob(data + "/shards/0/streams/*/p0/*.log*"), reverse=True)
+    return sorted({path.removesuffix(".zst"): path for path in paths}.values())
+
+
+def doctor(data, *words):
+    return subprocess.run([harness.WEIR, "doctor", "--data", data, *words], capture_output=True, text=True, timeout=120)
+
+
+def diagnosis(data):
+    ran = doctor(data, "-o", "json")
+    document = json.loads(ran.stdout)
+    assert ran.returncode == (0 if document["healthy"] else 1), ran
+    return {check["check"]: check for check in document["checks"]}

@@ -1,0 +1,42 @@
+"""Pipelines that become unhealthy, and the warnings that their readers get."""
+import json
+
+from support.harness import wait_live
+from support.mirrors import Case
+
+ORDERS = "CREATE TABLE @ (id int PRIMARY KEY, total int, discount int); INSERT INTO @ VALUES (1, 10, 1), (2, 20, 2)"
+PAIRS = "SELECT count(*) AS n FROM {0} a JOIN {0} b ON a.k = b.k"  # it stops at a million pairs
+
+
+def answer(server, statement):
+    status, _, body = server.sql_answer(statement)
+    assert status == 200, (statement, body)
+    return json.loads(body)
+
+
+def warnings(server, statement):
+    return answer(server, statement).get("warnings", [])
+
+
+def unhealthy(server):
+    return {name: health for name, _, health, *_ in server.sql("SHOW HEALTH")}
+
+
+def mirror_with_views(postgres, server):
+    t = Case(postgres, server, "orders")
+    t.there(ORDERS)
+    t.begin()
+    server.sql("CREATE MATERIALIZED VIEW revenue AS SELECT sum(total) AS total FROM orders")
+    wait_live(server, "revenue")
+    server.sql("CREATE MATERIALIZED VIEW doubled AS SELECT 2 * total AS total FROM revenue")
+    wait_live(server, "doubled")
+    return t
+
+
+def stop_mirror(t):
+    t.there("CREATE TABLE away (LIKE orders INCLUDING ALL); INSERT INTO away TABLE orders; DROP TABLE orders")
+    t.is_in("stopped", "has no table")
+
+
+def too_many_pairs(table):
+    return f"INSERT INTO {table} SELECT value, 1 FROM generate_series(1, 1001)"
