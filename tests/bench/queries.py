@@ -21,7 +21,7 @@ import time
 from typing import Any, Callable
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system"))
-harness: Any = importlib.import_module("harness")
+harness: Any = importlib.import_module("support.harness")
 
 Rows = list[Any]
 Request = tuple[str, str, str, str, str]  # MEMBERS, as JSON text

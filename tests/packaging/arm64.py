@@ -7,7 +7,6 @@ serve, because the tests set the clock back with a library that they preload int
 QEMU_PAGESIZE=65536 in the environment gives the pages that some arm64 kernels have.
 """
 import glob
-import importlib
 import os
 import subprocess
 import sys
@@ -79,8 +78,8 @@ def main() -> int:
             print(f"error: this machine does not run arm64 programs ({error.strerror}): install qemu-user-binfmt")
             return 1
         tests = [(name, test) for name, test in globals().items() if name.startswith("test_")]
-        for topic, prefix in SYSTEM_TESTS.items():
-            tests += [named for named in vars(importlib.import_module(topic)).items() if named[0].startswith(prefix)]
+        tests += [(name, test) for name, test in runner.tests_of_all_topics()
+                  if test.__module__ in SYSTEM_TESTS and name.startswith(SYSTEM_TESTS[test.__module__])]
         return int(runner.run_all(tests, sys.argv[3:]))
 
 

@@ -234,7 +234,7 @@ for _name, _suite in (("12", "bookworm"), ("13", "trixie")):
 def follow_other_pages(machine):
     """Runs the root blocks of each page on the installed service, and undoes what they did to the machine."""
     for path in pages():
-        # The README's block compiles the program, which needs a network: tests/system/test_main_job.py runs it.
+        # The README's block compiles the program, which needs a network: tests/system/ingest/test_main_job.py runs it.
         texts = [text for _, how, text in blocks(path) if how == "sh root"]
         if path in (README, INSTALL) or not texts:
             continue

@@ -1,4 +1,5 @@
-// Derived streams, tables and joins: what depends on the place in the log. tests/system/test_flows.py has the rest.
+// Derived streams, tables and joins: what depends on the place in the log. tests/system/views/test_flows.py has the
+// rest.
 #include "apply/flow_plan.h"
 #include "apply/table_key.h"
 #include "sql/statement.h"

@@ -21,7 +21,7 @@
 namespace weir::cli {
 namespace {
 
-// What the checks find is in tests/system/test_doctor.py, on directories that a server has filled.
+// What the checks find is in tests/system/recovery/test_doctor.py, on directories that a server has filled.
 TEST_CASE("a folder without data is no data directory, and nothing is made in it") {
     const ::weir::test::TempDir dir;
     test::Capture capture;

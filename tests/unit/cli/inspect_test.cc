@@ -16,7 +16,7 @@
 namespace weir::cli {
 namespace {
 
-// What is shown of directories that a server has filled is in tests/system/test_doctor.py.
+// What is shown of directories that a server has filled is in tests/system/recovery/test_doctor.py.
 TEST_CASE("a file that is no segment is told apart, whatever its bytes") {
     const ::weir::test::TempDir dir;
     const std::string path = dir.path() + "/x.log";

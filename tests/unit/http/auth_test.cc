@@ -224,7 +224,7 @@ TEST_CASE("every route x every role: 401, 403 or an answer") {
         const auto found = from.find(route.id);
         INFO(route.method << " " << target);
         REQUIRE(found != from.end());
-        // No key decides there; tests/system/test_logins.py has their rules.
+        // No key decides there; tests/system/access/test_logins.py has their rules.
         if (found->second == "cookie" || (route.id == RouteId::login && route.method == "GET")) continue;
         for (const std::string secret : {"", "nonsense", "read-me", "write-me", "own-me"}) {
             const std::size_t role = secret == "read-me" ? 0 : secret == "write-me" ? 1 : secret == "own-me" ? 2 : 9;

@@ -1,4 +1,4 @@
-// tests/system/test_schemas.py also compares the reader with Apache's library, on random schemas.
+// tests/system/kafka/test_schemas.py also compares the reader with Apache's library, on random schemas.
 #include "record/json_string.h"
 #include "unit/schemas/compiled.h"
 

@@ -1,4 +1,4 @@
-// The limits and the memory of OVER. tests/system/test_stream_steps.py compares its functions with queries.
+// The limits and the memory of OVER. tests/system/views/test_stream_steps.py compares its functions with queries.
 #include "stream/over.h"
 
 #include "support/memory_store.h"
