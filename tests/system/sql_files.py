@@ -200,7 +200,7 @@ def for_postgres(statement: str) -> str:
 
 def wait_for_builds(server: PostgresServer) -> None:
     building = "SELECT name FROM sys.views WHERE state = 'building' OR replacement_progress IS NOT NULL"
-    harness.wait_for(lambda: not server.sql(building), "all builds have ended", 60)
+    harness.wait_for(lambda: not server.sql(building), "all builds have ended")
 
 
 def port_faults(path: Path, postgres: Postgres | None) -> list[str]:

@@ -16,7 +16,7 @@ from support.kafka_port import KafkaServer, Wire, one_partition, pack
 from support.keys import Client
 from support.named_keys import digest, keys, post
 from support.tcp import connect, events, port_of
-from support.three_nodes import PATIENCE, Cluster
+from support.three_nodes import Cluster
 
 USAGE = "SELECT key, sum(events), sum(bytes), sum(queries), sum(throttled) FROM sys.usage GROUP BY key ORDER BY key"
 
@@ -68,7 +68,7 @@ def test_activity_weir_produce_and_rsyslog_lose_nothing_to_a_limit() -> None:
         with rsyslog(server.port, "till", 'bulkmode="on"') as send:
             wait_for(lambda: post(server, "till", "/v1/streams/s/events", events(0, 500))[0] == 200, "a debt")
             send(range(100))
-            wait_for(lambda: '"rows":[[100]]' in ops.attempt("SELECT count(*) FROM system")[1], "all are stored", 60)
+            wait_for(lambda: '"rows":[[100]]' in ops.attempt("SELECT count(*) FROM system")[1], "all are stored")
 
 
 def test_activity_kafka_throttles_and_shares_the_debt_with_http() -> None:
@@ -187,7 +187,7 @@ def test_activity_of_every_node_reaches_all_nodes_within_its_period() -> None:
     with Cluster(env=keys(till="sender"), headers={"Authorization": "Bearer ops"}) as cluster:
         cluster.start()
         wait_for(lambda: all(node.sql("SELECT min(format) FROM sys.nodes") == [[FORMAT]] for node in cluster.nodes),
-                 "the format", PATIENCE)
+                 "the format")
         for node in cluster.nodes:
             node.sql(f"CREATE STREAM {node.name} (n INTEGER)")
             assert node.post(node.name, events(0, 10), headers={"Authorization": "Bearer till"})[0] == 200
@@ -197,4 +197,4 @@ def test_activity_of_every_node_reaches_all_nodes_within_its_period() -> None:
             def is_there(at: Server = node) -> bool:
                 trail = at.sql("SELECT node, action, key FROM sys.audit ORDER BY action DESC, node")
                 return bool(trail == want and at.sql("SELECT sum(events) FROM sys.usage WHERE key = 'till'") == [[30]])
-            wait_for(is_there, f"{node.name} has all rows", PATIENCE)
+            wait_for(is_there, f"{node.name} has all rows")

@@ -152,7 +152,7 @@ def test_keys_a_limited_key_learns_nothing_of_hidden_flows_on_its_streams() -> N
                           f"CREATE MATERIALIZED VIEW shop_gone AS SELECT count(*) AS n {joined}",
                           "DROP VIEW shop_gone", VIEW.format("", "hourly", "shop_orders")]:
             ops.sql(statement)
-        wait_for(lambda: ops.sql("SELECT DISTINCT state FROM sys.views") == [["live"]], "the flows are built", 60)
+        wait_for(lambda: ops.sql("SELECT DISTINCT state FROM sys.views") == [["live"]], "the flows are built")
         objects = ["shop_orders", "shop_gone", "hourly"]
         assert [name for name, in shop.sql("SELECT object FROM sys.changes")] == objects
         assert [change["object"] for change in shop.get("/v1/streams/shop_orders")["changes"]] == objects
@@ -189,7 +189,7 @@ def test_keys_no_system_table_shows_the_sql_of_a_view_over_something_hidden() ->
                 "CREATE VIEW shop_plain AS SELECT secret_n FROM shop_b",
                 "CREATE VIEW shop_open AS SELECT own_n FROM shop_own"]:
             ops.sql(statement)
-            wait_for(lambda: ops.sql("SELECT DISTINCT state FROM sys.views") == [["live"]], "the views are built", 60)
+            wait_for(lambda: ops.sql("SELECT DISTINCT state FROM sys.views") == [["live"]], "the views are built")
         for table, in shop.sql("SELECT name FROM sys.tables"):
             status, answer = shop.attempt(f"SELECT * FROM {table}")
             assert status in (200, 403) and "secret_" not in answer, (table, answer)

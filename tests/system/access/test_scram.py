@@ -8,9 +8,9 @@ import subprocess
 import tempfile
 
 from support import harness
-from support.harness import wait_for
+from support.harness import PATIENCE, wait_for
 from support.kafka import run_with_debian_python
-from support.kafka_port import PATIENCE, SASL_AUTHENTICATE, SASL_HANDSHAKE, KafkaServer, Wire, kafka_address, kcat, pack
+from support.kafka_port import SASL_AUTHENTICATE, SASL_HANDSHAKE, KafkaServer, Wire, kafka_address, kcat, pack
 from support.logins import KEYS, add_key, bearer, key_command, rows
 from support.neighbours import program
 from support.postgres import PostgresServer, connect, driver, port_in, state
@@ -96,7 +96,7 @@ def test_scram_fails_alike_for_all_wrong_logins_and_the_log_says_why():
                 answers.add((*login.finish(password), len(login.challenge)))
                 assert login.wire.is_closed_by_server()
                 return why in log_of(server)
-            wait_for(is_logged, why, PATIENCE)
+            wait_for(is_logged, why)
         assert [code for code, _, _ in answers] == [FAILED], answers
 
         def salts():

@@ -339,7 +339,7 @@ def test_serving_customers_cannot_keep_the_operators_out() -> None:
         assert running_for_tokens(server) == 3
         for connection in flood:
             connection.close()
-        wait_for(lambda: ask(server, token(server), "top")[0] == 200 and running_for_tokens(server) == 0, "calm", 60)
+        wait_for(lambda: ask(server, token(server), "top")[0] == 200 and running_for_tokens(server) == 0, "calm")
 
 
 def test_serving_queries_and_dashboards_are_part_of_a_pipelines_file() -> None:

@@ -15,7 +15,7 @@ from support.scans import files, send
 from support.sharded import Sharded
 from support.statements import refusal, sender
 from support.targets import Folder, PostgresTarget, becomes, settings
-from support.three_nodes import PATIENCE, Cluster
+from support.three_nodes import Cluster
 
 
 def test_alter_a_wrong_type_takes_one_statement_and_one_resend() -> None:
@@ -63,10 +63,9 @@ def test_alter_leaves_no_answer_to_old_column_files() -> None:
         def has_files(columns: int, query: str, want: Any) -> bool:
             assert server.sql(query) == [want]
             return bool(files(folder, f"columns/*/p0/*-{columns}.*parquet"))
-        wait_for(lambda: has_files(2, "SELECT max(a), max(b) FROM s", [5999, "c"]), "column files", PATIENCE)
+        wait_for(lambda: has_files(2, "SELECT max(a), max(b) FROM s", [5999, "c"]), "column files")
         server.sql("ALTER STREAM s RENAME a TO c, RENAME b TO a, RENAME c TO b, ALTER b TYPE TEXT")
-        wait_for(lambda: has_files(1002, "SELECT max(a), max(b) FROM s WHERE a > 'a'", ["c", "998"]), "new files",
-                 PATIENCE)
+        wait_for(lambda: has_files(1002, "SELECT max(a), max(b) FROM s WHERE a > 'a'", ["c", "998"]), "new files")
         assert has_files(1002, "SELECT max(a), max(b) FROM s", ["c", "999"])
 
 
@@ -167,7 +166,7 @@ def test_alter_swap_and_copy_keep_records_while_a_producer_goes_on() -> None:
         records = [(b"k", b'{ "a" : 1.10 }'), (None, b"\xff\0"), (b"gone", None), (b"", b"")]
         assert produce(server.kafka, "t", batch(records, (producer, 0, 0))) == (0, 0)
         assert wire.commit("g", "t", 1) == 0
-        wait_for(lambda: server.sql("SELECT * FROM sys.group_offsets"), "the offset", PATIENCE)
+        wait_for(lambda: server.sql("SELECT * FROM sys.group_offsets"), "the offset")
         assert "consumer group g" in refusal(server, "ALTER STREAM t2 SWAP WITH t")
         assert wire.ask(DELETE_GROUPS, 0, pack("A", [pack("S", "g")]), "i[Sh]")[1][0][1] == 0
         server.sql("ALTER STREAM t SWAP WITH t2")
@@ -245,7 +244,7 @@ def test_alter_works_through_a_follower_and_another_shard() -> None:
         follower.sql("ALTER VIEW plain RENAME TO counted")
         assert home.sql("SELECT n FROM counted") == home.sql("SELECT count(*) FROM paid")
         follower.sql("ALTER STREAM near RENAME TO nearer")
-        wait_for(lambda: home.sql_answer("CREATE STREAM pay (n INTEGER) SHARD 0")[0] == 200, "the old name", PATIENCE)
+        wait_for(lambda: home.sql_answer("CREATE STREAM pay (n INTEGER) SHARD 0")[0] == 200, "the old name")
         assert cluster.same_rows(question + "paid") == cluster.same_rows(question + "nearer") == want
 
 

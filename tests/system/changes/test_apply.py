@@ -161,7 +161,7 @@ def test_apply_keeps_the_history_of_a_view_if_the_file_says_so():
                   " SELECT window_start, count(*) AS n FROM TUMBLE(hits, 1h) GROUP BY 1")
         applies(server, script)
         server.post("hits", '{"ts":"2026-01-01T00:00:00Z","ms":3}')
-        wait_for(lambda: server.sql("SELECT count(*) FROM hits") == [[0]], "the event to expire", 60)
+        wait_for(lambda: server.sql("SELECT count(*) FROM hits") == [[0]], "the event to expire")
         script = edited(script, "RETAIN 1s", "RETAIN 1d")
         applies(server, script)
         server.post("hits", '{"ts":"2026-01-02T00:00:00Z","ms":4}')

@@ -15,7 +15,7 @@ from support.keys import Client, keys_variable
 from support.postgres import FLAG, connect, port_in
 from support.sharded import Sharded
 from support.targets import REFUSED, Receiver, settings
-from support.three_nodes import PATIENCE, Cluster
+from support.three_nodes import Cluster
 
 WINDOWED = "MATERIALIZED VIEW {} AS SELECT window_start, customer, "
 FLOWS = {
@@ -135,13 +135,13 @@ def test_delete_reaches_packed_files_and_what_no_query_sees() -> None:
         server.sql(ORDERS + " RETAIN 7d MAX 2MiB")  # MAX makes small segments
         server.sql("CREATE SINK k FROM orders INTO hook")
         send(server, "orders", [order(5000, n=REFUSED)])
-        wait_for(lambda: server.sql("SELECT 1 FROM sys.sink_dead_letters"), "the sink's dead letter", PATIENCE)
+        wait_for(lambda: server.sql("SELECT 1 FROM sys.sink_dead_letters"), "the sink's dead letter")
         server.sql("PAUSE SINK k")
         # Small batches are compressed with their segment, and large ones before the log.
         for first, count in (*((n, 32) for n in range(0, 1600, 32)), (1600, 400), (2000, 400)):
             send(server, "orders", (order(number, n=0, text="x" * 100) for number in range(first, first + count)))
         wait_for(lambda: {".parquet", ".zst"} <= {os.path.splitext(name)[1] for name in files_with(server)}
-                 or threading.Event().wait(0.3), "column files and a compressed segment", 120)
+                 or threading.Event().wait(0.3), "column files and a compressed segment")
         answer = delete(server)
         assert (answer["orders"], answer["k"]) == (481, 1) and files_with(server) == []
         assert server.sql("SELECT count(*), sum(id) FROM orders") == [[1920, sum(n for n in range(2400) if n % 5)]]
@@ -157,7 +157,7 @@ def test_delete_reaches_packed_files_and_what_no_query_sees() -> None:
             assert "not reached" in delete(server, erase)["sys.transactions"]
             assert len(files_with(server)) == 1  # the staged batch
             assert producer.end(False) == 0
-        wait_for(lambda: server.sql("SELECT * FROM sys.transactions") == [], "the abort", PATIENCE)
+        wait_for(lambda: server.sql("SELECT * FROM sys.transactions") == [], "the abort")
         assert produce(server.kafka, "t", gzipped(batch([(None, other), (None, mine), (None, other)]))) == (0, 2)
         assert delete(server, erase)["t"] == 1 and files_with(server) == []
         assert server.sql("SELECT _offset FROM t") == [[1], [2], [4]]

@@ -22,7 +22,7 @@ FLOWS = {
 
 
 def deleted(server: Server, statement: str) -> dict[str, int]:
-    return {name: count for name, _, count, _ in server.sql(statement, timeout_ms=60_000) if count is not None}
+    return {name: count for name, _, count, _ in server.sql(statement) if count is not None}
 
 
 def test_cascade_leaves_flows_in_which_a_name_means_something_else() -> None:
@@ -120,10 +120,10 @@ def test_delete_says_that_it_does_not_reach_a_stopped_view() -> None:
         reason_for_stop(server, "pairs")
         for statement in ["EXPLAIN DELETE FROM a WHERE id = -1", "DELETE FROM a WHERE id = -1 CASCADE",
                           "DELETE FROM a WHERE id = -1"]:
-            rows = {name: (count, note) for name, _, count, note in server.sql(statement, timeout_ms=60_000)}
+            rows = {name: (count, note) for name, _, count, note in server.sql(statement)}
             assert not rows["pairs"][0] and rows["pairs"][1].startswith("not reached: it has stopped"), rows
             assert "stopped" not in (rows["fine"][1] or ""), rows
         assert server.sql("SELECT count(*) FROM pairs WHERE id = -1 UNION ALL SELECT count(*) FROM fine") == [[1], [0]]
-        server.sql("DELETE FROM b WHERE k = 1", timeout_ms=60_000)
+        server.sql("DELETE FROM b WHERE k = 1")
         server.sql("ALTER MATERIALIZED VIEW pairs REBUILD")
         wait_for(lambda: server.sql("SELECT count(*) FROM pairs") == [[0]], "the rebuilt view lacks the row")

@@ -11,13 +11,13 @@ from support.deletions import (ANN, ERASE, ORDERS, TOTALS, delete, files_with, l
 from support.disks import flip, flip_text, small_disk
 from support.harness import Server, noise, wait_for, wait_live
 from support.targets import Folder, settings, workers_of
-from support.three_nodes import PATIENCE, Cluster
+from support.three_nodes import Cluster
 
 MIB = 1 << 20
 
 
 def notes(server: Any, statement: str) -> dict[str, str]:
-    return {name: note or "" for name, _, _, note in server.sql(statement, timeout_ms=60_000)}
+    return {name: note or "" for name, _, _, note in server.sql(statement)}
 
 
 def test_erased_with_damage_on_each_of_three_nodes() -> None:
@@ -36,7 +36,7 @@ def test_erased_with_damage_on_each_of_three_nodes() -> None:
         for partition, node in enumerate(followers):
             flip(*glob.glob(f"{node.dir}/shards/0/streams/*/p{partition}/*.log"))
         flip_text(*glob.glob(f"{leader.dir}/shards/0/streams/*/p2/*.log"), b'"customer"')
-        wait_for(lambda: leader.sql_answer(ERASE, timeout_ms=60_000)[0] == 200, "the DELETE", PATIENCE)
+        wait_for(lambda: leader.sql_answer(ERASE)[0] == 200, "the DELETE")
         wait_until_done(leader)
         cluster.wait_until_whole()
         assert send(leader, "orders", [order(301)])["accepted"] == 1
@@ -72,10 +72,10 @@ def test_erased_rewrite_waits_for_room_and_says_how_much() -> None:
         ballast = point + "/ballast"
         with open(ballast, "wb") as file:
             os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(point).free - 106 * MIB)
-        deleting = threading.Thread(target=lambda: server.sql(ERASE, timeout_ms=60_000))
+        deleting = threading.Thread(target=lambda: server.sql(ERASE))
         deleting.start()
         to_do = "SELECT to_do FROM sys.deletions WHERE to_do LIKE '%disk space%'"
-        wait_for(lambda: server.sql(to_do), "it waits", PATIENCE)
+        wait_for(lambda: server.sql(to_do), "it waits")
         needed = int(re.findall(r"needs (\d+) MiB free", server.sql(to_do)[0][0])[0])
         assert 106 < needed < 112 and send(server, "other", [{"n": 1}])["accepted"] == 1
         os.truncate(ballast, os.path.getsize(ballast) - (needed * MIB - shutil.disk_usage(point).free))
@@ -89,7 +89,7 @@ def test_erased_events_leave_the_open_file_of_a_sink() -> None:
     with Folder() as files, Server(env=settings(None, out=files.url)) as server:
         server.sql(ORDERS)
         server.sql("CREATE SINK k FROM orders INTO out('events') FORMAT NDJSON EVERY 20s")
-        wait_for(lambda: workers_of(server.pid()), "the sink runs", PATIENCE)
+        wait_for(lambda: workers_of(server.pid()), "the sink runs")
         send(server, "orders", map(order, range(10)))
         assert delete(server)["orders"] == 2
         is_written = bool(files.events())  # on a machine so slow that the DELETE came too late

@@ -19,7 +19,7 @@ from support.released import CLOCK_SOURCE, WITH_DELETIONS, recorded, unpack
 from support.sharded import Sharded
 from support.statements import refusal, settled
 from support.targets import Folder, PostgresTarget, becomes, settings
-from support.three_nodes import PATIENCE, Cluster
+from support.three_nodes import Cluster
 
 
 def test_evolving_a_default_from_now_leaves_stored_events_alone():
@@ -165,7 +165,7 @@ def test_evolving_flows_of_version_0_3_go_on_after_all_their_columns_are_renamed
         age = unpack(WITH_DELETIONS, "clean", os.path.join(folder, "d"))
         clock = {"LD_PRELOAD": preloaded(folder, CLOCK_SOURCE), "WEIR_TEST_SECONDS_BACK": str(age)}
         with Server(folder, env=clock) as server:
-            wait_for(lambda: server.sql("SELECT format FROM sys.nodes") == [[FORMAT]], "the raise", PATIENCE)
+            wait_for(lambda: server.sql("SELECT format FROM sys.nodes") == [[FORMAT]], "the raise")
             streams = {name: statement_of(server, name) for name, in server.sql("SELECT name FROM sys.streams")}
             declared = {name: "TABLE" if text.startswith("CREATE TABLE") else "STREAM"
                         for name, text in streams.items() if " AS SELECT " not in text}
@@ -406,7 +406,7 @@ def test_evolving_three_nodes_stay_equal_while_senders_go_on_and_leaders_die():
     with PostgresTarget() as postgres, Folder() as folder, \
             Cluster(env=settings(None, pg=postgres.url, lake=folder.url)) as cluster:
         cluster.start()
-        wait_for(lambda: cluster.nodes[0].sql("SELECT min(format) FROM sys.nodes") == [[FORMAT]], "the raise", PATIENCE)
+        wait_for(lambda: cluster.nodes[0].sql("SELECT min(format) FROM sys.nodes") == [[FORMAT]], "the raise")
         for statement in ("STREAM s (id INTEGER, g INTEGER, n INTEGER DEFAULT 1, DEDUP KEY (id) WITHIN 1h)",
                           "TABLE t (gone TEXT, k INTEGER PRIMARY KEY, w INTEGER)",
                           "MATERIALIZED VIEW sums AS SELECT sum(n * w) AS total FROM s JOIN t ON k = g",
@@ -429,7 +429,7 @@ def test_evolving_three_nodes_stay_equal_while_senders_go_on_and_leaders_die():
 
         def more_events():
             count = len(stored)
-            wait_for(lambda: len(stored) > count + 2, "more events", PATIENCE)
+            wait_for(lambda: len(stored) > count + 2, "more events")
         sender = threading.Thread(target=run)
         sender.start()
         try:

@@ -5,10 +5,10 @@ import json
 import threading
 
 from support.evolving import iceberg_fields
-from support.harness import FORMAT, wait_for
+from support.harness import FORMAT, PATIENCE, wait_for
 from support.statements import settled
 from support.targets import Folder, PostgresTarget, becomes, settings
-from support.three_nodes import PATIENCE, Cluster
+from support.three_nodes import Cluster
 
 SUMS = "MATERIALIZED VIEW sums AS SELECT {} FROM pay GROUP BY g"
 PIPELINE = [
@@ -55,7 +55,7 @@ def test_evolving_each_change_leaves_flows_and_sinks_equal_to_the_events():
     with PostgresTarget() as postgres, Folder() as folder, \
             Cluster(env=settings(None, pg=postgres.url, lake=folder.url)) as cluster:
         cluster.start()
-        wait_for(lambda: cluster.nodes[0].sql("SELECT min(format) FROM sys.nodes") == [[FORMAT]], "the raise", PATIENCE)
+        wait_for(lambda: cluster.nodes[0].sql("SELECT min(format) FROM sys.nodes") == [[FORMAT]], "the raise")
         for statement in PIPELINE:
             cluster.leader().sql("CREATE " + statement)
         cluster.leader().sql("INSERT INTO rates VALUES ('x', 0, 10), ('y', 1, 100)")

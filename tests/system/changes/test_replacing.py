@@ -12,7 +12,6 @@ from support.replacing import EVENTS, HOUR, START, TIMED_EVENTS, assert_follow, 
 from support.sharded import Sharded
 from support.statements import refusal, settled
 from support.targets import Folder, PostgresTarget, becomes, settings
-from support.three_nodes import PATIENCE
 
 
 def test_replacing_readers_get_the_new_rows_and_lose_the_old_ones():
@@ -275,7 +274,7 @@ def test_replacing_waits_for_format_5_and_bounds_what_was_removed_before():
         server.stop()
         server.env["WEIR_STORAGE_HOLD_FORMAT"] = "false"
         server.start()
-        wait_for(lambda: server.sql("SELECT format FROM sys.nodes") == [[FORMAT]], "the format", PATIENCE)
+        wait_for(lambda: server.sql("SELECT format FROM sys.nodes") == [[FORMAT]], "the format")
         # Nobody knows the time of the removed event, so all windows up to its arrival must be final.
         rebuild = "ALTER MATERIALIZED VIEW v REBUILD KEEP HISTORY"
         assert "is not final yet" in refusal(server, rebuild)

@@ -6,7 +6,7 @@ from typing import Any
 
 from support.harness import Server, wait_for, wait_live
 from support.keys import Client, keys_variable
-from support.postgres import PATIENCE, PostgresServer, connect, notices_of
+from support.postgres import PostgresServer, connect, notices_of
 from support.statements import answer_of, refusal
 from support.targets import Folder, settings
 
@@ -128,9 +128,9 @@ def test_statements_cancel_query_stops_the_search_of_a_delete() -> None:
     with Server() as server, concurrent.futures.ThreadPoolExecutor() as pool:
         server.post("logs", '{"n":1}')
         endless = "WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c) SELECT count(*) FROM c"
-        answer = pool.submit(server.sql_answer, f"DELETE FROM logs WHERE n < ({endless})", timeout_ms=50_000)
+        answer = pool.submit(server.sql_answer, f"DELETE FROM logs WHERE n < ({endless})")
         listed = "SELECT id, state FROM sys.query_log WHERE sql LIKE 'DELETE%'"
-        wait_for(lambda: server.sql(listed), "the DELETE", PATIENCE)
+        wait_for(lambda: server.sql(listed), "the DELETE")
         server.sql(f"CANCEL QUERY {server.sql(listed)[0][0]}")
         status, _, body = answer.result()
         assert status == 409 and b"nothing was deleted" in body, body
@@ -150,7 +150,7 @@ def test_statements_a_copy_keeps_the_order_of_arrival() -> None:
         wait_live(server, "hours")
         assert server.sql("INSERT INTO b SELECT * FROM a") == [[total]]
         assert server.sql("SELECT count(*) FROM b WHERE n = _offset") == [[total]]
-        wait_for(lambda: server.sql("SELECT sum(n) FROM hours") == [[total]], "all events in the view", PATIENCE)
+        wait_for(lambda: server.sql("SELECT sum(n) FROM hours") == [[total]], "all events in the view")
         server.sql("CREATE STREAM c (n INTEGER) PARTITIONS 2")
         server.sql("CREATE STREAM d (n INTEGER) PARTITIONS 2")
         for n in range(8):

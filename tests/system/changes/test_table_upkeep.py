@@ -10,7 +10,7 @@ from support.deletions import ANN, check_doctor, files_with, log_of, send, wait_
 from support.disks import fill, is_allocated, small_disk, turned_away
 from support.harness import Server, noise, preloaded, wait_for
 from support.released import WITH_STORED_TABLES, unpack
-from support.three_nodes import FAULTS_SOURCE, PATIENCE, Cluster
+from support.three_nodes import FAULTS_SOURCE, Cluster
 
 MIB = 1 << 20
 TABLE = "CREATE TABLE t (mail TEXT, id INTEGER PRIMARY KEY, note TEXT)"
@@ -44,8 +44,8 @@ def load(server, rows, size):
     server.sql(TABLE)
     for first in range(0, rows, 2000):
         batch = [{"mail": ANN, "id": k, "note": "x" * size} for k in range(first, first + 2000)]
-        wait_for(lambda: send(server, "t", batch).get("accepted") == 2000, "a batch that is not turned away", PATIENCE)
-    wait_for(lambda: server.sql("SELECT count(*) FROM t") == [[rows]], "the rows", PATIENCE)
+        wait_for(lambda: send(server, "t", batch).get("accepted") == 2000, "a batch that is not turned away")
+    wait_for(lambda: server.sql("SELECT count(*) FROM t") == [[rows]], "the rows")
 
 
 def file_bytes(server):
@@ -63,7 +63,7 @@ def in_view_db(server):
 
 def purge(server):
     """Any DELETE begins the cleanup that otherwise waits for a quiet time."""
-    server.sql("DELETE FROM t WHERE id = -1", timeout_ms=60_000)
+    server.sql("DELETE FROM t WHERE id = -1")
     wait_until_done(server)
 
 
@@ -72,12 +72,12 @@ def test_table_upkeep_small_statements_write_little():
         load(server, 30_000, 700)
         server.sql("CREATE TABLE tiny (k TEXT PRIMARY KEY)")
         server.sql("INSERT INTO tiny VALUES ('first-secret'), ('second-secret'), ('c'), ('d')")
-        server.sql("DELETE FROM tiny WHERE k = 'first-secret'", timeout_ms=60_000)
+        server.sql("DELETE FROM tiny WHERE k = 'first-secret'")
         state = server.data + "/d/shards/0/state/data.mdb"
         with open(state) as old_state:
             before = written_bytes(server)
             server.sql("ALTER TABLE t ADD COLUMN n INTEGER DEFAULT 7")
-            server.sql("DELETE FROM tiny WHERE k = 'second-secret'", timeout_ms=60_000)
+            server.sql("DELETE FROM tiny WHERE k = 'second-secret'")
             assert written_bytes(server) - before < file_bytes(server) / 2
             assert os.fstat(old_state.fileno()).st_ino == os.stat(state).st_ino
         assert files_with(server, "-secret") == []
@@ -88,12 +88,12 @@ def test_table_upkeep_stores_wide_rows_compactly_and_shows_sizes():
     with Server() as server:
         load(server, 6000, 1000)
         server.sql("CREATE MATERIALIZED VIEW v AS SELECT id, mail FROM t")
-        wait_for(lambda: "table_compacted" in log_of(server), "the compaction", PATIENCE)
+        wait_for(lambda: "table_compacted" in log_of(server), "the compaction")
         purge(server)
-        wait_for(lambda: file_bytes(server) < 12_000_000, "a smaller file", PATIENCE)
+        wait_for(lambda: file_bytes(server) < 12_000_000, "a smaller file")
         sizes = ("SELECT count(*) FROM sys.views WHERE name = 't' AND bytes BETWEEN 6e6 AND 12e6 "
                  "OR name = 'v' AND bytes BETWEEN 1e5 AND 2e6")
-        wait_for(lambda: server.sql(sizes) == [[2]], "the sizes", PATIENCE)
+        wait_for(lambda: server.sql(sizes) == [[2]], "the sizes")
         assert server.sql("SELECT stored_bytes > 6e6 FROM sys.streams WHERE name = 't'") == [[True]]
         assert server.sql("SELECT length(note) FROM t WHERE id = 77") == [[1000]]
         check_doctor(server)
@@ -113,7 +113,7 @@ def test_table_upkeep_compacts_views_while_their_rows_change():
         for name in views:
             rows = [[k, note] for k, note in sorted(notes.items()) if note or name == "each_group"]
             query = f"SELECT k, left(note, 1) FROM {name} ORDER BY k"
-            wait_for(lambda query=query, rows=rows: server.sql(query) == rows, name, PATIENCE)
+            wait_for(lambda query=query, rows=rows: server.sql(query) == rows, name)
 
     with Server() as server:
         server.sql("CREATE STREAM s (k INTEGER, note TEXT) PARTITIONS 1")
@@ -121,16 +121,16 @@ def test_table_upkeep_compacts_views_while_their_rows_change():
             server.sql(f"CREATE MATERIALIZED VIEW {name} AS {query}")
         change(range(0, 6000, 2))
         wait_for(lambda: change(chance.sample(range(6000), 20)) or log_of(server).count("view_compacted") == 3,
-                 "the compactions", PATIENCE)
+                 "the compactions")
         check()
         change(range(50))
         server.kill()
         server.start()
         check()
-        wait_for(lambda: server.sql("SELECT max(bytes / rows) < 2000 FROM sys.views") == [[True]], "sizes", PATIENCE)
-        server.sql("DELETE FROM s WHERE note LIKE 'a%' CASCADE", timeout_ms=60_000)
+        wait_for(lambda: server.sql("SELECT max(bytes / rows) < 2000 FROM sys.views") == [[True]], "sizes")
+        server.sql("DELETE FROM s WHERE note LIKE 'a%' CASCADE")
         for name in ("each_group", "some_groups"):
-            server.sql(f"DELETE FROM {name} WHERE note LIKE 'a%'", timeout_ms=60_000)
+            server.sql(f"DELETE FROM {name} WHERE note LIKE 'a%'")
         wait_until_done(server)
         assert files_with(server, "a" * 100) == []
         check_doctor(server)
@@ -144,14 +144,14 @@ def test_table_upkeep_loses_nothing_by_a_kill_while_it_compacts_a_view():
         server.env["LD_PRELOAD"] = preloaded(server.data, NO_SWAP_SOURCE)
         server.start()
         send(server, "s", ({"k": k, "note": "a" * 1000} for k in range(3000)))
-        wait_for(lambda: "swap_held" in log_of(server), "the last slice", PATIENCE)
+        wait_for(lambda: "swap_held" in log_of(server), "the last slice")
         server.kill()
         del server.env["LD_PRELOAD"]
         server.start()
         send(server, "s", ({"k": k, "note": "b" * 1000} for k in range(0, 3000, 2)))
         rows = [[k, 1, "a" * 1000] if k % 2 else [k, 2, "b" * 1000] for k in range(3000)]
-        wait_for(lambda: server.sql("SELECT rows, bytes < 6e6 FROM sys.views") == [[3000, True]], "its size", PATIENCE)
-        wait_for(lambda: server.sql("SELECT * FROM v ORDER BY k") == rows, "the rows", PATIENCE)
+        wait_for(lambda: server.sql("SELECT rows, bytes < 6e6 FROM sys.views") == [[3000, True]], "its size")
+        wait_for(lambda: server.sql("SELECT * FROM v ORDER BY k") == rows, "the rows")
         check_doctor(server)
 
 
@@ -171,7 +171,7 @@ def test_table_upkeep_erases_the_expired_keys_of_a_derived_table():
         server.sql("INSERT INTO s VALUES ('kept', 'c')")
         restart(8)
         assert "d/shards/0/state/data.mdb" in files_with(server)
-        server.sql("DELETE FROM s WHERE k <> 'kept' CASCADE", timeout_ms=60_000)
+        server.sql("DELETE FROM s WHERE k <> 'kept' CASCADE")
         wait_until_done(server)
         assert files_with(server) == [] and server.sql("SELECT * FROM t") == [["kept"]]
 
@@ -180,7 +180,7 @@ def test_table_upkeep_copies_the_state_only_if_it_may_have_the_values():
     def copies_state(*statements):
         with open(server.data + "/d/shards/0/state/data.mdb") as old:
             for statement in statements:
-                server.sql(statement, timeout_ms=60_000)
+                server.sql(statement)
             wait_until_done(server)
             return os.fstat(old.fileno()).st_nlink == 0
 
@@ -218,7 +218,7 @@ def test_table_upkeep_erases_the_logged_keys_on_every_node():
         send(leader, "t", [{"mail": ANN}, {"mail": "kept"}])
         assert cluster.same_rows("SELECT count(*) FROM t") == [[2]]
         away.kill()
-        leader.sql("DELETE FROM t WHERE mail <> 'kept'", timeout_ms=60_000)
+        leader.sql("DELETE FROM t WHERE mail <> 'kept'")
         cluster.start()
         assert cluster.same_rows("SELECT * FROM t") == [["kept"]]
         wait_until_done(leader)
@@ -233,13 +233,13 @@ def test_table_upkeep_drop_frees_a_full_disk():
         assert server.stop() == 0
         server.start()
         wait_for(lambda: is_allocated(point + "/d/weir.reserve"), "the reserve")
-        wait_for(lambda: server.sql("SELECT bytes > 1e8 FROM sys.views") == [[True]], "its size", PATIENCE)
-        wait_for(lambda: "Largest: table t (" in str(server.sql("SELECT * FROM sys.alerts")), "the alert", PATIENCE)
+        wait_for(lambda: server.sql("SELECT bytes > 1e8 FROM sys.views") == [[True]], "its size")
+        wait_for(lambda: "Largest: table t (" in str(server.sql("SELECT * FROM sys.alerts")), "the alert")
         fill(point)
         wait_for(lambda: turned_away(server, "kept"), "503 disk_full")
         server.sql("DROP TABLE t")
-        wait_for(lambda: file_bytes(server) < MIB, "the room", 120)
-        wait_for(lambda: server.post("kept", '{"text": "again"}')[0] == 200, "writes", PATIENCE)
+        wait_for(lambda: file_bytes(server) < MIB, "the room")
+        wait_for(lambda: server.post("kept", '{"text": "again"}')[0] == 200, "writes")
         check_doctor(server)
 
 
@@ -265,7 +265,7 @@ def test_table_upkeep_erases_what_format_6_and_many_updates_have_left():
             update(server)
             kept = server.sql("SELECT * FROM churned WHERE k LIKE '% ' ORDER BY k")
             assert in_view_db(server)
-            server.sql("DELETE FROM churned WHERE k NOT LIKE '% '", timeout_ms=60_000)
+            server.sql("DELETE FROM churned WHERE k NOT LIKE '% '")
             wait_until_done(server)
             assert files_with(server) == [] and server.sql("SELECT * FROM churned ORDER BY k") == kept
             with open(folder + "/d/shards/0/view.db", "rb") as file:
@@ -275,7 +275,7 @@ def test_table_upkeep_erases_what_format_6_and_many_updates_have_left():
 def test_table_upkeep_goes_on_after_kills_in_a_backup_and_from_the_archive():
     def check(server):
         assert server.sql(SUMS) == [[40_000, sum(range(40_000)), 400_000, 7 * 39_999]]
-        wait_for(lambda: purge(server) or not in_view_db(server), "the dropped values are gone", PATIENCE)
+        wait_for(lambda: purge(server) or not in_view_db(server), "the dropped values are gone")
         check_doctor(server)
 
     with Vault() as vault, Server(env=vault.env) as server:
@@ -341,7 +341,7 @@ def test_table_upkeep_leaves_the_same_rows_on_a_killed_and_a_copied_node():
         leader.sql("ALTER TABLE t ADD COLUMN note TEXT DEFAULT 'new'")
         cluster.start()
         assert cluster.same_rows(SUMS) == [[6000, sum(range(6000)), 18_000, 42_000]]
-        wait_for(lambda: purge(leader) or not any(map(in_view_db, cluster.nodes)), "the values are gone", PATIENCE)
+        wait_for(lambda: purge(leader) or not any(map(in_view_db, cluster.nodes)), "the values are gone")
 
 
 def test_table_upkeep_says_how_long_other_flows_wait():
@@ -350,7 +350,7 @@ def test_table_upkeep_says_how_long_other_flows_wait():
         server.sql(table)
         for first in range(0, 170_000, 10_000):
             send(server, "t", ({"id": k} for k in range(first, first + 10_000)))
-        wait_for(lambda: server.sql("SELECT rows FROM sys.views") == [[170_000]], "the rows", PATIENCE)
+        wait_for(lambda: server.sql("SELECT rows FROM sys.views") == [[170_000]], "the rows")
         warning = "goes through 170,000 rows at once"
         view = "CREATE MATERIALIZED VIEW v AS SELECT count(*) AS c FROM t"
         assert warning in json.dumps(apply(server, table.replace("n INTEGER", "n REAL"), "--dry-run")[1])
@@ -367,11 +367,11 @@ def test_table_upkeep_says_how_long_a_topic_column_and_a_delete_in_a_view_take()
         assert "other flows" not in str(server.sql_answer("EXPLAIN DELETE FROM v WHERE n = 2"))
         for first in range(0, 170_000, 10_000):
             send(server, "s", ({"id": k} for k in range(first, first + 10_000)))
-        wait_for(lambda: server.sql("SELECT max(rows) FROM sys.views") == [[170_000]], "the rows", PATIENCE)
+        wait_for(lambda: server.sql("SELECT max(rows) FROM sys.views") == [[170_000]], "the rows")
         for statement, warns in [("EXPLAIN DELETE FROM v WHERE n = 2", True),
                                  ("EXPLAIN DELETE FROM s WHERE id = 1 CASCADE", True),
                                  ("EXPLAIN DELETE FROM s WHERE id = 1", False),
                                  ("ALTER STREAM s SET RETAIN 30d", False),
                                  ("ALTER STREAM s ADD COLUMN n INTEGER", True)]:
-            answer = server.sql_answer(statement, timeout_ms=60_000)
+            answer = server.sql_answer(statement)
             assert ("other flows about" in str(answer)) == warns, (statement, answer)

@@ -93,7 +93,7 @@ def test_tables_keep_no_deleted_value_in_their_undo_log_or_in_earlier_columns():
             assert server.sql("SELECT * FROM total") == [[2000, 2000 * n]]
         server.sql("ALTER TABLE people ADD COLUMN note TEXT")
         assert files_with(server)
-        server.sql(f"DELETE FROM people WHERE mail = '{ANN}' CASCADE", timeout_ms=60_000)
+        server.sql(f"DELETE FROM people WHERE mail = '{ANN}' CASCADE")
         restart(server)
         wait_until_done(server)
         assert files_with(server) == []

@@ -11,7 +11,7 @@ from support.listeners import Tail
 from support.postgres import FLAG, PostgresServer, connect, failure, notices_of, port_in
 from support.sharded import Sharded
 from support.targets import becomes, settings
-from support.three_nodes import PATIENCE, Cluster
+from support.three_nodes import Cluster
 from support.upserts import check_refused
 
 STOCK = "CREATE TABLE stock (id INTEGER PRIMARY KEY, name TEXT, n INTEGER CHECK (n >= 0))"
@@ -348,10 +348,10 @@ def test_update_loses_no_increment_in_a_failover():
             clients = [pool.submit(add, node, statements[i % 2]) for i, node in enumerate([leader, *followers, leader])]
             clients.append(pool.submit(send_other_rows))
             try:
-                wait_for(lambda: len(acknowledged) >= 15, "increments", PATIENCE)
+                wait_for(lambda: len(acknowledged) >= 15, "increments")
                 leader.kill()
                 enough = len(acknowledged) + 15
-                wait_for(lambda: len(acknowledged) >= enough, "increments after the failover", PATIENCE)
+                wait_for(lambda: len(acknowledged) >= enough, "increments after the failover")
             finally:
                 is_over.set()
             for client in clients:

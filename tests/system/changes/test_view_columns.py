@@ -384,7 +384,7 @@ def test_view_columns_doctor_passes_flows_whose_events_have_all_expired():
             server.sql(statement)
         settled(server)
         send(server, "e", {"ts": START, "v": 1}, {"ts": START + 5 * HOUR, "v": 2})
-        wait_for(lambda: server.sql("SELECT count(*) FROM e") == [[0]], "the events to expire", 60)
+        wait_for(lambda: server.sql("SELECT count(*) FROM e") == [[0]], "the events to expire")
         assert "2 rows not compared" in doctor(server)
         assert server.sql("SELECT s FROM total") == [[3]]
         assert "use ALTER MATERIALIZED VIEW" in refusal(
@@ -401,7 +401,7 @@ def test_view_columns_a_loss_reaches_standard_error_once_in_every_format():
         server.sql(f"CREATE MATERIALIZED VIEW v AS SELECT count(*) AS n, {items} FROM s")
         settled(server)
         send(server, "s", {"n": 1})
-        wait_for(lambda: server.sql("SELECT count(*) FROM s") == [[0]], "the event to expire", 60)
+        wait_for(lambda: server.sql("SELECT count(*) FROM s") == [[0]], "the event to expire")
         for name in formats:
             settled(server)
             ran = server.cli("sql", "-o", name, f"ALTER MATERIALIZED VIEW v DROP COLUMN in_{name}")

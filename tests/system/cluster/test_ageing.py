@@ -12,7 +12,6 @@ from support.archives import wait_for_state
 from support.harness import wait_for
 from support.migrations import Application
 from support.targets import becomes
-from support.three_nodes import PATIENCE
 
 
 def new_prices(p):
@@ -23,7 +22,7 @@ def expiry(p):
     """Sales leave their stream and hours their view, and all totals stay."""
     first = p.till.acknowledged
     becomes(lambda: p.sql(f"SELECT count(*) FROM sales WHERE id < {first}")["rows"], [[0]], "the old sales")
-    wait_for(lambda: p.till.acknowledged > 90, "more than a day of sales", PATIENCE)
+    wait_for(lambda: p.till.acknowledged > 90, "more than a day of sales")
     becomes(lambda: p.sql("SELECT count(*) < 28 FROM hourly")["rows"], [[1]], "the old hours")
 
 

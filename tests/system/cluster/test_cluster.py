@@ -7,8 +7,8 @@ import os
 import tempfile
 import threading
 
-from support.harness import wait_for, wait_live
-from support.three_nodes import PATIENCE, VIEW, Cluster, Load
+from support.harness import PATIENCE, wait_for, wait_live
+from support.three_nodes import VIEW, Cluster, Load
 
 
 @contextlib.contextmanager
@@ -141,7 +141,7 @@ def test_cluster_statements_survive_the_node_that_ran_them():
         leader, follower, _ = cluster.roles()
         creating = threading.Thread(target=follower.sql, args=(VIEW.format("later"),))
         creating.start()
-        wait_for(lambda: leader.sql("SELECT name FROM sys.views WHERE name = 'later'"), "the build", PATIENCE)
+        wait_for(lambda: leader.sql("SELECT name FROM sys.views WHERE name = 'later'"), "the build")
         leader.kill()
         creating.join()
         wait_live(follower, "later")
@@ -160,7 +160,7 @@ def test_cluster_statements_survive_the_node_that_ran_them():
                         victim.sql("DROP STREAM half")
             series = threading.Thread(target=create_and_drop)
             series.start()
-            wait_for(lambda: len(done) > 3, "some statements", PATIENCE)
+            wait_for(lambda: len(done) > 3, "some statements")
             victim.kill()
             series.join()
             survivor = cluster.others(victim)[0]

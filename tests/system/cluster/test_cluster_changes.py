@@ -6,11 +6,11 @@ import socket
 import threading
 
 from support.harness import Server, wait_for
-from support.three_nodes import PATIENCE, Cluster, Load, events, reserve_port
+from support.three_nodes import Cluster, Load, events, reserve_port
 
 
 def run_until_accepted(node, *words):
-    wait_for(lambda: node.cli("node", *words).returncode == 0, " ".join(words), PATIENCE)
+    wait_for(lambda: node.cli("node", *words).returncode == 0, " ".join(words))
 
 
 def restart(node):
@@ -28,7 +28,7 @@ def test_cluster_grows_to_five_replaces_its_nodes_and_returns_to_three_while_nod
         for node in n4, n5:
             node.start()
             node.wait_for_output("weir node add " + node.name)
-        wait_for(lambda: n1.state()["waiting"] == ["n4", "n5"], "two nodes that wait", PATIENCE)
+        wait_for(lambda: n1.state()["waiting"] == ["n4", "n5"], "two nodes that wait")
 
         with n4.hung_disk("incoming/files/"):
             adding = threading.Thread(target=run_until_accepted, args=(n2, "add", "n5", "n4", "--vote"))
@@ -99,12 +99,12 @@ def test_cluster_of_five_is_founded_and_compresses_its_links():
         first, second, third, _ = followers = cluster.others(leader)
         for node in leader, first:
             node.kill()
-        wait_for(lambda: load.send(second, 1).status == 200, "a write with three of five", PATIENCE)
-        wait_for(lambda: second.metric("weir_cluster_members_up") == 3, "the metric", PATIENCE)
-        wait_for(lambda: second.metric("weir_cluster_elections_total") >= 1, "the election is counted", PATIENCE)
+        wait_for(lambda: load.send(second, 1).status == 200, "a write with three of five")
+        wait_for(lambda: second.metric("weir_cluster_members_up") == 3, "the metric")
+        wait_for(lambda: second.metric("weir_cluster_elections_total") >= 1, "the election is counted")
         assert second.metric(f'weir_cluster_node_up{{node="{leader.name}"}}') == 0
         third.kill()
-        wait_for(lambda: "three of the five" in followers[-1].state()["outlook"], "writes stop", PATIENCE)
+        wait_for(lambda: "three of the five" in followers[-1].state()["outlook"], "writes stop")
 
 
 def test_cluster_the_last_node_is_forced_to_continue_with_its_whole_log():
@@ -119,7 +119,7 @@ def test_cluster_the_last_node_is_forced_to_continue_with_its_whole_log():
         acknowledged = {n for sent in load.sent if sent.status == 200 for n in sent.numbers}
 
         restart(survivor)  # now it knows even less of what was committed
-        wait_for(lambda: survivor.state() and survivor.state()["shards"][0]["ready"], "its tables", PATIENCE)
+        wait_for(lambda: survivor.state() and survivor.state()["shards"][0]["ready"], "its tables")
         backup, restored = os.path.join(cluster.folder, "backup"), os.path.join(cluster.folder, "restored")
         survivor.command("backup", "create", backup)
         survivor.command("backup", "restore", backup, "--data", restored + "/d")
@@ -232,14 +232,14 @@ def test_cluster_a_node_on_all_addresses_accepts_the_host_that_its_status_shows(
         node = cluster.nodes[0]
         node.host, node.extra = "0.0.0.0", ["--insecure"]
         node.start()  # with a list of one, it is a single node
-        wait_for(node.is_ready, "the single node", PATIENCE)
+        wait_for(node.is_ready, "the single node")
         check(node, socket.gethostname())
         node.stop()
         address = f"n1..invalid:{node.peer_port}"
         node.members = f"n1@{address}"
         node.extra += ["--advertise", address, "--peer", f"127.0.0.1:{node.peer_port}"]
         node.start()
-        wait_for(node.is_ready, "the cluster of one", PATIENCE)
+        wait_for(node.is_ready, "the cluster of one")
         check(node, "n1..invalid")
 
 
@@ -255,7 +255,7 @@ def test_cluster_tells_a_replacement_at_a_new_address_how_to_be_found():
         n3.wait_for_output(f"If n3 has moved, start it with --advertise {new}")
         n3.extra += ["--advertise", new]
         restart(n3)
-        wait_for(n3.is_ready, "the node at its new address", PATIENCE)
+        wait_for(n3.is_ready, "the node at its new address")
 
 
 def test_cluster_replaces_its_secret_node_by_node():

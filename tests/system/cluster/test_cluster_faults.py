@@ -6,8 +6,8 @@ import os
 import time
 
 from support.disks import fill, small_disk
-from support.harness import wait_for
-from support.three_nodes import PATIENCE, Cluster, Load
+from support.harness import PATIENCE, wait_for
+from support.three_nodes import Cluster, Load
 
 
 def count_and_staleness(node):
@@ -17,7 +17,7 @@ def count_and_staleness(node):
 
 
 def refuses_writes(load, node, missing):
-    wait_for(lambda: all(node.view_of(one)["role"] == "away" for one in missing), "the others are away", PATIENCE)
+    wait_for(lambda: all(node.view_of(one)["role"] == "away" for one in missing), "the others are away")
     refused = load.send(node, 1)
     assert refused.status == 503 and all(one.name in refused.answer["detail"] for one in missing), refused
     assert not node.is_ready()
@@ -35,7 +35,7 @@ def test_cluster_a_suspended_leader_does_not_answer_from_the_past():
                     cluster.leader(among=others)
                     assert others[0].post("marks", f'{{"event_id":"during {number}"}}')[0] == 200
                     if number == 0:  # long enough for its links to be closed
-                        wait_for(lambda: others[0].view_of(leader)["last_contact_ms"] > 3500, "silence", PATIENCE)
+                        wait_for(lambda: others[0].view_of(leader)["last_contact_ms"] > 3500, "silence")
                     reader.request("POST", "/v1/sql", "SELECT count(*) FROM marks")  # the first thing that it sees
                 answer = reader.getresponse()
                 assert json.loads(answer.read())["rows"] == [[2 * number + 2]], answer.getheaders()
@@ -53,7 +53,7 @@ def test_cluster_links_are_cut():
         leader, follower, other = cluster.roles()
         for _ in range(3):
             with load.undisturbed(cluster.nodes), cluster.cut(leader, follower) as proxies:
-                wait_for(lambda: sum(proxy.lost_bytes for proxy in proxies) > 4000, "lost requests", PATIENCE)
+                wait_for(lambda: sum(proxy.lost_bytes for proxy in proxies) > 4000, "lost requests")
 
         # Two nodes cannot reach each other, so the third one has to lead.
         leader, follower, other = cluster.roles()
@@ -107,7 +107,7 @@ def test_cluster_a_minority_reads_and_says_who_is_missing():
                 alone.kill()
                 alone.env["WEIR_TEST_SECONDS_AHEAD"] = str(seconds_down)
                 alone.start()
-                wait_for(lambda: alone.state() and alone.state()["shards"][0]["ready"], "its tables", PATIENCE)
+                wait_for(lambda: alone.state() and alone.state()["shards"][0]["ready"], "its tables")
             refuses_writes(load, alone, [leader, other])
             count, stale_ms = count_and_staleness(alone)
             assert count == 10 and int(stale_ms) > seconds_down * 1000
@@ -130,7 +130,7 @@ def test_cluster_a_hung_disk_stops_only_its_node():
             others = cluster.others(victim)
             with load.undisturbed(others), victim.hung_disk():
                 wait_for(lambda: others[0].view_of(victim).get("problem") == "its disk does not respond",
-                         "the others know", PATIENCE)
+                         "the others know")
                 cluster.leader(among=others)
                 load.goes_on(others)
                 assert not victim.is_ready() and not others[0].state()["highly_available"]
@@ -151,14 +151,14 @@ def test_cluster_full_disks_stop_writes_only_without_a_majority():
             others = cluster.others(victim)
             with load.undisturbed(others):
                 ballast = fill(victim.data)
-                wait_for(lambda: is_known_as_full(victim), "the others know", PATIENCE)
+                wait_for(lambda: is_known_as_full(victim), "the others know")
                 cluster.leader(among=others)
                 assert not victim.is_ready()
             os.unlink(ballast)
             cluster.wait_until_whole()
 
         ballasts = [fill(node.data) for node in cluster.nodes]
-        wait_for(lambda: all(map(is_known_as_full, cluster.nodes)), "all know", PATIENCE)
+        wait_for(lambda: all(map(is_known_as_full, cluster.nodes)), "all know")
         for node in cluster.nodes:
             refused = load.send(node, 1)
             assert (refused.status, refused.answer["code"]) == (503, "disk_full"), refused
@@ -184,7 +184,7 @@ def test_cluster_one_wrong_clock_does_not_move_the_log():
             wrong.sql("CREATE STREAM IF NOT EXISTS t (ts TIMESTAMP, EVENT TIME ts MAX FUTURE 1h)")
             warning = f"the clock of n1 is 2 days {'ahead of' if days > 0 else 'behind'}"
             for node in cluster.nodes:
-                wait_for(lambda: warning in node.command("status") and warning in node.output(), "a warning", PATIENCE)
+                wait_for(lambda: warning in node.command("status") and warning in node.output(), "a warning")
                 assert [one["name"] for one in node.state()["nodes"] if "warning" in one] == ["n1"]
                 assert abs(node.sql("SELECT now() + 0")[0][0] / 1000 - time.time()) < 3600
             for leader in right, wrong:

@@ -8,7 +8,7 @@ import time
 from support import harness
 from support.harness import wait_for, wait_live
 from support.released import RELEASED, gives_the_recorded_answers, knows_its_events
-from support.three_nodes import PATIENCE, VIEW, Cluster, Load
+from support.three_nodes import VIEW, Cluster, Load
 
 
 def test_cluster_is_not_founded_by_mistake():
@@ -44,7 +44,7 @@ def test_cluster_is_not_founded_by_mistake():
         for node in n1, n3:
             node.wait_for_output("weir node replace " + node.name)
             assert "cluster_founded" not in node.output()
-        wait_for(lambda: n2.state() and n2.state()["shards"][0]["ready"], "its tables", PATIENCE)
+        wait_for(lambda: n2.state() and n2.state()["shards"][0]["ready"], "its tables")
         assert n2.sql("SELECT count(*) FROM of_n2") == [[1]]
         assert n2.post("of_n2", '{"event_id":"2"}')[0] == 503
 
@@ -72,7 +72,7 @@ def test_cluster_grows_from_released_data_while_it_takes_writes():
         with n3.hung_disk("incoming"):
             for node in cluster.nodes:
                 node.start()
-            wait_for(founder.is_ready, "the founder", PATIENCE)
+            wait_for(founder.is_ready, "the founder")
             n1.wait_for_output("copy_installed")
             gives_the_recorded_answers(founder)
             load = Load(cluster, through=founder).start()
@@ -112,7 +112,7 @@ def test_cluster_a_node_that_missed_more_than_the_log_returns_by_itself():
             sender = next(node for node in others if f"copy of the data from {node.name}" in away.output())
             [last] = cluster.others(away, sender)
             sender.kill()
-            wait_for(lambda: load.send(last, 1).status == 503, "writes are refused", PATIENCE)
+            wait_for(lambda: load.send(last, 1).status == 503, "writes are refused")
             assert last.view_of(away)["role"] == "copying"
             sender.start()
         away.wait_for_output("copy_installed")
@@ -135,7 +135,7 @@ def test_cluster_a_lost_directory_is_replaced():
             leader.start()
             command = "weir node replace " + leader.name
             leader.wait_for_output(command)
-            wait_for(lambda: command in follower.view_of(leader).get("problem", ""), "the hint", PATIENCE)
+            wait_for(lambda: command in follower.view_of(leader).get("problem", ""), "the hint")
             follower.command(*command.split()[1:])
             cluster.wait_until_whole()
 

@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from support.foreign import export_request, log_record
-from support.harness import wait_for
+from support.harness import PATIENCE, wait_for
 from support.kafka import batch, new_producer, produce
 from support.kafka_port import ALTER_CONFIGS, FIND_COORDINATOR, Wire, kafka_address, kcat, pack
 from support.keys import Client, keys_variable
@@ -20,7 +20,7 @@ from support.registry import avro, framed, register, string
 from support.sharded import Sharded
 from support.targets import Receiver, settings
 from support.tcp import listeners
-from support.three_nodes import PATIENCE, Node
+from support.three_nodes import Node
 from support.three_shards import COLUMNS, numbered, three_shards
 
 LEADER_NOT_AVAILABLE, NOT_LEADER, NOT_COORDINATOR = 5, 6, 16
@@ -111,8 +111,8 @@ def test_routing_queries_and_lists_combine_shards() -> None:
         columns = [f"c{i}" for i in range(100)]
         nodes[0].sql(f"CREATE TABLE wide (k INTEGER, {', '.join(c + ' INTEGER' for c in columns)}, PRIMARY KEY (k))")
         assert nodes[0].post("wide", "".join(f'{{"k":{k}}}\n' for k in range(12_500)))[1]["accepted"] == 12_500
-        wait_for(lambda: nodes[1].sql("SELECT count(*) FROM wide") == [[12_500]], "all rows", PATIENCE)
-        status, detail = refusal(nodes[1].sql_answer("SELECT count(*) FROM s1, wide", timeout_ms=60_000))
+        wait_for(lambda: nodes[1].sql("SELECT count(*) FROM wide") == [[12_500]], "all rows")
+        status, detail = refusal(nodes[1].sql_answer("SELECT count(*) FROM s1, wide"))
         assert "64 MiB" in detail and "wide" in detail, (status, detail)
 
 
@@ -138,7 +138,7 @@ def test_routing_keeps_the_role_and_scope_of_the_key() -> None:
         usage = "SELECT sum(events) FROM sys.usage WHERE key = 'shop_till'"
         first.stop()  # which stores its usage
         cluster.start()
-        wait_for(lambda: first.sql(usage) == [[1]], "the event is counted once", PATIENCE)
+        wait_for(lambda: first.sql(usage) == [[1]], "the event is counted once")
 
 
 def test_routing_other_formats_tcp_and_new_streams() -> None:
@@ -196,7 +196,7 @@ def test_routing_tails_and_subscriptions_follow_other_shards() -> None:
             live.say(op="sub", id=1, topic="streams/s1")
             assert heard("error", 1)["code"] == "conflict"
             live.say(op="unsub", id=1)
-            wait_for(lambda: other.metric("weir_tails") == 0, "the subscription ends", PATIENCE)
+            wait_for(lambda: other.metric("weir_tails") == 0, "the subscription ends")
             live.say(op="sub", id=1, topic="views/v0")
             assert len(heard("rows", 1)["rows"]) == 3
             live.say(op="sub", id=2, topic="streams/absent")
@@ -213,7 +213,7 @@ def test_routing_tails_and_subscriptions_follow_other_shards() -> None:
         assert owner.post("s1", numbered(range(430, 431)))[0] == 200
         with Tail(other, "/v1/streams/s1/tail", last_id=tail.id) as again:
             assert again.values(1)[0]["n"] == 430
-        wait_for(lambda: owner.metric("weir_tails") == 0, "the tail ends with its client", PATIENCE)
+        wait_for(lambda: owner.metric("weir_tails") == 0, "the tail ends with its client")
 
 
 def test_routing_with_a_whole_shard_down_the_others_go_on() -> None:
@@ -225,7 +225,7 @@ def test_routing_with_a_whole_shard_down_the_others_go_on() -> None:
         with owner.suspended(), contextlib.closing(held):
             passed = first.metric("weir_http_passed_total")
             held.request("POST", "/v1/streams/s1/events", numbered(range(30, 31)), {"Idempotency-Key": "k"})
-            wait_for(lambda: first.metric("weir_http_passed_total") > passed, "it is passed on", PATIENCE)
+            wait_for(lambda: first.metric("weir_http_passed_total") > passed, "it is passed on")
             owner.kill()
             answer = held.getresponse()
             # 503 if the link had given the suspended node up before the request came.
@@ -261,7 +261,7 @@ def test_routing_survives_a_restart_of_the_owners_leader() -> None:
         for node in cluster.shards[1]:  # including followers
             assert node.request("GET", "/v1/queries")[0] == 200
         cluster.leader(cluster.shards[1]).kill()
-        wait_for(lambda: first.post("s", numbered(range(20)))[0] == 200, "another node takes it", PATIENCE)
+        wait_for(lambda: first.post("s", numbered(range(20)))[0] == 200, "another node takes it")
         assert first.sql("SELECT count(*) FROM s") == [[20]]
 
 
@@ -272,7 +272,7 @@ def test_routing_sinks_and_alerts_live_with_their_stream() -> None:
             assert owner.post("s1", numbered(range(100, 101)))[0] == 200
             first.sql("CREATE STREAM high AS SELECT n FROM s1 WHERE n >= 100")
             first.sql("CREATE SINK out FROM high INTO hook FROM BEGINNING")
-            wait_for(lambda: [event["n"] for event in receiver.events()] == [100], "the sink writes", PATIENCE)
+            wait_for(lambda: [event["n"] for event in receiver.events()] == [100], "the sink writes")
             assert other.sql("SELECT name, node FROM sys.sinks") == [["out", owner.name]]
             assert other.sql_answer("CREATE SINK out FROM s2 INTO hook")[0] == 409
             other.sql("DROP SINK out")
@@ -284,12 +284,12 @@ def test_routing_sinks_and_alerts_live_with_their_stream() -> None:
             with open(os.path.join(folder, "in", "cut.gz"), "wb") as damaged:
                 damaged.write(gzip.compress(b"{}\n")[:-4])
             first.sql("CREATE SOURCE feed FROM files('in/*') INTO s2")
-            wait_for(lambda: owner.sql("SELECT count(*) FROM s2") == [[35]], "the source reads", PATIENCE)
-            wait_for(lambda: first.sql("SELECT key FROM sys.source_errors") == [["in/cut.gz"]], "its error", PATIENCE)
+            wait_for(lambda: owner.sql("SELECT count(*) FROM s2") == [[35]], "the source reads")
+            wait_for(lambda: first.sql("SELECT key FROM sys.source_errors") == [["in/cut.gz"]], "its error")
 
             first.sql("CREATE ALERT many AS SELECT count(*) FROM s1 JOIN v2 USING (g) EVERY 100ms")
             firing = "SELECT state FROM sys.alerts WHERE name = 'many'"
-            wait_for(lambda: other.sql(firing) == [["firing"]], "the alert fires", PATIENCE)
+            wait_for(lambda: other.sql(firing) == [["firing"]], "the alert fires")
             other.sql("SILENCE ALERT sys.stream_silent FOR 1h")
             other.sql("DROP ALERT many")
             assert first.sql(firing) == []
@@ -304,7 +304,7 @@ def test_routing_kafka_clients_find_leaders_groups_and_schemas() -> None:
     with three_shards(extra=["--kafka", "127.0.0.1:0"], env={"WEIR_STREAMS_SPREAD": "true"}) as (cluster, nodes):
         addresses = [kafka_address(node.output()) for node in nodes]
         wires = [Wire(address) for address in addresses]
-        wait_for(lambda: all(len(wire.metadata()["brokers"]) == 3 for wire in wires), "all brokers", PATIENCE)
+        wait_for(lambda: all(len(wire.metadata()["brokers"]) == 3 for wire in wires), "all brokers")
         seen = wires[2].metadata()
         assert all(wire.metadata() == seen for wire in wires)
         assert [seen["brokers"][seen["partitions"][f"s{k}"][0][2]] for k in range(3)] == addresses
@@ -342,10 +342,10 @@ def test_routing_kafka_clients_find_leaders_groups_and_schemas() -> None:
         assert register(nodes[1], "other-value", wider) > 0
         cluster.kill(1)
         nodes[1].start()
-        wait_for(lambda: nodes[1].is_ready() and "Kafka " in nodes[1].output(), "its restart", PATIENCE)
-        wait_for(lambda: "s2" in metadata_of(nodes[1])["codes"], "a restarted node lists all topics", PATIENCE)
+        wait_for(lambda: nodes[1].is_ready() and "Kafka " in nodes[1].output(), "its restart")
+        wait_for(lambda: "s2" in metadata_of(nodes[1])["codes"], "a restarted node lists all topics")
         assert metadata_of(nodes[1])["codes"]["s2"] == LEADER_NOT_AVAILABLE
         cluster.start()
-        wait_for(lambda: nodes[0].sql_answer(f"SELECT zip FROM {topic}")[0] == 200, "it catches up", PATIENCE)
+        wait_for(lambda: nodes[0].sql_answer(f"SELECT zip FROM {topic}")[0] == 200, "it catches up")
         for wire in wires:
             wire.close()

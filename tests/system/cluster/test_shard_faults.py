@@ -7,7 +7,6 @@ from support.harness import wait_for
 from support.kafka import offset_of, retried
 from support.kafka_port import Wire, kafka_address
 from support.sharded import Sharded
-from support.three_nodes import PATIENCE
 
 
 def test_shard_faults_a_missing_shard_is_named_and_a_wrong_clock_expires_nothing() -> None:
@@ -30,8 +29,8 @@ def test_shard_faults_a_missing_shard_is_named_and_a_wrong_clock_expires_nothing
         other.env["WEIR_TEST_SECONDS_AHEAD"] = str(8 * 86_400)
         with home.suspended():
             other.start()
-            wait_for(other.is_ready, "its start", PATIENCE)
-        wait_for(lambda: "the clock of n2 is 8 days ahead" in str(home.state()), "a warning", PATIENCE)
+            wait_for(other.is_ready, "its start")
+        wait_for(lambda: "the clock of n2 is 8 days ahead" in str(home.state()), "a warning")
         assert other.post("there", '{"n":2}')[0] == 200
         [[count, seconds]] = other.sql("SELECT count(*), max(unixepoch(_append_time)) FROM there")
         assert count == 2 and abs(seconds - time.time()) < 3600, (count, seconds)

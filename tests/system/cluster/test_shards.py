@@ -11,9 +11,9 @@ from collections.abc import Iterator
 from typing import Any
 
 from support import harness
-from support.harness import wait_for
+from support.harness import PATIENCE, wait_for
 from support.sharded import Sharded
-from support.three_nodes import PATIENCE, Node
+from support.three_nodes import Node
 
 # The file WEIR_TEST_HANG.kill says "N PID PART": the Nth sync of a path with that part kills PID (0: this process).
 KILL_SOURCE = r"""
@@ -72,7 +72,7 @@ def attempt(node: Node, statement: str) -> tuple[int, str]:
 
 
 def succeed(node: Node, statement: str) -> None:
-    wait_for(lambda: attempt(node, statement)[0] == 200, statement, PATIENCE)
+    wait_for(lambda: attempt(node, statement)[0] == 200, statement)
 
 
 def shards_of(node: Node) -> list[dict[str, Any]]:
@@ -117,7 +117,7 @@ def test_a_name_has_one_owner_wherever_create_and_drop_are_killed() -> None:
                 attempt(home, f"CREATE STREAM {name} (n INTEGER) SHARD 0")
             return attempt(owner, f"SELECT count(*) FROM {name}")[0] == 200
         for name in answers:
-            wait_for(functools.partial(is_settled, name), f"an owner for {name}", PATIENCE)
+            wait_for(functools.partial(is_settled, name), f"an owner for {name}")
         rows = home.sql("SELECT name, shard FROM sys.streams")
         owners = dict(rows)
         assert len(rows) == len(owners) == stored_streams(home) + stored_streams(owner) == len(steps) + 1, rows
@@ -167,10 +167,10 @@ def test_without_shard_0_the_others_take_writes_and_new_names_wait() -> None:
         for name in "far", "old":
             second.sql(f"CREATE STREAM {name} (n INTEGER) SHARD 1")
         cluster.kill(0)
-        wait_for(lambda: third.post("far", '{"n":1}')[0] == 200, "a write through another shard", PATIENCE)
+        wait_for(lambda: third.post("far", '{"n":1}')[0] == 200, "a write through another shard")
         third.kill()
         third.start()
-        wait_for(lambda: third.is_ready() and third.post("far", '{"n":2}')[0] == 200, "one after a restart", PATIENCE)
+        wait_for(lambda: third.is_ready() and third.post("far", '{"n":2}')[0] == 200, "one after a restart")
         status, text = attempt(second, "CREATE STREAM near (n INTEGER) SHARD 1")
         assert status == 503 and "shard 0" in text, text
         second.sql("DROP STREAM old")
@@ -197,14 +197,14 @@ def test_shard_add_goes_on_wherever_it_is_killed() -> None:
             for node in nodes[:2]:
                 if not node.is_running():
                     node.start()
-            wait_for(lambda: len(home.get("/v1/cluster")["waiting"]) == 3, "three waiting nodes", PATIENCE)
+            wait_for(lambda: len(home.get("/v1/cluster")["waiting"]) == 3, "three waiting nodes")
             with kill_at_sync(home, 1, ".wal"):
                 assert home.cli("shard", "add", "n2", "n3", "n4").returncode != 0
                 home.process.wait(PATIENCE)
             for node in nodes[:2]:
                 node.kill()
             home.start()
-            wait_for(home.is_ready, "shard 0", PATIENCE)
+            wait_for(home.is_ready, "shard 0")
 
         # The founder and a node that joins die at ever later syncs of their start.
         def is_ready() -> bool:
@@ -214,7 +214,7 @@ def test_shard_add_goes_on_wherever_it_is_killed() -> None:
             with kill_at_sync(nodes[0], nth, "/"), kill_at_sync(nodes[1], nth, "/"):
                 for node in nodes[:2]:
                     node.start()
-                wait_for(lambda: is_ready() or not all(node.is_running() for node in nodes), "a step", PATIENCE)
+                wait_for(lambda: is_ready() or not all(node.is_running() for node in nodes), "a step")
                 for node in nodes[:2]:
                     node.kill()
             nth += 1 + nth // 3
@@ -231,12 +231,12 @@ def test_shard_add_goes_on_wherever_it_is_killed() -> None:
         # Its nodes are managed through any other shard.
         replica, = cluster.new_nodes(1)
         replica.start()
-        wait_for(lambda: home.cli("node", "add", replica.name, "--shard", "1").returncode == 0, "n5", PATIENCE)
+        wait_for(lambda: home.cli("node", "add", replica.name, "--shard", "1").returncode == 0, "n5")
         cluster.wait_until_whole()
         assert os.listdir(os.path.join(replica.dir, "shards")) == ["1"]
         fails(home, 6, "n5 is a node of shard 1", "node", "add", replica.name, "--shard", "0")
         cluster.leader(nodes).kill()
-        wait_for(lambda: replica.post("s", '{"n":2}')[0] == 200, "a write after the leader's death", PATIENCE)
+        wait_for(lambda: replica.post("s", '{"n":2}')[0] == 200, "a write after the leader's death")
         assert replica.sql("SELECT max(n) FROM s") == [[2]]
 
 
@@ -251,7 +251,7 @@ def test_only_an_empty_or_a_lost_shard_is_removed() -> None:
         fails(home, 6, "cannot be removed", "shard", "rm", "0")
         fails(home, 5, "there is no shard 9", "shard", "rm", "9")
         second.sql("DROP STREAM a")
-        wait_for(lambda: third.cli("shard", "rm", "1").returncode == 0, "the removal", PATIENCE)
+        wait_for(lambda: third.cli("shard", "rm", "1").returncode == 0, "the removal")
         second.wait_for_refusal("removed by `weir shard rm`")
 
         # Empty nodes never found a shard again, because it would seem to have no streams.
@@ -293,7 +293,7 @@ def test_each_shard_is_restored_from_its_own_copy() -> None:
         other.sql("CREATE STREAM later (n INTEGER) SHARD 1")
         restore(home, 0, "--rejoin")
         cluster.wait_until_whole()
-        wait_for(lambda: attempt(home, "SELECT count(*) FROM later")[0] == 200, "the claim", PATIENCE)
+        wait_for(lambda: attempt(home, "SELECT count(*) FROM later")[0] == 200, "the claim")
 
         # Shard 1 goes back too: `later` becomes free, and `moved` now has two owners.
         other.sql("DROP STREAM moved")
@@ -307,7 +307,7 @@ def test_each_shard_is_restored_from_its_own_copy() -> None:
         succeed(home, "CREATE STREAM later (n INTEGER) SHARD 0")
         other.wait_for_output("name_has_two_owners")
         other.sql("DROP STREAM moved")
-        wait_for(lambda: not any("problem" in one for one in shards_of(home)), "one owner", PATIENCE)
+        wait_for(lambda: not any("problem" in one for one in shards_of(home)), "one owner")
         assert [home.sql(f"SELECT count(*) FROM {name}") for name in ("a", "b", "moved")] == [[[1]], [[1]], [[0]]]
 
         other.wipe()

@@ -6,8 +6,8 @@ import os
 import pathlib
 import signal
 
-from support.harness import wait_for
-from support.three_nodes import PATIENCE, Cluster, Node
+from support.harness import PATIENCE, wait_for
+from support.three_nodes import Cluster, Node
 
 
 def bearer(name: str) -> dict[str, str]:
@@ -33,7 +33,7 @@ def first_status_after_waiting(node: Node, key: str) -> int:
             if answer.status != 503:
                 return True
         return False
-    wait_for(is_answered, f"{node.name} serves", PATIENCE)
+    wait_for(is_answered, f"{node.name} serves")
     connection.close()
     return statuses[-1]
 
@@ -65,6 +65,6 @@ def test_starting_a_waiting_node_is_alive_says_why_it_is_not_ready_and_keeps_a_s
             if round_ == 1:
                 leader = cluster.leader(cluster.others(node))
                 wait_for(lambda: leader.request("POST", f"/v1/cluster/nodes/{node.name}/replace")[0] == 200,
-                         "the replacement", PATIENCE)
+                         "the replacement")
             assert first_status_after_waiting(node, "goes") == 401
             cluster.wait_until_whole()

@@ -35,7 +35,7 @@ def test_demo_has_something_to_show_and_leaves_nothing():
         plan = subprocess.run([WEIR, "apply", "-", "-o", "json", "--server", demo.server()], input=script, capture_output=True, timeout=60)
         assert plan.returncode == 0 and {step["action"] for step in json.loads(plan.stdout)["steps"]} == {"unchanged"}, plan
         table = re.search(r"Iceberg table in (\S+)", demo.log()).group(1)
-        wait_for(lambda: os.path.exists(table + "/metadata/version-hint.text"), "the Iceberg table", 60)
+        wait_for(lambda: os.path.exists(table + "/metadata/version-hint.text"), "the Iceberg table")
         # It goes on, and orders are of requests that there are.
         wait_for(lambda: demo.sql("SELECT received FROM sys.counters WHERE stream = 'requests'")[0][0] > received, "more events")
         assert demo.sql("SELECT count(*) FROM orders WHERE request_id NOT IN (SELECT event_id FROM requests WHERE event_id IS NOT NULL)") == [[0]]

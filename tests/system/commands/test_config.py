@@ -114,7 +114,7 @@ def test_config_an_address_that_others_can_reach_needs_keys_or_the_word_insecure
                 process = subprocess.Popen([WEIR, "serve", "--data", os.path.join(folder, "d"), "--http", "0.0.0.0:0", *words],
                                            stdout=subprocess.DEVNULL, stderr=f, env=dict(os.environ, **env))
             try:
-                wait_for(lambda: "ready in" in open(log).read() or process.poll() is not None, "the server is ready", 60)
+                wait_for(lambda: "ready in" in open(log).read() or process.poll() is not None, "the server is ready")
                 text = open(log).read()
                 assert process.poll() is None, text
                 port = int(re.search(r"http://0\.0\.0\.0:(\d+)/v1/streams", text).group(1))

@@ -119,14 +119,14 @@ def test_monitoring_each_query_of_the_dashboard_has_data_in_prometheus() -> None
                           f"--storage.tsdb.path={folder}/tsdb", f"--web.listen-address=127.0.0.1:{port}",
                           "--log.level=error"], port):
                 for query in queries:
-                    wait_for(lambda: has_numbers(query), query, 120)
+                    wait_for(lambda: has_numbers(query), query)
                 for variable in dashboard["templating"]["list"][1:]:
                     series, label = re.findall(r"label_values\((.*), (\w+)\)", variable["query"])[0]
                     assert ask(f"label/{label}/values", **{"match[]": series.replace("$job", "weir")}) != []
                 # The rules' own test makes its series up. These are the server's.
                 for name in set(re.findall(r'name="sys\.\w+"', Path(RULES).read_text())):
-                    wait_for(lambda: has_numbers(f"weir_condition{{{name}}}"), name, 60)
-                wait_for(lambda: has_numbers(f'weir_condition{{{CASES["WeirSourceDown"]}, object="lost"}}'), "lost", 60)
+                    wait_for(lambda: has_numbers(f"weir_condition{{{name}}}"), name)
+                wait_for(lambda: has_numbers(f'weir_condition{{{CASES["WeirSourceDown"]}, object="lost"}}'), "lost")
 
 
 class JsonServer(Server):
@@ -165,7 +165,7 @@ def test_monitoring_spans_join_the_trace_of_the_client() -> None:
         with Server(env={"WEIR_CONNECTIONS": otel, "WEIR_TRACES_TO": "otel", "WEIR_TRACES_ONE_IN": "3"}) as server:
             for header in [f"00-{'1' * 32}-{parent}-00"] * 3 + ["nonsense"] * 3 + [f"00-{trace}-{parent}-01"]:
                 assert server.post("s", "{}\n{}", headers={"traceparent": header})[0] == 200
-            wait_for(lambda: server.metric('weir_traces_total{result="exported"}') == 2, "two traces are exported", 60)
+            wait_for(lambda: server.metric('weir_traces_total{result="exported"}') == 2, "two traces are exported")
             everything = spans()
             assert len(everything) == 8
             named = {span["event_type"]: span for span in everything if span["trace_id"] == trace}
@@ -175,4 +175,4 @@ def test_monitoring_spans_join_the_trace_of_the_client() -> None:
             assert {span["parent_span_id"] for span in named.values()} == {root["span_id"]}
             collector.close()
             assert server.post("s", "{}", headers={"traceparent": f"00-{trace}-{parent}-01"})[0] == 200
-            wait_for(lambda: server.metric('weir_traces_total{result="dropped"}') == 1, "the trace is dropped", 60)
+            wait_for(lambda: server.metric('weir_traces_total{result="dropped"}') == 1, "the trace is dropped")

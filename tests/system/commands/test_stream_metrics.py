@@ -3,7 +3,7 @@ import re
 
 from support.harness import Server, wait_for
 from support.sharded import Sharded
-from support.three_nodes import PATIENCE, Cluster
+from support.three_nodes import Cluster
 
 
 def test_stream_metrics_count_each_outcome_in_a_bounded_number_of_series() -> None:
@@ -30,9 +30,9 @@ def test_stream_metrics_count_each_outcome_in_a_bounded_number_of_series() -> No
 def test_stream_metrics_are_on_every_node_of_a_cluster() -> None:
     with Cluster() as cluster:
         cluster.start()
-        wait_for(lambda: cluster.leader().post("orders", '{"event_id":"1"}')[0] == 200, "an event is stored", PATIENCE)
+        wait_for(lambda: cluster.leader().post("orders", '{"event_id":"1"}')[0] == 200, "an event is stored")
         series = 'weir_stream_events_total{result="stored",stream="orders"}'
-        wait_for(lambda: [node.metric(series) for node in cluster.nodes] == [1, 1, 1], "all nodes count it", PATIENCE)
+        wait_for(lambda: [node.metric(series) for node in cluster.nodes] == [1, 1, 1], "all nodes count it")
 
 
 def test_cluster_events_are_counted_once_on_the_nodes_of_every_shard() -> None:
@@ -46,4 +46,4 @@ def test_cluster_events_are_counted_once_on_the_nodes_of_every_shard() -> None:
 
         def counts(result: str) -> list[float | None]:
             return [node.metric(f'weir_cluster_events_total{{result="{result}"}}') for node in cluster.nodes]
-        wait_for(lambda: counts("stored") == [7] * 4 and counts("dead_lettered") == [2] * 4, "all count", PATIENCE)
+        wait_for(lambda: counts("stored") == [7] * 4 and counts("dead_lettered") == [2] * 4, "all count")

@@ -186,7 +186,7 @@ def test_weir_test_needs_files_and_removes_its_data_when_interrupted() -> None:
         (folder / "t" / "a.sql").write_text(FILL * 5000 + GOOD)
         assert "absent.sql: No such file" in said(folder, 2, "absent.sql")
         process = begin(folder)
-        harness.wait_for(lambda: os.listdir(folder / "tmp"), "the test has begun", 60)
+        harness.wait_for(lambda: os.listdir(folder / "tmp"), "the test has begun")
         process.send_signal(signal.SIGTERM)
         assert (process.communicate(timeout=60)[0], process.returncode) == ("", 130)
 

@@ -4,7 +4,7 @@ import json
 from support.alerts import DOWN, QUICK, change, hears, wait_for_checks
 from support.harness import Server, problem, wait_for
 from support.listeners import Chat
-from support.three_nodes import PATIENCE, Cluster
+from support.three_nodes import Cluster
 
 
 def warnings(server: Server, statement: str) -> str:
@@ -92,7 +92,7 @@ def test_alert_groups_survive_a_failover() -> None:
         change(second, 1, *storm)
         hears(chat, "many groups", "firing")
         leader.kill()
-        wait_for(lambda: second.post("h", '{"host":"a","n":0}')[0] == 200, "a new leader", PATIENCE)
+        wait_for(lambda: second.post("h", '{"host":"a","n":0}')[0] == 200, "a new leader")
         change(second, -1, "a", *storm)
         hears(chat, "a", "firing", "resolved")
         hears(chat, "many groups", "firing", "resolved")

@@ -15,7 +15,7 @@ from support.kafka_port import KafkaServer, Wire
 from support.listeners import Chat
 from support.neighbours import certificate
 from support.sharded import Sharded
-from support.three_nodes import FAULTS_SOURCE, PATIENCE, Cluster
+from support.three_nodes import FAULTS_SOURCE, Cluster
 from support.tls import TlsServer
 
 # While the file WEIR_TEST_FULL exists, 200 MiB are free. While WEIR_TEST_STUCK exists, writes to view.db wait.
@@ -78,9 +78,9 @@ def test_alerts_follow_a_view_and_tell_each_change_once() -> None:
 
         chat.status = 503
         send(server, id="b", n=20)
-        wait_for(lambda: len(chat.attempts("high")) >= 4, "a retry", PATIENCE)
+        wait_for(lambda: len(chat.attempts("high")) >= 4, "a retry")
         send(server, id="b", n=-20)
-        wait_for(lambda: alert_row(server, "high", "undelivered") == [2], "a second message waits", PATIENCE)
+        wait_for(lambda: alert_row(server, "high", "undelivered") == [2], "a second message waits")
         assert "answered 503" in alert_row(server, "high", "delivery_error")[0]
         server.kill()
         chat.status = 204
@@ -122,6 +122,9 @@ def test_alerts_keep_the_scope_of_their_key_and_have_their_own_worker() -> None:
 
         def request(self, method: str, path: str, body: Any = None, headers: Any = None, timeout: int = 60) -> Any:
             return super().request(method, path, body, {**(headers or {}), "Authorization": "Bearer " + self.key})
+
+        def sql_answer(self, statement: str) -> Any:
+            return super().sql_answer(statement, timeout_ms=10_000)  # Only an admin may ask for more.
 
     with Chat() as chat, Keyed(env={**chat.env(), **QUICK, "WEIR_AUTH_KEYS": listed}) as server:
         for stream in ("shop_a", "pay"):
@@ -175,16 +178,16 @@ def test_alerts_survive_a_failover_and_report_nodes() -> None:
         chat.hears("high", "firing")
         leader.kill()
         chat.status = 204
-        wait_for(lambda: chat.states("sys.node_down", leader.name)[-1:] == ["firing"], "a node is down", PATIENCE)
+        wait_for(lambda: chat.states("sys.node_down", leader.name)[-1:] == ["firing"], "a node is down")
         assert "weir node replace " + leader.name in chat.told("sys.node_down", leader.name)[-1]["text"]
         for node in second, third:
-            wait_for(lambda: alert_row(node, "high", "state, undelivered") == ["firing", 0], "a delivery", PATIENCE)
+            wait_for(lambda: alert_row(node, "high", "state, undelivered") == ["firing", 0], "a delivery")
         assert chat.states("high") == ["firing"] and len(chat.attempts("high")) > 1
-        wait_for(lambda: second.post("s", '{"id":"a","n":-11}')[0] == 200, "a write", PATIENCE)
+        wait_for(lambda: second.post("s", '{"id":"a","n":-11}')[0] == 200, "a write")
         chat.hears("high", "firing", "resolved")
 
         third.kill()
-        wait_for(lambda: chat.states("sys.no_majority", second.name)[-1:] == ["firing"], "its own message", PATIENCE)
+        wait_for(lambda: chat.states("sys.no_majority", second.name)[-1:] == ["firing"], "its own message")
         assert chat.told("sys.no_majority", second.name)[-1]["node"] == second.name
         cluster.start()
         chat.resolves("sys.no_majority", second.name)
@@ -204,7 +207,7 @@ def test_alerts_run_in_the_shard_that_they_read_and_report_a_lost_shard() -> Non
         first.sql("DROP ALERT high")
         chat.hears("high", "firing", "resolved")
         cluster.kill(1)
-        wait_for(lambda: chat.states("sys.node_down", second.name)[-1:] == ["firing"], "a lost shard", PATIENCE)
+        wait_for(lambda: chat.states("sys.node_down", second.name)[-1:] == ["firing"], "a lost shard")
         cluster.start()
         chat.resolves("sys.node_down", second.name)
 
@@ -267,7 +270,7 @@ def test_alerts_built_in_about_groups_and_sinks() -> None:
         chat.fires("sys.connector_failing", "archive", "cannot open the folder")
         os.mkdir(chat.folder + "/out")
         chat.resolves("sys.connector_failing", "archive")
-        wait_for(lambda: server.sql("SELECT written FROM sys.sinks") == [[1]], "the sink has a position", PATIENCE)
+        wait_for(lambda: server.sql("SELECT written FROM sys.sinks") == [[1]], "the sink has a position")
         server.sql("PAUSE SINK archive")
         send(server, count=700, n=1, note="x" * 1000)
         causes = [("sys.group_lag", "billing/s", "Start more consumers"), ("sys.sink_lag", "archive", "SHOW SINKS"),
@@ -293,7 +296,7 @@ def test_alerts_a_start_with_a_wrong_clock_is_reported_and_leaves_no_trace() -> 
             with Server(data=data, env={**env, "WEIR_TEST_SECONDS_AHEAD": str(years * 365 * 86_400)}) as server:
                 send(server, t=int(time.time() * 1000))
                 wait_for(lambda: any(next_step in one["text"] for one in chat.attempts("sys.clock")),
-                         next_step, PATIENCE)
+                         next_step)
             with Server(data=data, env=env) as server:
                 chat.resolves("sys.clock", "clock")
         with Server(data=data, env=env) as server:

@@ -7,11 +7,11 @@ import threading
 
 from support.applying import applies
 from support.calls import ANSWERED, LETTERS, PAYMENTS, SCORE, connection, doubled, has, payments, refusal, sink
-from support.harness import Server, wait_for, wait_live
+from support.harness import PATIENCE, Server, wait_for, wait_live
 from support.services import Service
 from support.silence import SilentRelay
 from support.targets import becomes
-from support.three_nodes import PATIENCE, Cluster
+from support.three_nodes import Cluster
 
 
 @contextlib.contextmanager
@@ -270,8 +270,8 @@ def test_each_event_gets_one_answer_while_leaders_die_and_connections_fail():
         node.sql(SCORE + " CONCURRENCY 8 ATTEMPTS 3 TIMEOUT 1s")
         for part in range(3):
             numbers = range(part * count // 3, (part + 1) * count // 3)
-            wait_for(lambda: node.post("payments", payments(numbers, cards=40))[0] == 200, "events", PATIENCE)
-            wait_for(lambda: len(seen) > numbers.start + 150, "calls", PATIENCE)
+            wait_for(lambda: node.post("payments", payments(numbers, cards=40))[0] == 200, "events")
+            wait_for(lambda: len(seen) > numbers.start + 150, "calls")
             if part == 1:
                 relay.silence()
                 continue

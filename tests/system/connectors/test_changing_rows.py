@@ -11,7 +11,7 @@ from support.kafka import batch, produce
 from support.kafka_port import KafkaServer
 from support.sinks import verify
 from support.targets import Folder, PostgresTarget, becomes, iceberg_table, range_files, settings
-from support.three_nodes import PATIENCE, Cluster
+from support.three_nodes import Cluster
 
 
 def summary(folder):
@@ -39,7 +39,7 @@ def refusal(server, statement):
 
 def send(server, rows):
     body = "".join(json.dumps(row) + "\n" for row in rows)
-    wait_for(lambda: server.post("t", body)[0] == 200, "the rows are accepted", PATIENCE)
+    wait_for(lambda: server.post("t", body)[0] == 200, "the rows are accepted")
 
 
 def test_changing_rows_replace_only_their_files():
@@ -141,7 +141,7 @@ def test_changing_rows_need_a_table_of_their_own():
             query = f"SELECT state, instr(error, '{words}') > 0 FROM sys.sinks WHERE name = '{sink}'"
             becomes(lambda: server.sql(query), [["stopped", 1]], words)
         server.sql("CREATE SINK events FROM s INTO out('days') FORMAT ICEBERG")
-        wait_for(lambda: glob.glob(files.path + "/days/metadata/version-hint.text"), "the table", PATIENCE)
+        wait_for(lambda: glob.glob(files.path + "/days/metadata/version-hint.text"), "the table")
         server.sql("DROP SINK events")
         server.sql("CREATE SINK days FROM t INTO out('days') FORMAT ICEBERG OVERWRITE")
         stops("days", "has partitions")

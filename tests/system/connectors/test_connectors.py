@@ -9,12 +9,12 @@ import tempfile
 import threading
 
 from support.connectors import put_file, state_of, stops
-from support.harness import Server, problem, wait_for
+from support.harness import PATIENCE, Server, problem, wait_for
 from support.kafka_port import KafkaServer
 from support.neighbours import certificate
 from support.targets import (STREAM, VIEW, Folder, PostgresTarget, Receiver, Redis, becomes, events, settings,
                              survives_faults, workers_of)
-from support.three_nodes import PATIENCE, Cluster
+from support.three_nodes import Cluster
 
 
 def test_connectors_sinks_survive_faults():
@@ -123,7 +123,7 @@ def test_connectors_a_webhook_repeats_its_batch_and_a_restore_stops_it():
         server.sql(STREAM)
         server.post("s", events(range(5)))
         server.sql("CREATE SINK a FROM s INTO hook")
-        wait_for(lambda: hook.messages, "the first attempt", PATIENCE)
+        wait_for(lambda: hook.messages, "the first attempt")
         server.post("s", events(range(5, 10)))
         os.kill(workers_of(server.pid())[0], signal.SIGKILL)
         hook.gate.set()
@@ -202,7 +202,7 @@ def test_connectors_a_file_sink_notices_what_keep_took_and_keeps_its_types() -> 
 
         send((1, 1), (2, 1))
         server.sql("CREATE SINK out FROM v INTO out('slow') FORMAT ICEBERG EVERY 1h")
-        wait_for(lambda: glob.glob(files.path + "/slow/metadata/*.json"), "the sink has begun", PATIENCE)
+        wait_for(lambda: glob.glob(files.path + "/slow/metadata/*.json"), "the sink has begun")
         pause()
         send((8, 2), (10, "ten"))
         keep_leaves(8)
@@ -233,7 +233,7 @@ def test_connectors_a_source_reads_each_file_once():
 
         def stored():
             return follower.sql("SELECT events FROM sys.streams")[0][0]
-        wait_for(stored, "the first events", PATIENCE)
+        wait_for(stored, "the first events")
         leader.kill()
         put_file(files.path + "/in/deep/b.ndjson.gz", gzip.compress(b'{"n":-1}\n{"n":"x"}\n'))
         put_file(files.path + "/in/broken.gz", gzip.compress(b'{"n":-2}\n')[:-4])

@@ -8,12 +8,11 @@ import urllib.parse
 
 from support.applying import applies
 from support.calls import LETTERS, connection, has, refusal, sink
-from support.harness import Server, wait_for
+from support.harness import PATIENCE, Server, wait_for
 from support.released import server_of_format_5
 from support.services import Service
 from support.sinks import connections, private_file
 from support.targets import becomes
-from support.three_nodes import PATIENCE
 
 STREAM = "CREATE STREAM s (n INTEGER) PARTITIONS 1"
 HOOK = "CREATE SINK score FROM s INTO scorer"
@@ -70,7 +69,7 @@ def test_http_sinks_repeat_a_timeout_on_a_reused_connection_only_by_their_limits
         server.sql(STREAM)
         send(server, range(2))
         server.sql(HOOK + " RETURNING INTO scored CONCURRENCY 1 TIMEOUT 1s RATE 1 PER 3s")
-        wait_for(lambda: len(service.requests) > 2, "a second attempt", PATIENCE)
+        wait_for(lambda: len(service.requests) > 2, "a second attempt")
         gate.set()
         assert service.requests[2].at - service.requests[1].at > 1.5
 

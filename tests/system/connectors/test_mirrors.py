@@ -8,7 +8,7 @@ from support.harness import Server, wait_for
 from support.mirrors import CHANGES, LARGE, Case, open_transaction, side_by_side
 from support.sharded import Sharded
 from support.targets import becomes, settings
-from support.three_nodes import PATIENCE, Cluster
+from support.three_nodes import Cluster
 
 
 def keys_and_truncate(t):
@@ -516,7 +516,7 @@ def test_mirrors_equal_their_tables_after_a_leader_and_postgres_fail_under_pgben
 
     def goes_on():
         before = history.source("written")[0]
-        wait_for(lambda: history.source("written")[0] > before + 20, "changes arrive", PATIENCE)
+        wait_for(lambda: history.source("written")[0] > before + 20, "changes arrive")
 
     sums = "SELECT bid, count(*) AS n, sum(abalance) AS balance FROM pgbench_accounts GROUP BY bid"
     with LogicalPostgres() as postgres, Cluster(env=settings(None, pg=postgres.url)) as cluster:

@@ -14,7 +14,7 @@ import threading
 from support.databases import Postgres
 from support.harness import wait_for
 from support.targets import becomes, settings
-from support.three_nodes import PATIENCE, Cluster
+from support.three_nodes import Cluster
 
 NUMBERED = 46  # with accounts, branches, history and visits, there are 50 tables
 SCHEMA = """
@@ -98,7 +98,7 @@ class Shop(Postgres):
         def count():
             return int(self.rows("SELECT count(*) FROM history")[0])
         goal = count() + transactions
-        wait_for(lambda: count() >= goal or threading.Event().wait(0.2), "pgbench goes on", PATIENCE)
+        wait_for(lambda: count() >= goal or threading.Event().wait(0.2), "pgbench goes on")
 
     def migrate(self, statements):
         for statement in statements:
@@ -187,7 +187,7 @@ def mirrors_a_database(rights, clauses):
                 replace_leader(cluster)
                 shop.migrate(MIGRATIONS[3])
                 goal = len(seen) + 10
-                wait_for(lambda: len(seen) >= goal, "the balances change in the mirrors", PATIENCE)
+                wait_for(lambda: len(seen) >= goal, "the balances change in the mirrors")
                 assert load.poll() is None
         tables = ["accounts", "branches", "history", "visits", "later", *(f"t{n}" for n in range(1, NUMBERED + 1))]
         becomes(lambda: (not_running(), differences(node, shop, tables)), ([], {}), "the mirrors")

@@ -16,7 +16,6 @@ from support.neighbours import certificate, free_port, nginx
 from support.networks import FlakyHttp, FlakyTcp, ForwardProxy, Metadata, Store
 from support.sinks import ROWS_STREAM, connections, has_written, private_file, send_scattered_days, verify
 from support.targets import STREAM, Folder, PostgresTarget, Receiver, Redis, becomes, events, settings, workers_of
-from support.three_nodes import PATIENCE
 
 COUNTS = "CREATE MATERIALIZED VIEW v AS SELECT g, count(*) AS events FROM s GROUP BY g HAVING count(*) < 3"
 
@@ -176,7 +175,7 @@ def test_networks_a_view_reaches_a_receiver_that_limits_its_rate():
             Server(env=connections(hook=hook_at(hook, f"http://127.0.0.1:{hook.port}", batch=False))) as server:
         create_counts(server, 300)
         server.sql("CREATE SINK k FROM v INTO hook")
-        wait_for(lambda: any("weir-pass-complete" in headers for headers, _ in list(hook.messages)), "all", PATIENCE)
+        wait_for(lambda: any("weir-pass-complete" in headers for headers, _ in list(hook.messages)), "all")
         assert [row["key"]["g"] for row in hook.rows()] == list(range(300))
         has_written(server, "k", 300)
 
@@ -281,7 +280,7 @@ def test_networks_alerts_drop_a_refused_message_and_obey_retry_after():
         chat.status, chat.headers = 503, {"Retry-After": "1"}
         for name in "a", "b":
             server.sql(f"CREATE ALERT {name} AS SELECT 1 TO ops")
-        wait_for(lambda: len(chat.times) >= 3, "two attempts", PATIENCE)
+        wait_for(lambda: len(chat.times) >= 3, "two attempts")
         assert chat.times[2] - chat.times[1] >= 1 and len(chat.attempts("refused")) == 1
 
 
@@ -335,7 +334,7 @@ def test_networks_a_source_lists_a_quiet_bucket_less_often():
             Server(env=connections(lake=bucket_at(store, folder, list_every="100ms"))) as server:
         server.sql("CREATE STREAM s (n INTEGER)")
         server.sql("CREATE SOURCE drops FROM lake('in/*') INTO s")
-        wait_for(lambda: store.listings >= 13, "listings", PATIENCE)
+        wait_for(lambda: store.listings >= 13, "listings")
         assert store.times[12] - store.times[11] > 0.4
         with store.lock:
             store.files["in/a"] = b'{"n": 1}\n'
@@ -425,7 +424,7 @@ def test_networks_keys_come_from_an_instance_a_pod_or_a_profile():
             server.sql("CREATE SINK k FROM s INTO lake('t') FORMAT ICEBERG EVERY 10ms")
             has_written(server, "k", 3)
             server.sql("DROP SINK k")
-            wait_for(lambda: not workers_of(server.pid()), "the sink ends", PATIENCE)
+            wait_for(lambda: not workers_of(server.pid()), "the sink ends")
             sent = collections.Counter(tuple(headers["x-amz-" + name] for name in (
                 "security-token", "server-side-encryption", "server-side-encryption-aws-kms-key-id"))
                 for _, headers in store.writers.values())

@@ -18,7 +18,7 @@ from support.harness import Server, problem, wait_for
 from support.sinks import (ROWS, ROWS_STREAM, connections, has_written, iceberg_summaries, measured_verify,
                            private_file, send_rows, send_scattered_days, three_differences, verify)
 from support.targets import STREAM, Folder, PostgresTarget, Receiver, Redis, becomes, events, settings
-from support.three_nodes import PATIENCE, Cluster
+from support.three_nodes import Cluster
 
 
 def test_verify_finds_a_changed_a_missing_and_an_extra_row():
@@ -64,7 +64,7 @@ def test_verify_compares_views_and_upserts_through_a_follower():
                           "CREATE SINK newest FROM s INTO pg('newest') KEY (g)",
                           "CREATE SINK bare FROM s INTO pg('bare')"]:
             node.sql(statement)
-        wait_for(lambda: node.post("s", events(range(120)))[0] == 200, "events are accepted", PATIENCE)
+        wait_for(lambda: node.post("s", events(range(120)))[0] == 200, "events are accepted")
         becomes(lambda: postgres.rows("SELECT sum(events) FROM counts"), ["120"], "the view")
         becomes(lambda: redis.ask("HGET", "h:2", "events"), "40", "the hashes")
         for sink in "newest", "bare":

@@ -10,7 +10,7 @@ from support.kafka import TOPIC, batch, produce
 from support.kafka_port import KafkaServer, kcat
 from support.released import WITH_FLOWS, unpack
 from support.targets import STREAM, Folder, PostgresTarget, Receiver, Redis, becomes, events, settings
-from support.three_nodes import PATIENCE, Cluster
+from support.three_nodes import Cluster
 
 
 def letters(server, sink, column="data ->> '$.n'"):
@@ -42,7 +42,7 @@ def test_sink_refusals_are_kept_through_kills_and_written_again_once():
         follower.sql(STREAM)
         follower.post("s", events(range(300)))
         follower.sql("CREATE SINK k FROM s INTO pg('t')")
-        wait_for(lambda: letters(follower, "k"), "the first dead letter", PATIENCE)
+        wait_for(lambda: letters(follower, "k"), "the first dead letter")
         leader.kill()
         cluster.start()
         becomes(lambda: numbers(postgres, "t"), [n for n in range(300) if n % 5], "accepted rows")
@@ -54,7 +54,7 @@ def test_sink_refusals_are_kept_through_kills_and_written_again_once():
 
         postgres.rows("ALTER TABLE t DROP CONSTRAINT odd")
         follower.sql("ALTER SINK k RESEND DEAD LETTERS")
-        wait_for(lambda: 0 in numbers(postgres, "t"), "the first row is written again", PATIENCE)
+        wait_for(lambda: 0 in numbers(postgres, "t"), "the first row is written again")
         cluster.leader().kill()
         cluster.start()
         becomes(lambda: letters(follower, "k", "(data ->> '$.n') || ' ' || resending"), ["295 0"], "what is left")
@@ -208,7 +208,7 @@ def test_sink_refusals_of_a_webhook_and_who_sees_them():
         server.sql(STREAM + " PARTITIONS 1")
         server.post("s", events(range(4)))
         server.sql("CREATE SINK k FROM s INTO hook")
-        wait_for(lambda: len(hook.times) > 1, "the second attempt", PATIENCE)
+        wait_for(lambda: len(hook.times) > 1, "the second attempt")
         assert hook.times[1] - hook.times[0] >= 1
         hook.headers, hook.mood = {}, lambda body: 422
         waits(server, "k", "422", "offset 0")

@@ -145,18 +145,18 @@ def test_agents_prometheus_loses_and_doubles_nothing_through_a_killed_leader():
         cluster.start()
         leader, node, _ = cluster.roles()
         with prometheus(node.port, "till") as port:
-            wait_for(lambda: len(scrapes()) >= 2, "the first scrapes", 90)
+            wait_for(lambda: len(scrapes()) >= 2, "the first scrapes")
             # A stopped leader leaves requests unanswered, so some are under way when it dies.
             leader.process.send_signal(signal.SIGSTOP)
-            wait_for(lambda: node.metric("weir_http_body_bytes_in_flight") or len(scrapes()) >= 5, "a request", 90)
+            wait_for(lambda: node.metric("weir_http_body_bytes_in_flight") or len(scrapes()) >= 5, "a request")
             leader.kill()
-            wait_for(lambda: len(scrapes()) >= 8, "later scrapes", 90)
+            wait_for(lambda: len(scrapes()) >= 8, "later scrapes")
             (first,), (last,) = scrapes()[1], scrapes()[-1]
             theirs = sorted((sorted(one["metric"].items()), round(time * 1000), repr(float(value)))
                             for one in ask('{job="self"}[1h]', last) for time, value in one["values"])
             statement = (f"SELECT epoch_ms(event_time), CAST(_value AS TEXT) FROM prometheus_metrics "
                          f"WHERE epoch_ms(event_time) <= {last} AND _value ->> 'flags' IS NULL")
-            wait_for(lambda: rows(f"SELECT count(*) FROM ({statement})") >= [[len(theirs)]], "every sample", 90)
+            wait_for(lambda: rows(f"SELECT count(*) FROM ({statement})") >= [[len(theirs)]], "every sample")
             events = [(ms, json.loads(text)) for ms, text in node.sql(statement, max_rows=100_000)]
             assert theirs == sorted((sorted({"__name__": one["event_type"], **one["attributes"]}.items()), ms,
                                      repr(float(one.get("value", one.get("non_finite"))))) for ms, one in events)

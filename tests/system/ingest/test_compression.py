@@ -10,10 +10,10 @@ import tempfile
 
 from support.damage import scrub
 from support.disks import flip, segments
-from support.harness import Server, wait_for
+from support.harness import PATIENCE, Server, wait_for
 from support.kafka import TOPIC, batch, crc32c, produce
 from support.kafka_port import FETCH, KafkaServer, Wire, kcat, one_partition, pack
-from support.three_nodes import PATIENCE, Cluster
+from support.three_nodes import Cluster
 
 MARK, ZSTD = 0x1000, 4
 STREAM = "CREATE STREAM s (n INTEGER, who TEXT) PARTITIONS 1"
@@ -119,9 +119,9 @@ def test_sizes_and_max_count_uncompressed_bytes():
             paths = segments(folder + "/d") + glob.glob(folder + "/d/shards/0/columns/*/p0/*")
             with contextlib.suppress(FileNotFoundError):
                 return server.sql("SELECT stored_bytes FROM sys.streams") == [[sum(map(os.path.getsize, paths))]]
-        wait_for(shows_files, "stored_bytes are those of the files", PATIENCE)
+        wait_for(shows_files, "stored_bytes are those of the files")
         server.sql("ALTER STREAM s SET RETAIN 7d MAX 1MB")
-        wait_for(lambda: server.sql("SELECT min(n) FROM s") != [[0]], "MAX removes a segment", PATIENCE)
+        wait_for(lambda: server.sql("SELECT min(n) FROM s") != [[0]], "MAX removes a segment")
         assert server.sql("SELECT min(n), count(*) FROM s") == [[1000, 4000]]
 
 
@@ -132,7 +132,7 @@ def test_nodes_store_equal_compressed_bytes_also_after_a_delete():
         leader.sql(STREAM)
         leader.sql("CREATE MATERIALIZED VIEW v AS SELECT who, count(*) AS events FROM s GROUP BY who")
         leader.sql("CREATE STREAM d AS SELECT n FROM s WHERE n % 2 = 0")
-        wait_for(lambda: leader.sql_answer("SELECT * FROM v, d")[0] == 200, "the flows are live", PATIENCE)
+        wait_for(lambda: leader.sql_answer("SELECT * FROM v, d")[0] == 200, "the flows are live")
         followers = cluster.others(leader)
         read_back = [node.metric("weir_apply_entries_from_wal_total") for node in followers]
         send(followers[0], 0, 700)
@@ -148,11 +148,11 @@ def test_nodes_store_equal_compressed_bytes_also_after_a_delete():
             with contextlib.suppress(FileNotFoundError):
                 return len(files(leader)) == 1 and all(files(node) == files(leader) for node in followers)
         leader.sql("DROP STREAM d")
-        wait_for(are_equal, "equal segments", PATIENCE)
+        wait_for(are_equal, "equal segments")
         before, = files(leader)
         assert codecs(before) == [MARK | ZSTD] * 7
         leader.sql("DELETE FROM s WHERE who = 'user 3' CASCADE")
-        wait_for(lambda: are_equal() and files(leader) != [before], "all have rewritten it", PATIENCE)
+        wait_for(lambda: are_equal() and files(leader) != [before], "all have rewritten it")
         assert codecs(files(leader)[0]) == [MARK | ZSTD] * 7
         left = [n for n in range(700) if n % 7 != 3]
         assert cluster.same_rows(TOTALS) == [[len(left), sum(left)]]
@@ -168,7 +168,7 @@ def test_giving_up_a_compressed_batch_keeps_all_other_events():
         flip(segments(folder + "/d")[0])
         server.start()
         scrub(server)
-        wait_for(lambda: server.sql("SELECT damaged_files FROM sys.nodes") == [[1]], "it is found", PATIENCE)
+        wait_for(lambda: server.sql("SELECT damaged_files FROM sys.nodes") == [[1]], "it is found")
         scrub(server, "--give-up")
-        wait_for(lambda: server.sql("SELECT damaged_files FROM sys.nodes") == [[0]], "it is gone", PATIENCE)
+        wait_for(lambda: server.sql("SELECT damaged_files FROM sys.nodes") == [[0]], "it is gone")
         assert server.sql("SELECT count(n), min(_offset), max(_offset) FROM s") == [[2000, 0, 2999]]

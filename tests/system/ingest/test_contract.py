@@ -179,7 +179,7 @@ def test_contract_retain_and_within_count_append_time():
         rows = server.sql("SELECT * FROM long_v")
         seen, inside, late = server.sql(counted.format("long"))[0]
         assert seen == 40 and late > 0 and inside == sum(r[1] for r in rows), (seen, inside, late)
-        wait_for(lambda: server.sql(held.format("brief")) == [[0, 0, 0]], "RETAIN 1s", 60)
+        wait_for(lambda: server.sql(held.format("brief")) == [[0, 0, 0]], "RETAIN 1s")
         assert server.sql(held.format("long")) == [[40, 2, late]]        # of 2001 and of year 0, and yet an hour is not over
 
         def kept():

@@ -146,10 +146,10 @@ def test_hook_batches_of_our_own_sink_are_stored_once_through_kills():
             sender.sql("CREATE SINK out FROM sent INTO there")
 
             def wait_for_events(count):
-                wait_for(lambda: receiver.sql("SELECT count(DISTINCT n) FROM events") == [[count]], "the events", 60)
+                wait_for(lambda: receiver.sql("SELECT count(DISTINCT n) FROM events") == [[count]], "the events")
 
             for first, killed in zip(range(0, 1000, 200), (sender, receiver, sender, receiver, sender), strict=True):
-                wait_for(lambda: sender.sql("SELECT lag FROM sys.sinks") == [[0]], "the last answer", 60)
+                wait_for(lambda: sender.sql("SELECT lag FROM sys.sinks") == [[0]], "the last answer")
                 relay.loses_answers = True
                 assert sender.post("sent", numbered(range(first, first + 100)), "application/json")[0] == 200
                 wait_for_events(first + 100)

@@ -10,7 +10,7 @@ from support.kafka_port import KafkaServer, kcat
 from support.keys import Client, keys_variable
 from support.postgres import PostgresServer, connect
 from support.statements import refusal
-from support.three_nodes import PATIENCE, Cluster
+from support.three_nodes import Cluster
 
 ORDERS = "CREATE STREAM s (shop TEXT, id INTEGER, serial INTEGER, DEDUP KEY (serial) WITHIN 1d) PARTITIONS 2"
 
@@ -27,7 +27,7 @@ def counts(server, body):
         answers.append(server.post("s", body))
         assert answers[-1][0] in (200, 503), answers[-1]
         return answers[-1][0] == 200
-    wait_for(is_taken, "the stream takes events", PATIENCE)
+    wait_for(is_taken, "the stream takes events")
     return answers[-1][1]["accepted"], answers[-1][1]["duplicates"]
 
 

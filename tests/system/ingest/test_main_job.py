@@ -418,7 +418,7 @@ def test_a_full_disk_is_503_and_heals():
         assert status == 503 and json.loads(body)["code"] == "disk_full" and "retry-after" in headers, body
         assert server.sql("SELECT count(*) FROM t")[0][0] >= 1      # reads go on
         os.unlink(ballast)
-        wait_for(lambda: server.post("t", '{"event_id":"after"}')[0] == 200, "room again", 10)
+        wait_for(lambda: server.post("t", '{"event_id":"after"}')[0] == 200, "room again")
         assert server.request("GET", "/readyz")[0] == 200
         server.kill()
         server.start()
@@ -459,7 +459,7 @@ def test_views_that_need_more_than_the_disk_has_wait_for_it():
             assert sent < 50_000
         assert server.sql("SELECT count(*) FROM t")[0][0] > 0       # reads go on
         subprocess.run(["mount", "-o", "remount,size=4g", point], check=True)
-        wait_for(lambda: server.sql("SELECT min(windowed) FROM sys.views")[0][0] >= sent, "what waited is done", 60)
+        wait_for(lambda: server.sql("SELECT min(windowed) FROM sys.views")[0][0] >= sent, "what waited is done")
         assert server.sql("SELECT count(*) FROM v3 WHERE one = other AND length(one) = 3000") == [[sent]]
         assert server.post("t", '{"event_id":"after"}')[0] == 200
 
@@ -472,7 +472,7 @@ def test_a_start_on_a_full_disk_serves_reads_and_heals():
         server.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start, count(*) AS n FROM TUMBLE(t, 1h) GROUP BY window_start")
         sent = 0
         for end in (server.stop, server.kill):
-            wait_for(lambda: is_allocated(reserve), "room kept for a start", 10)
+            wait_for(lambda: is_allocated(reserve), "room kept for a start")
             events = [json.dumps({"event_id": f"e{sent + i}", "ts": "2024-01-01T00:00:00Z"}) for i in range(5000)]
             assert server.post("t", "\n".join(events))[1]["accepted"] == 5000
             sent += 5000
@@ -486,7 +486,7 @@ def test_a_start_on_a_full_disk_serves_reads_and_heals():
             assert server.sql("SELECT count(*), count(DISTINCT event_id) FROM t") == [[sent, sent]]
             assert server.sql("SELECT sum(n) FROM v") == [[sent]]
             os.unlink(ballast)
-            wait_for(lambda: server.request("GET", "/readyz")[0] == 200, "room again", 10)
+            wait_for(lambda: server.request("GET", "/readyz")[0] == 200, "room again")
 
 
 def test_a_start_without_any_room_waits_for_it_or_says_how_much():
@@ -497,7 +497,7 @@ def test_a_start_without_any_room_waits_for_it_or_says_how_much():
     with small_disk("320m") as point, Waiting(data=point) as server:
         reserve = os.path.join(point, "d", "weir.reserve")
         wait_for(lambda: server.post("t", '{"event_id":"a"}')[0] == 200, "the server to be ready")
-        wait_for(lambda: is_allocated(reserve), "room kept for a start", 10)
+        wait_for(lambda: is_allocated(reserve), "room kept for a start")
         assert server.post("t", '{"event_id":"b"}')[0] == 200
         server.kill()
         os.unlink(reserve)
@@ -509,11 +509,11 @@ def test_a_start_without_any_room_waits_for_it_or_says_how_much():
                 status, headers, answer = server.request(method, path, body)
                 return status == 503 and json.loads(answer)["code"] == "disk_full" and "retry-after" in headers
 
-            wait_for(waits, f"503 disk_full from {path}", 10)
+            wait_for(waits, f"503 disk_full from {path}")
         os.unlink(ballast)
-        wait_for(lambda: server.request("GET", "/readyz")[0] == 200, "room again", 10)
+        wait_for(lambda: server.request("GET", "/readyz")[0] == 200, "room again")
         assert sorted(server.sql("SELECT event_id FROM t")) == [["a"], ["b"]]
-        wait_for(lambda: is_allocated(reserve), "room kept again", 10)
+        wait_for(lambda: is_allocated(reserve), "room kept again")
         assert server.stop() == 0
         os.unlink(reserve)
         ballast = fill(point)
@@ -523,11 +523,11 @@ def test_a_start_without_any_room_waits_for_it_or_says_how_much():
         # After a clean stop nothing waits to be written: reads begin with little more than nothing.
         os.truncate(ballast, os.path.getsize(ballast) - (4 << 20))
         server.start()
-        wait_for(lambda: server.sql_answer("SELECT 1")[0] == 200, "reads", 10)
+        wait_for(lambda: server.sql_answer("SELECT 1")[0] == 200, "reads")
         assert sorted(server.sql("SELECT event_id FROM t")) == [["a"], ["b"]]
         wait_until_full(server)
         os.unlink(ballast)
-        wait_for(lambda: server.request("GET", "/readyz")[0] == 200, "room again", 10)
+        wait_for(lambda: server.request("GET", "/readyz")[0] == 200, "room again")
 
 
 def test_the_command_line_from_the_readme():

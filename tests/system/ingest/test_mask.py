@@ -15,7 +15,6 @@ from support.sharded import Sharded
 from support.statements import refusal, sender
 from support.targets import Folder, becomes, settings
 from support.tcp import connect, listeners, wait_for_lines
-from support.three_nodes import PATIENCE
 
 MASK = " MASK ('$.password' AS NULL, '$.email' AS HASH, '$.cards[*].number' AS LAST 4)"
 COLUMNS = " (id TEXT, email TEXT, n INTEGER) PARTITIONS 1"
@@ -130,7 +129,7 @@ def test_mask_is_the_same_on_every_node_and_shard() -> None:
         for shard in 0, 1:
             follower.sql(f"CREATE STREAM s{shard}{COLUMNS} SHARD {shard}{MASK}")
             for node in follower, other:
-                wait_for(lambda: node.post(f"s{shard}", event(node.name))[0] == 200, "an event", PATIENCE)
+                wait_for(lambda: node.post(f"s{shard}", event(node.name))[0] == 200, "an event")
         with sender(follower, "s0"):
             leader.sql("ALTER STREAM s0 ADD COLUMN note TEXT")
         for node in cluster.nodes:

@@ -91,6 +91,7 @@ def test_memory_an_upload_that_is_refused_gets_its_answer_however_long_it_goes_o
             with open("/proc/net/tcp") as table:
                 rows = [line.split() for line in table]
             return not any(row[2].endswith(":" + silent_port) and row[9] != "0" for row in rows)
+        # Without others who wait for memory, the server would allow it 120 seconds.
         wait_for(is_silent_one_closed, "the silent client is closed", 60)
         for client in refused:
             client.sendall(part * 10)
@@ -124,7 +125,7 @@ def test_memory_answers_that_nobody_reads_have_a_bound_together():
         for client in clients:
             client.sendall(b"GET /v1/streams/t/events?limit=1 HTTP/1.1\r\nHost: localhost\r\n\r\n")
         refused = 'weir_http_refused_total{reason="answer_memory"}'
-        wait_for(lambda: server.metric(refused) > 80, "most of them are refused", 60)
+        wait_for(lambda: server.metric(refused) > 80, "most of them are refused")
         assert server.post("t", '{"event_id":"small"}')[0] == 200
         assert json.loads(server.request("GET", "/v1/streams")[2])["streams"]
         peak = peak_memory(server.pid())
@@ -167,8 +168,8 @@ def test_memory_large_rows_of_a_view_reach_all_who_follow_it_in_turn():
         checkpoints = server.metric("weir_checkpoints_total")
         for k in range(3):
             assert server.post("t", json.dumps({"k": k, "p": text}))[1]["accepted"] == 1
-        wait_for(lambda: server.sql("SELECT count(*) FROM v") == [[3]], "all rows are there", 60)
-        wait_for(lambda: server.metric("weir_checkpoints_total") > checkpoints, "and in the state", 60)
+        wait_for(lambda: server.sql("SELECT count(*) FROM v") == [[3]], "all rows are there")
+        wait_for(lambda: server.metric("weir_checkpoints_total") > checkpoints, "and in the state")
         forget_peak_memory(server.pid())
         before = resident_bytes(server)
 
@@ -221,7 +222,7 @@ def test_memory_a_view_of_many_wide_groups_is_made_and_dropped_within_the_limit(
         assert server.sql("SELECT count(*), min(least) = min(other) FROM v") == [[count, 1]]
         server.sql("DROP MATERIALIZED VIEW v")
         checkpoints = server.metric("weir_checkpoints_total")
-        wait_for(lambda: server.metric("weir_checkpoints_total") > checkpoints, "what it kept is gone", 120)
+        wait_for(lambda: server.metric("weir_checkpoints_total") > checkpoints, "what it kept is gone")
         peak = peak_memory(server.pid())
         assert peak < LIMIT, f"{peak >> 20} MiB"
 
@@ -250,7 +251,7 @@ def test_memory_views_make_no_more_of_events_than_a_row_may_hold():
         assert server.post("t", json.dumps({"arg": "x" * 9_900_000}))[1]["accepted"] == 1
         body = "\n".join([json.dumps({"template": "{}" * 2500, "arg": "y" * 7000})] * 60)
         assert server.post("t", body)[1]["accepted"] == 60
-        wait_for(lambda: server.sql("SELECT min(windowed) FROM sys.views") == [[61]], "all are counted", 120)
+        wait_for(lambda: server.sql("SELECT min(windowed) FROM sys.views") == [[61]], "all are counted")
         assert server.sql("SELECT sum(n), max(length(a0)), max(length(a53)) FROM wide") == [[61, 14_000, 14_000]]
         assert server.sql("SELECT sum(n), max(length(line)) FROM made") == [[61, None]]  # of 17.5 MB each
         peak = peak_memory(server.pid())
@@ -264,13 +265,13 @@ def test_memory_old_events_share_a_new_default_and_wide_groups_come_in_steps():
         assert server.post("t", '{"a":1}\n' * events)[1]["accepted"] == events
         server.sql(f"ALTER STREAM t ADD COLUMN note TEXT DEFAULT '{'n' * 3000}'")
         server.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start, count(note) AS n FROM TUMBLE(t, 1h) GROUP BY window_start")
-        wait_for(lambda: server.sql("SELECT sum(n) FROM v") == [[events]], "the view is built", 120)
+        wait_for(lambda: server.sql("SELECT sum(n) FROM v") == [[events]], "the view is built")
         # An average has a number for each partition.
         reals = [f"r{i}" for i in range(20)]
         server.sql(f"CREATE STREAM wide (k INTEGER, {', '.join(r + ' REAL' for r in reals)}) PARTITIONS 256")
         server.sql(f"CREATE MATERIALIZED VIEW w AS SELECT window_start, k, {', '.join(f'avg({r}) AS {r}' for r in reals)} FROM TUMBLE(wide, 1h) GROUP BY window_start, k")
         assert server.post("wide", "\n".join('{"k":%d,"r7":%d}' % (i, i) for i in range(20_000)))[1]["accepted"] == 20_000
-        wait_for(lambda: server.sql("SELECT count(*), sum(r7) FROM w") == [[20_000, 199_990_000.0]], "all groups are there", 120)
+        wait_for(lambda: server.sql("SELECT count(*), sum(r7) FROM w") == [[20_000, 199_990_000.0]], "all groups are there")
         peak = peak_memory(server.pid())
         assert peak < LIMIT, f"{peak >> 20} MiB"
 
@@ -281,11 +282,11 @@ def test_memory_a_view_over_large_events_keeps_none_of_them_for_each_partition()
     with Server() as server:
         server.sql("CREATE STREAM t (k INTEGER, p TEXT) PARTITIONS 64 BY k")
         for i in range(events):
-            wait_for(lambda: server.post("t", '{"k":%d,"p":"%s"}' % (i, text))[0] == 200, "there is room for it", 60)
+            wait_for(lambda: server.post("t", '{"k":%d,"p":"%s"}' % (i, text))[0] == 200, "there is room for it")
         forget_peak_memory(server.pid())
         before = resident_bytes(server)
         server.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start, count(p) AS n FROM TUMBLE(t, 1h) GROUP BY window_start")
-        wait_for(lambda: server.sql("SELECT windowed FROM sys.views") == [[events]], "the view is built", 120)
+        wait_for(lambda: server.sql("SELECT windowed FROM sys.views") == [[events]], "the view is built")
         peak = peak_memory(server.pid())
         assert peak < before + (96 << 20), f"{before >> 20} MiB, then {peak >> 20}"
 
@@ -391,7 +392,7 @@ def test_memory_ids_beyond_their_budget_are_still_found_and_the_log_names_the_si
         server.sql(STREAM_SQL)
         for part in range(90):
             assert server.post("t", ids(part))[1]["accepted"] == 10_000
-        wait_for(lambda: "set limits.dedup_memory to" in open(server.log.name).read(), "the warning", 60)
+        wait_for(lambda: "set limits.dedup_memory to" in open(server.log.name).read(), "the warning")
         assert server.metric("weir_dedup_memory_needed_bytes") > 4 << 20
         assert [server.post("t", ids(part))[1]["duplicates"] for part in (0, 45, 89)] == [10_000] * 3
 

@@ -78,7 +78,7 @@ def test_one_sender_of_malformed_huge_and_future_events_leaves_other_customers_e
             beacon(server, key, huge[:-1], visitor(1))
             return rows(server, "SELECT 1 FROM visits_dead_letters")
 
-        wait_for(keeps_letter, "a new dead letter", 60)
+        wait_for(keeps_letter, "a new dead letter")
 
 
 def test_one_sender_has_one_allowance_of_dead_letters_on_all_nodes():

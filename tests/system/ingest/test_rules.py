@@ -115,9 +115,9 @@ def test_rule_nobody_sees_the_past():
             assert status == 200 and json.loads(answer)["rows"] == [[accepted, accepted]], (status, answer)
             return True
 
-        wait_for(first_answer, "an answer", 60)
+        wait_for(first_answer, "an answer")
         server.open_gate()
-        wait_for(lambda: server.request("GET", "/readyz")[0] == 200, "ready", 60)
+        wait_for(lambda: server.request("GET", "/readyz")[0] == 200, "ready")
         assert view_table(server) == table
         assert [row[0] for row in server.sql("SHOW STREAMS")] == ["access"]     # nothing of what was turned away
         assert server.post("access", new, "application/json")[1]["accepted"] == 1
@@ -174,8 +174,8 @@ def test_rule_queues_full():
         status, answer = server.post("s", line(again), "application/json")
         assert status == 200 and answer["accepted"] == 1 and answer["duplicates"] == 0, answer     # nothing of it had been taken
         total = sent + len(threads)
-        wait_for(lambda: server.metric("weir_apply_queue_bytes") == 0, "apply to catch up: a query waits a second for it", 120)
-        assert server.sql("SELECT count(*), count(DISTINCT event_id), sum(length(pad)) FROM s", timeout_ms=60000) == [[total, total, total * size]]
+        wait_for(lambda: server.metric("weir_apply_queue_bytes") == 0, "apply to catch up: a query waits a second for it")
+        assert server.sql("SELECT count(*), count(DISTINCT event_id), sum(length(pad)) FROM s") == [[total, total, total * size]]
         assert server.sql("SELECT sum(n), sum(bytes) FROM v") == [[total, total * size]]
         assert counters(server, "s") == {"received": total, "stored": total, "duplicate": 0, "dead_lettered": 0, "refused": 0}
         assert server.metric('weir_events_total{result="stored"}') == total

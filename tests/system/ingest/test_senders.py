@@ -175,9 +175,9 @@ def test_senders_through_a_follower():
 
         def is_answered():
             return follower.request("POST", "/v1/logs", export_request([field(12, "a"), b"\x0a"]), PROTOBUF)[0] == 200
-        wait_for(is_answered, "a response that is not temporary", 60)
+        wait_for(is_answered, "a response that is not temporary")
         wait_for(lambda: query(follower, "SELECT DISTINCT hex(raw) FROM otel_logs_dead_letters") == [["0A"]],
-                 "the dead letter", 60)
+                 "the dead letter")
 
 
 def test_senders_rsyslog():
@@ -185,7 +185,7 @@ def test_senders_rsyslog():
         for stream, options, count in (("system", "", 5), ("syslog", 'bulkmode="on" searchIndex="syslog"', 500)):
             stack.enter_context(rsyslog(server.port, "till", options))(range(count))
             statement = f"SELECT min(event_time), count(DISTINCT payload ->> 'message') FROM {stream}"
-            wait_for(lambda: query(server, statement) == [[START, count]], f"all messages in {stream}", 60)
+            wait_for(lambda: query(server, statement) == [[START, count]], f"all messages in {stream}")
 
 
 def test_senders_an_action_may_have_further_members():

@@ -6,7 +6,7 @@ def test_short_retain_of_an_undeclared_stream_keeps_the_ids():
     with Server() as server:
         server.post("s", '{"event_id": "a"}')
         server.sql("ALTER STREAM s SET RETAIN 1s")
-        wait_for(lambda: server.sql("SELECT count(*) FROM s") == [[0]], "the event to expire", 40)
+        wait_for(lambda: server.sql("SELECT count(*) FROM s") == [[0]], "the event to expire")
         server.sql("CREATE STREAM copy AS SELECT * FROM s")
         server.kill()
         server.start()

@@ -12,7 +12,7 @@ from support.harness import FORMAT, noise, wait_for
 from support.kafka import TOPIC, batch, crc32c, new_producer, produce, retried
 from support.kafka_port import KafkaServer, kafka_address, kcat
 from support.targets import Folder, settings, workers_of
-from support.three_nodes import PATIENCE, Cluster
+from support.three_nodes import Cluster
 
 CREATE = "CREATE STREAM t " + TOPIC.format(1) + " WITH ('cleanup.policy' = 'compact'{})"
 RECORDS = "SELECT _offset, key, payload->>'n' FROM t ORDER BY _offset"
@@ -49,8 +49,8 @@ class Topic:
 
     def wait_for(self, *nodes: Any) -> None:
         for node in nodes:
-            wait_for(lambda: node.sql(RECORDS) == self.rows(), "only the last records are left", PATIENCE)
-            wait_for(lambda: node.sql("SELECT waiting FROM sys.compactions") == [[0]], "nothing waits", PATIENCE)
+            wait_for(lambda: node.sql(RECORDS) == self.rows(), "only the last records are left")
+            wait_for(lambda: node.sql("SELECT waiting FROM sys.compactions") == [[0]], "nothing waits")
 
     def check_consumer(self, address: str) -> None:
         lines = kcat(address, "-C", "-t", "t", "-e", "-q", "-X", "check.crcs=true", "-f", "%o %k %h\n").decode()
@@ -82,7 +82,7 @@ def test_compaction_runs_by_itself_and_goes_on_in_a_restored_backup() -> None:
             assert server.cli("backup", "create", folder + "/backup").returncode == 0
             assert server.cli("backup", "verify", folder + "/backup").returncode == 0
             topic.wait_for(server)
-            wait_for(lambda: glob.glob(folder + "/d/shards/0/streams/*/journal/*_*.jnl"), "a thin journal", PATIENCE)
+            wait_for(lambda: glob.glob(folder + "/d/shards/0/streams/*/journal/*_*.jnl"), "a thin journal")
             server.kill()
         assert server.cli("backup", "restore", folder + "/backup", "--data", folder + "/restored/d").returncode == 0
         for data in folder, folder + "/restored":
@@ -91,7 +91,7 @@ def test_compaction_runs_by_itself_and_goes_on_in_a_restored_backup() -> None:
                 topic.check_consumer(server.kafka)
                 server.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start, count(*) AS c, sum(payload->>'n') AS n "
                            "FROM TUMBLE(t, 1h) GROUP BY window_start")
-                wait_for(lambda: server.sql("SELECT state FROM sys.views") == [["live"]], "the view", PATIENCE)
+                wait_for(lambda: server.sql("SELECT state FROM sys.views") == [["live"]], "the view")
                 assert server.sql("SELECT c, n FROM v") == [[len(topic.last), sum(topic.last.values())]]
                 assert server.stop() == 0
             check_with_doctor(server, data + "/d")
@@ -109,10 +109,10 @@ def test_compaction_lets_a_sink_that_is_behind_count_its_lag() -> None:
             return sorted(json.loads(line)["n"] for line in lines)
 
         def catch_up(want: list[int]) -> None:
-            wait_for(lambda: server.sql("SELECT lag FROM sys.sinks") == [[0]], "the sink", PATIENCE)
-            wait_for(lambda: written() == want, "its files", PATIENCE)
+            wait_for(lambda: server.sql("SELECT lag FROM sys.sinks") == [[0]], "the sink")
+            wait_for(lambda: written() == want, "its files")
             server.sql("PAUSE SINK k")
-            wait_for(lambda: not workers_of(server.pid()), "the sink's process ends", PATIENCE)
+            wait_for(lambda: not workers_of(server.pid()), "the sink's process ends")
 
         server.sql(CREATE.format(""))
         server.sql("CREATE SINK k FROM t INTO out('t') FORMAT NDJSON EVERY 1s")
@@ -121,11 +121,11 @@ def test_compaction_lets_a_sink_that_is_behind_count_its_lag() -> None:
         topic.send(50, size=3)
         server.sql("ALTER STREAM t COMPACT")
         topic.wait_for(server)
-        wait_for(lambda: glob.glob(server.data + "/d/shards/0/streams/*/journal/*_*.jnl"), "a thin journal", PATIENCE)
+        wait_for(lambda: glob.glob(server.data + "/d/shards/0/streams/*/journal/*_*.jnl"), "a thin journal")
         server.sql("RESUME SINK k")
         catch_up(sorted({*range(30), *topic.last.values()}))
         topic.send(1, size=7)
-        wait_for(lambda: server.sql("SELECT lag FROM sys.sinks") == [[7]], "its lag", PATIENCE)
+        wait_for(lambda: server.sql("SELECT lag FROM sys.sinks") == [[7]], "its lag")
 
 
 def test_compaction_leaves_the_same_records_on_nodes_that_die_are_away_or_damaged() -> None:
@@ -133,12 +133,12 @@ def test_compaction_leaves_the_same_records_on_nodes_that_die_are_away_or_damage
         for node in cluster.nodes:
             node.extra = ["--kafka", "127.0.0.1:0"]
         cluster.start()
-        wait_for(lambda: cluster.nodes[0].sql("SELECT min(format) FROM sys.nodes") == [[FORMAT]], "the raise", PATIENCE)
+        wait_for(lambda: cluster.nodes[0].sql("SELECT min(format) FROM sys.nodes") == [[FORMAT]], "the raise")
         topic = Topic(lambda: kafka_address(cluster.leader().output()))
 
         def send(*words: int) -> None:
             topic.send(*words)
-            wait_for(lambda: cluster.leader().sql_answer("ALTER STREAM t COMPACT")[0] == 200, "COMPACT", PATIENCE)
+            wait_for(lambda: cluster.leader().sql_answer("ALTER STREAM t COMPACT")[0] == 200, "COMPACT")
 
         cluster.nodes[0].sql(CREATE.format(""))
         # Killed while it writes the new segment, and before the checkpoint lists that.
@@ -149,7 +149,7 @@ def test_compaction_leaves_the_same_records_on_nodes_that_die_are_away_or_damage
                 if step == "data.mdb":
                     topic.wait_for(victim)
                 else:
-                    wait_for(lambda: "a sync hangs" in victim.output(), "the rewrite", PATIENCE)
+                    wait_for(lambda: "a sync hangs" in victim.output(), "the rewrite")
                 victim.kill()
             send(2)
             cluster.start()
@@ -169,8 +169,8 @@ def test_compaction_leaves_the_same_records_on_nodes_that_die_are_away_or_damage
         away.stop()
         flip(segments(away.dir)[0])
         cluster.start()
-        wait_for(lambda: away.cli("node", "scrub").returncode == 0, "a scrub", PATIENCE)
-        wait_for(lambda: "file_healed" in away.output() or "copy_installed" in away.output(), "healing", PATIENCE)
+        wait_for(lambda: away.cli("node", "scrub").returncode == 0, "a scrub")
+        wait_for(lambda: "file_healed" in away.output() or "copy_installed" in away.output(), "healing")
         cluster.wait_until_whole()
         topic.wait_for(*cluster.nodes)
         topic.check_consumer(kafka_address(away.output()))

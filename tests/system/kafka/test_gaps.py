@@ -8,9 +8,9 @@ import subprocess
 import threading
 
 from support.disks import diagnosis
-from support.harness import Server, wait_for, wait_live
+from support.harness import PATIENCE, Server, wait_for, wait_live
 from support.kafka import batch, produce
-from support.kafka_port import FETCH, PATIENCE, KafkaServer, Wire, kcat, one_partition, pack
+from support.kafka_port import FETCH, KafkaServer, Wire, kcat, one_partition, pack
 from support.listeners import Tail
 from support.neighbours import program
 from support.sinks import verify
@@ -174,12 +174,12 @@ def test_gaps_column_files_are_made_again_without_removed_values():
     with KafkaServer() as server:
         topic = Topic(server)
         topic.send(range(2500))
-        wait_for(uses_files, "column files", PATIENCE)
+        wait_for(uses_files, "column files")
         assert b"<0>" in stored()
         topic.send(range(0, 2500, 5))
         topic.compact()
         check_queries(server, topic.offsets())
-        wait_for(uses_files, "new column files", PATIENCE)
+        wait_for(uses_files, "new column files")
         assert b"<0>" not in stored() and server.sql(question) == [["<1001>", 2500]]
         check_queries(server, topic.offsets())
 
@@ -239,7 +239,7 @@ def test_gaps_a_logged_range_keeps_its_id_after_a_rewrite():
         topic = Topic(server)
         topic.send(range(6))
         server.sql("CREATE SINK a FROM t INTO hook")
-        wait_for(lambda: hook.messages, "the first attempt", PATIENCE)
+        wait_for(lambda: hook.messages, "the first attempt")
         topic.send([0, 3, 5])
         topic.compact()
         os.kill(workers_of(server.pid())[0], signal.SIGKILL)

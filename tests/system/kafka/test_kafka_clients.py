@@ -6,7 +6,7 @@ from support import kafka_port as kafka
 from support.harness import wait_for
 from support.kafka import NO_OFFSET, batch, new_producer, produce
 from support.kafka_configs import DYNAMIC, TOPIC, alter_config
-from support.kafka_port import PATIENCE, KafkaServer, Wire, kafka_address, kcat, pack
+from support.kafka_port import KafkaServer, Wire, kafka_address, kcat, pack
 from support.three_nodes import Cluster
 
 DESCRIBE_CONFIGS, REASSIGN, LIST_REASSIGNMENTS = 32, 45, 46
@@ -18,15 +18,15 @@ def test_kafka_clients_only_librdkafka_sees_an_absent_node():
         cluster.start()
         ports = {node: kafka_address(node.output()) for node in cluster.nodes}
         wires = {node: Wire(port) for node, port in ports.items()}
-        wait_for(lambda: all(len(wire.metadata()["brokers"]) == 3 for wire in wires.values()), "brokers", PATIENCE)
+        wait_for(lambda: all(len(wire.metadata()["brokers"]) == 3 for wire in wires.values()), "brokers")
         dead = cluster.leader()
-        wait_for(lambda: wires[dead].create("s") in (0, 36), "a topic", PATIENCE)
+        wait_for(lambda: wires[dead].create("s") in (0, 36), "a topic")
         dead.kill()
         for node in cluster.others(dead):
             def has_failed_over():
                 said = wires[node].metadata("s")
                 return said["controller"] >= 0 and set(said["brokers"].values()) == set(ports.values()) - {ports[dead]}
-            wait_for(has_failed_over, "two brokers", PATIENCE)
+            wait_for(has_failed_over, "two brokers")
             said = json.loads(kcat(ports[node], "-LJ"))
             ids = {broker["name"]: broker["id"] for broker in said["brokers"]}
             assert set(ids) == set(ports.values())

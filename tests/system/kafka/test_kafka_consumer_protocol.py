@@ -9,7 +9,7 @@ from support import kafka_port as kafka
 from support.disks import fill, small_disk, wait_until_full
 from support.harness import wait_for
 from support.kafka import DESCRIBE_GROUPS, logged_in
-from support.kafka_port import PATIENCE, KafkaServer, Wire, kafka_address, pack
+from support.kafka_port import KafkaServer, Wire, kafka_address, pack
 from support.kafka_transactions import Producer, ask_flexible
 from support.keys import Client, keys_variable
 from support.released import WITH_DELETIONS, unpack
@@ -112,7 +112,7 @@ class Member:
     def beat(self) -> int:
         """Returns how many partitions it has then."""
         wait_for(lambda: (code := self.send(self.epoch)) not in (LOADING, NOT_COORDINATOR) and self.check(code),
-                 "a coordinator", PATIENCE)
+                 "a coordinator")
         return sum(map(len, self.owned.values()))
 
     def check(self, code: int) -> bool:
@@ -280,7 +280,7 @@ def test_kafka_consumer_protocol_removes_a_silent_member() -> None:
     with KafkaServer(env=timers) as server:
         member = Member(Wire(server.kafka), "a", "t")
         assert member.beat() == 0 and member.interval_ms == 100
-        wait_for(lambda: server.sql("SELECT state FROM sys.groups") == [["Empty"]], "the session's end", PATIENCE)
+        wait_for(lambda: server.sql("SELECT state FROM sys.groups") == [["Empty"]], "the session's end")
         assert member.send(member.epoch) == UNKNOWN_MEMBER
 
 
@@ -292,7 +292,7 @@ def test_kafka_consumer_protocol_keeps_the_partitions_of_a_shard_that_is_down() 
         member = Member(Wire(kafka_address(first.output())), "a", pattern="s.")
         assert member.beat() == 1
         first.sql("CREATE STREAM s1 (n INTEGER) PARTITIONS 1 SHARD 1")
-        wait_for(lambda: member.beat() == 2, "the other shard's stream", PATIENCE)
+        wait_for(lambda: member.beat() == 2, "the other shard's stream")
         before = member.epoch, member.owned
         second.kill()
         first.kill()
@@ -313,7 +313,7 @@ def test_kafka_consumer_protocol_changes_nothing_on_a_full_disk() -> None:
         wait_until_full(server)
         assert [b.send(0), a.beat(), a.epoch, len(describe(wire, "g")[7])] == [NOT_AVAILABLE, 2, 1, 1]
         os.unlink(ballast)
-        wait_for(lambda: b.send(0) == 0, "room on the disk", PATIENCE)
+        wait_for(lambda: b.send(0) == 0, "room on the disk")
         assert settle(a, b) == [1, 1]
 
 
@@ -330,7 +330,7 @@ def test_kafka_consumer_protocol_waits_for_data_format_5() -> None:
                 assert "kafka_group_refused" in log.read()
         with KafkaServer(data=folder) as server:
             member.wire = Wire(server.kafka)
-            wait_for(lambda: member.send(0) == 0, "format 5", PATIENCE)
+            wait_for(lambda: member.send(0) == 0, "format 5")
             assert server.sql("SELECT type, members FROM sys.groups WHERE group_name = 'moving'") == [["consumer", 2]]
 
 

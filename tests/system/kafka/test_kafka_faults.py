@@ -7,7 +7,7 @@ from support import kafka_port as kafka
 from support.harness import wait_for
 from support.kafka import (CREATE_ACLS, DELETE_ACLS, DESCRIBE_ACLS, DESCRIBE_GROUPS, PRODUCE, batch, consume, logged_in,
                            new_producer, offset_of, produce, retried)
-from support.kafka_port import PATIENCE, KafkaServer, Wire, kafka_address, kcat, one_partition, pack
+from support.kafka_port import KafkaServer, Wire, kafka_address, kcat, one_partition, pack
 from support.keys import Client, keys_variable
 from support.registry import register, registry
 from support.sharded import Sharded
@@ -155,15 +155,15 @@ def test_kafka_faults_only_what_needs_a_silent_shard_fails() -> None:
         assert sorted(wire.committed("g")) == ["s0", "s1"]
         first.kill()
         first.start()
-        wait_for(lambda: first.is_ready() and "Kafka " in first.output(), "its restart", PATIENCE)
+        wait_for(lambda: first.is_ready() and "Kafka " in first.output(), "its restart")
         wire = Wire(kafka_address(first.output()))
-        wait_for(lambda: offset_of(wire, "g", "s0") == (0, 0, 0), "the offset in shard 0", PATIENCE)
+        wait_for(lambda: offset_of(wire, "g", "s0") == (0, 0, 0), "the offset in shard 0")
         assert offset_of(wire, "g", "s1") == (15,)
         resets = [first.request("POST", f"/v1/groups/g/reset?to=end&stream={name}")[0] for name in ("s0", "s1")]
         assert resets == [200, 503]
 
         cluster.start()
         wire = Wire(kafka_address(second.output()))
-        wait_for(lambda: wire.ask(kafka.LIST_GROUPS, 0, b"", "h[SS]") == [0, []], "a coordinator", PATIENCE)
+        wait_for(lambda: wire.ask(kafka.LIST_GROUPS, 0, b"", "h[SS]") == [0, []], "a coordinator")
         first.kill()
         assert wire.ask(kafka.LIST_GROUPS, 0, b"", "h[SS]") == [14, []]

@@ -7,7 +7,7 @@ from typing import Any
 from support import kafka_port as kafka
 from support.harness import Server, becomes_true, wait_for
 from support.kafka import run_with_debian_python
-from support.kafka_port import PATIENCE, KafkaServer, Wire, kafka_address, kcat, one_partition, pack
+from support.kafka_port import KafkaServer, Wire, kafka_address, kcat, one_partition, pack
 from support.three_nodes import Cluster, Node
 
 
@@ -42,16 +42,16 @@ def test_kafka_two_consumers_share_partitions_and_read_each_event_once() -> None
             return [len(consumer.assignment()) for consumer in consumers]
         for consumer in consumers:
             consumer.subscribe(["s"])
-        wait_for(lambda: poll() == [2, 2], "two partitions each", PATIENCE)
+        wait_for(lambda: poll() == [2, 2], "two partitions each")
         assert server.sql("SELECT state, members FROM sys.groups") == [["Stable", 2]]
         assert server.sql("SELECT count(DISTINCT member), count(*) FROM sys.group_offsets") == [[2, 4]]
         send_numbers(server, range(1, 100))
-        wait_for(lambda: poll() and len(set(seen)) == 100, "all events", PATIENCE)
+        wait_for(lambda: poll() and len(set(seen)) == 100, "all events")
         assert sorted(n for n in seen if n > 0) == list(range(1, 100))  # the first one may be read amid a rebalance
         consumers.pop().close()
-        wait_for(lambda: poll() == [4], "one consumer with all partitions", PATIENCE)
+        wait_for(lambda: poll() == [4], "one consumer with all partitions")
         consumers.pop().close()
-        wait_for(lambda: server.sql("SELECT state FROM sys.groups") == [["Empty"]], "an empty group", PATIENCE)
+        wait_for(lambda: server.sql("SELECT state FROM sys.groups") == [["Empty"]], "an empty group")
         assert server.sql("SELECT sum(committed), sum(lag), max(lag_ms) FROM sys.group_offsets") == [[100, 0, 0]]
 
 
@@ -137,10 +137,10 @@ def test_kafka_a_failover_causes_no_rebalance() -> None:
 
         def join(leader: Node) -> tuple[Node, str, tuple[int, str], dict[str, Any]]:
             wire, follower, group = Wire(ports[leader]), Wire(ports[cluster.others(leader)[0]]), next(names)
-            wait_for(lambda: follower.create("s") in (0, 36), "a topic that a follower creates", PATIENCE)
-            wait_for(lambda: set(follower.metadata()["brokers"].values()) == set(ports.values()), "brokers", PATIENCE)
+            wait_for(lambda: follower.create("s") in (0, 36), "a topic that a follower creates")
+            wait_for(lambda: set(follower.metadata()["brokers"].values()) == set(ports.values()), "brokers")
             assert leader.post("s", '{"n": 1}')[0] == 200
-            wait_for(lambda: wire.commit(group, "s", 0) not in (14, 15, 16), "a coordinator", PATIENCE)
+            wait_for(lambda: wire.commit(group, "s", 0) not in (14, 15, 16), "a coordinator")
             said = follower.metadata("s")
             assert said["brokers"].get(said["controller"]) == ports[leader]
             assert [follower.fetch("s", 0)[0], follower.commit(group, "s", 1), follower.groups()] == [6, 16, []]
@@ -152,7 +152,7 @@ def test_kafka_a_failover_causes_no_rebalance() -> None:
 
         def go_on(leader: Node) -> None:
             wire = Wire(ports[leader])
-            wait_for(lambda: wire.heartbeat(group, member) not in (14, 16), "a new coordinator", PATIENCE)
+            wait_for(lambda: wire.heartbeat(group, member) not in (14, 16), "a new coordinator")
             assert wire.heartbeat(group, member) == 0
             assert wire.committed(group) == {"s": (1, "")} and wire.fetch("s", 0)[2][0] == range(1)
             after = wire.metadata("s")
@@ -162,8 +162,8 @@ def test_kafka_a_failover_causes_no_rebalance() -> None:
         last, other = cluster.others(old_leader)
         statement = f"SELECT generation, members FROM sys.groups WHERE group_name = '{group}'"
         for node in last, other:
-            wait_for(lambda: node.sql(statement) == [[member[0], 1]], "the same generation", PATIENCE)
+            wait_for(lambda: node.sql(statement) == [[member[0], 1]], "the same generation")
         other.kill()
         wire = Wire(ports[last])
-        wait_for(lambda: wire.metadata("s")["partitions"]["s"][0][:3] == [5, 0, -1], "no leader", PATIENCE)
+        wait_for(lambda: wire.metadata("s")["partitions"]["s"][0][:3] == [5, 0, -1], "no leader")
         assert wire.ask(kafka.LIST_GROUPS, 0, b"", "h[SS]") == [14, []]

@@ -30,7 +30,7 @@ def test_kafka_kcat_reads_http_events_and_derived_streams_byte_for_byte() -> Non
         stored = [line for line in lines if line.startswith(b"{") and line.endswith(b"}")]
         assert server.post("access", b"\n".join(stored))[1]["accepted"] == len(stored)
         assert b'topic "access" with 3 partitions' in kcat(server.kafka, "-L")
-        wait_for(lambda: server.sql("SELECT count(*) FROM derived") == [[len(stored)]], "the derived stream", 60)
+        wait_for(lambda: server.sql("SELECT count(*) FROM derived") == [[len(stored)]], "the derived stream")
         for topic in "access", "derived":
             read = kcat(server.kafka, "-C", "-t", topic, "-e", "-q", "-X", "check.crcs=true")
             assert sorted(read.splitlines()) == sorted(stored)
@@ -208,17 +208,17 @@ def test_kafka_idle_and_stuck_consumers_hold_little_and_slow_nobody() -> None:
         idle = [Wire(server.kafka) for _ in range(1000)]
         for wire in idle:
             wire.send_fetch("s", 18, wait_ms=30_000)
-        wait_for(lambda: server.metric('weir_kafka_requests_total{request="Fetch"}') == 1000, "all fetches", 60)
+        wait_for(lambda: server.metric('weir_kafka_requests_total{request="Fetch"}') == 1000, "all fetches")
         assert resident_bytes(server) - before < 40 << 20
         for wire in idle:
             wire.close()
-        wait_for(lambda: server.metric("weir_kafka_connections") == 0, "closed connections", 60)
+        wait_for(lambda: server.metric("weir_kafka_connections") == 0, "closed connections")
 
         stuck = [Wire(server.kafka) for _ in range(30)]
         for wire in stuck * 3:
             wire.send_fetch("s", 0, bytes_max=50 << 20)
-        wait_for(lambda: server.metric('weir_kafka_requests_total{request="Fetch"}') >= 1030, "more fetches", 60)
-        wait_for(lambda: server.metric("weir_kafka_sent_bytes_total") > 48 << 20, "responses that nobody reads", 60)
+        wait_for(lambda: server.metric('weir_kafka_requests_total{request="Fetch"}') >= 1030, "more fetches")
+        wait_for(lambda: server.metric("weir_kafka_sent_bytes_total") > 48 << 20, "responses that nobody reads")
         assert server.post("s", event)[0] == 200 and Wire(server.kafka).offset_at("s", -1) == (0, 19)
         assert server.request("GET", "/metrics")[0] == 200
         assert resident_bytes(server) - before < 200 << 20

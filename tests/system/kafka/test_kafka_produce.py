@@ -158,7 +158,7 @@ def test_kafka_idempotent_producer_loses_and_repeats_nothing_through_leader_kill
         cluster.start()
         leader, follower, _ = cluster.roles()
         create = "CREATE STREAM IF NOT EXISTS t " + TOPIC.format(3)
-        wait_for(lambda: leader.sql_answer(create)[0] == 200, "format 3", 60)
+        wait_for(lambda: leader.sql_answer(create)[0] == 200, "format 3")
         leader.sql("CREATE STREAM by_hand " + TOPIC.format(1))
         producer = retried(lambda: new_producer(addresses[follower]))[1]
 
@@ -185,7 +185,7 @@ def test_kafka_idempotent_producer_loses_and_repeats_nothing_through_leader_kill
             try:
                 for turn in range(int(os.environ.get("KAFKA_KILLS", "3"))):
                     before = sent
-                    wait_for(lambda: stored() > before, "the producer to catch up", 120)
+                    wait_for(lambda: stored() > before, "the producer to catch up")
                     assert send_by_hand(turn) == (0, turn)
                     cluster.leader().kill()
                     assert send_by_hand(turn) == (0, turn)  # as if the first answer had been lost

@@ -12,10 +12,9 @@ import threading
 from typing import Any
 
 from support import three_nodes
-from support.harness import wait_for
+from support.harness import PATIENCE, wait_for
 from support.kafka import INIT_PRODUCER_ID, PRODUCE, TOPIC, batch, produce, run_with_debian_python
-from support.kafka_port import (LEAVE_GROUP, LIST_OFFSETS, OFFSET_FETCH, PATIENCE, KafkaServer, Wire, kcat,
-                                one_partition, pack)
+from support.kafka_port import LEAVE_GROUP, LIST_OFFSETS, OFFSET_FETCH, KafkaServer, Wire, kcat, one_partition, pack
 from support.kafka_transactions import (CONCURRENT, END_TXN, FENCED, NOT_ALLOWED, OLD_EPOCH, WRONG_PRODUCER,
                                         WRONG_STATE, Producer, ask_flexible, compact, patiently)
 from support.sharded import Sharded
@@ -35,8 +34,7 @@ def stable_offset(wire: Wire, group: str, topic: str) -> tuple[int, int]:
 
 
 def values_of(server: KafkaServer, topic: str) -> list[bytes]:
-    wait_for(lambda: server.sql("SELECT count(*) FROM sys.transactions WHERE state <> 'open'") == [[0]], "commits",
-             PATIENCE)
+    wait_for(lambda: server.sql("SELECT count(*) FROM sys.transactions WHERE state <> 'open'") == [[0]], "commits")
     return kcat(server.kafka, "-C", "-t", topic, "-e", "-q", "-X", "check.crcs=true",
                 "-X", "fetch.wait.max.ms=10").split()
 
@@ -63,7 +61,7 @@ def test_kafka_transactions_commit_abort_fence_and_time_out() -> None:
         assert first.send("ids", b'{"id":"1"}', b'{"id":"1"}', b"bad")[0] == first.send("gone", b"x")[0] == 0
         assert values_of(server, "t") == [] and server.sql("SELECT sum(received) FROM sys.counters") == [[0]]
         staged = "SELECT transactional_id, state, records FROM sys.transactions WHERE bytes > 0 ORDER BY 1"
-        wait_for(lambda: server.sql(staged) == [["other", "open", 1], ["p", "open", 7]], "the rows", PATIENCE)
+        wait_for(lambda: server.sql(staged) == [["other", "open", 1], ["p", "open", 7]], "the rows")
         listed = ask_flexible(wire, LIST_TRANSACTIONS, 0, b"\2" + compact("Ongoing") + b"\2" + pack("q", first.id))
         assert listed == b"\0\0\1\2" + compact("p") + pack("q", first.id) + compact("Ongoing") + b"\0\0"
         described = ask_flexible(wire, DESCRIBE_TRANSACTIONS, 0, b"\2" + compact("other"))
@@ -77,7 +75,7 @@ def test_kafka_transactions_commit_abort_fence_and_time_out() -> None:
         assert [first.end(True), first.end(True), first.end(False)] == [0, 0, WRONG_STATE]
         assert values_of(server, "t") == [b"a", b"b", b"c"]
         wait_for(lambda: server.sql("SELECT stored, duplicate, dead_lettered FROM sys.counters WHERE stream = 'ids'")
-                 == [[1, 1, 1]], "the counts", PATIENCE)
+                 == [[1, 1, 1]], "the counts")
         assert server.metric("weir_transactions_refused_records_total") == 1
 
         assert first.add("t") == 0 and first.send("t", b"fenced") == (0, 3)
@@ -87,7 +85,7 @@ def test_kafka_transactions_commit_abort_fence_and_time_out() -> None:
         assert second.add("t") == 0 and second.send("t", b"d") == (0, 3) and second.end(True) == 0
         second.id += 1
         assert second.end(True) == WRONG_PRODUCER
-        wait_for(lambda: server.sql("SELECT count(*) FROM sys.transactions") == [[0]], "the timeout", PATIENCE)
+        wait_for(lambda: server.sql("SELECT count(*) FROM sys.transactions") == [[0]], "the timeout")
         assert slow.end(True) == FENCED and server.metric("weir_transactions_timed_out_total") == 1
         assert values_of(server, "t") == [b"a", b"b", b"c", b"d"]
 
@@ -101,7 +99,7 @@ def test_kafka_transactions_let_a_producer_go_on_after_its_timeout() -> None:
         server.sql("CREATE STREAM t " + TOPIC.format(1))
         producer = Producer(wire, "p", 1)
         assert producer.add("t") == 0
-        wait_for(lambda: server.metric("weir_transactions_timed_out_total") == 1, "the timeout", PATIENCE)
+        wait_for(lambda: server.metric("weir_transactions_timed_out_total") == 1, "the timeout")
         assert producer.add("t") == producer.add_group("g") == UNKNOWN_PRODUCER
         assert producer.send("t", b"late")[0] == OLD_EPOCH
         assert [producer.end(True), producer.end(False), producer.end(True)] == [FENCED, 0, FENCED]
@@ -125,7 +123,7 @@ def test_kafka_transactions_give_javas_producer_its_epoch_back_after_a_timeout()
         producer = Producer(wire, "p", 1)
         for timeouts in 1, 2:
             assert producer.add("t") == 0
-            wait_for(lambda: server.metric("weir_transactions_timed_out_total") == timeouts, "the timeout", PATIENCE)
+            wait_for(lambda: server.metric("weir_transactions_timed_out_total") == timeouts, "the timeout")
             assert [producer.add("t"), producer.add("t")] == [abortable, UNKNOWN_PRODUCER]
             assert [producer.end(True), producer.end(False), producer.end(False)] == [FENCED, 0, 0]
         assert producer.add("t") == 0
@@ -204,7 +202,7 @@ def test_kafka_transactions_commit_only_returns_once_a_shard_that_was_down_has_t
             assert producer.send("t", b"same key: old")[0] == 0
             producer.wire = coordinator
             assert producer.stage_offset("g", "t", 1, coordinator.join_alone("g", "t")) == 0
-            wait_for(lambda: end_of(leader, "t") == (0, 0), "the coordinator's word on the owner", PATIENCE)
+            wait_for(lambda: end_of(leader, "t") == (0, 0), "the coordinator's word on the owner")
 
             second.kill()
             coordinator.send(END_TXN, 2, producer.claim() + pack("b", True))
@@ -225,7 +223,7 @@ def test_kafka_transactions_keep_a_committed_record_that_no_longer_fits() -> Non
         server.sql("ALTER STREAM t ADD COLUMN n INTEGER")
         assert producer.end(True) == 0 and values_of(server, "t") == [b'{"n":2}']
         wait_for(lambda: server.sql("SELECT raw FROM t_dead_letters ORDER BY 1") == [['{"n":"x"}'], ['{"n":"y"}']],
-                 "the dead letters", PATIENCE)
+                 "the dead letters")
 
 
 def test_kafka_transactions_keep_records_and_offsets_through_a_kill_and_a_backup() -> None:
@@ -284,7 +282,7 @@ def test_kafka_transactions_share_one_limit_of_staged_bytes() -> None:
         assert first.add("t") == second.add("t") == first.send("t", value * 20)[0] == 0
         assert second.send("t", value)[0] == 44
         assert first.end(False) == 0
-        wait_for(lambda: second.send("t", value)[0] == 0, "room after the abort", PATIENCE)
+        wait_for(lambda: second.send("t", value)[0] == 0, "room after the abort")
         assert second.end(True) == 0 and values_of(server, "t") == [value]
 
 
@@ -348,19 +346,19 @@ def test_kafka_transactions_copy_between_shards_once_through_leader_kills() -> N
         try:
             for turn in range(int(os.environ.get("KAFKA_KILLS", "2"))):
                 victim = cluster.leader(cluster.shards[turn % 2])
-                wait_for(lambda: copied() >= sent, "the copier to catch up", 120)
+                wait_for(lambda: copied() >= sent, "the copier to catch up")
                 assert first.post("source", "\n".join(f'{{"n":{n}}}' for n in range(sent, sent + 200)))[0] == 200
-                wait_for(lambda: copied() > sent, "the copier to go on", 120)
+                wait_for(lambda: copied() > sent, "the copier to go on")
                 victim.kill()
                 sent += 200
                 cluster.leader(cluster.others(victim, *cluster.shards[1 - turn % 2]))
                 cluster.start()
-            wait_for(lambda: first.sql("SELECT committed FROM sys.group_offsets") == [[sent]], "the last commit", 120)
+            wait_for(lambda: first.sql("SELECT committed FROM sys.group_offsets") == [[sent]], "the last commit")
         finally:
             is_over.set()
             copier.join(PATIENCE)
         for name in "s0", "s1":
             assert first.sql(f"SELECT count(*), sum(n = _offset) FROM {name}") == [[sent, sent]]
         assert first.sql("SELECT c, least FROM v") == [[sent, 0]]
-        wait_for(lambda: len(archived()) >= sent, "the sink", PATIENCE)
+        wait_for(lambda: len(archived()) >= sent, "the sink")
         assert len(archived()) == sent and not any(":-1" in line for line in archived())

@@ -7,7 +7,7 @@ import subprocess
 
 from support.harness import wait_for
 from support.kafka import batch, new_producer, produce, retried, varint
-from support.kafka_port import PATIENCE, KafkaServer, Wire, kafka_address, kcat
+from support.kafka_port import KafkaServer, Wire, kafka_address, kcat
 from support.neighbours import python_with
 from support.registry import COUNT, TOPIC_EXISTS, avro, framed, json_schema, register, registry, send, string
 from support.three_nodes import Cluster
@@ -59,7 +59,7 @@ def test_schemas_a_producer_goes_from_version_1_to_3_across_a_change_of_leader()
             sent.append(framed(number, body))
             if number == 1:
                 wait_for(lambda: Wire(kafka_address(leader.output())).create("orders") in (0, TOPIC_EXISTS),
-                         "the topic", PATIENCE)
+                         "the topic")
                 follower.sql("CREATE MATERIALIZED VIEW totals AS SELECT shop, sum(amount) AS total "
                              "FROM orders GROUP BY 1")
             # With a producer id, a retry after an unplanned election stores nothing twice.
@@ -74,7 +74,7 @@ def test_schemas_a_producer_goes_from_version_1_to_3_across_a_change_of_leader()
         assert status == 409 and "$.amount" in body.decode() and "TYPE_MISMATCH" in body.decode(), body
         assert kcat(kafka_address(follower.output()), "-C", "-t", "orders", "-e", "-D", "") == b"".join(sent)
         for node in cluster.nodes:
-            wait_for(lambda: node.sql("SELECT shop, total FROM totals") == [["a", 111]], "the total", PATIENCE)
+            wait_for(lambda: node.sql("SELECT shop, total FROM totals") == [["a", 111]], "the total")
             assert node.sql("SELECT amount, note, amount_v3 FROM orders ORDER BY _offset") == [
                 [1, None, 1.0], [10, "é", 10.0], [100, None, 100.0]]
             assert node.sql("SELECT count(*) FROM sys.changes WHERE statement LIKE '%COLUMN amount_v3 REAL%'") == [[1]]
@@ -101,7 +101,7 @@ def test_schemas_kafka_records_are_validated_or_kept_and_doctor_agrees():
         assert register(server, "t-value", registry(server, "GET", f"schemas/ids/{proto}")) == proto
         send(server.kafka, "t", [good, cut])
         server.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start, sum(n) AS total FROM TUMBLE(t, 1d) GROUP BY 1")
-        wait_for(lambda: server.sql("SELECT state FROM sys.views") == [["live"]] * 2, "the view is live", PATIENCE)
+        wait_for(lambda: server.sql("SELECT state FROM sys.views") == [["live"]] * 2, "the view is live")
         assert server.sql("SELECT n FROM t ORDER BY _offset") == [[None], [None], [7], [None]]
         assert server.sql("SELECT sum(total) FROM v") == [[7]]
         assert server.sql("SELECT _value FROM copy WHERE _offset = 2") == [['{"n":7}']]

@@ -7,8 +7,8 @@ import subprocess
 
 from support.harness import wait_for
 from support.neighbours import program
-from support.postgres import (CHECKED, FLAG, PATIENCE, PostgresServer, Wire, connect, driver, failure, notices_of,
-                              numbers, port_in, state)
+from support.postgres import (CHECKED, FLAG, PostgresServer, Wire, connect, driver, failure, notices_of, numbers,
+                              port_in, state)
 from support.sharded import Sharded
 
 
@@ -151,7 +151,7 @@ def test_postgres_changes_a_transaction_holds_its_rows() -> None:
         assert session.execute("INSERT INTO t VALUES (1), (2)").rowcount == 2
         assert session.execute("SELECT n FROM s ORDER BY n").fetchall() == [(1,), (2,)] and numbers(server) == []
         assert session.execute("SELECT _offset FROM s").fetchall() == [] and "before COMMIT" in notices.pop()
-        wait_for(lambda: server.sql("SELECT held_rows FROM sys.postgres_sessions") == [[4]], "held rows", PATIENCE)
+        wait_for(lambda: server.sql("SELECT held_rows FROM sys.postgres_sessions") == [[4]], "held rows")
         session.execute("SAVEPOINT p; INSERT INTO s VALUES (3)")
         assert "s_dead_letters" in failure(session, "INSERT INTO s VALUES (0)")
         session.execute("ROLLBACK TO p; INSERT INTO s VALUES (4), (-4)")
@@ -190,7 +190,7 @@ def test_postgres_changes_a_batch_holds_its_rows() -> None:
         wire = Wire(server.postgres)
         for kind, body in ("P", b"\0INSERT INTO s VALUES (4)\0\0\0"), ("B", bytes(8)), ("E", bytes(5)):
             wire.send(kind, body)
-        wait_for(lambda: server.sql("SELECT sum(held_rows) FROM sys.postgres_sessions") == [[1]], "the row", PATIENCE)
+        wait_for(lambda: server.sql("SELECT sum(held_rows) FROM sys.postgres_sessions") == [[1]], "the row")
         assert numbers(server) == [1, 2]
         wire.send("S")
         assert wire.read() == "12CZ" and numbers(server) == [1, 2, 4]

@@ -7,9 +7,9 @@ import struct
 import subprocess
 from typing import Any
 
-from support.harness import wait_for
+from support.harness import PATIENCE, wait_for
 from support.neighbours import program
-from support.postgres import (AT, CHECKED, FLAG, KINDS, NAME, PATIENCE, PostgresServer, Wire, connect, driver, failure,
+from support.postgres import (AT, CHECKED, FLAG, KINDS, NAME, PostgresServer, Wire, connect, driver, failure,
                               notices_of, numbers, port_in)
 from support.sharded import Sharded
 
@@ -125,7 +125,7 @@ def test_postgres_copy_waits_for_its_rate_limit() -> None:
         assert copy(brisk, "COPY wide FROM STDIN", WIDE_ROWS) == 300
         ended = threads.submit(copy, slow, "COPY wide FROM STDIN", WIDE_ROWS)
         waiting = "SELECT rows FROM sys.query_log WHERE key = 'slow' AND state = 'running' AND rows > 0"
-        wait_for(lambda: ops.execute(waiting).fetchall(), "the first batch", PATIENCE)
+        wait_for(lambda: ops.execute(waiting).fetchall(), "the first batch")
         stored = ops.execute(waiting).fetchone()[0]
         ops.execute("SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE usename = 'slow'")
         said = str(ended.result(PATIENCE))

@@ -10,10 +10,9 @@ import subprocess
 import tempfile
 import threading
 
-from support.harness import resident_bytes, wait_for
+from support.harness import PATIENCE, resident_bytes, wait_for
 from support.neighbours import certificate, program
-from support.postgres import (AT, ENDLESS, FLAG, NAME, PATIENCE, PostgresServer, Wire, connect, driver, port_in,
-                              refusal, state)
+from support.postgres import AT, ENDLESS, FLAG, NAME, PostgresServer, Wire, connect, driver, port_in, refusal, state
 from support.sharded import Sharded
 
 MANY = "SELECT a.id * 150 + b.id, '" + "x" * 80 + "' FROM numbers a, numbers b"  # 22,500 rows, 2 MB
@@ -101,17 +100,17 @@ def test_postgres_port_spools_whole_results_and_holds_no_worker() -> None:
             assert state(other, MANY.replace("x", "x" * 10)) == "53400"
             assert len({row[0] for row in cursors[0].fetchall()}) == 150 * 150 - 10
             wait_for(lambda: server.sql("SELECT state, cursors FROM sys.postgres_sessions ORDER BY pid") == [
-                ["idle in transaction", 5], ["idle", 0]], "both sessions in their table", PATIENCE)
+                ["idle in transaction", 5], ["idle", 0]], "both sessions in their table")
             assert not [name for name in os.listdir(server.data + "/d") if "spool" in name]
             for cursor in cursors:
                 cursor.close()
-            wait_for(lambda: server.metric("weir_postgres_spool_bytes") == 0, "an empty spool", PATIENCE)
+            wait_for(lambda: server.metric("weir_postgres_spool_bytes") == 0, "an empty spool")
 
             states: list[str | None] = []
             thread = threading.Thread(target=lambda: states.append(state(other, ENDLESS)))
             thread.start()
             wait_for(lambda: any("numbers e" in str(row) and "running" in row for row in server.sql("SHOW QUERIES")),
-                     "the query to run", PATIENCE)
+                     "the query to run")
             other.cancel()
             thread.join(PATIENCE)
             assert states == ["57014"] and state(other, "SELECT 1") is None
@@ -158,7 +157,7 @@ def test_postgres_port_respects_keys_and_requires_tls() -> None:
                 del keys["shop"]
                 configure()
                 server.process.send_signal(signal.SIGHUP)
-                wait_for(lambda: state(shop, "SHOW TimeZone") is not None, "the end of the session", PATIENCE)
+                wait_for(lambda: state(shop, "SHOW TimeZone") is not None, "the end of the session")
                 assert shop.closed and state(ops, "SELECT 1") is None
 
 

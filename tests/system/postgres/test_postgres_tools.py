@@ -6,15 +6,15 @@ import hashlib
 from typing import Any
 
 from support.decimals import wait_for_column_files
-from support.harness import wait_for
-from support.postgres import ENDLESS, PATIENCE, PostgresServer, connect, driver, refusal, rows, state
+from support.harness import PATIENCE, wait_for
+from support.postgres import ENDLESS, PostgresServer, connect, driver, refusal, rows, state
 
 IS_NEW = "age({}.xmin) <= coalesce(nullif(greatest(age('1'::varchar::xid), -1), -1), 2147483647)"
 
 
 def running(server: Any, count: int) -> None:
     wait_for(lambda: server.sql("SELECT count(*) FROM sys.query_log WHERE state = 'running' AND sql LIKE 'SELECT "
-                                "count(*) FROM numbers%'") == [[count]], f"{count} slow queries", PATIENCE)
+                                "count(*) FROM numbers%'") == [[count]], f"{count} slow queries")
 
 
 def test_postgres_tools_npgsql_learns_the_types() -> None:
@@ -100,7 +100,7 @@ def test_postgres_tools_migrate_a_table() -> None:
                 assert advice in error.diag.message_primary, error
         session.execute("INSERT INTO t (id) SELECT 1 WHERE NOT EXISTS (SELECT 1 FROM t WHERE id = 1)")
         assert rows(session, "SELECT * FROM t") == [(1, 5, -100, 1.5, True, "007")]
-        wait_for(lambda: server.sql("SELECT state FROM sys.views WHERE name = 'v'") == [["live"]], "the view", PATIENCE)
+        wait_for(lambda: server.sql("SELECT state FROM sys.views WHERE name = 'v'") == [["live"]], "the view")
         assert rows(session, "SELECT a FROM v") == [(5,)]
         assert session.execute("DELETE FROM t WHERE true").statusmessage == "DELETE 1"
 
@@ -147,7 +147,7 @@ def test_postgres_tools_see_and_stop_queries_with_the_rights_of_cancel_query() -
                 (ann, f"SELECT pg_cancel_backend({pid})", "57014"),
                 (ops, f"SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE pid='{pid}'", "57P01")):
             ended = threads.submit(state, slow, "-- tile 7\n" + ENDLESS)
-            wait_for(lambda: rows(ops, find) == [(pid,)], "the slow query", PATIENCE)
+            wait_for(lambda: rows(ops, find) == [(pid,)], "the slow query")
             assert rows(bob, "SELECT usename FROM pg_stat_activity") == [("bob",)]
             assert rows(bob, f"SELECT pg_cancel_backend({pid}), pg_terminate_backend({pid})") == [(False, False)]
             assert rows(ann, find) == [(pid,)] and not ended.done()

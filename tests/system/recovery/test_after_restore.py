@@ -11,7 +11,6 @@ from support.kafka import batch, new_producer, produce
 from support.kafka_port import KafkaServer, Wire
 from support.restores import go_on_without_a_gap, last_moment
 from support.targets import Folder, PostgresTarget, Receiver, Redis, becomes
-from support.three_nodes import PATIENCE
 
 OUT_OF_ORDER = 45
 
@@ -164,7 +163,7 @@ def test_after_restore_a_clone_begins_its_own_history():
             send(clone, range(100, 103))
             wait_for_alert(clone, True)
             send(server, range(15, 20))
-            wait_for(lambda: len({row["history"] for row in vault.rows("base")}) == 2, "the clone's base", PATIENCE)
+            wait_for(lambda: len({row["history"] for row in vault.rows("base")}) == 2, "the clone's base")
             (own, error), = clone.sql("SELECT history, error FROM sys.archive")
             wait_for_state(server, "running")
             (first,), = server.sql("SELECT history FROM sys.archive")

@@ -15,14 +15,14 @@ from support.archives import (Vault, index_of, loses_only_the_last_uploads, stor
 from support.databases import LogicalPostgres
 from support.deletions import files_with, wait_slowly
 from support.disks import fill, flip, segments, small_disk, wait_until_full
-from support.harness import Server, problem, wait_for
+from support.harness import PATIENCE, Server, problem, wait_for
 from support.kafka import batch, produce
 from support.kafka_port import KafkaServer, Wire
 from support.logins import KEYS, add_key, bearer, key_command, log_in, rows, status_for
 from support.postgres import PostgresServer, connect, driver
 from support.sharded import Sharded
 from support.targets import Receiver, becomes, settings, workers_of
-from support.three_nodes import PATIENCE, STREAM, VIEW, Cluster, events, reserve_port
+from support.three_nodes import STREAM, VIEW, Cluster, events, reserve_port
 
 
 def test_archive_survives_a_killed_leader_a_drop_and_wiped_disks():
@@ -254,7 +254,7 @@ def test_archive_reuses_pieces_and_expires_unless_the_clock_has_jumped():
             send(server, [1000 + days])
             after = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(days=days - 1)
             becomes(lambda: vault.rows("base")[-1]["time"] > after.isoformat(), True, "a base of that day")
-            wait_for(lambda: not os.path.exists(orphan), "the expiry", PATIENCE)
+            wait_for(lambda: not os.path.exists(orphan), "the expiry")
             if days == 4:
                 becomes(lambda: vault.rows("base")[0]["time"] > first["time"] and not vault.objects("marks"), True,
                         "the oldest base expires")
@@ -322,7 +322,7 @@ def test_archive_hold_keeps_expired_events_and_runs_nothing():
 
             assert copy.cli("archive", "resume", "--yes").returncode == 0
             becomes(lambda: copy.sql(COUNT + " UNION ALL SELECT count(*) FROM files"), [[0], [1]], "RETAIN, the source")
-            wait_for(lambda: hook.messages, "the alert's message", PATIENCE)
+            wait_for(lambda: hook.messages, "the alert's message")
             becomes(lambda: copy.sql("SELECT state, error LIKE '%RESUME SINK%' FROM sys.sinks"), [["stopped", 1]],
                     "the sink waits")
             wait_for_state(copy, "running")
@@ -366,7 +366,7 @@ def test_archive_delete_waits_for_its_upload_and_replays_with_masks_and_alter():
             server.sql("ALTER STREAM s ADD COLUMN n INTEGER")
             assert server.post("s", '{"name":"cy","n":3}')[0] == 200
             before = server.sql("SELECT * FROM s ORDER BY name")
-            notes = {row[0]: row[3] for row in server.sql("DELETE FROM s WHERE name = 'ann-2468'", timeout_ms=60_000)}
+            notes = {row[0]: row[3] for row in server.sql("DELETE FROM s WHERE name = 'ann-2468'")}
             assert "archive.keep" in notes["archive"], notes
             becomes(lambda: server.sql("SELECT done FROM sys.deletions"), [[True]], "the purge")
             assert files_with(server, "ann-2468") == []
@@ -388,7 +388,7 @@ def test_archive_of_three_nodes_has_no_gap_after_a_delete_and_a_stop_of_all():
         wait_for_state(follower, "running")
         follower.sql(STREAM)
         send(follower, range(10))
-        follower.sql("DELETE FROM s WHERE n = 7", timeout_ms=60_000)
+        follower.sql("DELETE FROM s WHERE n = 7")
         becomes(lambda: follower.sql("SELECT count(*) FROM sys.deletions WHERE done"), [[3]], "the purge")
         send(follower, range(10, 12))
         for node in cluster.nodes:
@@ -508,7 +508,7 @@ def test_archive_of_two_shards():
         cluster.start()
         becomes(lambda: other.sql("SELECT state FROM sys.archive ORDER BY shard"), [["held"], ["running"]], "the hold")
         assert [home.post(name, '{"n":2}')[0] for name in ("s0", "s1")] == [503, 200]
-        wait_for(lambda: b"Shard 0 is on hold" in other.cli("status").stdout, "the other shard names it", PATIENCE)
+        wait_for(lambda: b"Shard 0 is on hold" in other.cli("status").stdout, "the other shard names it")
         elsewhere = other.cli("archive", "resume", "--yes")
         assert elsewhere.returncode == 6 and b"Shard 0 is still on hold" in elsewhere.stderr, elsewhere
         resumed = home.cli("archive", "resume", "--yes")

@@ -30,7 +30,7 @@ def test_backup_under_load_has_what_was_acknowledged_before_it():
                 answers.append(server.post("s", batch(len(answers)))[1]["accepted"])
         sender = threading.Thread(target=send)
         sender.start()
-        wait_for(lambda: len(answers) > 20, "load", 30)
+        wait_for(lambda: len(answers) > 20, "load")
         before = sum(answers)
         created = server.cli("backup", "create", backup)
         stop.set()

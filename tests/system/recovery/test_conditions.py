@@ -23,7 +23,7 @@ from support.listeners import Chat
 from support.named_keys import keys, post
 from support.statements import DEAF
 from support.tcp import port_of
-from support.three_nodes import PATIENCE, Cluster
+from support.three_nodes import Cluster
 
 
 @contextlib.contextmanager
@@ -125,7 +125,7 @@ def test_conditions_a_slow_leader_hands_over_only_to_a_quick_disk() -> None:
                 for node in cluster.nodes:
                     chat.fires("sys.disk_slow", node.name, "IOPS", lambda: leader.post("s", "{}"))
                 assert cluster.leader() is leader and all(node.is_ready() for node in cluster.nodes)
-            wait_for(lambda: cluster.leader() is third, "the quick node leads", PATIENCE)
+            wait_for(lambda: cluster.leader() is third, "the quick node leads")
             assert shows(third, "sys.disk_slow") == sorted([leader.name, second.name])
             assert "its disk is slow" in third.output()
         chat.resolves("sys.disk_slow", leader.name)

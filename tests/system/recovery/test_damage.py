@@ -9,7 +9,7 @@ from support import harness
 from support.damage import refusal, scrub
 from support.disks import flip, flip_text, segments
 from support.harness import Server, wait_for
-from support.three_nodes import PATIENCE, Cluster
+from support.three_nodes import Cluster
 
 # MAX makes segments of 64 KiB or more, so that a few batches seal some.
 STREAM = "CREATE STREAM s (id TEXT, n INTEGER) PARTITIONS 1 RETAIN 7d MAX 1MB"
@@ -39,12 +39,12 @@ def test_damage_on_a_single_node_is_named_and_not_copied():
         with Server(data=folder) as server:
             backup = server.cli("backup", "create", folder + "/bad")
             assert backup.returncode != 0 and damaged.removesuffix(".zst") in backup.stderr.decode(), backup
-            wait_for(lambda: server.sql("SELECT damaged_files FROM sys.nodes") == [[1]], "it is found", PATIENCE)
+            wait_for(lambda: server.sql("SELECT damaged_files FROM sys.nodes") == [[1]], "it is found")
             (damage,), = server.sql("SELECT damage FROM sys.nodes")
             assert "of partition 0 of stream s cannot be read" in damage and "--give-up" in damage, damage
             first, last = map(int, re.search(r"Offsets (\d+) to (\d+)", damage).groups())
             scrub(server, "--give-up")
-            wait_for(lambda: server.sql("SELECT damaged_files FROM sys.nodes") == [[0]], "it is gone", PATIENCE)
+            wait_for(lambda: server.sql("SELECT damaged_files FROM sys.nodes") == [[0]], "it is gone")
             left = [n for n in range(400) if not first <= n <= last]
             assert 0 < first <= last < 399 and server.sql(TOTALS) == [[len(left), sum(left)]]
             server.post("s", '{"id":"the last one"}')
@@ -84,7 +84,7 @@ def test_damage_in_a_cluster_heals():
             damage(segments(cluster.nodes[number].dir)[number])
         for node in cluster.nodes:
             node.start()
-        wait_for(lambda: n3.cli("node", "scrub").returncode == 0 and "file_healed" in n1.output(), "a scrub", PATIENCE)
+        wait_for(lambda: n3.cli("node", "scrub").returncode == 0 and "file_healed" in n1.output(), "a scrub")
         for node in cluster.nodes:
             node.wait_for_output("file_healed")
         cluster.wait_until_whole()
@@ -97,7 +97,7 @@ def test_damage_in_a_cluster_heals():
         cluster.start()
         cluster.make_leader(n2)
         assert n2.sql_answer(TOTALS)[0] == 500
-        wait_for(lambda: n2.sql_answer(TOTALS)[0] == 200, "the segment is healed", PATIENCE)
+        wait_for(lambda: n2.sql_answer(TOTALS)[0] == 200, "the segment is healed")
         assert cluster.same_rows(TOTALS) == totals and "copy_installed" not in n2.output()
 
         # Only a copy heals a journal.
@@ -132,7 +132,7 @@ def test_damage_at_the_end_of_a_log_elects_no_leader_without_its_events():
         flip_text(n2.dir + "/wal/0.wal", b'"e49"')
         n2.start()
         n3.start()
-        wait_for(lambda: n2.state() and n3.state(), "both run", PATIENCE)
+        wait_for(lambda: n2.state() and n3.state(), "both run")
         assert n3.post("s", '{"id":"early"}')[0] == 503
         cluster.start()
         assert cluster.same_rows(TOTALS) == [[50, sum(range(50))]]
@@ -150,10 +150,10 @@ def test_damage_by_an_older_folder_stops_the_node_with_another_history():
         for first, pair in enumerate(((n1, n2), (n2, n3))):
             for node in pair:
                 node.start()
-            wait_for(lambda: all(node.is_ready() for node in pair), "a majority", PATIENCE)
+            wait_for(lambda: all(node.is_ready() for node in pair), "a majority")
             send(n2, 1, first)
             for node in pair:
-                wait_for(lambda: node.sql(TOTALS)[0][0] == 50, "it has applied them", PATIENCE)
+                wait_for(lambda: node.sql(TOTALS)[0][0] == 50, "it has applied them")
             if first == 0:
                 n1.stop()
                 n2.wipe()

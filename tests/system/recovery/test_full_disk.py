@@ -37,7 +37,7 @@ def test_full_disk_drop_and_retain_work_while_others_take_every_free_byte() -> N
             os.rename(fill(point), os.path.join(point, statement))
             wait_for(lambda: turned_away(server, "kept"), "503 disk_full")
             server.sql(statement)
-            wait_for(lambda: free_bytes(point) >= 7 * MIB, "the room that it makes", 60)
+            wait_for(lambda: free_bytes(point) >= 7 * MIB, "the room that it makes")
         server.kill()
         server.start()
         assert server.sql("SELECT name FROM sys.streams ORDER BY name") == [["kept"], ["short"]]
@@ -52,7 +52,7 @@ def test_full_disk_max_frees_the_open_segment() -> None:
         fill(point)
         wait_for(lambda: turned_away(server, "kept"), "503 disk_full")
         server.sql("ALTER STREAM after SET RETAIN 30d MAX 1MB")
-        wait_for(lambda: free_bytes(point) >= 14 * MIB, "the room that it makes", 60)
+        wait_for(lambda: free_bytes(point) >= 14 * MIB, "the room that it makes")
         server.kill()
         server.start()
         assert server.sql("SELECT name, events FROM sys.streams WHERE events > 0") == [["kept", 128]]
@@ -70,13 +70,13 @@ def test_full_disk_dead_letters_can_be_deleted() -> None:
         wait_until_full(server, "kept")
         assert b"disk_full" in server.sql_answer("DELETE FROM kept WHERE true")[2]
         server.sql("DELETE FROM strict_dead_letters WHERE id = 7")
-        wait_for(lambda: server.sql("SELECT count(*) FROM strict_dead_letters") == [[191]], "the rewrite", 60)
+        wait_for(lambda: server.sql("SELECT count(*) FROM strict_dead_letters") == [[191]], "the rewrite")
         os.rename(ballast, ballast + ".first")
         fill(point)
         wait_until_full(server, "kept")  # the log has shrunk since the first time, so the node may have had room again
         before = spare_bytes(point)
         server.sql("DELETE FROM strict_dead_letters WHERE true")
-        wait_for(lambda: spare_bytes(point) - before >= 10 * MIB, "the room that it makes", 60)
+        wait_for(lambda: spare_bytes(point) - before >= 10 * MIB, "the room that it makes")
         server.kill()
         server.start()
         assert server.sql("SELECT count(*) FROM strict_dead_letters") == [[0]]
@@ -103,7 +103,7 @@ def test_full_disk_drop_works_without_inodes() -> None:
         wait_for(lambda: turned_away(server, "kept"), "503 disk_full")
         before = free_bytes(point)
         server.sql("DROP STREAM gone")
-        wait_for(lambda: free_bytes(point) >= before + 7 * MIB and os.statvfs(point).f_ffree > 0, "room", 60)
+        wait_for(lambda: free_bytes(point) >= before + 7 * MIB and os.statvfs(point).f_ffree > 0, "room")
         assert server.sql("SELECT count(text) FROM kept") == [[128]]
 
 
@@ -112,11 +112,11 @@ def test_full_disk_admission_counts_derived_streams() -> None:
         prepare(server, point, "s")
         for number in range(5):
             server.sql(f"CREATE STREAM d{number} AS SELECT text FROM {'d0' if number > 2 else 's'}")
-            wait_for(lambda: server.sql_answer(f"SELECT 1 FROM d{number} LIMIT 1")[0] == 200, "its build", 60)
+            wait_for(lambda: server.sql_answer(f"SELECT 1 FROM d{number} LIMIT 1")[0] == 200, "its build")
         stored = 128
         while (answer := server.post("s", "\n".join([EVENTS] * 3)))[0] == 200:
             stored += answer[1]["accepted"]
         assert answer[1]["code"] == "disk_full" and stored > 128, answer
-        wait_for(lambda: server.sql("SELECT count(*) FROM d4") == [[stored]], "all that was accepted", 60)
+        wait_for(lambda: server.sql("SELECT count(*) FROM d4") == [[stored]], "all that was accepted")
         assert free_bytes(point) >= 16 * MIB
         server.sql("DROP STREAM d0 CASCADE")

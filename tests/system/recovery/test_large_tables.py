@@ -13,8 +13,8 @@ from support.archives import Vault
 from support.damage import refusal
 from support.deletions import ANN, check_doctor, files_with, send, wait_until_done
 from support.disks import flip
-from support.harness import Server, wait_for
-from support.three_nodes import PATIENCE, Cluster
+from support.harness import PATIENCE, Server, wait_for
+from support.three_nodes import Cluster
 
 # The rows have 20 MB. With this setting, apply caches 12 MiB of rows, and SQLite 8 MiB of pages.
 SMALL = {"WEIR_LIMITS_MEMORY": "64MiB"}
@@ -61,7 +61,7 @@ class People:
                 self.rows.pop(k, None)
 
     def erase(self, server):
-        server.sql(f"DELETE FROM people WHERE mail = '{ANN}' CASCADE", timeout_ms=60_000)
+        server.sql(f"DELETE FROM people WHERE mail = '{ANN}' CASCADE")
         self.rows = {k: row for k, row in self.rows.items() if row[0] != ANN}
 
     def check(self, ask):
@@ -76,14 +76,14 @@ class People:
 
 def asking(server):
     def ask(query):
-        wait_for(lambda: "x-behind" not in server.sql_answer("SELECT count(*) FROM total")[1], "apply", PATIENCE)
-        return server.sql(query, max_rows=1_000_000, timeout_ms=60_000)
+        wait_for(lambda: "x-behind" not in server.sql_answer("SELECT count(*) FROM total")[1], "apply")
+        return server.sql(query, max_rows=1_000_000)
     return ask
 
 
 def wait_for_checkpoint(server):
     before = server.metric("weir_checkpoints_total")
-    wait_for(lambda: server.metric("weir_checkpoints_total") > before, "a checkpoint", PATIENCE)
+    wait_for(lambda: server.metric("weir_checkpoints_total") > before, "a checkpoint")
 
 
 @contextlib.contextmanager
@@ -124,7 +124,7 @@ def test_large_tables_survive_kills_and_keep_no_deleted_value():
         for alters in False, True:
             people.change(server, 3)
             if alters:
-                server.sql("ALTER TABLE people ADD COLUMN more INTEGER DEFAULT 7", timeout_ms=60_000)
+                server.sql("ALTER TABLE people ADD COLUMN more INTEGER DEFAULT 7")
             people.change(server)
             server.sql("SELECT * FROM total")
             server.kill()
@@ -173,7 +173,7 @@ def stop_when_shrunk(server):
             return rows.execute("SELECT 1 FROM _dropped").fetchall() == []
 
     for _ in range(20):
-        wait_for(is_idle, "the end of the upkeep", PATIENCE)
+        wait_for(is_idle, "the end of the upkeep")
         assert server.stop() == 0  # its checkpoint releases the rows that were kept for a rollback
         if os.path.getsize(path) < 32 << 20:
             return
@@ -245,7 +245,7 @@ def test_large_tables_are_copied_to_a_wiped_and_a_damaged_node_and_erased_on_all
         key, (_, n) = min(people.rows.items())
         flip_all(os.path.join(damaged.dir, "shards/0/view.db"), note_of(key, n)[:64].encode())
         cluster.start()
-        wait_for(lambda: leader.cli("node", "scrub").returncode == 0, "a scrub", PATIENCE)
+        wait_for(lambda: leader.cli("node", "scrub").returncode == 0, "a scrub")
         damaged.wait_for_output("copy_installed")
         cluster.wait_until_whole()
         people.change(leader)

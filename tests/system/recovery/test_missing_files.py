@@ -6,8 +6,8 @@ import os
 
 from support.damage import scrub
 from support.disks import flip_text
-from support.harness import Server, wait_for
-from support.three_nodes import PATIENCE, VIEW, Cluster, events
+from support.harness import PATIENCE, Server, wait_for
+from support.three_nodes import VIEW, Cluster, events
 
 STREAM = "CREATE STREAM s (id TEXT, n INTEGER, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1 RETAIN 7d MAX 1MB"
 TOTALS = "SELECT count(id), sum(n) FROM s"
@@ -44,11 +44,11 @@ def test_missing_segment_gives_no_wrong_answer_and_is_given_up_alone():
             assert status == 500 or b"[[1]]" in b"".join(body.split()), (where, status, body)
 
         scrub(server, "--give-up")
-        wait_for(lambda: server.sql("SELECT damaged_files FROM sys.nodes") == [[0]], "it is gone", PATIENCE)
+        wait_for(lambda: server.sql("SELECT damaged_files FROM sys.nodes") == [[0]], "it is gone")
         left = [n for n in range(1000) if not first <= n < end]
         assert server.sql(TOTALS) == [[len(left), sum(left)]]
         server.sql(VIEW.format("v"))
-        wait_for(lambda: server.sql_answer("SELECT * FROM v")[0] == 200, "the view is built", PATIENCE)
+        wait_for(lambda: server.sql_answer("SELECT * FROM v")[0] == 200, "the view is built")
         assert server.sql("SELECT sum(total) FROM v") == [[sum(left)]]
 
         remove_segment(names[0])
@@ -90,7 +90,7 @@ def test_missing_log_identity_and_index_heal_on_a_single_node():
             assert server.post("s", events([1000 + 2 * number]))[0] == 200
             damage(newest_log())
             assert server.post("s", events([1001 + 2 * number]))[0] == 200
-            wait_for(lambda: healed() > before, "the log heals", PATIENCE)
+            wait_for(lambda: healed() > before, "the log heals")
         server.kill()
         os.remove(server.data + "/d/weir.identity")
         server.start()
@@ -104,8 +104,8 @@ def test_missing_database_and_log_heal_in_a_cluster():
         fill(leader)
         totals = cluster.same_rows(TOTALS)
         os.remove(follower.dir + "/shards/0/view.db")
-        wait_for(lambda: leader.cli("node", "scrub").returncode == 0, "a scrub", PATIENCE)
-        wait_for(lambda: "copy_installed" in follower.output().partition("needs_copy")[2], "a copy", PATIENCE)
+        wait_for(lambda: leader.cli("node", "scrub").returncode == 0, "a scrub")
+        wait_for(lambda: "copy_installed" in follower.output().partition("needs_copy")[2], "a copy")
         cluster.wait_until_whole()
         assert cluster.same_rows(TOTALS) == totals
 

@@ -6,12 +6,12 @@ import random
 import subprocess
 
 from support.archives import Vault, acknowledged, stored_numbers, wait_for_state
-from support.harness import Server, wait_for, wait_live
+from support.harness import PATIENCE, Server, wait_for, wait_live
 from support.kafka import batch, delete_records, produce, retried
 from support.kafka_port import KafkaServer, Wire, kafka_address
 from support.sharded import Sharded
 from support.targets import becomes, settings
-from support.three_nodes import PATIENCE, Cluster, Load
+from support.three_nodes import Cluster, Load
 from support.undoing import HOUR, START, Gate, assert_sound, run, send
 
 SHOP = [

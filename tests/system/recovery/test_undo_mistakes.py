@@ -7,14 +7,14 @@ import subprocess
 import threading
 
 from support.archives import Vault, wait_for_state
-from support.harness import Server, wait_for
+from support.harness import PATIENCE, Server, wait_for
 from support.kafka import batch, delete_records, produce, retried
 from support.kafka_port import Wire, kafka_address
 from support.keys import Client, keys_variable
 from support.networks import Listener
 from support.postgres import PostgresServer, connect
 from support.targets import becomes, settings
-from support.three_nodes import PATIENCE, Cluster
+from support.three_nodes import Cluster
 from support.undoing import START, Gate, assert_sound, run, send
 
 WITH_KAFKA = {"WEIR_KAFKA_LISTEN": "127.0.0.1:0"}
@@ -215,7 +215,7 @@ def test_undo_a_drop_under_a_running_sender_through_a_follower():
 
         def goes_on():
             wanted = len(stored) + 10
-            wait_for(lambda: len(stored) >= wanted or sending.done(), "more events", PATIENCE)
+            wait_for(lambda: len(stored) >= wanted or sending.done(), "more events")
 
         sending = pool.submit(sender)
         try:

@@ -3,7 +3,7 @@ import json
 import math
 import random
 
-from support.decimals import PATIENCE, wait_for_column_files
+from support.decimals import wait_for_column_files
 from support.harness import Server, wait_for, wait_live
 
 GROUPS, EVENTS, FILLERS = 6, 90, 6000
@@ -80,7 +80,7 @@ def test_aggregates_are_the_same_in_all_five_engines():
             server.sql(f"FLUSH o{number}")
             compare("view", argument, forms, server.sql(f"SELECT * FROM v{number}"))
             compare("row view", argument, forms, server.sql(f"SELECT * FROM r{number}"))
-            wait_for(lambda: server.sql(f"SELECT count(*) FROM o{number}")[0][0] >= EVENTS - 1, "OVER", PATIENCE)
+            wait_for(lambda: server.sql(f"SELECT count(*) FROM o{number}")[0][0] >= EVENTS - 1, "OVER")
             server.post("s", json.dumps({"id": EVENTS + 1 + number, "g": GROUPS}))  # the last event comes out
             last = server.sql(f"SELECT * FROM o{number} WHERE id BETWEEN {EVENTS - GROUPS + 1} AND {EVENTS}")
             compare("OVER", argument, framed, [[row[0], *row[2:]] for row in last])

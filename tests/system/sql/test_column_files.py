@@ -43,7 +43,7 @@ def fill(server: Any, stream: str, events: list[dict[str, Any]]) -> bytes:
     before = set(files(server.data, pattern))
     server.sql(STREAM.format(stream))
     assert server.post(stream, "\n".join(map(json.dumps, events)))[1]["accepted"] == EVENTS
-    wait_for(lambda: set(files(server.data, pattern)) - before, "a column file", 120)
+    wait_for(lambda: set(files(server.data, pattern)) - before, "a column file")
     return pathlib.Path(*set(files(server.data, pattern)) - before).read_bytes()
 
 
@@ -67,7 +67,7 @@ def test_column_files_give_every_spelling_of_a_time_and_a_decimal() -> None:
         assert b"residuals" in fill(server, "odd", events)
         check_values(server, "odd", events)
         server.sql("DELETE FROM odd WHERE n % 10 = 0")
-        wait_for(lambda: files(server.data, "columns/*/p0/0-*-8-*.parquet"), "a column file with gaps", 120)
+        wait_for(lambda: files(server.data, "columns/*/p0/0-*-8-*.parquet"), "a column file with gaps")
         check_values(server, "odd", [each for each in events if each["n"] % 10])
         assert server.metric("weir_column_files_damaged_total") == 0
 

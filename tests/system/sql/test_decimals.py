@@ -8,8 +8,8 @@ import tempfile
 from decimal import Decimal
 
 from support.databases import Postgres
-from support.decimals import (HELD, PATIENCE, answer_to, are_alike, calls_of_all_functions, comes_to, refusal, send,
-                              shown, stored_part_of_tail, wait_for_column_files)
+from support.decimals import (HELD, answer_to, are_alike, calls_of_all_functions, comes_to, refusal, send, shown,
+                              stored_part_of_tail, wait_for_column_files)
 from support.disks import diagnosis
 from support.harness import FORMAT, Server, wait_for
 from support.postgres import PostgresServer, connect
@@ -87,7 +87,7 @@ def test_decimal_expressions_equal_postgres_in_queries_scans_views_and_derived_s
     with Postgres() as postgres, Server() as server:
         def equal(ours, theirs):
             want = numbers(postgres.rows(theirs))
-            wait_for(lambda: len(shown(server, ours)) == len(want), ours, PATIENCE)
+            wait_for(lambda: len(shown(server, ours)) == len(want), ours)
             for got_row, want_row in zip(numbers(shown(server, ours)), want, strict=True):
                 wrong = [(place, got, right) for place, (got, right) in enumerate(zip(got_row, want_row, strict=True))
                          if got != right]
@@ -204,7 +204,7 @@ def test_decimal_passes_through_every_function_and_operator_as_a_real_of_its_val
             items = ", ".join(f"{call} AS x{i}" for i, call in enumerate(part))
             for column in "dr":
                 server.sql(f"CREATE STREAM {column}{first} AS SELECT {items.replace('@', column)} FROM s")
-            wait_for(lambda: all(server.sql(f"SELECT * FROM {column}{first}") for column in "dr"), "events", PATIENCE)
+            wait_for(lambda: all(server.sql(f"SELECT * FROM {column}{first}") for column in "dr"), "events")
             got, want = (server.sql(f"SELECT * FROM {column}{first}")[0] for column in "dr")
             wrong += [(call, a, b) for call, a, b in zip(part, got, want) if not are_alike(a, b)]
         assert not wrong, wrong
@@ -342,7 +342,7 @@ def test_decimal_columns_of_version_0_3_keep_their_values_until_they_are_altered
     with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:
         unpack(WITH_DELETIONS, "clean", os.path.join(folder, "d"))
         with Server(folder) as server:
-            wait_for(lambda: server.sql("SELECT format FROM sys.nodes") == [[FORMAT]], "the format", PATIENCE)
+            wait_for(lambda: server.sql("SELECT format FROM sys.nodes") == [[FORMAT]], "the format")
             stated = json.loads(server.request("GET", "/v1/streams/people")[2])["settings"]["statement"]
             server.sql(stated.replace("CREATE STREAM", "CREATE OR REPLACE STREAM"))
             assert send(server, "people", '{"id":"new","price":0.205}') == []

@@ -372,7 +372,7 @@ def test_everyday_new_checks_mean_what_queries_do_and_old_ones_keep_their_rules(
         server.stop()
         server.env["WEIR_STORAGE_HOLD_FORMAT"] = "false"
         server.start()
-        wait_for(lambda: server.sql_answer("CREATE STREAM probe (n INTEGER) RETAIN FOREVER")[0] == 200, "format 3", 60)
+        wait_for(lambda: server.sql_answer("CREATE STREAM probe (n INTEGER) RETAIN FOREVER")[0] == 200, "format 3")
         server.sql(f"CREATE OR REPLACE STREAM old ({old})")
         server.sql("ALTER STREAM old ADD COLUMN b TEXT CHECK (lower(b) <> 'é')")
         new = (f"CREATE OR REPLACE STREAM new ({old}, ts TIMESTAMP CHECK (ts::date <> '2026-03-06'), "

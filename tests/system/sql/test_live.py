@@ -88,7 +88,7 @@ def test_tail_that_resumes_over_kill_9_loses_and_doubles_nothing():
         want = [(e["cursor"], e["partition"], e["offset"], e["value"]["n"]) for e in all_events(server, "s")]
         assert len(want) == target and len({w[3] for w in want}) == target
         want_even = [w for w in want if w[3] % 2 == 0]
-        wait_for(lambda: len(plain) >= len(want) and len(even) >= len(want_even), "the tails to have everything", 60)
+        wait_for(lambda: len(plain) >= len(want) and len(even) >= len(want_even), "the tails to have everything")
         stop.set()
         for thread in threads:
             thread.join()

@@ -7,7 +7,7 @@ import random
 from decimal import Decimal
 
 from support.databases import Postgres
-from support.decimals import (PATIENCE, answer_to, are_alike, calls_of_all_functions, comes_to, refusal, send, shown,
+from support.decimals import (answer_to, are_alike, calls_of_all_functions, comes_to, refusal, send, shown,
                               stored_part_of_tail, wait_for_column_files)
 from support.harness import Server, wait_for
 from support.postgres import PostgresServer, connect
@@ -54,7 +54,7 @@ def test_microseconds_equal_postgres_in_queries_scans_views_and_derived_streams(
         def equal(ours, theirs):
             want = as_moments(postgres.rows("SET TIME ZONE 'UTC'; " + theirs))
             want = [row for row in want if row != ["SET"]]
-            wait_for(lambda: len(shown(server, ours)) == len(want), ours, PATIENCE)
+            wait_for(lambda: len(shown(server, ours)) == len(want), ours)
             for got_row, want_row in zip(as_moments(shown(server, ours)), want, strict=True):
                 wrong = [(place, got, right) for place, (got, right) in enumerate(zip(got_row, want_row, strict=True))
                          if got != right]

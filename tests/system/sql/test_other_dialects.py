@@ -54,7 +54,7 @@ def test_other_dialects_advice_after_expiry_keeps_the_rows() -> None:
         server.sql(TRIPS + " RETAIN 1s")
         server.sql(f"{VIEW} {TOTALS}")
         server.sql("INSERT INTO trips VALUES ('a', 7, '2024-01-01')")
-        wait_for(lambda: server.sql("SELECT count(*) FROM trips") == [[0]], "RETAIN 1s", 60)
+        wait_for(lambda: server.sql("SELECT count(*) FROM trips") == [[0]], "RETAIN 1s")
         wider = "CREATE OR REPLACE MATERIALIZED VIEW v " + TOTALS.replace(" FROM", ", count(*) AS n FROM")
         assert "To add, drop or rename columns" in refusal(server, wider)
         assert "ADD COLUMN" in refusal(server, wider + " KEEP HISTORY")

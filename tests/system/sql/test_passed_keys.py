@@ -41,4 +41,4 @@ def test_passed_keys_wait_for_a_subquery_only_until_the_deadline() -> None:
         for test in ("n >", "n IN"):
             status, _, body = server.sql_answer(f"SELECT count(*) FROM sales WHERE {test} ({endless})", timeout_ms=300)
             assert status != 200 and b"time" in body, body
-        assert server.sql("SELECT count(*) FROM sales", timeout_ms=60_000) == [[2400]]
+        assert server.sql("SELECT count(*) FROM sales") == [[2400]]

@@ -31,7 +31,7 @@ def generated_query(chance):
 
 def answers(server, queries, hint=""):
     """JSON has the shortest digits that read as the same REAL."""
-    return [repr(server.sql(query.format(hint=hint), timeout_ms=60_000)) for query in queries]
+    return [repr(server.sql(query.format(hint=hint))) for query in queries]
 
 
 def test_query_threads_do_not_change_a_row_or_a_digit():

@@ -28,7 +28,7 @@ def test_scans_of_a_topic_ask_for_its_column_files() -> None:
         def has_files() -> bool:
             assert server.sql("SELECT sum(payload->>'n') FROM s") == [[sum(range(6000))]]
             return bool(files(folder, "columns/*/p0/*.parquet"))
-        wait_for(has_files, "column files", 60)
+        wait_for(has_files, "column files")
 
 
 def test_scans_of_a_compacted_stream_survive_a_kill_damage_and_a_backup() -> None:
@@ -37,11 +37,11 @@ def test_scans_of_a_compacted_stream_survive_a_kill_damage_and_a_backup() -> Non
         send(server, 0, 6000)
         want = server.sql(QUESTION.format("NOT INDEXED"))
         assert sum(row[1] for row in want) == 5990
-        wait_for(lambda: files(folder, "streams/*/p0/*.log.zst"), "the first compressed segment", 120)
+        wait_for(lambda: files(folder, "streams/*/p0/*.log.zst"), "the first compressed segment")
         server.kill()
         server.start()
-        wait_for(lambda: is_compacted(folder), "all sealed segments are compressed", 120)
-        wait_for(lambda: server.sql("SELECT stored_bytes < bytes / 2 FROM sys.streams") == [[1]], "stored bytes", 60)
+        wait_for(lambda: is_compacted(folder), "all sealed segments are compressed")
+        wait_for(lambda: server.sql("SELECT stored_bytes < bytes / 2 FROM sys.streams") == [[1]], "stored bytes")
         assert "column file" in server.sql("EXPLAIN " + QUESTION.format(""))[0][0]
         assert server.sql(QUESTION.format("")) == server.sql(QUESTION.format("NOT INDEXED")) == want
         assert server.sql("SELECT n FROM s WHERE id = '17'") == [[17]]
@@ -49,7 +49,7 @@ def test_scans_of_a_compacted_stream_survive_a_kill_damage_and_a_backup() -> Non
 
         os.truncate(files(folder, "columns/*/p0/*.parquet")[0], 100)
         assert server.sql(QUESTION.format("")) == want
-        wait_for(lambda: server.metric("weir_column_files_damaged_total") == 1, "the damage is found", 60)
+        wait_for(lambda: server.metric("weir_column_files_damaged_total") == 1, "the damage is found")
 
         backup, restored = os.path.join(folder, "backup"), os.path.join(folder, "restored")
         assert server.cli("backup", "create", backup).returncode == 0
@@ -104,7 +104,7 @@ def test_scans_for_a_word_ask_for_an_index_that_forgets_deleted_events() -> None
     search = "SELECT n FROM s WHERE search('zeppelin')"
     with tempfile.TemporaryDirectory(prefix="weir-scans-") as folder, Server(folder) as server:
         def indexed_words() -> set[str]:
-            wait_for(lambda: "word index covers 2100 events" in str(server.sql("EXPLAIN " + search)), "the index", 60)
+            wait_for(lambda: "word index covers 2100 events" in str(server.sql("EXPLAIN " + search)), "the index")
             (path,) = files(folder, "columns/*/p0/*")
             with open(path, "rb") as file:
                 first_row = read_parquet(file.read())["rows"][0]
@@ -118,7 +118,7 @@ def test_scans_for_a_word_ask_for_an_index_that_forgets_deleted_events() -> None
         assert indexed_words() == {"text", "kept", "zeppelins"}
         assert server.sql(search) == [[7]]
         server.sql("DELETE FROM s WHERE n = 7")
-        wait_for(lambda: server.sql(search) == [], "the event is erased", 60)
+        wait_for(lambda: server.sql(search) == [], "the event is erased")
         assert indexed_words() == {"text", "kept"}
 
 

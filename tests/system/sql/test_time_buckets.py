@@ -55,7 +55,7 @@ def test_time_buckets_new_column_after_expiry():
         server.sql("CREATE STREAM readings (n INTEGER, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1 RETAIN 1s")
         server.sql("CREATE MATERIALIZED VIEW v AS " + GROUPS.format("date_bin('1 day', ts, '2020-01-01 06:00')"))
         server.sql("INSERT INTO readings VALUES (1, '2024-01-01T07:00:00Z')")
-        wait_for(lambda: server.sql("SELECT count(*) FROM readings") == [[0]], "RETAIN 1s", 60)
+        wait_for(lambda: server.sql("SELECT count(*) FROM readings") == [[0]], "RETAIN 1s")
         server.sql("ALTER STREAM readings SET RETAIN 1d")
         server.sql("INSERT INTO readings VALUES (2, '2024-01-02T05:00:00Z'), (4, '2024-01-02T06:00:00Z')")
         settled(server)

@@ -70,7 +70,7 @@ def test_usual_jobs_buckets_keep_their_history():
         server.sql("CREATE STREAM trips (car TEXT, km INTEGER, ts TIMESTAMP(6), EVENT TIME ts) PARTITIONS 1 RETAIN 1s")
         server.sql(view(where="WHERE car <> 'c'"))
         add(("a", 1, "10:00"), ("a", 2, "11:00"))
-        wait_for(lambda: server.sql("SELECT count(*) FROM trips") == [[0]], "RETAIN 1s", 60)
+        wait_for(lambda: server.sql("SELECT count(*) FROM trips") == [[0]], "RETAIN 1s")
         server.sql("ALTER STREAM trips SET RETAIN 1d")
         add(("a", 4, "11:30"), ("c", 5, "11:30"), ("a", 8, "12:00"), ("b", 16, "12:10"), ("c", 32, "12:20"))
         assert "KEEP HISTORY" in refusal(server, "ALTER MATERIALIZED VIEW v REBUILD")

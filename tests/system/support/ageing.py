@@ -23,7 +23,7 @@ from support.kafka import batch, new_producer, produce, retried, varint
 from support.kafka_port import Wire, kafka_address
 from support.registry import TOPIC_EXISTS, avro, framed, register, string
 from support.targets import becomes
-from support.three_nodes import PATIENCE, Cluster
+from support.three_nodes import Cluster
 
 HOUR = 3_600_000
 DAY = 24 * HOUR
@@ -139,12 +139,12 @@ class Till:
     @contextlib.contextmanager
     def paused(self):
         with self.turn:
-            wait_for(lambda: self.acknowledged == len(self.sales) or self.send(), "the last sales", PATIENCE)
+            wait_for(lambda: self.acknowledged == len(self.sales) or self.send(), "the last sales")
             yield
 
     def goes_on(self):
         goal = self.acknowledged + 6
-        wait_for(lambda: self.acknowledged >= goal, "more sales", PATIENCE)
+        wait_for(lambda: self.acknowledged >= goal, "more sales")
 
 
 class Pipeline:
@@ -166,7 +166,7 @@ class Pipeline:
         self.cluster.start()
         self.sql("CREATE SOURCE shop FROM pg('public.*')")
         self.use_schema("long")
-        wait_for(lambda: Wire(self.kafka()).create("payments") in (0, TOPIC_EXISTS), "the topic", PATIENCE)
+        wait_for(lambda: Wire(self.kafka()).create("payments") in (0, TOPIC_EXISTS), "the topic")
         self.deploy()
         self.pay()
         self.till.thread.start()
@@ -180,8 +180,7 @@ class Pipeline:
     def answer(self, statement):
         """Asks again while the cluster says that nothing was changed yet."""
         answers = []
-        wait_for(lambda: answers.append(self.node().sql_answer(statement)) or answers[-1][0] != 503, statement,
-                 PATIENCE)
+        wait_for(lambda: answers.append(self.node().sql_answer(statement)) or answers[-1][0] != 503, statement)
         return answers[-1][0], json.loads(answers[-1][2])
 
     def sql(self, statement):

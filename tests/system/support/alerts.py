@@ -4,7 +4,6 @@ from typing import Any
 
 from support.harness import Server, wait_for
 from support.listeners import Chat
-from support.three_nodes import PATIENCE
 
 QUICK = {"WEIR_ALERTS_TO": "ops", "WEIR_ALERTS_EVERY": "50ms"}
 LEVELS = "CREATE MATERIALIZED VIEW {}_level AS SELECT id, sum(n) AS n FROM {} GROUP BY id"
@@ -28,16 +27,16 @@ def wait_for_checks(server: Server, count: int) -> None:
     def checks() -> float:
         return float(server.metric('weir_alert_checks_total{result="ok"}'))
     enough = checks() + count
-    wait_for(lambda: checks() >= enough, "more checks", PATIENCE)
+    wait_for(lambda: checks() >= enough, "more checks")
 
 
 def change(server: Server, n: int, *hosts: str) -> None:
     """With n = 1 these hosts fail, and with -1 they return."""
     body = "".join(json.dumps({"host": host, "n": n}) + "\n" for host in hosts)
-    wait_for(lambda: server.post("h", body)[0] == 200, "a write", PATIENCE)
+    wait_for(lambda: server.post("h", body)[0] == 200, "a write")
 
 
 def hears(chat: Chat, host: str, *states: str) -> Any:
-    wait_for(lambda: len(chat.states("down", host)) >= len(states), f"{host}: {states}", PATIENCE)
+    wait_for(lambda: len(chat.states("down", host)) >= len(states), f"{host}: {states}")
     assert chat.states("down", host) == list(states)
     return chat.told("down", host)[-1]

@@ -4,7 +4,8 @@ import subprocess
 
 from support import harness
 from support.archives import wait_for_state
-from support.three_nodes import FAULTS_SOURCE, PATIENCE, STREAM, VIEW, events
+from support.harness import PATIENCE
+from support.three_nodes import FAULTS_SOURCE, STREAM, VIEW, events
 
 COUNT = "SELECT count(*) FROM s"
 DAY = 86_400

@@ -12,7 +12,7 @@ from typing import Any
 from support import harness
 from support.harness import Server, wait_for
 from support.targets import becomes, settings
-from support.three_nodes import PATIENCE, Cluster, Load, events
+from support.three_nodes import Cluster, Load, events
 
 
 class Vault:
@@ -161,8 +161,7 @@ def loses_only_the_last_uploads(vault: Vault) -> None:
         # The third upload from now on certainly begins after these were committed.
         for _ in range(3):
             sent = leader.metric('weir_archive_uploaded_bytes_total{kind="log"}')
-            wait_for(lambda: leader.metric('weir_archive_uploaded_bytes_total{kind="log"}') > sent, "an upload",
-                     PATIENCE)
+            wait_for(lambda: leader.metric('weir_archive_uploaded_bytes_total{kind="log"}') > sent, "an upload")
         for node in cluster.nodes:
             node.wipe()
         load.close()

@@ -22,7 +22,7 @@ class Demo:
                                             stdout=subprocess.PIPE, stderr=log,
                                             env=dict(os.environ, TMPDIR=self.folder, **(env or {})))
         try:
-            wait_for(lambda: "Ctrl-C to stop" in self.log() or self.process.poll() is not None, "the demo's banner", 60)
+            wait_for(lambda: "Ctrl-C to stop" in self.log() or self.process.poll() is not None, "the demo's banner")
         except AssertionError:
             self.process.kill()  # or it would load the machine during all later tests
             raise

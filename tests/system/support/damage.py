@@ -2,13 +2,12 @@
 import subprocess
 
 from support import harness
-from support.harness import wait_for
-from support.three_nodes import PATIENCE
+from support.harness import PATIENCE, wait_for
 
 
 def scrub(node, *words):
     assert node.cli("node", "scrub", *words).returncode == 0
-    wait_for(lambda: node.sql("SELECT max(scrubbing) FROM sys.nodes")[0][0] in (0, False), "the scrub ends", PATIENCE)
+    wait_for(lambda: node.sql("SELECT max(scrubbing) FROM sys.nodes")[0][0] in (0, False), "the scrub ends")
 
 
 def refusal(data):

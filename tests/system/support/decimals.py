@@ -4,17 +4,17 @@ import math
 import re
 import urllib.request
 
+from support.harness import PATIENCE, QUERY_MS
 from support.targets import becomes
 
 HELD = re.compile(rb"[\x01-\x03]|\\u000[1-3]")  # the first byte of a held value, also as JSON escapes it
-PATIENCE = 120
 # These depend on the clock or on chance, or tell a whole DECIMAL such as 13 from the REAL 13.0.
 INCOMPARABLE = "now random randomblob ago mask_hash search current_date current_time current_timestamp"
 
 
 def answer_to(server, statement, params=""):
     """Returns the answer with each number as the text that was sent. `params` are pieces of JSON."""
-    body = f'{{"query":{json.dumps(statement)},"params":[{params}],"max_rows":100000,"timeout_ms":60000}}'
+    body = f'{{"query":{json.dumps(statement)},"params":[{params}],"max_rows":100000,"timeout_ms":{QUERY_MS}}}'
     status, _, answer = server.request("POST", "/v1/sql", body, {"Content-Type": "application/json"})
     assert status == 200 and not HELD.search(answer), (statement, answer)
     return json.loads(answer, parse_float=str, parse_int=str)

@@ -10,7 +10,6 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 from support.harness import Server, wait_for
-from support.three_nodes import PATIENCE
 
 ANN = "ann.q7@example.com"
 ORDERS = ("CREATE STREAM orders (id INTEGER, customer TEXT, n INTEGER, ts TIMESTAMP, EVENT TIME ts, "
@@ -60,11 +59,11 @@ def send(server: Any, stream: str, events: Any, **headers: str) -> Any:
 
 def delete(server: Any, statement: str = ERASE) -> dict[str, Any]:
     """The count of each relation, or the note if it has none."""
-    return {name: note if count is None else count for name, _, count, note in server.sql(statement, timeout_ms=60_000)}
+    return {name: note if count is None else count for name, _, count, note in server.sql(statement)}
 
 
 def wait_until_done(server: Any) -> None:
-    wait_for(lambda: server.sql("SELECT min(done) FROM sys.deletions") == [[True]], "all nodes are done", PATIENCE)
+    wait_for(lambda: server.sql("SELECT min(done) FROM sys.deletions") == [[True]], "all nodes are done")
 
 
 def check_doctor(server: Server) -> None:
@@ -75,7 +74,7 @@ def check_doctor(server: Server) -> None:
 
 def wait_slowly(condition: Callable[[], Any], what: str) -> None:
     """For a condition that is expensive to check."""
-    wait_for(lambda: condition() or threading.Event().wait(1), what, 120)
+    wait_for(lambda: condition() or threading.Event().wait(1), what)
 
 
 def log_of(server: Server) -> str:

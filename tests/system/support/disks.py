@@ -51,7 +51,7 @@ def turned_away(server, stream):
 
 def wait_until_full(server, stream="t"):
     """A request that does not fit is refused at once; the node as a whole is full at its next look at the disk."""
-    wait_for(lambda: turned_away(server, stream) and server.request("GET", "/readyz")[0] == 503, "503 disk_full", 10)
+    wait_for(lambda: turned_away(server, stream) and server.request("GET", "/readyz")[0] == 503, "503 disk_full")
 
 
 def flip(path, at=None):

@@ -21,6 +21,8 @@ EVENTS = os.path.join(ROOT, "examples", "events.ndjson.gz")
 ACCESS_SQL = os.path.join(ROOT, "examples", "access.sql")
 WEIR = None
 FORMAT = 7  # the newest data format
+PATIENCE = 120  # seconds; only a test that fails waits this long
+QUERY_MS = 60_000  # the time limit of a query. It is below PATIENCE, so that a failure shows the server's own error.
 
 
 class Skip(Exception):
@@ -61,7 +63,7 @@ class Server:
             self.prefix + [WEIR, "serve", "--data", os.path.join(self.data, "d"), "--http", self.listen] + self.extra,
             stdout=subprocess.DEVNULL, stderr=self.log, env=self.env,
             preexec_fn=(lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (self.open_files,) * 2)) if self.open_files else None)
-        wait_for(lambda: self.is_up(open(self.log.name).read()) or self.process.poll() is not None, "the server to be up", 60)
+        wait_for(lambda: self.is_up(open(self.log.name).read()) or self.process.poll() is not None, "the server to be up")
         text = open(self.log.name).read()
         assert self.process.poll() is None, f"the server ended with {self.process.returncode}: {text}"
         self.port = int(re.search(self.PORT, text).group(1))
@@ -87,7 +89,7 @@ class Server:
 
     def stop(self):
         self.process.send_signal(signal.SIGTERM)
-        code = self.process.wait(timeout=60)
+        code = self.process.wait(timeout=PATIENCE)
         self.forget_log()
         return code
 
@@ -112,7 +114,7 @@ class Server:
 
     # -- requests --
 
-    def request(self, method, path, body=None, headers=None, timeout=60):
+    def request(self, method, path, body=None, headers=None, timeout=PATIENCE):
         connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=timeout)
         try:
             connection.request(method, path, body, headers or {})
@@ -128,7 +130,8 @@ class Server:
         return status, json.loads(answer)
 
     def sql_answer(self, statement, **members):
-        return self.request("POST", "/v1/sql", json.dumps({"query": statement, **members}), {"Content-Type": "application/json"})
+        body = json.dumps({"query": statement, "timeout_ms": QUERY_MS, **members})
+        return self.request("POST", "/v1/sql", body, {"Content-Type": "application/json"})
 
     def sql(self, statement, **members):
         status, _, answer = self.sql_answer(statement, **members)
@@ -140,7 +143,7 @@ class Server:
         return float(found.group(1)) if found else None
 
     def cli(self, *words, input=None):
-        return subprocess.run([WEIR, *words], input=input, capture_output=True, timeout=120,
+        return subprocess.run([WEIR, *words], input=input, capture_output=True, timeout=PATIENCE,
                               env=dict(os.environ, WEIR_SERVER=f"http://127.0.0.1:{self.port}"))
 
     def create_access(self, lateness="7d"):
@@ -253,12 +256,12 @@ class Work:
             return self.changed.wait_for(lambda: self.count >= want, seconds)
 
 
-def wait_for(condition, what, seconds=20):
+def wait_for(condition, what, seconds=PATIENCE):
     assert becomes_true(condition, seconds), "not within %d s: %s" % (seconds, what)
 
 
 def wait_live(server, view):
-    wait_for(lambda: server.sql(f"SELECT state FROM sys.views WHERE name = '{view}'") == [["live"]], f"view {view} is live", 60)
+    wait_for(lambda: server.sql(f"SELECT state FROM sys.views WHERE name = '{view}'") == [["live"]], f"view {view} is live")
 
 
 def send_all(server, lines, size):

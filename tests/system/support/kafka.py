@@ -79,7 +79,7 @@ def retried(request: Callable[[], tuple[int, ...]]) -> tuple[int, ...]:
     def is_final() -> bool:
         answers.append(request())
         return answers[-1][0] not in (3, 5, 6, 7, 14)
-    wait_for(is_final, "a final answer", 60)
+    wait_for(is_final, "a final answer")
     return answers[-1]
 
 

@@ -6,10 +6,9 @@ import subprocess
 from collections.abc import Iterable
 from typing import Any
 
-from support.harness import Server
+from support.harness import PATIENCE, Server
 from support.neighbours import program
 
-PATIENCE = 60  # seconds; only a test that fails waits this long
 FETCH, LIST_OFFSETS, METADATA, OFFSET_COMMIT, OFFSET_FETCH, FIND_COORDINATOR = 1, 2, 3, 8, 9, 10
 JOIN_GROUP, HEARTBEAT, LEAVE_GROUP, SYNC_GROUP, LIST_GROUPS, SASL_HANDSHAKE, API_VERSIONS = 11, 12, 13, 14, 16, 17, 18
 CREATE_TOPICS, DELETE_TOPICS, EPOCH_END, SASL_AUTHENTICATE, DELETE_GROUPS, ALTER_CONFIGS, OFFSET_DELETE = \

@@ -5,7 +5,7 @@ from typing import Any
 
 from support.harness import wait_for
 from support.kafka import INIT_PRODUCER_ID, PRODUCE, batch, crc32c
-from support.kafka_port import PATIENCE, Wire, one_partition, pack
+from support.kafka_port import Wire, one_partition, pack
 
 ADD_PARTITIONS, ADD_OFFSETS, END_TXN, TXN_OFFSET_COMMIT = 24, 25, 26, 28
 LOADING, OLD_EPOCH, WRONG_STATE, WRONG_PRODUCER, CONCURRENT, NOT_ALLOWED, FENCED = 14, 47, 48, 49, 51, 53, 90
@@ -29,7 +29,7 @@ def patiently(ask: Callable[[], Any]) -> Any:
     def is_final() -> bool:
         answer[:] = ask()
         return answer[0] not in (LOADING, CONCURRENT)
-    wait_for(is_final, "an answer of the coordinator", PATIENCE)
+    wait_for(is_final, "an answer of the coordinator")
     return answer
 
 

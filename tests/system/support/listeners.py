@@ -7,7 +7,6 @@ from typing import Any
 
 from support.harness import becomes_true, wait_for
 from support.targets import Receiver, settings
-from support.three_nodes import PATIENCE
 
 
 class Tail:
@@ -179,7 +178,7 @@ class Chat(Receiver):
         return [body["state"] for body in self.told(alert, about)]
 
     def hears(self, alert: str, *states: str) -> Any:
-        wait_for(lambda: len(self.told(alert)) >= len(states), f"{alert}: {states}", PATIENCE)
+        wait_for(lambda: len(self.told(alert)) >= len(states), f"{alert}: {states}")
         assert self.states(alert) == list(states)
         return self.told(alert)[-1]
 
@@ -188,7 +187,7 @@ class Chat(Receiver):
         def has_fired() -> bool:
             cause()
             return becomes_true(lambda: bool(self.told(alert, about)), 0.1)
-        wait_for(has_fired, f"{alert} fires for {about}", PATIENCE)
+        wait_for(has_fired, f"{alert} fires for {about}")
         first = self.told(alert, about)[0]
         assert first["state"] == "firing" and about in first["text"] and next_step in first["text"], first
 
@@ -196,4 +195,4 @@ class Chat(Receiver):
         def has_resolved() -> bool:
             cure()
             return becomes_true(lambda: self.states(alert, about)[-1] == "resolved", 0.1)
-        wait_for(has_resolved, f"{alert} resolves for {about}", PATIENCE)
+        wait_for(has_resolved, f"{alert} resolves for {about}")

@@ -18,6 +18,6 @@ def load(server: Any) -> None:
 
 
 def answer(server: Any, text: str) -> Any:
-    status, _, body = server.sql_answer(text, params=[9] if "?1" in text else [], timeout_ms=60_000)
+    status, _, body = server.sql_answer(text, params=[9] if "?1" in text else [])
     assert status == 200, (text, body)
     return json.loads(body)["columns"], json.loads(body)["rows"]

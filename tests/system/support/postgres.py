@@ -9,9 +9,8 @@ import sys
 from collections.abc import Sequence
 from typing import Any
 
-from support.harness import Server, Skip
+from support.harness import PATIENCE, Server, Skip
 
-PATIENCE = 60  # seconds; only a test that fails waits this long
 FLAG = ["--postgres", "127.0.0.1:0"]
 KINDS = "CREATE STREAM kinds (id INTEGER, name TEXT, price REAL, paid BOOLEAN, at TIMESTAMP, doc JSON, raw BLOB)"
 NAME = 'Zoë "x" \\ \t,\n'
@@ -26,8 +25,9 @@ CHECKED = "CREATE STREAM s (n INTEGER CHECK (n > 0)) PARTITIONS 1"
 class PostgresServer(Server):
     PORT = Server.PORT.replace("http:", "https?:")
 
-    def __init__(self, extra: Sequence[str] = (), **options: Any) -> None:
-        super().__init__(extra=[*FLAG, *extra], **options)
+    def __init__(self, extra: Sequence[str] = (), env: dict[str, str] | None = None, **options: Any) -> None:
+        # Longer than a test waits, so that a time limit cannot pass for a cancellation. Both have one SQLSTATE.
+        super().__init__(extra=[*FLAG, *extra], env={"WEIR_POSTGRES_TIMEOUT": "10m", **(env or {})}, **options)
         with open(self.log.name) as log:
             self.postgres = port_in(log.read())
 

@@ -6,7 +6,6 @@ import urllib.parse
 
 from support.harness import wait_for
 from support.kafka import batch, produce, varint
-from support.three_nodes import PATIENCE
 
 COUNT = {"type": "object", "properties": {"n": {"type": "integer", "minimum": 0}}, "additionalProperties": False}
 TOPIC_EXISTS = 36
@@ -29,7 +28,7 @@ def registry(server, method, path, body=None, key=None):
         headers["Authorization"] = "Basic " + base64.b64encode(f"{key}:{key}".encode()).decode()
     text, answers = None if body is None else json.dumps(body), []
     wait_for(lambda: answers.append(server.request(method, "/registry/" + path, text, headers))
-             or answers[-1][0] not in (503, 504), "an answer of the registry", PATIENCE)
+             or answers[-1][0] not in (503, 504), "an answer of the registry")
     status, _, answer = answers[-1]
     return json.loads(answer) if status == 200 else json.loads(answer).get("error_code", status)
 

@@ -1,7 +1,6 @@
 """Replaces views, lets events expire, and checks that the readers follow."""
 from support.harness import wait_for
 from support.statements import settled
-from support.three_nodes import PATIENCE
 
 HOUR = 3_600_000
 START = 1_700_000_000_000 // HOUR * HOUR
@@ -23,5 +22,5 @@ def assert_follow(server, readers):
 
 def expire_all(server, stream):
     server.sql(f"ALTER STREAM {stream} SET RETAIN 1s")
-    wait_for(lambda: server.sql(f"SELECT count(*) FROM {stream}") == [[0]], "RETAIN removes the events", PATIENCE)
+    wait_for(lambda: server.sql(f"SELECT count(*) FROM {stream}") == [[0]], "RETAIN removes the events")
     server.sql(f"ALTER STREAM {stream} SET RETAIN 1d")

@@ -31,7 +31,7 @@ def change(server, seed, count):
         send(server, table, rows)
     answer = server.post("s", json.dumps({"k": seed % 7, "t": "xyz"[seed % 3], "ts": START + 1000 * seed}))[1]
     wait_for(lambda: server.sql_answer("SELECT count(*) FROM s", min_index=answer["applied_index"])[0] == 200,
-             "apply catches up", 120)
+             "apply catches up")
 
 
 def follow_changes(views, define=define, change=change, check=check, first_changes=20):

@@ -3,7 +3,7 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 from support.harness import wait_for
-from support.three_nodes import PATIENCE, Cluster, Node
+from support.three_nodes import Cluster, Node
 
 
 class Sharded(Cluster):
@@ -45,7 +45,7 @@ class Sharded(Cluster):
             status, _, body = self.shards[0][0].request("POST", path)
             assert status in (200, 404, 503, 504), body
             return bool(status == 200)
-        wait_for(is_added, "the new shard", PATIENCE)
+        wait_for(is_added, "the new shard")
 
     def start(self) -> None:
         """Starts the nodes that do not run, adds the shards that are not there yet, and waits until all are well."""
@@ -64,4 +64,4 @@ class Sharded(Cluster):
             return bool(state and len(state["nodes"]) == len(self.nodes)
                         and all(one["state"] == "ready" for one in state["shards"])
                         and not any("problem" in one or "change" in one for one in state["nodes"]) and node.is_ready())
-        wait_for(lambda: all(is_whole(node) for node in self.nodes), "shards that are well", PATIENCE)
+        wait_for(lambda: all(is_whole(node) for node in self.nodes), "shards that are well")

@@ -6,7 +6,6 @@ import time
 
 from support.harness import Server, forget_peak_memory, peak_memory, wait_for
 from support.targets import STREAM, becomes, events, iceberg_table, settings, workers_of
-from support.three_nodes import PATIENCE
 
 ROWS = int(os.environ.get("VERIFY_ROWS", 300))
 ROWS_STREAM = "CREATE STREAM s (n INTEGER, t TEXT, price DECIMAL(9, 2), ok BOOLEAN, ts TIMESTAMP, EVENT TIME ts) " \
@@ -45,12 +44,12 @@ def send_rows(server):
     for first in range(0, ROWS, 20_000):
         body = "".join(f'{{"n":{n},"t":"row {n}","price":{n % 999}.5,"ok":true,"ts":{1_700_000_000_000 + n}}}\n'
                        for n in range(first, min(first + 20_000, ROWS)))
-        wait_for(lambda: server.post("s", body)[0] == 200, "events are accepted", PATIENCE)
+        wait_for(lambda: server.post("s", body)[0] == 200, "events are accepted")
 
 
 def measured_verify(server, sink):
     """The sink is the only one that runs."""
-    wait_for(lambda: len(workers_of(server.pid())) == 1, "one process", PATIENCE)
+    wait_for(lambda: len(workers_of(server.pid())) == 1, "one process")
     worker, began = workers_of(server.pid())[0], time.monotonic()
     forget_peak_memory(worker)
     found = verify(server, sink)

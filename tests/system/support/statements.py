@@ -7,7 +7,6 @@ from typing import Any
 
 from support.harness import wait_for
 from support.targets import becomes
-from support.three_nodes import PATIENCE
 
 # One function call that looks up each of 300,000 members among as many: SQLite checks no deadline for minutes.
 MEMBERS = "'{' || replace(printf('%.*c', 300000, 'x'), 'x', '\"NAME\":1,') || '\"z\":1}'"
@@ -33,10 +32,10 @@ def sender(server: Any, stream: str) -> Iterator[list[int]]:
     thread = threading.Thread(target=run)
     thread.start()
     try:
-        wait_for(lambda: statuses, "the first event", PATIENCE)
+        wait_for(lambda: statuses, "the first event")
         yield statuses
         sent = len(statuses)
-        wait_for(lambda: len(statuses) > sent + 1, "more events", PATIENCE)
+        wait_for(lambda: len(statuses) > sent + 1, "more events")
     finally:
         stop.set()
         thread.join()

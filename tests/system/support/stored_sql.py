@@ -5,7 +5,7 @@ import os
 from typing import Any
 from unittest import mock
 
-from support.harness import Server
+from support.harness import PATIENCE, Server
 
 LEAK = "SELECT page FROM visits WHERE site_id IN (SELECT site_id FROM sites WHERE owner = :owner)"
 # Each gives ann only /ann. The first ones can follow every rename.
@@ -47,7 +47,7 @@ class Keyed(Server):
     def __init__(self, **env: str) -> None:
         super().__init__(env={"WEIR_AUTH_KEYS": "ops:admin:" + hashlib.sha256(b"ops").hexdigest(), **env})
 
-    def request(self, method: str, path: str, body: Any = None, headers: Any = None, timeout: int = 60) -> Any:
+    def request(self, method: str, path: str, body: Any = None, headers: Any = None, timeout: int = PATIENCE) -> Any:
         return super().request(method, path, body, {"Authorization": "Bearer ops", **(headers or {})}, timeout)
 
     def cli(self, *words: str, input: bytes | None = None) -> Any:

@@ -19,9 +19,9 @@ import tempfile
 import threading
 
 from support.databases import Postgres
-from support.harness import becomes_true, children_of, is_running, wait_for
+from support.harness import PATIENCE, becomes_true, children_of, is_running, wait_for
 from support.neighbours import accepts, program
-from support.three_nodes import PATIENCE, Cluster, reserve_port
+from support.three_nodes import Cluster, reserve_port
 
 REFUSED = 13
 STREAM = "CREATE STREAM s (id TEXT, n INTEGER, g INTEGER, ts TIMESTAMP, EVENT TIME ts, DEDUP KEY (id) WITHIN 1d)"
@@ -112,7 +112,7 @@ class Program(Target):
     def start(self):
         self.process = subprocess.Popen(self.command(), cwd=self.folder, stdout=subprocess.DEVNULL,
                                         stderr=subprocess.DEVNULL)
-        wait_for(lambda: self.process.poll() is not None or accepts(self.port), "the target listens", 2 * PATIENCE)
+        wait_for(lambda: self.process.poll() is not None or accepts(self.port), "the target listens")
         assert self.process.poll() is None, self.command()
 
     def stop(self):
@@ -282,7 +282,7 @@ def survives_faults(targets, down_seconds=0):
     def send(node, count, **more):
         numbers = range(len(sent), len(sent) + count)
         # The stream's DEDUP KEY makes it safe to send again.
-        wait_for(lambda: node.post("s", events(numbers, **more))[0] == 200, "events are accepted", PATIENCE)
+        wait_for(lambda: node.post("s", events(numbers, **more))[0] == 200, "events are accepted")
         sent.extend(numbers)
 
     def all_arrive(when):
@@ -341,7 +341,7 @@ def survives_faults(targets, down_seconds=0):
             for pid in late:
                 with contextlib.suppress(ProcessLookupError):
                     os.kill(pid, signal.SIGCONT)
-        wait_for(lambda: not any(map(is_running, late)), "the old processes end", PATIENCE)
+        wait_for(lambda: not any(map(is_running, late)), "the old processes end")
 
         follower.sql("ALTER STREAM s ADD COLUMN note TEXT")
         send(follower, 1, note="tab\t, quote', \\ and ü")

@@ -14,9 +14,7 @@ import threading
 import time
 
 from support import harness
-from support.harness import wait_for
-
-PATIENCE = 60  # seconds; only a test that fails waits this long
+from support.harness import PATIENCE, wait_for
 
 # Shifts the wall clock. Holds syncs for as long as the file WEIR_TEST_HANG exists, if their path contains its text.
 # If that text is a number, each sync takes so many milliseconds instead.
@@ -97,7 +95,7 @@ class Node(harness.Server):
             return log.read().decode(errors="replace")
 
     def wait_for_output(self, text):
-        wait_for(lambda: text in self.output(), f"{self.name} says '{text}'", PATIENCE)
+        wait_for(lambda: text in self.output(), f"{self.name} says '{text}'")
 
     def wait_for_refusal(self, text):
         assert self.process.wait(PATIENCE) != 0 and text in self.output(), self.output()
@@ -286,7 +284,7 @@ class Cluster:
             state = node.state()
             return state and state["highly_available"] and len(state["nodes"]) == len(self.nodes) \
                 and not any("problem" in one or "change" in one for one in state["nodes"]) and node.is_ready()
-        wait_for(lambda: all(is_whole(node) for node in self.nodes), "nodes that are well", PATIENCE)
+        wait_for(lambda: all(is_whole(node) for node in self.nodes), "nodes that are well")
 
     def others(self, *nodes):
         return [node for node in self.nodes if node not in nodes]
@@ -300,7 +298,7 @@ class Cluster:
             said = {(node.state() or {}).get("leader") for node in among}
             found[:] = [node for node in among if said == {node.name}]
             return found
-        wait_for(agree, "one leader", PATIENCE)
+        wait_for(agree, "one leader")
         return found[0]
 
     def roles(self):
@@ -310,7 +308,7 @@ class Cluster:
 
     def make_leader(self, node):
         wait_for(lambda: node.request("POST", f"/v1/cluster/nodes/{node.name}/lead")[0] == 200,
-                 f"{node.name} leads", PATIENCE)
+                 f"{node.name} leads")
 
     def restart_behind_proxies(self):
         """One node after the other gets a list in which the others have new addresses."""
@@ -339,12 +337,12 @@ class Cluster:
         answers = []
         for node in self.nodes:
             def is_current():
-                status, headers, body = node.sql_answer(query, max_rows=1_000_000, timeout_ms=30_000)
+                status, headers, body = node.sql_answer(query, max_rows=1_000_000)
                 assert status == 200, (node.name, query, body)
                 if "x-behind" not in headers:
                     answers.append(json.loads(body)["rows"])
                 return "x-behind" not in headers
-            wait_for(is_current, f"{node.name} has caught up", PATIENCE)
+            wait_for(is_current, f"{node.name} has caught up")
         assert all(rows == answers[0] for rows in answers), (query, [(len(rows), rows[:3]) for rows in answers])
         return answers[0]
 
@@ -434,7 +432,7 @@ class Load:
         def has_enough():
             counts = collections.Counter(s.node for s in self.sent[first:] if s.status == 200 and s.began > since)
             return all(counts[node] >= requests for node in nodes)
-        wait_for(has_enough, f"writes through {[node.name for node in nodes]}", PATIENCE)
+        wait_for(has_enough, f"writes through {[node.name for node in nodes]}")
 
     @contextlib.contextmanager
     def undisturbed(self, nodes):

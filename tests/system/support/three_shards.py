@@ -6,7 +6,7 @@ from typing import Any
 
 from support.harness import wait_for
 from support.sharded import Sharded
-from support.three_nodes import PATIENCE, Node
+from support.three_nodes import Node
 
 COLUMNS = "(id TEXT, n INTEGER, g TEXT, ts TIMESTAMP, EVENT TIME ts, DEDUP KEY (id) WITHIN 1d)"
 
@@ -27,5 +27,5 @@ def three_shards(**options: Any) -> Iterator[tuple[Sharded, list[Node]]]:
             nodes[k - 2].sql(f"CREATE MATERIALIZED VIEW v{k} AS SELECT g, count(*) AS events FROM s{k} GROUP BY g")
             status, answer = nodes[k - 1].post(f"s{k}", numbered(range(30)))
             assert (status, answer["accepted"], answer["applied_index"][:2]) == (200, 30, f"{k}:"), answer
-            wait_for(lambda: nodes[k].sql_answer(f"SELECT * FROM v{k}")[0] == 200, "the view is built", PATIENCE)
+            wait_for(lambda: nodes[k].sql_answer(f"SELECT * FROM v{k}")[0] == 200, "the view is built")
         yield cluster, nodes

@@ -5,7 +5,7 @@ import socket
 import ssl
 import tempfile
 
-from support.harness import Server
+from support.harness import PATIENCE, Server
 from support.neighbours import HOST, certificate
 
 
@@ -22,16 +22,16 @@ class TlsServer(Server):
         self.own = True
 
     def connection(self):
-        return http.client.HTTPSConnection("127.0.0.1", self.port, timeout=60, context=self.trust)
+        return http.client.HTTPSConnection("127.0.0.1", self.port, timeout=PATIENCE, context=self.trust)
 
-    def request(self, method, path, body=None, headers=None, timeout=60):
+    def request(self, method, path, body=None, headers=None, timeout=PATIENCE):
         with contextlib.closing(self.connection()) as connection:
             connection.request(method, path, body, headers or {})
             answer = connection.getresponse()
             return answer.status, {k.lower(): v for k, v in answer.getheaders()}, answer.read()
 
     def socket(self, port=None):
-        raw = socket.create_connection(("127.0.0.1", port or self.port), timeout=60)
+        raw = socket.create_connection(("127.0.0.1", port or self.port), timeout=PATIENCE)
         return self.trust.wrap_socket(raw, server_hostname=HOST, suppress_ragged_eofs=False)
 
 

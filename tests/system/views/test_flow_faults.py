@@ -15,7 +15,7 @@ def report(server, stream, devices, after_ms):
 
 
 def becomes_behind(server, *names):
-    wait_for(lambda: unhealthy(server) == dict.fromkeys(names, "behind"), f"only {names} are behind", 60)
+    wait_for(lambda: unhealthy(server) == dict.fromkeys(names, "behind"), f"only {names} are behind")
 
 
 def test_flow_faults_a_quiet_partition_makes_waiting_flows_behind():

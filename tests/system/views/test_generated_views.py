@@ -10,7 +10,7 @@ from support.harness import Server, wait_for
 from support.row_steps import now_ms
 from support.row_views import create, send
 from support.stream_joins import SPELLINGS, with_clause
-from support.three_nodes import PATIENCE, Cluster
+from support.three_nodes import Cluster
 
 SEED = int(os.environ.get("SEED", 5))
 SCALE = int(os.environ.get("SCALE", 1))
@@ -39,7 +39,7 @@ def expire(server, sources):
         server.sql(f"ALTER {kind} {name} SET RETAIN 1ms")
     for kind, name in relations:
         events = name if kind == "STREAM" else f'"{name} (changes)"'
-        wait_for(lambda: server.sql(f"SELECT count(*) FROM {events}") == [[0]], "the expiry", PATIENCE)
+        wait_for(lambda: server.sql(f"SELECT count(*) FROM {events}") == [[0]], "the expiry")
         server.sql(f"ALTER {kind} {name} SET RETAIN 1d")
 
 

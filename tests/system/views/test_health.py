@@ -189,7 +189,7 @@ def test_health_is_the_same_on_all_nodes_and_a_failover_causes_no_warning():
             got = answer(t.server, "SELECT total FROM doubled")
             assert "health" not in got, got
             return got["rows"] == [[120]]
-        wait_for(has_the_new_row, "the new leader mirrors", 60)
+        wait_for(has_the_new_row, "the new leader mirrors")
         stop_mirror(t)
         stopped = t.here(EVERYTHING)
         cluster.start()

@@ -19,7 +19,7 @@ def create_joins(server, suffix=""):
         server.sql(f"CREATE STREAM {name}{suffix} AS {select} LATENESS 20s")
     for name in JOINS:
         wait_for(lambda: server.sql(f"SELECT state FROM sys.views WHERE name = '{name}{suffix}'") == [["live"]],
-                 "the join is live", 60)
+                 "the join is live")
 
 
 def random_events(seed, count=200):
@@ -121,7 +121,7 @@ def test_stream_joins_with_a_quiet_stream_wait_for_flush_or_idle_after():
         server.sql("ALTER STREAM payments SET DELAY 0")
         server.sql("ALTER STREAM payments SET IDLE AFTER 100ms")
         send(server, "payments", [{"id": 3, "ts": START + 5500}])
-        wait_for(lambda: server.sql("SELECT id FROM unpaid") == [[1], [2]], "time goes on in the quiet stream", 60)
+        wait_for(lambda: server.sql("SELECT id FROM unpaid") == [[1], [2]], "time goes on in the quiet stream")
 
 
 def test_stream_joins_with_a_stream_that_never_had_an_event_go_on_by_idle_after() -> None:
@@ -131,12 +131,12 @@ def test_stream_joins_with_a_stream_that_never_had_an_event_go_on_by_idle_after(
         server.sql("CREATE STREAM unpaid AS SELECT o.id FROM orders o LEFT JOIN payments p "
                    "ON p.id = o.id AND p.ts BETWEEN o.ts AND o.ts + 200ms LATENESS 0")
         send(server, "orders", [{"id": 1, "ts": START}])
-        wait_for(lambda: server.sql("SELECT id FROM unpaid") == [[1]], "time goes on without an event", 60)
+        wait_for(lambda: server.sql("SELECT id FROM unpaid") == [[1]], "time goes on without an event")
         server.stop()
         server.start()
         # Time continues from the first order's, so one that is a day later still waits.
         send(server, "orders", [{"id": 3, "ts": START + 500}, {"id": 2, "ts": START + 86_400_000}])
-        wait_for(lambda: server.sql("SELECT id FROM unpaid") == [[1], [3]], "also after a restart", 60)
+        wait_for(lambda: server.sql("SELECT id FROM unpaid") == [[1], [3]], "also after a restart")
         assert server.sql(f"SELECT stream, partition, watermark > {START}, epoch_ms(max_event_time) "
                           "FROM sys.watermarks WHERE view = 'unpaid' ORDER BY 1, 2") == \
             [["orders", 0, 1, START + 86_400_000], ["payments", 0, 1, None], ["payments", 1, 1, None]]
@@ -158,7 +158,7 @@ def test_stream_joins_across_partitions_and_with_itself_equal_the_query():
         for stream in events:
             send(server, stream, events[stream])
         server.sql(f"CREATE STREAM j1 AS {selects[1]} LATENESS 1m")
-        wait_for(lambda: server.sql("SELECT DISTINCT state FROM sys.views") == [["live"]], "the join is live", 60)
+        wait_for(lambda: server.sql("SELECT DISTINCT state FROM sys.views") == [["live"]], "the join is live")
         send(server, "orders", [{"id": 1000, "ts": START + 3_600_000}])
         for i, select in enumerate(selects):
             server.sql(f"FLUSH j{i}")

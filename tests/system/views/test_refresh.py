@@ -7,12 +7,12 @@ from support.applying import applies, definitions, refuses
 from support.archived_streams import ahead
 from support.archives import Vault, wait_for_state
 from support.deletions import ANN, check_doctor, delete, files_with, wait_until_done
-from support.harness import Server, wait_for
+from support.harness import PATIENCE, Server, wait_for
 from support.keys import Client, keys_variable
 from support.postgres import PostgresServer, connect
 from support.sharded import Sharded
 from support.targets import PostgresTarget, Receiver, Redis, becomes, range_files, settings
-from support.three_nodes import PATIENCE, Cluster
+from support.three_nodes import Cluster
 
 TABLE = "CREATE TABLE t (g INTEGER PRIMARY KEY, events INTEGER)"
 ENDLESS = "WITH RECURSIVE r(i) AS (SELECT g FROM t UNION ALL SELECT i + 1 FROM r) "
@@ -143,7 +143,7 @@ def test_refresh_that_races_a_cascade_brings_nothing_back():
         server.sql(f"INSERT INTO orders VALUES ('{ANN}'), ('bob')")
         create(server, "v", query)
         first = server.sql("SELECT moment FROM v")
-        wait_for(lambda: server.sql("SELECT moment FROM v") != first, "a scheduled run", PATIENCE)
+        wait_for(lambda: server.sql("SELECT moment FROM v") != first, "a scheduled run")
         delete(server, f"DELETE FROM orders WHERE customer = '{ANN}' CASCADE")
         moments = set()
 
@@ -152,7 +152,7 @@ def test_refresh_that_races_a_cascade_brings_nothing_back():
                 assert customer == "bob", customer
                 moments.add(moment)
             return len(moments) > 1
-        wait_for(has_run_twice, "two more runs", PATIENCE)
+        wait_for(has_run_twice, "two more runs")
         wait_until_done(server)
         assert files_with(server) == []
 
@@ -177,7 +177,7 @@ def test_refresh_is_never_a_mix_while_leaders_die():
                     assert [count for _, count in rows] == [50], rows
                     seen.add(rows[0][0])
                 return len(seen) > 4 and len(hook.messages) > sent + 3
-            wait_for(look, "new results", PATIENCE)
+            wait_for(look, "new results")
         for _ in range(2):
             see_new_results(cluster.nodes)
             leader = cluster.leader()
@@ -273,7 +273,7 @@ def test_refresh_of_several_batches_is_one_transaction():
                 state = redis.ask("EVAL", REDIS_STATE, "0").split()
                 assert state in (["0"], [state[0], state[0], "2500"]), state
                 return state[0] == str(n)
-            wait_for(is_in_redis, "the result in Redis", PATIENCE)
+            wait_for(is_in_redis, "the result in Redis")
             becomes(lambda: list(pg.counts().values()), [n] * rows, "the result in PostgreSQL")
         server.sql(TABLE)
         server.sql("INSERT INTO t VALUES (1, 1)")

@@ -98,8 +98,8 @@ def test_sessions_of_a_quiet_stream_close_by_idle_after_and_go_by_keep():
         server.sql(f"CREATE MATERIALIZED VIEW closed AS {select} LATENESS 0 EMIT FINAL")
         server.sql(f"CREATE MATERIALIZED VIEW kept AS {select} KEEP 200ms")
         send(server, [{"k": "a", "ts": START}])
-        wait_for(lambda: server.sql("SELECT k FROM closed") == [["a"]], "the session is written", 60)
-        wait_for(lambda: server.sql("SELECT k FROM kept") == [], "its row is removed", 60)
+        wait_for(lambda: server.sql("SELECT k FROM closed") == [["a"]], "the session is written")
+        wait_for(lambda: server.sql("SELECT k FROM kept") == [], "its row is removed")
         server.stop()
         doctor = server.cli("doctor", "--data", server.data + "/d")
         assert doctor.returncode == 0, doctor.stdout + doctor.stderr

@@ -34,7 +34,7 @@ FLOWS = {"united": UNITED, "framed": FRAMED.replace("BY_TIME", "ts").replace("AN
 
 def create(server, name, select, kind="STREAM"):
     server.sql(f"CREATE {kind} {name} AS {select}")
-    wait_for(lambda: server.sql(f"SELECT state FROM sys.views WHERE name = '{name}'") == [["live"]], "it is live", 60)
+    wait_for(lambda: server.sql(f"SELECT state FROM sys.views WHERE name = '{name}'") == [["live"]], "it is live")
 
 
 def send(server, stream, events):
@@ -163,7 +163,7 @@ def test_stream_steps_over_waits_for_idle_after_and_an_overflow_is_a_dead_letter
         assert server.sql("SELECT count(*) FROM sums_dead_letters") == [[1]]
         assert "1 events wait" in str(server.sql("EXPLAIN VIEW sums"))
         server.sql("ALTER STREAM s SET IDLE AFTER 100ms")
-        wait_for(lambda: server.sql("SELECT total FROM sums") == [[2**62], [2**62 - 1]], "the last event", 60)
+        wait_for(lambda: server.sql("SELECT total FROM sums") == [[2**62], [2**62 - 1]], "the last event")
 
 
 def test_stream_steps_asof_on_each_type_of_key_equals_a_computation():

@@ -115,7 +115,7 @@ def test_windows_are_equal_on_three_nodes_over_a_leader_change_and_a_replacement
                 rows = node.sql("SELECT x FROM one")
                 assert rows in (old, new)
                 return rows == new
-            wait_for(is_replaced, "the new view answers", 60)
+            wait_for(is_replaced, "the new view answers")
         follower.sql("DROP VIEW one")
 
 
@@ -137,7 +137,7 @@ def test_windows_of_new_kinds_are_written_when_final_and_removed_by_keep():
             assert final and len(kept) < sum(c > 0 for _, _, c in counts), name
             rows = f"SELECT epoch_ms(window_start), c FROM {name}_{{}} ORDER BY 1"
             assert server.sql(rows.format("final")) == final, name
-            wait_for(lambda: server.sql(rows.format("kept")) == kept, f"KEEP removes the old rows of {name}", 60)
+            wait_for(lambda: server.sql(rows.format("kept")) == kept, f"KEEP removes the old rows of {name}")
         server.stop()
         doctor = server.cli("doctor", "--data", server.data + "/d")
         assert doctor.returncode == 0, doctor.stdout + doctor.stderr
@@ -174,13 +174,13 @@ def test_windows_are_replaced_from_retained_events_only_when_the_statement_says_
         server.sql(STREAM + " RETAIN 1s")
         server.sql(view.format("n"))
         send(server, [{"n": 1, "ts": ms(2024, 3, 27)}])
-        wait_for(lambda: server.sql("SELECT count(*) FROM s") == [[0]], "RETAIN removes the event", 60)
+        wait_for(lambda: server.sql("SELECT count(*) FROM s") == [[0]], "RETAIN removes the event")
         server.sql("ALTER STREAM s SET RETAIN 1d")
         send(server, [{"n": 2, "ts": ms(2024, 3, 27)}])
         assert "FROM RETAINED" in str(server.sql_answer(view.format("n * 10")))
         assert server.sql("SELECT x FROM v") == [[3], [3]]
         server.sql(view.format("n * 10") + " FROM RETAINED")
-        wait_for(lambda: server.sql("SELECT x FROM v") == [[20], [20]], "the new view answers", 60)
+        wait_for(lambda: server.sql("SELECT x FROM v") == [[20], [20]], "the new view answers")
 
 
 def test_windows_of_new_kinds_wait_for_format_3():

@@ -28,7 +28,7 @@ def test_wrong_results_warn_after_a_restart_and_until_the_cure():
             assert "large may have wrong values" in warnings_of(server, "above")
             assert "unknown time zone" in warnings_of(server, "days")
             assert warnings_of(server, "s") == warnings_of(server, "known") == ""
-        server.sql("DELETE FROM s WHERE zone = 'Nowhere'", timeout_ms=60_000)
+        server.sql("DELETE FROM s WHERE zone = 'Nowhere'")
         server.sql(large + " SEMANTICS 8")
         server.sql("ALTER MATERIALIZED VIEW days REBUILD")
         wait_for(lambda: warnings_of(server, "above, days") == "", "the cure")
