@@ -126,6 +126,7 @@ def main():
         print(__doc__, file=sys.stderr)
         return 2
     harness.WEIR = os.path.abspath(words[0])
+    harness.PAUSE_MAX = 0.1
     # Under nohup the programs would inherit that this signal is ignored. A handler is not inherited.
     if signal.getsignal(signal.SIGHUP) == signal.SIG_IGN:
         signal.signal(signal.SIGHUP, lambda *_: None)
@@ -136,7 +137,9 @@ def main():
     tests = [(name, test) for name, test in named(tests, words[1:])
              if ("--quick" if name in slow else "--slow") not in sys.argv]
     alone = [(name, test) for name, test in tests if test.__module__ in ALONE]
-    return summary(run_in_processes([one for one in tests if one not in alone], AT_ONCE) + run_in_processes(alone, 1))
+    others = [one for one in tests if one not in alone]
+    with tempfile.TemporaryDirectory(prefix="weir-run-") as harness.RUN_FOLDER:
+        return summary(run_in_processes(others, AT_ONCE) + run_in_processes(alone, 1))
 
 
 if __name__ == "__main__":

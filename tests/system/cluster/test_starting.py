@@ -33,7 +33,7 @@ def first_status_after_waiting(node: Node, key: str) -> int:
             if answer.status != 503:
                 return True
         return False
-    wait_for(is_answered, f"{node.name} serves")
+    wait_for(is_answered, f"{node.name} serves", backs_off=False)
     connection.close()
     return statuses[-1]
 

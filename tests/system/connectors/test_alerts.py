@@ -225,7 +225,7 @@ def test_alerts_built_in_about_events_and_views() -> None:
 
         def send_and_pause() -> None:
             """On a busy machine the events may not be regular enough the first time."""
-            becomes_true(lambda: send(server, "beats", n=1), 0.8)
+            becomes_true(lambda: send(server, "beats", n=1), 0.8, backs_off=False)
             becomes_true(lambda: bool(chat.told("sys.stream_silent", "beats")), 3)
         chat.fires("sys.stream_silent", "beats", "Check its senders", send_and_pause)
         chat.resolves("sys.stream_silent", "beats", lambda: send(server, "beats", n=1))

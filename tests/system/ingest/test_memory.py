@@ -92,7 +92,7 @@ def test_memory_an_upload_that_is_refused_gets_its_answer_however_long_it_goes_o
                 rows = [line.split() for line in table]
             return not any(row[2].endswith(":" + silent_port) and row[9] != "0" for row in rows)
         # Without others who wait for memory, the server would allow it 120 seconds.
-        wait_for(is_silent_one_closed, "the silent client is closed", 60)
+        wait_for(is_silent_one_closed, "the silent client is closed", 60, backs_off=False)
         for client in refused:
             client.sendall(part * 10)
             answer = client.makefile("rb").read().lower()

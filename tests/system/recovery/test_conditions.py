@@ -198,7 +198,7 @@ def test_conditions_a_full_disk_is_not_an_overload() -> None:
         ballast = fill(point)
         chat.fires("sys.disk_full", "n1", "Add space", lambda: server.post("s", "{}"))
         assert shows(server, "sys.disk_full") == ["n1"]
-        assert not becomes_true(is_overloaded, 2.5)
+        assert not becomes_true(is_overloaded, 2.5, backs_off=False)
         os.unlink(ballast)
         chat.resolves("sys.disk_full", "n1")
 

@@ -1,10 +1,12 @@
 """A real PostgreSQL on loopback, with or without logical replication."""
+import contextlib
 import json
 import os
 import shutil
 import subprocess
 import tempfile
 
+from support import harness
 from support.neighbours import postgres_programs, python_with
 
 
@@ -19,12 +21,26 @@ class Postgres:
         if self.user:
             shutil.chown(self.folder, self.user)
         self.address = f"host={self.folder} user=postgres dbname=postgres"
-        self.run("initdb", "--no-sync", "--auth=trust", "--username=postgres", "--encoding=UTF8", "--locale=C")
+        self.make_data()
         self.start()
+
+    def make_data(self):
+        """Copies what the first initdb of this run has made. All copies have the same system identifier."""
+        data = os.path.join(self.folder, "data")
+        original = harness.RUN_FOLDER and os.path.join(harness.RUN_FOLDER, "postgres")
+        if original and os.path.exists(original):
+            subprocess.run(["cp", "-a", original, data], check=True)
+            return
+        self.run("initdb", "--no-sync", "--auth=trust", "--username=postgres", "--encoding=UTF8", "--locale=C")
+        if original:
+            copy = tempfile.mkdtemp(dir=harness.RUN_FOLDER)
+            subprocess.run(["cp", "-aT", data, copy], check=True)
+            with contextlib.suppress(OSError):  # Another test was faster.
+                os.rename(copy, original)
 
     def run(self, program, *words):
         subprocess.run([os.path.join(self.programs, program), "-D", "data", *words], cwd=self.folder, user=self.user,
-                       check=True, stdout=subprocess.DEVNULL, timeout=60)
+                       check=True, stdout=subprocess.DEVNULL, timeout=harness.PATIENCE)
 
     def start(self):
         self.run("pg_ctl", "start", "-l", "log", "-o", f"-c listen_addresses= -c fsync=off -k {self.folder}")
@@ -36,7 +52,8 @@ class Postgres:
         return [os.path.join(self.programs, "psql"), self.address, "-XAtq", "-v", "ON_ERROR_STOP=1"]
 
     def rows(self, statement, *words):
-        done = subprocess.run([*self.psql(), *words, "-c", statement], capture_output=True, text=True, timeout=60)
+        done = subprocess.run([*self.psql(), *words, "-c", statement], capture_output=True, text=True,
+                              timeout=harness.PATIENCE)
         assert done.returncode == 0, done.stderr
         return done.stdout.splitlines()
 

@@ -1,4 +1,4 @@
-"""What system tests share: a server as a process, an oracle that shares no code with it, waiting. run.py sets WEIR."""
+"""What system tests share: a server as a process, an oracle that shares no code with it, waiting."""
 import base64
 import collections
 import gzip
@@ -19,7 +19,11 @@ import time
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", "..", ".."))
 EVENTS = os.path.join(ROOT, "examples", "events.ndjson.gz")
 ACCESS_SQL = os.path.join(ROOT, "examples", "access.sql")
+# run.py sets these three. Benchmarks set only the first, because they measure how long a wait takes.
 WEIR = None
+PAUSE_MAX = 0.005  # the longest pause between two polls, in seconds
+RUN_FOLDER = None  # for what the tests of one run make only once
+
 FORMAT = 7  # the newest data format
 PATIENCE = 120  # seconds; only a test that fails waits this long
 QUERY_MS = 60_000  # the time limit of a query. It is below PATIENCE, so that a failure shows the server's own error.
@@ -218,13 +222,18 @@ def counters(server, stream="access"):
     return dict(zip(("received", "stored", "duplicate", "dead_lettered", "refused"), row))
 
 
-def becomes_true(condition, seconds):
-    """Asks again and again, up to so many seconds: what another process does sends no signal. The only pause of the system tests."""
-    deadline = time.monotonic() + seconds
+def becomes_true(condition, seconds, backs_off=True):
+    """Polls for up to so many seconds, because what another process does sends no signal.
+
+    A poll costs CPU time, so the pause grows to a tenth of the time that has passed. A condition that also keeps the
+    server busy needs backs_off=False.
+    """
+    begin = time.monotonic()
     while not condition():
-        if time.monotonic() > deadline:
+        passed = time.monotonic() - begin
+        if passed > seconds:
             return False
-        time.sleep(0.005)
+        time.sleep(max(0.005, min(passed / 10, PAUSE_MAX) if backs_off else 0))
     return True
 
 
@@ -256,8 +265,8 @@ class Work:
             return self.changed.wait_for(lambda: self.count >= want, seconds)
 
 
-def wait_for(condition, what, seconds=PATIENCE):
-    assert becomes_true(condition, seconds), "not within %d s: %s" % (seconds, what)
+def wait_for(condition, what, seconds=PATIENCE, backs_off=True):
+    assert becomes_true(condition, seconds, backs_off), "not within %d s: %s" % (seconds, what)
 
 
 def wait_live(server, view):

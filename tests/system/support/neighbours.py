@@ -40,8 +40,8 @@ def rsyslog_for_elasticsearch():
 def python_with(module, package):
     """Debian's Python, because another one does not see Debian's packages."""
     python = "/usr/bin/python3"
-    has_it = os.path.exists(python) and not subprocess.run([python, "-c", f"import {module}"],
-                                                           capture_output=True).returncode
+    looks = f"import importlib.util, sys; sys.exit(not importlib.util.find_spec('{module}'))"  # An import is slow.
+    has_it = os.path.exists(python) and not subprocess.run([python, "-c", looks]).returncode
     return found(has_it and python, module, package)
 
 
