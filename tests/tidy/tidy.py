@@ -9,6 +9,9 @@ import re
 import subprocess
 import sys
 
+from imported_tests import check_imported_tests
+from lost_tests import check_lost_tests
+
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 SRC = os.path.join(ROOT, "src")
 # A home folder, or this checkout. One directly below the root, as in a container, has too common a name to look for.
@@ -431,6 +434,8 @@ def main():
     failed = int(bool(failures))
     for check in (lambda: check_sources(cmake), lambda: check_files(cmake), lambda: check_map(cmake),
                   check_tokenizers,
+                  lambda: check_imported_tests(ROOT, walk, fail),
+                  lambda: check_lost_tests(ROOT, fail),
                   lambda: check_tests_mirror(cmake), check_rules, check_error_text, check_top_level, check_format):
         before = len(failures)
         skipped += check() or 0
