@@ -75,7 +75,8 @@ def test_full_disk_dead_letters_can_be_deleted() -> None:
         fill(point)
         wait_until_full(server, "kept")  # the log has shrunk since the first time, so the node may have had room again
         before = spare_bytes(point)
-        server.sql("DELETE FROM strict_dead_letters WHERE true")
+        # On a full disk it waits for its purge until its time is up, and then says that this is not done yet.
+        server.sql("DELETE FROM strict_dead_letters WHERE true", timeout_ms=10_000)
         wait_for(lambda: spare_bytes(point) - before >= 10 * MIB, "the room that it makes")
         server.kill()
         server.start()
