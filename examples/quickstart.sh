@@ -33,22 +33,20 @@ events=$(realpath "$events" 2>/dev/null || echo "$events")
 trap 'echo "error: ${BASH_SOURCE[0]}:$LINENO: a command failed" >&2' ERR
 step() { printf '\n== %s\n' "$*" >&2; }
 
+# Too little memory should show before anything is installed.
+[ "$deps_only" = 1 ] || [ -x "$root/build/release/weir" ] || "$root/packaging/compile.sh" --jobs >/dev/null || exit
+
 step "1/5 install what the build needs (Debian packages)"
 "$root/packaging/install-deps.sh" >&2
 [ "$deps_only" = 0 ] || exit 0
 
 cd "$root"
 if [ -x build/release/weir ]; then step "2/5 build"; else step "2/5 build (the first time takes 10 to 25 minutes on two cores)"; fi
-log=$(mktemp)
-# Shows a line such as "[31/113] compiled apply" for each step of the build that takes long.
-progress() { sed -unE 's#^(\[[0-9]+/[0-9]+\]) Building CXX object src/[a-z]+/([a-z]+)/CMakeFiles/weir_.*#\1 compiled \2#p'; }
 # tests/run.sh sets WEIR_IS_BUILT while it compiles in the same folder.
-if [ -z "${WEIR_IS_BUILT:-}" ] && ! { cmake --preset release -DWEIR_TESTS=OFF && cmake --build --preset release --target weir; } 2>&1 | tee "$log" | progress >&2; then
-  tail -n 40 "$log" >&2
-  echo "error: the build failed; the whole log is $log" >&2
-  exit 1
+if [ -z "${WEIR_IS_BUILT:-}" ]; then
+  said=$(cmake --preset release -DWEIR_TESTS=OFF 2>&1) || { printf '%s\nerror: CMake cannot configure the build\n' "$said" >&2; exit 1; }
+  packaging/compile.sh build/release weir >&2 || exit
 fi
-rm -f "$log"
 weir=$root/build/release/weir
 
 step "3/5 start a server"

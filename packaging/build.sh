@@ -48,6 +48,8 @@ fi
 
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
+jobs=$(packaging/compile.sh --jobs) || exit
+
 # Runs a command and shows its output only if it fails.
 quietly() {
   "$@" >"$work/log" 2>&1 || { tail -n 40 "$work/log" >&2; return 1; }
@@ -135,13 +137,13 @@ if [ "$(cat "$libraries/versions" 2>/dev/null)" != "${wanted[*]}" ]; then
   mkdir -p "$libraries"
   for name in "${!headers[@]}"; do mv "$work/deb-src/$name"-*/ "$libraries/$name"; done
   (cd "$libraries/cpp-httplib" && quietly python3 ./split.py)
-  CCACHE_BASEDIR=$PWD CCACHE_NOHASHDIR=1 quietly packaging/client-libraries.sh "$libraries"
+  CCACHE_BASEDIR=$PWD CCACHE_NOHASHDIR=1 quietly packaging/client-libraries.sh "$libraries" "$jobs"
   echo "${wanted[*]}" >"$libraries/versions"
 fi
 
-echo "== build (about ten minutes on two cores, unless the program was built before)" >&2
+echo "== build" >&2
 quietly cmake --preset release -B "$build" -DWEIR_TESTS=OFF -DWEIR_LIBRARY_SOURCES="$libraries"
-quietly cmake --build "$build" --target weir weir_static
+packaging/compile.sh "$build" weir weir_static >&2 || exit
 
 version=$("${emulator[@]}" "$build/weir" version | cut -d ' ' -f 2)
 # The same sources give the same bytes: files carry the commit's time.

@@ -52,17 +52,11 @@ totals() { awk '{ good += $1; bad += $2; left += $3 } END { print good + 0, bad 
 again() { sed "s/^/$1: /" | head -n 20 >>"$logs/again"; }
 fail() { count 0 1; echo "FAILED: $*"; echo "$*" | again "FAILED"; }
 
-compile() { cmake --preset "$1" -DWEIR_TESTS=ON && cmake --build --preset "$1" --target "${@:2}"; }
+configure() { cmake --preset "$1" -DWEIR_TESTS=ON >"$logs/$1.log" 2>&1 || { tail -n 30 "$logs/$1.log"; return 1; }; }
 
 build() { # preset targets...
-  local preset=$1
-  say "build $preset: ${*:2}"
-  if ! compile "$@" >"$logs/$preset.log" 2>&1; then
-    grep -E 'error|Error|FAILED' "$logs/$preset.log" | head -n 30
-    tail -n 15 "$logs/$preset.log"
-    fail "build of preset $preset"
-    return 1
-  fi
+  say "build $1: ${*:2}"
+  { configure "$1" && packaging/compile.sh "build/$1" "${@:2}"; } || { fail "build of preset $1"; return 1; }
 }
 
 # Reads Catch2's output, and prints one line for each test case that it skipped. Its reason follows two lines below the place.
@@ -204,7 +198,7 @@ step() { # name seconds function arguments...
 build_ahead() {
   usual_programs
   tests/contain.py "$logs/times" "build of the unit tests" 0 \
-    nice -n 19 tests/run.sh --step "$logs" 0 compile release "${programs[@]}" >/dev/null 2>&1 &
+    packaging/compile.sh --beside-tests build/release "${programs[@]}" >/dev/null 2>&1 &
 }
 
 end_build_ahead() { jobs -pr | xargs -r kill 2>/dev/null; wait; }
