@@ -1,0 +1,131 @@
+""".ci/run and tests/run.sh: the deadline, the order of the parts, and the build beside the tests."""
+import os
+import re
+import subprocess
+
+from support.harness import Skip
+from support.stand_ins import PASSES, Checkout
+
+# Stays until it is ended, with a server that has its own session, no environment and no parent.
+HANGS = """
+mkfifo "$TOP/never"
+(setsid env -i cat "$TOP/never" & echo $! >>"$TOP/pids")
+echo $$ >>"$TOP/pids"
+"""
+WAITS = 'exec cat "$TOP/never"'
+# Brings the deadline forward to this moment, so that the test does not depend on the speed of the machine.
+DEADLINE_PASSES = """
+pid=$$
+until tr '\\0' '\\n' </proc/$pid/cmdline | grep -qx tests/contain.py; do pid=$(ps -o ppid= $pid | tr -d ' '); done
+kill -ALRM $pid
+"""
+CTEST = """
+mkdir -p "$2/Testing/Temporary" && touch "$2/Testing/Temporary/LastTest.log"
+echo "100% tests passed, 0 tests failed out of 20"
+"""
+REQUIRED = 24  # tidy, lint, the system tests, the page's tests and ctest's 20
+
+
+def checkout(slow=PASSES, day=0):
+    """All parts pass. The part of day 0 is `slow`."""
+    tree = Checkout()
+    for name in "tests/tidy/tidy.py", "tests/tidy/lint.py", "tests/tidy/clang_tidy.py", "bin/node":
+        tree.stand_in(name, PASSES)
+    tree.stand_in("tests/system/run.py", f'[ "$2" = --slow ] || {{ {PASSES}; exit; }}\n{slow}')
+    tree.stand_in("bin/git", f"echo {day * 86400}")
+    tree.stand_in("bin/npm")
+    tree.stand_in("bin/ctest", CTEST)
+    tree.write("web-ui/package.json", "")
+    for room in "platform/base", "platform/os", "engine/apply":
+        tree.write(f"src/{room}/CMakeLists.txt", "")
+    return tree
+
+
+def alive(tree):
+    return [pid for pid in tree.read("pids").split() if os.path.exists(f"/proc/{pid}")]
+
+
+def summary(said):
+    return re.findall(r"^ *\d+ s +\d+ CPU s  (.*)$", said, re.M)
+
+
+def test_ci_runs_the_optional_parts_last_and_times_the_builds_apart():
+    with checkout() as tree:
+        code, said = tree.run(".ci/run")
+        assert code == 0 and said.endswith(f"\n{REQUIRED + 2} passed, 0 failed\n") and "Left out" not in said, said
+        assert "build of the unit tests" in summary(said), said
+        assert [name for name in summary(said) if name != "build of the unit tests"] == [
+            "lint", "build of weir", "system", "page", "unit", "clang-tidy", "slow"], said
+
+
+def test_ci_ends_a_hanging_part_at_the_deadline_with_all_its_processes():
+    with checkout(slow=HANGS + 'echo "ok      test_one"; echo "5 passed, 0 failed"' + DEADLINE_PASSES + WAITS) as tree:
+        code, said = tree.run(".ci/run")
+        assert code == 0 and "Left out: slow." in said, said
+        assert said.endswith(f"\n{REQUIRED + 1} passed, 0 failed\n"), said
+        assert not alive(tree) and not os.listdir(tree.path("tmp"))
+
+
+def test_ci_deadline_comes_by_itself():
+    with checkout(slow=HANGS + WAITS) as tree:
+        code, said = tree.run("tests/run.sh", "--part", "slow", "--deadline", "2")
+        assert code == 0 and "Left out: slow." in said and said.endswith("\n0 passed, 0 failed\n"), said
+
+
+def test_ci_unmounts_the_disks_of_a_part_that_it_ends():
+    if os.geteuid() != 0:
+        raise Skip("mounting a small file system needs root")
+    mounts = 'point=$(mktemp -d); mount -t tmpfs tmpfs "$point" && echo "$point" >"$TOP/mounted"; cd "$point"'
+    with checkout(slow=HANGS + mounts + DEADLINE_PASSES + WAITS) as tree:
+        _, said = tree.run("tests/run.sh", "--part", "slow", "--deadline", "4800")
+        if not os.path.exists(tree.path("mounted")):
+            raise Skip("cannot mount tmpfs here")
+        point = tree.read("mounted").strip()
+        lingers = subprocess.run(["umount", "--lazy", point], capture_output=True).returncode == 0
+        assert not lingers and not os.path.exists(point), said
+
+
+def test_ci_counts_what_a_part_had_failed_before_the_deadline():
+    # The deadline passes only once the run has the line.
+    reports = 'echo "FAILED  test_one"; until grep -qs test_one "$TOP"/tmp/*/running; do :; done'
+    with checkout(slow=HANGS + reports + DEADLINE_PASSES + WAITS) as tree:
+        code, said = tree.run(".ci/run")
+        assert code == 1 and "Left out: slow." in said and "slow: FAILED  test_one" in said, said
+        assert said.endswith(f"\n{REQUIRED + 1} passed, 1 failed\n"), said
+
+
+def test_ci_fails_if_an_optional_part_fails():
+    for script in 'echo "0 passed, 1 failed"; exit 1', "exit 124":
+        with checkout(slow=script) as tree:
+            code, said = tree.run("tests/run.sh", "--part", "slow", "--deadline", "4800")
+            assert code == 1 and "Left out" not in said and said.endswith(" passed, 1 failed\n"), said
+
+
+def test_ci_runs_only_the_required_parts_after_the_deadline():
+    with checkout(day=3) as tree:
+        code, said = tree.run(".ci/run", WEIR_CI_SECONDS="0")
+        assert code == 0 and "Left out: clang-tidy asan-sim." in said, said
+        assert said.endswith(f"\n{REQUIRED} passed, 0 failed\n"), said
+
+
+def test_ci_stops_after_a_failed_linter():
+    with checkout() as tree:
+        tree.stand_in("tests/tidy/lint.py", 'echo "0 passed, 1 failed"; exit 1')
+        code, said = tree.run(".ci/run")
+        assert code == 1 and "Left out: system page unit clang-tidy slow." in said and not tree.calls("cmake"), said
+
+
+def test_ci_compiles_the_unit_tests_beside_the_system_tests_and_never_twice_at_once():
+    with checkout() as tree:
+        os.mkfifo(tree.path("compiling"))
+        tree.ninja(f"""
+            [[ "$*" == *sim_test* ]] || exit 0
+            exec 9>"$TOP/lock"
+            flock -n 9 || exit 1
+            [ ! -e "$TOP/pids" ] || exit 0
+            {HANGS}
+            nice >"$TOP/compiling"
+            {WAITS}""")
+        tree.stand_in("tests/system/run.py", f'echo "priority $(cat "$TOP/compiling")"; {PASSES}')
+        code, said = tree.run("tests/run.sh")
+        assert code == 0 and "priority 19" in said and not alive(tree), said
