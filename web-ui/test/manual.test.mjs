@@ -20,7 +20,7 @@ test("links within the manual, and from each screen to its topic, lead somewhere
   assert.ok(links.length > 50);
   const table = fs.readFileSync(path.join(root, "web-ui/src/ui/pages.ts"), "utf8");
   const topics = [...table.matchAll(/ manual: "([^"]+)"/g)].map(([, to]) => `/manual/${to}`);
-  assert.equal(topics.length, table.match(/\{ id: "/g).length - 1, "each screen but the manual has its topic");
+  assert.equal(topics.length, table.match(/ id: "/g).length - 1, "each screen but the manual has its topic");
   assert.deepEqual([...links, ...topics].filter((to) => !ids.has(to)), []);
 });
 

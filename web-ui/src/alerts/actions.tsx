@@ -11,7 +11,12 @@ import { Opener } from "../ui/form.tsx";
 import { AlertDialog } from "./editor.tsx";
 import { type Alert, alertPath, titleOf } from "./model.ts";
 
-const silences = (prefix: string) => ["1h", "1d", "7d", "365d"].map((span) => <option key={span} value={prefix + span}>for {f.period(f.durationMs(span)!)}</option>);
+const silences = (prefix: string) =>
+  ["1h", "1d", "7d", "365d"].map((span) => (
+    <option key={span} value={prefix + span}>
+      for {f.period(f.durationMs(span)!)}
+    </option>
+  ));
 
 // `isMain`: this is the alert's own screen. The form opens only there, because a row of the list can disappear during an edit.
 export function AlertActions({ of: a, isMain, reload }: { of: Alert; isMain?: boolean; reload: () => void }) {
@@ -26,33 +31,60 @@ export function AlertActions({ of: a, isMain, reload }: { of: Alert; isMain?: bo
   const silence = (choice: string) => {
     const span = choice.replace("all ", "");
     refusal.value = "";
-    run(`SILENCE ALERT ${ident(a.name)}${a.object === null || span !== choice ? "" : ` ON ${quote(a.object)}`} FOR ${span}`).catch((e: Error) => (refusal.value = `Nothing was changed: ${e.message}`));
+    run(`SILENCE ALERT ${ident(a.name)}${a.object === null || span !== choice ? "" : ` ON ${quote(a.object)}`} FOR ${span}`).catch(
+      (e: Error) => (refusal.value = `Nothing was changed: ${e.message}`),
+    );
   };
   const form = a.clauses && validForm(a.clauses.query, a.clauses.form);
   const drop = `DROP ALERT ${ident(a.name)}`;
   return (
     <div class="row alert-actions">
-      {a.silenced_until !== null ? <button type="button" class="button small" aria-label={`End silence of ${titleOf(a)}`} onClick={() => silence("0")}>End silence</button> : (
+      {a.silenced_until !== null ? (
+        <button type="button" class="button small" aria-label={`End silence of ${titleOf(a)}`} onClick={() => silence("0")}>
+          End silence
+        </button>
+      ) : (
         <select aria-label={`Silence ${titleOf(a)}`} value="" onChange={(e) => silence(e.currentTarget.value)}>
-          <option value="" disabled>Silence</option>
+          <option value="" disabled>
+            Silence
+          </option>
           {silences("")}
           {a.object !== null && <optgroup label="The whole alert">{silences("all ")}</optgroup>}
         </select>
       )}
       {a.statement !== null && (
         <>
-          <Link to={form ? alertPath(a.name, a.object, { edit: "1" }) : sqlPath(a.statement.replace("CREATE", "CREATE OR REPLACE"))} class={`button small ${isMain ? "primary" : ""}`} aria-label={`Edit ${a.name}`}>Edit</Link>
-          {form && isMain && query.value.has("edit") && <AlertDialog edited={a} done={reload} close={() => setQuery({ edit: undefined })} />}
+          <Link
+            to={form ? alertPath(a.name, a.object, { edit: "1" }) : sqlPath(a.statement.replace("CREATE", "CREATE OR REPLACE"))}
+            class={`button small ${isMain ? "primary" : ""}`}
+            aria-label={`Edit ${a.name}`}
+          >
+            Edit
+          </Link>
+          {form && isMain && query.value.has("edit") && (
+            <AlertDialog edited={a} done={reload} close={() => setQuery({ edit: undefined })} />
+          )}
           <Opener label="Drop" name={`Drop ${a.name}`} class="small quiet">
             {(close) => (
-              <Danger title={`Drop ${a.name}`} text={drop} name={a.name} verb="Drop" close={close} run={() => run(drop).then(() => go("/alerts", { replace: true }))}>
+              <Danger
+                title={`Drop ${a.name}`}
+                text={drop}
+                name={a.name}
+                verb="Drop"
+                close={close}
+                run={() => run(drop).then(() => go("/alerts", { replace: true }))}
+              >
                 <p>If it is firing, its webhook is told that it has resolved.</p>
               </Danger>
             )}
           </Opener>
         </>
       )}
-      {refusal.value && <p class="status err" role="alert">{refusal.value}</p>}
+      {refusal.value && (
+        <p class="status err" role="alert">
+          {refusal.value}
+        </p>
+      )}
     </div>
   );
 }

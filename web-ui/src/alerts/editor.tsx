@@ -31,10 +31,14 @@ async function loadSources(signal: AbortSignal): Promise<{ label: string; stream
 
 // `edited` is the alert to change. The caller has checked that its stored form still matches its query.
 export function AlertDialog({ from, edited, done, close }: { from?: Origin; edited?: Alert; done: () => void; close: () => void }) {
-  const clauses = edited?.clauses, saved = clauses?.form ?? undefined;
+  const clauses = edited?.clauses,
+    saved = clauses?.form ?? undefined;
   const field = useFields();
   const sources = useResource(loadSources);
-  const webhooks = useResource((signal) => rows<{ name: string }>("SELECT name FROM sys.connections WHERE kind = 'webhook' ORDER BY name", { signal }), 2_000).data.value?.map((c) => c.name);
+  const webhooks = useResource(
+    (signal) => rows<{ name: string }>("SELECT name FROM sys.connections WHERE kind = 'webhook' ORDER BY name", { signal }),
+    2_000,
+  ).data.value?.map((c) => c.name);
   const source = useComputed(() => sources.data.value?.find((s) => s.label === field("source")));
   const ofStream = useStreamRule(field, () => source.value?.stream ?? "", from, saved);
   const ofRows = useRowsRule(field, () => source.value?.from ?? "", saved);
@@ -42,12 +46,17 @@ export function AlertDialog({ from, edited, done, close }: { from?: Origin; edit
   const tested = useSignal("");
   const write = () => {
     need(source.value, sources.error.value?.detail ?? (sources.data.value ? "There is no stream to watch yet." : "Reading the streams …"));
-    const { query, each, every, sentence, choices } = rule.write(), name = edited?.name ?? field("name");
+    const { query, each, every, sentence, choices } = rule.write(),
+      name = edited?.name ?? field("name");
     need(name, "Enter a name.");
     const isEveryTyped = clauses && clauses.every !== saved?.["every"]; // the form has no field for it
     const timing = `${each && `EACH (${each}) `}EVERY ${isEveryTyped ? clauses.every : every}${field("for") && ` FOR ${field("for")}`}`;
-    const form = hasFormat(7) ? `\nFORM ${quote(JSON.stringify(formFor(query, { source: field("source"), ...choices, every, sentence })))}` : "";
-    return [`CREATE ${edited ? "OR REPLACE " : ""}ALERT ${ident(name)} AS\n${query}\n${timing}${field("to") && ` TO ${ident(field("to"))}`}${form}`];
+    const form = hasFormat(7)
+      ? `\nFORM ${quote(JSON.stringify(formFor(query, { source: field("source"), ...choices, every, sentence })))}`
+      : "";
+    return [
+      `CREATE ${edited ? "OR REPLACE " : ""}ALERT ${ident(name)} AS\n${query}\n${timing}${field("to") && ` TO ${ident(field("to"))}`}${form}`,
+    ];
   };
   const sendTest = async () => {
     tested.value = "";
@@ -57,16 +66,41 @@ export function AlertDialog({ from, edited, done, close }: { from?: Origin; edit
     return staysOpen;
   };
   return (
-    <SqlDialog title={edited ? `Edit ${edited.name}` : "New alert"} verb={edited ? "Save the alert" : "Create the alert"} fields={field} write={write} more={[["Send a test", sendTest], ["Open as SQL", async () => go(sqlPath(write()[0]!))]]} done={done} close={close}>
-      <Select label="Watch" name="source" value={saved?.["source"] ?? (from && `stream ${from.stream}`)} of={sources.data.value?.map((s) => s.label) ?? []} />
+    <SqlDialog
+      title={edited ? `Edit ${edited.name}` : "New alert"}
+      verb={edited ? "Save the alert" : "Create the alert"}
+      fields={field}
+      write={write}
+      more={[
+        ["Send a test", sendTest],
+        ["Open as SQL", async () => go(sqlPath(write()[0]!))],
+      ]}
+      done={done}
+      close={close}
+    >
+      <Select
+        label="Watch"
+        name="source"
+        value={saved?.["source"] ?? (from && `stream ${from.stream}`)}
+        of={sources.data.value?.map((s) => s.label) ?? []}
+      />
       {source.value && rule.inputs}
       <div class="fields">
         <Select label="For" name="for" value={clauses?.for ?? (rule === ofRows ? "1m" : "")} of={waits} />
-        <Select label="Notify" name="to" value={edited ? edited.connection ?? "" : webhooks?.[0]} of={[...(webhooks ?? []), ["", "only this page"]]} />
+        <Select
+          label="Notify"
+          name="to"
+          value={edited ? (edited.connection ?? "") : webhooks?.[0]}
+          of={[...(webhooks ?? []), ["", "only this page"]]}
+        />
         {!edited && <Field label="Name" name="name" value={source.value ? rule.name : ""} />}
       </div>
       {webhooks?.length === 0 && <AddConnection name="chat" about="your chat's webhook" />}
-      {tested.value && <p role="status"><Status tone="ok">{tested.value}</Status></p>}
+      {tested.value && (
+        <p role="status">
+          <Status tone="ok">{tested.value}</Status>
+        </p>
+      )}
     </SqlDialog>
   );
 }

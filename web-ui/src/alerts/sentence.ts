@@ -22,11 +22,15 @@ const between = (s: Sentence, fromMs: number, toMs: number) =>
   `SELECT ${ident(s.time)} AS time, ${s.each && `${ident(s.each)} AS each_group, `}${s.combine}(${ident(s.column)}) AS value FROM ${s.source} WHERE ${ident(s.time)} > ${ago(fromMs)} AND ${ident(s.time)} <= ${ago(toMs)} GROUP BY 1${s.each && ", 2"}`;
 
 // The chart's day, and the hour before it.
-export const pointsSql = (s: Sentence, backMs: number) => `${between({ ...s, each: "" }, backMs + dayMs + hourMs, backMs)} ORDER BY 1 DESC LIMIT 10000`;
+export const pointsSql = (s: Sentence, backMs: number) =>
+  `${between({ ...s, each: "" }, backMs + dayMs + hourMs, backMs)} ORDER BY 1 DESC LIMIT 10000`;
 
 // The usual distance between points, which for a view is the size of its windows.
 export function stepOf(points: Point[]): number {
-  const gaps = points.slice(1).map(([time], i) => time - points[i]![0]).sort((a, b) => a - b);
+  const gaps = points
+    .slice(1)
+    .map(([time], i) => time - points[i]![0])
+    .sort((a, b) => a - b);
   return Math.max(gaps[gaps.length >> 2] ?? 60_000, 1000);
 }
 
@@ -59,7 +63,10 @@ function groupValuesSql(s: Sentence, stepMs: number): string {
 }
 
 export function querySql(s: Sentence, stepMs: number): string {
-  const condition = s.test === "unusual" ? `abs(value - last_week) > ${s.limit / 100} * abs(last_week)` : `value ${s.test === "above" ? ">" : "<"} ${s.limit}`;
+  const condition =
+    s.test === "unusual"
+      ? `abs(value - last_week) > ${s.limit / 100} * abs(last_week)`
+      : `value ${s.test === "above" ? ">" : "<"} ${s.limit}`;
   return `SELECT * FROM (\n  ${(s.each ? groupValuesSql : valueSql)(s, stepMs)}\n) WHERE ${condition}${s.emptyFires ? " OR value IS NULL" : ""}`;
 }
 
@@ -82,10 +89,18 @@ export function replay(s: Sentence, stepMs: number, points: Point[], lastWeek: P
   let since: number | undefined;
   let fired = false;
   // Before the first point there is nothing to judge.
-  for (let at = Math.max(nowMs - dayMs, (points[0]?.[0] ?? nowMs) + stepMs); at <= nowMs; at += Math.min(Math.max(stepMs, 30_000), 60_000)) {
+  for (
+    let at = Math.max(nowMs - dayMs, (points[0]?.[0] ?? nowMs) + stepMs);
+    at <= nowMs;
+    at += Math.min(Math.max(stepMs, 30_000), 60_000)
+  ) {
     const value = valueAt(points, at);
     const limit = s.test === "unusual" ? valueAt(lastWeek, at - weekMs) : s.limit;
-    const holds = value === null ? s.emptyFires : limit !== null && { above: value > limit, below: value < limit, unusual: Math.abs(value - limit) > (s.limit / 100) * Math.abs(limit) }[s.test];
+    const holds =
+      value === null
+        ? s.emptyFires
+        : limit !== null &&
+          { above: value > limit, below: value < limit, unusual: Math.abs(value - limit) > (s.limit / 100) * Math.abs(limit) }[s.test];
     since = holds ? (since ?? at) : undefined;
     const fires = since !== undefined && at - since >= s.forMs;
     if (fires && !fired) out.count++;

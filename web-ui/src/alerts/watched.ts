@@ -24,43 +24,71 @@ const recent = /^(.+?)\s*>=?\s*ago\('(\w+)'\)$/is;
 
 function comparisonIn(condition = "") {
   const [value, limit = "", more] = cut(condition, /((?<![-<>])[<>]=?(?![<>])|\bor\b)/i);
-  return more === undefined && /^-?\d+(\.\d+)?$/.test(limit) ? { value: value!, limit: Number(limit), isAbove: />=?\s*[-\d.]+$/.test(condition) } : undefined;
+  return more === undefined && /^-?\d+(\.\d+)?$/.test(limit)
+    ? { value: value!, limit: Number(limit), isAbove: />=?\s*[-\d.]+$/.test(condition) }
+    : undefined;
 }
 
 // Reads a SELECT over the recent rows of one source, which compares with a number in HAVING, or else in WHERE.
 function watchedInQuery({ query, each }: Clauses): Watched | undefined {
-  const outline = outlineOf(query), bound = outline?.conditions.find((c) => recent.test(c));
+  const outline = outlineOf(query),
+    bound = outline?.conditions.find((c) => recent.test(c));
   if (!outline || !bound || outline.itemsAt.length > 1) return undefined;
-  const [, time, span] = recent.exec(bound)!, [having, groupBy] = [clauseOf(query, "having"), clauseOf(query, "group by")];
+  const [, time, span] = recent.exec(bound)!,
+    [having, groupBy] = [clauseOf(query, "having"), clauseOf(query, "group by")];
   const judged = having ? conjunctsOf(having)[0] : groupBy ? undefined : outline.conditions.findLast(comparisonIn);
   const compared = comparisonIn(judged);
   if (!compared) return undefined;
-  const resolved = (name: string) => (outline.items[Number(name) - 1] ?? outline.items.find((item) => ident(item.name) === name))?.sql ?? name;
+  const resolved = (name: string) =>
+    (outline.items[Number(name) - 1] ?? outline.items.find((item) => ident(item.name) === name))?.sql ?? name;
   // An alert on silent groups reads a whole day, and has its window in the aggregate.
   const inner = /(?<=FILTER \(WHERE )_append_time >= ago\('(\w+)'\)/.exec(compared.value);
-  const value = inner ? compared.value.replace(inner[0], "true") : resolved(compared.value), windowMs = durationMs(inner?.[1] ?? span!);
+  const value = inner ? compared.value.replace(inner[0], "true") : resolved(compared.value),
+    windowMs = durationMs(inner?.[1] ?? span!);
   const conditions = outline.conditions.filter((c) => c !== bound && c !== judged);
   if (!windowMs || /\b(ago|now)\(/i.test([value, ...conditions].join())) return undefined;
   const groups = [...new Set([...each.map((name) => expressionOf(outline, name)), ...(groupBy ? cut(groupBy, /(,)/).map(resolved) : [])])];
-  return { ...compared, value: having ? value : `${compared.isAbove ? "max" : "min"}(${value})`, source: ident(outline.source), time: time!, windowMs, isPerRow: false, conditions, groups };
+  return {
+    ...compared,
+    value: having ? value : `${compared.isAbove ? "max" : "min"}(${value})`,
+    source: ident(outline.source),
+    time: time!,
+    windowMs,
+    isPerRow: false,
+    conditions,
+    groups,
+  };
 }
 
 export function watchedBy(clauses: Clauses): Watched | undefined {
   const { from, time, column = "", combine, each, test, limit, step_ms } = validForm(clauses.query, clauses.form) ?? {};
   if (!from || !time) return watchedInQuery(clauses);
   return {
-    source: from, time: ident(time), windowMs: Number(step_ms), isPerRow: true, conditions: [], groups: each ? [ident(each)] : [],
-    value: `${combine}(${ident(column)})`, isAbove: test !== "below", limit: test === "unusual" ? undefined : Number(limit),
+    source: from,
+    time: ident(time),
+    windowMs: Number(step_ms),
+    isPerRow: true,
+    conditions: [],
+    groups: each ? [ident(each)] : [],
+    value: `${combine}(${ident(column)})`,
+    isAbove: test !== "below",
+    limit: test === "unusual" ? undefined : Number(limit),
   };
 }
 
 // The conditions for an object of sys.alerts: its values have ", " between them, and ambiguous text has double quotes.
 function groupConditions(groups: string[], object: string | null): string[] {
-  return [...(object ?? "").matchAll(/("(?:[^"\\]|\\.)*"|.+?)(?:, |$)/g)].slice(0, groups.length).map(([, token = ""], i) =>
-    token === "NULL" ? `${groups[i]} IS NULL`
-    : /^(true|false)$/.test(token) ? `CAST(${groups[i]} AS TEXT) IN ('${token}', '${Number(token === "true")}')`
-    : /^-?[\d.]+$/.test(token) ? `CAST(${groups[i]} AS TEXT) = '${token}'`
-    : `${groups[i]} = ${quote(token.startsWith('"') ? plain(token) : token)}`);
+  return [...(object ?? "").matchAll(/("(?:[^"\\]|\\.)*"|.+?)(?:, |$)/g)]
+    .slice(0, groups.length)
+    .map(([, token = ""], i) =>
+      token === "NULL"
+        ? `${groups[i]} IS NULL`
+        : /^(true|false)$/.test(token)
+          ? `CAST(${groups[i]} AS TEXT) IN ('${token}', '${Number(token === "true")}')`
+          : /^-?[\d.]+$/.test(token)
+            ? `CAST(${groups[i]} AS TEXT) = '${token}'`
+            : `${groups[i]} = ${quote(token.startsWith('"') ? plain(token) : token)}`,
+    );
 }
 
 export const between = (time: string, from: number, to: number) => `${time} BETWEEN ${timeLiteral(from)} AND ${timeLiteral(to)}`;
@@ -68,18 +96,27 @@ export const between = (time: string, from: number, to: number) => `${time} BETW
 // Returns rows of a time and the value of the worst group. Each point is what a check would have found at that time. The
 // points' windows overlap, which one GROUP BY cannot do. So up to four SELECTs use windows that are shifted by one step.
 export function pastOf(w: Watched, object: string | null, from: number, to: number): { sql: string; stepMs: number } {
-  const windows = Math.ceil((to - from) / w.windowMs), sets = w.isPerRow || windows > 100 ? 1 : 4, stepMs = Math.round(w.windowMs / sets);
+  const windows = Math.ceil((to - from) / w.windowMs),
+    sets = w.isPerRow || windows > 100 ? 1 : 4,
+    stepMs = Math.round(w.windowMs / sets);
   const selects = Array.from({ length: sets }, (_, set) => {
     const end = to - set * stepMs;
-    const at = w.isPerRow ? `epoch_ms(${w.time})` : `${end} - CAST((${end} - epoch_ms(${w.time})) / ${w.windowMs} AS INTEGER) * ${w.windowMs}`;
+    const at = w.isPerRow
+      ? `epoch_ms(${w.time})`
+      : `${end} - CAST((${end} - epoch_ms(${w.time})) / ${w.windowMs} AS INTEGER) * ${w.windowMs}`;
     const range = between(w.time, end - windows * w.windowMs + 1, w.isPerRow ? end - w.windowMs : end);
     return `SELECT ${at} AS _at, ${w.value} AS _judged FROM ${w.source}${whereOf([range, ...w.conditions, ...groupConditions(w.groups, object)])} GROUP BY ${[1, ...w.groups].join(", ")}`;
   });
-  return { sql: `SELECT _at, ${w.isAbove ? "max" : "min"}(_judged) FROM (${selects.join(" UNION ALL ")}) GROUP BY 1 ORDER BY 1 DESC`, stepMs };
+  return {
+    sql: `SELECT _at, ${w.isAbove ? "max" : "min"}(_judged) FROM (${selects.join(" UNION ALL ")}) GROUP BY 1 ORDER BY 1 DESC`,
+    stepMs,
+  };
 }
 
 // The conditions of the events behind the value. If a share is too high, they include its FILTER.
 export function causesOf(w: Watched, object: string | null): string[] {
-  const counted = cut(w.value, /([-+*/])/).map((part) => /^count\(\*\)\s*FILTER\s*\(\s*WHERE\s(.+)\)$/is.exec(part)?.[1]).find(Boolean);
+  const counted = cut(w.value, /([-+*/])/)
+    .map((part) => /^count\(\*\)\s*FILTER\s*\(\s*WHERE\s(.+)\)$/is.exec(part)?.[1])
+    .find(Boolean);
   return [...(counted && w.isAbove ? [counted] : []), ...w.conditions, ...groupConditions(w.groups, object)];
 }

@@ -38,30 +38,56 @@ export function App() {
     const name = found && (found.rest[0] ? `${found.rest[0]}, ${found.page.title}` : found.page.title);
     document.title = [name, label.value, "Weirhouse"].filter(Boolean).join(" · ");
   }, [path.value, label.value]);
-  if (found && isWall()) return <main class="wall">{node.value.state === "locked" ? <KeyBox /> : <Outlet id={found.page.id} rest={found.rest} />}</main>;
+  if (found && isWall())
+    return <main class="wall">{node.value.state === "locked" ? <KeyBox /> : <Outlet id={found.page.id} rest={found.rest} />}</main>;
   return (
     <>
-      <a class="skip" href="#main" onClick={(e) => { e.preventDefault(); document.getElementById("main")?.focus(); }}>Skip to content</a>
+      <a
+        class="skip"
+        href="#main"
+        onClick={(e) => {
+          e.preventDefault();
+          document.getElementById("main")?.focus();
+        }}
+      >
+        Skip to content
+      </a>
       <nav class="rail" aria-label="Views">
         <Link to="/" class="brand" aria-label="Weirhouse, overview">
-          <svg width="22" height="22" viewBox="0 0 32 32" aria-hidden="true"><rect width="32" height="32" rx="7" /><path d="M6 9h9a5 5 0 0 1 5 5v9M6 16h4a4 4 0 0 1 4 4v3M26 9v14" /></svg>
+          <svg width="22" height="22" viewBox="0 0 32 32" aria-hidden="true">
+            <rect width="32" height="32" rx="7" />
+            <path d="M6 9h9a5 5 0 0 1 5 5v9M6 16h4a4 4 0 0 1 4 4v3M26 9v14" />
+          </svg>
           <span>Weirhouse</span>
         </Link>
         <Entries group={undefined} lit={lit} />
-        {groups.map((group) => <Entries key={group} group={group} lit={lit} />)}
-        <button type="button" class="rail-link more" onClick={() => (paletteOpen.value = true)}><Icon name="more" /><span>More</span></button>
+        {groups.map((group) => (
+          <Entries key={group} group={group} lit={lit} />
+        ))}
+        <button type="button" class="rail-link more" onClick={() => (paletteOpen.value = true)}>
+          <Icon name="more" />
+          <span>More</span>
+        </button>
       </nav>
       <div class="column">
         <TopBar about={found?.page} />
         <NodeBanner saysItself={found?.page.id === "cluster"} />
         <main id="main" class="main" tabIndex={-1}>
           {found && node.value.state !== "locked" && <Tabs page={found.page} />}
-          {node.value.state === "locked" && found?.page.id !== "manual" ? <KeyBox /> : found ? <Outlet key={found.page.id} id={found.page.id} rest={found.rest} /> : <Nowhere first />}
+          {node.value.state === "locked" && found?.page.id !== "manual" ? (
+            <KeyBox />
+          ) : found ? (
+            <Outlet key={found.page.id} id={found.page.id} rest={found.rest} />
+          ) : (
+            <Nowhere first />
+          )}
         </main>
       </div>
       {paletteOpen.value && <Palette />}
       {helpOpen.value && <Help />}
-      <div class="toast" role="status" data-shown={said.value.isShown}>{said.value.text}</div>
+      <div class="toast" role="status" data-shown={said.value.isShown}>
+        {said.value.text}
+      </div>
     </>
   );
 }
@@ -69,14 +95,16 @@ export function App() {
 function Entries({ group, lit }: { group: Page["group"]; lit: string | undefined }) {
   return (
     <ul aria-label={group} data-group={group}>
-      {pages.filter((p) => p.rail && p.group === group).map((p) => (
-        <li key={p.id}>
-          <Link to={p.path} class="rail-link" aria-current={p.id === lit ? "page" : undefined} title={p.entry ?? p.title}>
-            <Icon name={p.rail!} />
-            <span>{p.entry ?? p.title}</span>
-          </Link>
-        </li>
-      ))}
+      {pages
+        .filter((p) => p.rail && p.group === group)
+        .map((p) => (
+          <li key={p.id}>
+            <Link to={p.path} class="rail-link" aria-current={p.id === lit ? "page" : undefined} title={p.entry ?? p.title}>
+              <Icon name={p.rail!} />
+              <span>{p.entry ?? p.title}</span>
+            </Link>
+          </li>
+        ))}
     </ul>
   );
 }
@@ -87,7 +115,11 @@ function Tabs({ page }: { page: Page }) {
   if (all.length < 2) return null;
   return (
     <nav class="tabs siblings" aria-label="Related screens">
-      {all.map((p) => <Link key={p.id} to={p.path} aria-current={p === page ? "page" : undefined}>{p.title}</Link>)}
+      {all.map((p) => (
+        <Link key={p.id} to={p.path} aria-current={p === page ? "page" : undefined}>
+          {p.title}
+        </Link>
+      ))}
     </nav>
   );
 }
@@ -99,7 +131,9 @@ function Outlet({ id, rest }: { id: string; rest: string[] }) {
     return (
       <Empty title="This page has crashed" icon="warn">
         <p class="mono">{String(broken)}</p>
-        <button type="button" class="button" onClick={retry}>Try again</button>
+        <button type="button" class="button" onClick={retry}>
+          Try again
+        </button>
       </Empty>
     );
   const View = view.data.value?.default;
@@ -113,41 +147,78 @@ function Outlet({ id, rest }: { id: string; rest: string[] }) {
   ) : (
     <Empty title="This part of the page could not be loaded" icon="warn" first>
       <p>The server does not have it. It may be running another version now.</p>
-      <button type="button" class="button" onClick={() => location.reload()}>Reload the page</button>
+      <button type="button" class="button" onClick={() => location.reload()}>
+        Reload the page
+      </button>
     </Empty>
   );
 }
 
 function TopBar({ about }: { about: Page | undefined }) {
   // Whose page this is; and whether it is still there, also where a view asks nothing any more.
-  useResource(async (s) => {
-    const c = await loadCluster(s);
-    nodeName.value = c.nodes.filter((n) => n.name === c.node || c.nodes.length === 1).map((n) => `${n.name}, weir ${n.version}`).join("");
-    label.value = c.label ?? "";
-    readsOnly.value = c.page_reads_only ?? false;
-    document.documentElement.dataset.band = c.colour ?? "";
-  }, () => ((cluster.peek()?.nodes.length ?? 1) > 1 ? 2_000 : 5_000));
+  useResource(
+    async (s) => {
+      const c = await loadCluster(s);
+      nodeName.value = c.nodes
+        .filter((n) => n.name === c.node || c.nodes.length === 1)
+        .map((n) => `${n.name}, weir ${n.version}`)
+        .join("");
+      label.value = c.label ?? "";
+      readsOnly.value = c.page_reads_only ?? false;
+      document.documentElement.dataset.band = c.colour ?? "";
+    },
+    () => ((cluster.peek()?.nodes.length ?? 1) > 1 ? 2_000 : 5_000),
+  );
   return (
     <header class="top">
       <button type="button" class="button quiet go" onClick={() => (paletteOpen.value = true)}>
         <Icon name="search" /> <span>Go to</span> <kbd aria-hidden="true">Ctrl K</kbd>
       </button>
       {label.value && <b class="label">{label.value}</b>}
-      {readsOnly.value && <span class="dim wide" title="This page is read-only: the setting ui.read_only is on. The command line and the API can still make changes.">read-only</span>}
+      {readsOnly.value && (
+        <span
+          class="dim wide"
+          title="This page is read-only: the setting ui.read_only is on. The command line and the API can still make changes."
+        >
+          read-only
+        </span>
+      )}
       <span class="spring" />
       <span class="node-name dim">{nodeName.value}</span>
       <Health />
       <Account />
-      <button type="button" class="button quiet" onClick={toggleZone} aria-label={`Times are in ${zone.value === "utc" ? "UTC" : `local time, ${zoneName()}`}; switch`} title="Zone of every time on the page (u)">
+      <button
+        type="button"
+        class="button quiet"
+        onClick={toggleZone}
+        aria-label={`Times are in ${zone.value === "utc" ? "UTC" : `local time, ${zoneName()}`}; switch`}
+        title="Zone of every time on the page (u)"
+      >
         <Icon name="clock" /> {zoneName()}
       </button>
-      <button type="button" class="button quiet" onClick={nextTheme} aria-label={`Theme: ${theme.value}; switch`} title={`Theme: ${theme.value}`}>
+      <button
+        type="button"
+        class="button quiet"
+        onClick={nextTheme}
+        aria-label={`Theme: ${theme.value}; switch`}
+        title={`Theme: ${theme.value}`}
+      >
         <Icon name="theme" /> <span class="wide">{theme.value}</span>
       </button>
-      <Link to={`/manual/${about?.manual ?? ""}`} class="button quiet" aria-label={about?.manual ? `${about.title} in the manual` : "Manual"}>
+      <Link
+        to={`/manual/${about?.manual ?? ""}`}
+        class="button quiet"
+        aria-label={about?.manual ? `${about.title} in the manual` : "Manual"}
+      >
         <Icon name="book" /> <span class="wide">manual</span>
       </Link>
-      <button type="button" class="button quiet square" onClick={() => (helpOpen.value = true)} aria-label="Shortcuts" title="Shortcuts (?)">
+      <button
+        type="button"
+        class="button quiet square"
+        onClick={() => (helpOpen.value = true)}
+        aria-label="Shortcuts"
+        title="Shortcuts (?)"
+      >
         <Icon name="help" />
       </button>
     </header>
@@ -166,7 +237,18 @@ function Health() {
 function OtherNodes() {
   const others = cluster.value?.nodes.filter((n) => n.name !== cluster.value?.node && n.address !== "") ?? [];
   if (others.length === 0) return null;
-  return <>Open it on {others.map((n, i) => <>{i > 0 && " or "}<a href={`${location.protocol}//${n.address}${base}${path.value}${location.search}`}>{n.name}</a></>)}.</>;
+  return (
+    <>
+      Open it on{" "}
+      {others.map((n, i) => (
+        <>
+          {i > 0 && " or "}
+          <a href={`${location.protocol}//${n.address}${base}${path.value}${location.search}`}>{n.name}</a>
+        </>
+      ))}
+      .
+    </>
+  );
 }
 
 // `saysItself`: the view below has a headline about the cluster.
@@ -176,7 +258,10 @@ function NodeBanner({ saysItself }: { saysItself: boolean }) {
     return (
       <div class="banner err" role="alert">
         <Icon name="warn" />
-        <span>No connection to the server since {clock(n.since, { withMs: false })} {zoneName()}. This page shows older data and keeps trying to reconnect. <OtherNodes /></span>
+        <span>
+          No connection to the server since {clock(n.since, { withMs: false })} {zoneName()}. This page shows older data and keeps trying to
+          reconnect. <OtherNodes />
+        </span>
       </div>
     );
   if (n.state !== "up") return null;
@@ -185,18 +270,26 @@ function NodeBanner({ saysItself }: { saysItself: boolean }) {
     <>
       {wrong && (
         <div class={`banner ${wrong.tone}`} role="status">
-          <Icon name="warn" /> <span>{wrong.head} {cluster.value?.outlook} <Link to="/cluster">Show the cluster</Link></span>
+          <Icon name="warn" />{" "}
+          <span>
+            {wrong.head} {cluster.value?.outlook} <Link to="/cluster">Show the cluster</Link>
+          </span>
         </div>
       )}
       {socketBlocked.value && (
         <div class="banner warn" role="status">
           <Icon name="warn" />
-          <span>No live updates: HTTP works, but the WebSocket at /v1/ws cannot connect. A proxy in front of the server must forward the Upgrade, Connection and Host headers, and its name must be in http.hosts. <Link to="/manual/tls#behind-a-proxy">How to configure a proxy</Link></span>
+          <span>
+            No live updates: HTTP works, but the WebSocket at /v1/ws cannot connect. A proxy in front of the server must forward the
+            Upgrade, Connection and Host headers, and its name must be in http.hosts.{" "}
+            <Link to="/manual/tls#behind-a-proxy">How to configure a proxy</Link>
+          </span>
         </div>
       )}
       {Math.abs(n.skewMs) > 2000 && (
         <div class="banner warn" role="status">
-          <Icon name="clock" /> The clocks of this browser and the server differ by {seconds(Math.abs(n.skewMs) / 1000)}, so ages on this page are off by that much.
+          <Icon name="clock" /> The clocks of this browser and the server differ by {seconds(Math.abs(n.skewMs) / 1000)}, so ages on this
+          page are off by that much.
         </div>
       )}
     </>

@@ -13,5 +13,6 @@ import { App } from "./app.tsx";
 const root = document.getElementById("app")!;
 root.textContent = "";
 // Other sites may show /embed/ in a frame, so it must never become the page with its login.
-if (path.peek().startsWith("/embed/")) void loaders["embed"]!().then(({ default: Embed }) => render(<Embed rest={[decodeURIComponent(path.peek().split("/")[2]!)]} />, root));
+if (path.peek().startsWith("/embed/"))
+  void loaders["embed"]!().then(({ default: Embed }) => render(<Embed rest={[decodeURIComponent(path.peek().split("/")[2]!)]} />, root));
 else render(<App />, root);

@@ -38,7 +38,8 @@ export function calendarOf({ type, bucket, time_zone }: Column, values: string[]
 }
 
 const labelChars = { year: 4, month: 7, day: 10, minute: 16 };
-export const wallLabel = (wall: number, unit: Calendar["unit"]) => new Date(wall).toISOString().slice(0, labelChars[unit]).replace("T", " ");
+export const wallLabel = (wall: number, unit: Calendar["unit"]) =>
+  new Date(wall).toISOString().slice(0, labelChars[unit]).replace("T", " ");
 
 // Returns the label of a value. Nothing: it is not a time, or the column only seemed to have days.
 export function labelIn(calendar: Calendar | undefined, text: string): string | undefined {

@@ -6,7 +6,8 @@ export type Num = number | Exact | null | undefined;
 const thin = (text: string) => text.replace(/\B(?=(\d{3})+(?!\d))/g, ",");
 
 // The name of so many things, of their plural: 1 event, 2 events, 1.50 entries. A rate is not a thing.
-export const noun = (value: Num | string, plural: string) => (Number(value) === 1 && plural.length > 2 && !plural.includes("/") ? plural.replace(/ies$/, "y").replace(/(?<=sh)es$|s$/, "") : plural);
+export const noun = (value: Num | string, plural: string) =>
+  Number(value) === 1 && plural.length > 2 && !plural.includes("/") ? plural.replace(/ies$/, "y").replace(/(?<=sh)es$|s$/, "") : plural;
 
 // 1,234,567 or 1,234,567 events: every digit, of numbers that no double holds too.
 export function full(value: Num | string, things = ""): string {
@@ -94,8 +95,19 @@ export function withUnit(value: Num, unit: string): string {
 export function axisLabels(ticks: number[], unit: string): string[] {
   if (/^(bytes|seconds)/.test(unit)) return ticks.map((t) => withUnit(t, unit));
   const most = Math.max(...ticks.map(Math.abs));
-  const [size, letter] = most < 10_000 ? [1, ""] : ([[1e12, "T"], [1e9, "G"], [1e6, "M"]] as const).find(([size]) => most >= size) ?? [1e3, "k"];
-  const decimals = [0, 1, 2, 3, 4, 5, 6].find((n) => ticks.every((t) => Math.abs(Number((t / size).toFixed(n)) - t / size) <= (1e-9 * most) / size));
+  const [size, letter] =
+    most < 10_000
+      ? [1, ""]
+      : ((
+          [
+            [1e12, "T"],
+            [1e9, "G"],
+            [1e6, "M"],
+          ] as const
+        ).find(([size]) => most >= size) ?? [1e3, "k"]);
+  const decimals = [0, 1, 2, 3, 4, 5, 6].find((n) =>
+    ticks.every((t) => Math.abs(Number((t / size).toFixed(n)) - t / size) <= (1e-9 * most) / size),
+  );
   return ticks.map((t, i) => {
     const number = t === 0 ? "0" : decimals === undefined ? t.toExponential(1) : full((t / size).toFixed(decimals)) + letter;
     if (unit === "%") return `${number}%`;
@@ -114,11 +126,20 @@ export function amount(value: Num | string, unit = ""): [string, string] {
     const text = withUnit(n, unit);
     return [text.slice(0, text.lastIndexOf(" ")), text.slice(text.lastIndexOf(" ") + 1)];
   }
-  const number = /^-?\d+$/.test(String(value)) ? full(value) : Math.abs(n) >= 1e21 ? String(n) : Math.abs(n) >= 100 ? full(n.toFixed(0)) : significant(n);
+  const number = /^-?\d+$/.test(String(value))
+    ? full(value)
+    : Math.abs(n) >= 1e21
+      ? String(n)
+      : Math.abs(n) >= 100
+        ? full(n.toFixed(0))
+        : significant(n);
   return isCurrency(unit) ? [`${unit} ${number}`, ""] : [number, unit];
 }
 
-const unitsMs = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000, w: 604_800_000, mo: 2_678_400_000, y: 31_622_400_000 } as Record<string, number>;
+const unitsMs = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000, w: 604_800_000, mo: 2_678_400_000, y: 31_622_400_000 } as Record<
+  string,
+  number
+>;
 // Of "90s" or "1mo". Months and years count as their longest.
 export function durationMs(text: string): number | undefined {
   const found = /^(\d+)([a-z]+)$/.exec(text);
@@ -127,7 +148,13 @@ export function durationMs(text: string): number | undefined {
 
 // 1 hour, 10 seconds
 export function period(ms: number): string {
-  const [size, name] = ([[86_400_000, "days"], [3_600_000, "hours"], [60_000, "minutes"]] as const).find(([size]) => ms % size === 0) ?? [1000, "seconds"];
+  const [size, name] = (
+    [
+      [86_400_000, "days"],
+      [3_600_000, "hours"],
+      [60_000, "minutes"],
+    ] as const
+  ).find(([size]) => ms % size === 0) ?? [1000, "seconds"];
   return full(ms / size, name);
 }
 
@@ -144,13 +171,16 @@ const pad = (n: number, width = 2) => String(n).padStart(width, "0");
 // Minutes that the chosen zone is ahead of UTC at a time. A named one is asked for once an hour of time, as it changes on
 // the hour or its quarters at most: four thousand answers are kept.
 const known = new Map<string, number>();
-export const minutesAhead = (ms: number) => (zone.value === "utc" ? 0 : place.value === "" ? -new Date(ms).getTimezoneOffset() : minutesAheadIn(place.value, ms));
+export const minutesAhead = (ms: number) =>
+  zone.value === "utc" ? 0 : place.value === "" ? -new Date(ms).getTimezoneOffset() : minutesAheadIn(place.value, ms);
 export function minutesAheadIn(timeZone: string, ms: number): number {
   if (timeZone === "UTC") return 0;
   const key = `${timeZone} ${Math.floor(ms / 900_000)}`;
   let minutes = known.get(key);
   if (minutes === undefined) {
-    const name = new Intl.DateTimeFormat("en", { timeZone, timeZoneName: "longOffset" }).formatToParts(ms).find((p) => p.type === "timeZoneName")!.value;
+    const name = new Intl.DateTimeFormat("en", { timeZone, timeZoneName: "longOffset" })
+      .formatToParts(ms)
+      .find((p) => p.type === "timeZoneName")!.value;
     const found = /([+-])(\d+):(\d+)(?::(\d+))?/.exec(name);
     minutes = found ? (found[1] === "-" ? -1 : 1) * (Number(found[2]) * 60 + Number(found[3]) + Number(found[4] ?? 0) / 60) : 0;
     if (known.size > 4000) known.clear();
@@ -194,7 +224,8 @@ export const time = (ms: number) => `${day(ms)} ${clock(ms)} ${offsetOf(ms)}`;
 
 // 14:03:22, with what is not zero behind it and the day where it is not today.
 export const shortTime = (ms: number) => shortFineTime(ms, "");
-export const shortFineTime = (ms: number, finer: string) => `${day(ms) === day(Date.now()) ? "" : `${day(ms)} `}${clock(ms, { withMs: ms % 1000 !== 0 || finer !== "" })}${finer}`;
+export const shortFineTime = (ms: number, finer: string) =>
+  `${day(ms) === day(Date.now()) ? "" : `${day(ms)} `}${clock(ms, { withMs: ms % 1000 !== 0 || finer !== "" })}${finer}`;
 
 export function ago(ms: number, now = Date.now()): string {
   const s = Math.max(0, Math.round((now - ms) / 1000));

@@ -39,7 +39,7 @@ export function skipSpace(text: string, at: number) {
 
 // Behind the string that begins at `at`.
 function stringEnd(text: string, at: number): number {
-  for (let i = at + 1; ; ) {
+  for (let i = at + 1; ;) {
     const end = text.indexOf('"', i);
     if (end < 0) throw new SyntaxFault(`a string without an end at ${at}`);
     let slashes = 0;
@@ -52,7 +52,7 @@ function stringEnd(text: string, at: number): number {
 // Behind the value that begins at `at`; valid JSON is assumed, nesting costs no stack.
 export function valueEnd(text: string, at: number): number {
   let depth = 0;
-  for (let i = at; i < text.length; ) {
+  for (let i = at; i < text.length;) {
     const c = text.charCodeAt(i);
     if (c === C.quote) {
       i = stringEnd(text, i);
@@ -117,11 +117,10 @@ export function parse(text: string, options: Options = {}): Json {
     const token = text.slice(start, at);
     const value = Number(token);
     if (token === "" || Number.isNaN(value)) fault();
-    if (options.exact ? String(value) !== token : losesDigits(token, value))
-      return new Exact(token);
+    if (options.exact ? String(value) !== token : losesDigits(token, value)) return new Exact(token);
     return value;
   };
-  const word = <T,>(token: string, value: T): T => {
+  const word = <T>(token: string, value: T): T => {
     if (!text.startsWith(token, at)) fault();
     at += token.length;
     return value;
@@ -139,7 +138,7 @@ export function parse(text: string, options: Options = {}): Json {
       case C.brace: {
         const out: { [name: string]: Json } = {};
         at = skipSpace(text, at + 1);
-        if (text.charCodeAt(at) === C.unbrace) return at++, out;
+        if (text.charCodeAt(at) === C.unbrace) return (at++, out);
         for (;;) {
           at = skipSpace(text, at);
           if (text.charCodeAt(at) !== C.quote) fault();
@@ -164,7 +163,7 @@ export function parse(text: string, options: Options = {}): Json {
       case C.open: {
         const out: Json[] = [];
         at = skipSpace(text, at + 1);
-        if (text.charCodeAt(at) === C.close) return at++, out;
+        if (text.charCodeAt(at) === C.close) return (at++, out);
         for (;;) {
           out.push(value());
           at = skipSpace(text, at);
@@ -252,7 +251,7 @@ export function pretty(text: string): string {
   let out = "";
   let depth = 0;
   const newline = () => (out += `\n${"  ".repeat(depth)}`);
-  for (let i = 0; i < text.length; ) {
+  for (let i = 0; i < text.length;) {
     const c = text.charCodeAt(i);
     if (isSpace(c)) {
       i++;

@@ -8,7 +8,11 @@ export const base = new URL("../..", import.meta.url).pathname.replace(/\/$/, ""
 
 const here = () => {
   const path = location.pathname;
-  return { path: (base !== "" && path.startsWith(base) ? path.slice(base.length) : path) || "/", search: location.search, hash: location.hash };
+  return {
+    path: (base !== "" && path.startsWith(base) ? path.slice(base.length) : path) || "/",
+    search: location.search,
+    hash: location.hash,
+  };
 };
 const place = signal(here());
 
@@ -56,8 +60,7 @@ interface LinkProps {
 export function Link({ to, onClick, ...rest }: LinkProps) {
   const click = (event: MouseEvent) => {
     onClick?.();
-    if (event.defaultPrevented || event.button !== 0 || event.metaKey || event.ctrlKey || event.shiftKey || event.altKey)
-      return;
+    if (event.defaultPrevented || event.button !== 0 || event.metaKey || event.ctrlKey || event.shiftKey || event.altKey) return;
     event.preventDefault();
     go(to);
   };

@@ -14,7 +14,18 @@ import { answerIn } from "../dashboard/tile.tsx";
 import { hasEventDays } from "../events/cells.ts";
 import { type Field, measuresOf } from "../events/fields.ts";
 import { memberFields } from "../events/load-fields.ts";
-import { ageNow, eventsName, eventTimeSql, filterOf, isNarrowed, narrow, rangeSql, timeLiteral, timeNow, whereOf } from "../events/scope.ts";
+import {
+  ageNow,
+  eventsName,
+  eventTimeSql,
+  filterOf,
+  isNarrowed,
+  narrow,
+  rangeSql,
+  timeLiteral,
+  timeNow,
+  whereOf,
+} from "../events/scope.ts";
 import { filterSql } from "../events/search.ts";
 import { timeSql } from "../events/statements.ts";
 import { answerTo, ident, quote, sql, useResource } from "../server/api.ts";
@@ -30,8 +41,16 @@ import { Icon } from "../ui/icons.tsx";
 import { Empty, Shown } from "../ui/states.tsx";
 import { type Measure, type Metric, metricOf, type Plan, pointsOf, splitName, statementOf, titleOf, unitOf, waysOf } from "./statement.ts";
 
-const types = [["columns", "Columns"], ["line", "Lines"], ["bars", "Bars"], ["number", "Number"]] as const;
-const guessedKinds = [["counter", "Counter"], ["gauge", "Gauge"]] as const;
+const types = [
+  ["columns", "Columns"],
+  ["line", "Lines"],
+  ["bars", "Bars"],
+  ["number", "Number"],
+] as const;
+const guessedKinds = [
+  ["counter", "Counter"],
+  ["gauge", "Gauge"],
+] as const;
 const measuresMost = 4;
 
 interface Props {
@@ -48,15 +67,27 @@ interface Found {
 }
 
 const timeOf = ({ info, fields }: Props) => (info.settings.event_time ? eventTimeSql(info) : timeSql(info, fields));
-const hasMetrics = (fields: Field[]) => [/^\$\.(temporality|resource\..*|scope)$/, /^\$\.(value|count|flags|non_finite)$/, /^\$\.type$/, /^\$\.event_type$/].every((path) => fields.some((field) => path.test(field.path)));
+const hasMetrics = (fields: Field[]) =>
+  [/^\$\.(temporality|resource\..*|scope)$/, /^\$\.(value|count|flags|non_finite)$/, /^\$\.type$/, /^\$\.event_type$/].every((path) =>
+    fields.some((field) => path.test(field.path)),
+  );
 
 async function find(props: Props, signal: AbortSignal): Promise<Found> {
-  const { info, fields } = props, time = timeOf(props), range = rangeSql(info, time);
+  const { info, fields } = props,
+    time = timeOf(props),
+    range = rangeSql(info, time);
   const events = `FROM ${ident(eventsName(info))}${whereOf(range)}`;
   const ageMs = isNarrowed() ? undefined : f.durationMs(ageNow(info));
-  const [first, last] = ageMs ? [serverNow() - ageMs, serverNow()] : (await sql(`SELECT epoch_ms(min(${time})), epoch_ms(max(${time})) ${events}`, { signal })).rows[0]!;
+  const [first, last] = ageMs
+    ? [serverNow() - ageMs, serverNow()]
+    : (await sql(`SELECT epoch_ms(min(${time})), epoch_ms(max(${time})) ${events}`, { signal })).rows[0]!;
   const listed = hasMetrics(fields) ? (await sql(`SELECT event_type ${events} GROUP BY 1 ORDER BY 1 LIMIT 10000`, { signal })).rows : [];
-  return { from: timeNow("from_ms") ?? Number(first ?? serverNow()), to: timeNow("to_ms") ?? Number(last ?? serverNow()), metrics: listed.map(([name]) => String(name)), range };
+  return {
+    from: timeNow("from_ms") ?? Number(first ?? serverNow()),
+    to: timeNow("to_ms") ?? Number(last ?? serverNow()),
+    metrics: listed.map(([name]) => String(name)),
+    range,
+  };
 }
 
 // Only the chosen metric's JSON is read, because an hour of scrapes has millions of samples.
@@ -64,7 +95,12 @@ async function describe(info: StreamInfo, found: Found, asked: string | null, si
   const name = found.metrics.find((one) => one === asked) ?? found.metrics[0];
   if (name === undefined) return found;
   const points = `FROM ${ident(eventsName(info))}${whereOf([...found.range, `event_type = ${quote(name)}`])}`;
-  const [type, unit, grows, ...events] = (await sql(`SELECT max(_value ->> 'type'), max(_value ->> 'unit'), max(_value ->> 'monotonic'), min(CAST(_value AS TEXT)), max(CAST(_value AS TEXT)) ${points}`, { signal })).rows[0]!;
+  const [type, unit, grows, ...events] = (
+    await sql(
+      `SELECT max(_value ->> 'type'), max(_value ->> 'unit'), max(_value ->> 'monotonic'), min(CAST(_value AS TEXT)), max(CAST(_value AS TEXT)) ${points}`,
+      { signal },
+    )
+  ).rows[0]!;
   const examples = events.map((event) => String(event ?? "{}"));
   return { ...found, metric: { ...metricOf(name, String(type), String(unit ?? ""), Number(grows) > 0, examples), examples } };
 }
@@ -75,14 +111,36 @@ export function Builder(props: Props) {
   const found = useResource((signal) => (void range.value, find(props, signal)));
   const asked = useComputed(() => query.value.get("metric"));
   const described = useResource((signal) => found.data.value && describe(props.info, found.data.value, asked.value, signal));
-  return <Shown of={found.error.value ? { ...found, data: described.data } : described} what="The chart">{(now) => <Built {...props} found={now} />}</Shown>;
+  return (
+    <Shown of={found.error.value ? { ...found, data: described.data } : described} what="The chart">
+      {(now) => <Built {...props} found={now} />}
+    </Shown>
+  );
 }
 
-function Pick({ label, name = label, of, now, set }: { label: string; name?: string; of: (readonly [string, string])[]; now: string; set: (value: string) => void }) {
+function Pick({
+  label,
+  name = label,
+  of,
+  now,
+  set,
+}: {
+  label: string;
+  name?: string;
+  of: (readonly [string, string])[];
+  now: string;
+  set: (value: string) => void;
+}) {
   return (
     <label>
       <span class="dim">{label}</span>
-      <select aria-label={name} value={now} onChange={(e) => set(e.currentTarget.value)}>{of.map(([id, text]) => <option key={id} value={id}>{text}</option>)}</select>
+      <select aria-label={name} value={now} onChange={(e) => set(e.currentTarget.value)}>
+        {of.map(([id, text]) => (
+          <option key={id} value={id}>
+            {text}
+          </option>
+        ))}
+      </select>
     </label>
   );
 }
@@ -100,7 +158,9 @@ function Built({ info, fields, found }: Props & { found: Found }) {
   const takenBy = (how: string) => (ways[how]!.takes === "any" ? fields : ways[how]!.takes ? numbers : []);
   const offered = Object.keys(ways).filter((how) => !ways[how]!.takes || takenBy(how).length > 0);
   const labels = useMemo(() => {
-    const all = metric ? memberFields(info, metric.examples).filter((field) => /^(attributes|resource)\./.test(field.name)) : fields.filter((field) => field.kind !== "time" && !field.isMeasure && !field.isIdentity && field.type !== "JSON");
+    const all = metric
+      ? memberFields(info, metric.examples).filter((field) => /^(attributes|resource)\./.test(field.name))
+      : fields.filter((field) => field.kind !== "time" && !field.isMeasure && !field.isIdentity && field.type !== "JSON");
     return all.map((field) => (field.isLevel ? { ...field, name: "level" } : field));
   }, [fields, stored]);
   const splits = labels.filter((field) => metric?.kind !== "buckets" || field.name !== "attributes.le"); // a percentile needs all buckets
@@ -108,7 +168,10 @@ function Built({ info, fields, found }: Props & { found: Found }) {
   const searched = metric ? [...fields, ...labels] : fields; // the newest events may all be of other metrics
 
   const wanted = types.find(([id]) => id === asked("chart"))?.[0];
-  const by = wanted === "number" ? undefined : splits.find((field) => field.name === asked("by")) ?? quantile ?? (wanted === "bars" ? splits[0] : undefined);
+  const by =
+    wanted === "number"
+      ? undefined
+      : (splits.find((field) => field.name === asked("by")) ?? quantile ?? (wanted === "bars" ? splits[0] : undefined));
   // Over time, the series are either the measures or the values of the split.
   const most = wanted === "number" || (by && wanted !== "bars") ? 1 : measuresMost;
   const texts = [...new Set(query.value.getAll("measure"))].filter((text) => offered.includes(text.split(":")[0]!));
@@ -134,51 +197,133 @@ function Built({ info, fields, found }: Props & { found: Found }) {
   const hasShare = measures.some((m) => m.how === "share");
   const part = asked("share") || (status ? `${status.name}:>=500` : fields.some((field) => field.isLevel) ? "level:>=error" : "");
   const planOf = (age: string | undefined): Plan => ({
-    stream: eventsName(info), time, metric, measures, by, filter: filterText(fields),
+    stream: eventsName(info),
+    time,
+    metric,
+    measures,
+    by,
+    filter: filterText(fields),
     share: { words: part, sql: part ? filterSql(part, fields) : "true" },
-    conditions: [...(age ? [`${time} >= ago('${age}')`] : rangeSql(info, time)), ...(metric ? pointsOf(metric) : []), ...filterOf(searched)],
+    conditions: [
+      ...(age ? [`${time} >= ago('${age}')`] : rangeSql(info, time)),
+      ...(metric ? pointsOf(metric) : []),
+      ...filterOf(searched),
+    ],
     since: age ? `ago('${age}')` : timeLiteral(timeNow("from_ms") ?? 0),
     bucket: !isOverTime ? undefined : size ? `'${size}'` : `'${fitting}' ${autoMark(least)}`,
   });
   const age = isNarrowed() || ageNow(info) === "all" ? undefined : ageNow(info).replace("24h", "1d");
-  const plan = planOf(age), statement = statementOf(plan), title = titleOf(plan);
-  const display: Display = { chart, unit: unitOf(plan), ...(by ? { [isOverTime ? "by" : "x"]: splitName(by) } : isOverTime && { by: "-" }) };
+  const plan = planOf(age),
+    statement = statementOf(plan),
+    title = titleOf(plan);
+  const display: Display = {
+    chart,
+    unit: unitOf(plan),
+    ...(by ? { [isOverTime ? "by" : "x"]: splitName(by) } : isOverTime && { by: "-" }),
+  };
   // A dashboard's range ends now, so the tile gets the shortest one that has these events.
   const tile = (tileAge = age ?? ranges.find((range) => serverNow() - found.from <= f.durationMs(range)!)) => {
     const sql = statementOf(planOf(tileAge));
-    const form = formOfAddress(info.name, { measure: measures.map(measureText), share: hasShare ? [part] : [], by: by ? [by.name] : [], metric: metric ? [metric.name] : [] });
+    const form = formOfAddress(info.name, {
+      measure: measures.map(measureText),
+      share: hasShare ? [part] : [],
+      by: by ? [by.name] : [],
+      metric: metric ? [metric.name] : [],
+    });
     return { title, display, width: chart === "number" ? 1 : 2, sql, form: formFor(sql, { ...form, title }) };
   };
-  const span = (): Asked["span"] => (age ? [serverNow() - f.durationMs(age)!, serverNow()] : isNarrowed() ? [found.from, Math.min(found.to + 1, serverNow())] : undefined);
+  const span = (): Asked["span"] =>
+    age ? [serverNow() - f.durationMs(age)!, serverNow()] : isNarrowed() ? [found.from, Math.min(found.to + 1, serverNow())] : undefined;
 
   return (
     <>
       <section class="panel builder" aria-label="Chart builder">
         <div class="builder-choices">
-          {metric && <Pick label="Metric" of={found.metrics.map((name) => [name, name])} now={found.metrics.includes(asked("metric")) ? asked("metric") : metric.name} set={(name) => setQuery({ metric: name, kind: undefined, measure: undefined })} />}
-          {metric && isGuessed && <Pick label="Type" of={[...guessedKinds]} now={metric.kind} set={(id) => setQuery({ kind: id, measure: undefined })} />}
+          {metric && (
+            <Pick
+              label="Metric"
+              of={found.metrics.map((name) => [name, name])}
+              now={found.metrics.includes(asked("metric")) ? asked("metric") : metric.name}
+              set={(name) => setQuery({ metric: name, kind: undefined, measure: undefined })}
+            />
+          )}
+          {metric && isGuessed && (
+            <Pick label="Type" of={[...guessedKinds]} now={metric.kind} set={(id) => setQuery({ kind: id, measure: undefined })} />
+          )}
           {measures.map((m, i) => (
             <div class="builder-measure" key={i}>
-              <Pick label={i === 0 ? "Measure" : "and"} name={`Measure ${i + 1}`} of={offered.map((how) => [how, ways[how]!.label])} now={m.how} set={(how) => changed(i, { ...m, how })} />
-              {m.of && <Pick label="of" name={`Field of measure ${i + 1}`} of={named(takenBy(m.how))} now={m.of.name} set={(name) => changed(i, { ...m, of: fields.find((field) => field.name === name) })} />}
+              <Pick
+                label={i === 0 ? "Measure" : "and"}
+                name={`Measure ${i + 1}`}
+                of={offered.map((how) => [how, ways[how]!.label])}
+                now={m.how}
+                set={(how) => changed(i, { ...m, how })}
+              />
+              {m.of && (
+                <Pick
+                  label="of"
+                  name={`Field of measure ${i + 1}`}
+                  of={named(takenBy(m.how))}
+                  now={m.of.name}
+                  set={(name) => changed(i, { ...m, of: fields.find((field) => field.name === name) })}
+                />
+              )}
               {m.how === "share" && (
                 <label>
                   <span class="dim">of events that match</span>
-                  <input type="text" class="mono" defaultValue={part} placeholder="status:>=500" spellcheck={false} onChange={(e) => setQuery({ share: e.currentTarget.value.trim() })} />
+                  <input
+                    type="text"
+                    class="mono"
+                    defaultValue={part}
+                    placeholder="status:>=500"
+                    spellcheck={false}
+                    onChange={(e) => setQuery({ share: e.currentTarget.value.trim() })}
+                  />
                 </label>
               )}
-              {measures.length > 1 && <button type="button" class="button quiet square" aria-label={`Remove measure ${i + 1}`} onClick={() => setMeasures(measures.filter((other) => other !== m))}><Icon name="cross" size={12} /></button>}
+              {measures.length > 1 && (
+                <button
+                  type="button"
+                  class="button quiet square"
+                  aria-label={`Remove measure ${i + 1}`}
+                  onClick={() => setMeasures(measures.filter((other) => other !== m))}
+                >
+                  <Icon name="cross" size={12} />
+                </button>
+              )}
             </div>
           ))}
-          {measures.length < most && unused && <button type="button" class="button quiet" onClick={() => setMeasures([...measures, { how: unused, of: measures.at(-1)!.of }])}><Icon name="plus" /> Add measure</button>}
+          {measures.length < most && unused && (
+            <button type="button" class="button quiet" onClick={() => setMeasures([...measures, { how: unused, of: measures.at(-1)!.of }])}>
+              <Icon name="plus" /> Add measure
+            </button>
+          )}
           <span class="spring" />
-          {chart !== "number" && <Pick label="Split by" of={[...(chart === "bars" || quantile ? [] : [["", "nothing"] as const]), ...named(splits)]} now={by?.name ?? ""} set={(name) => setQuery({ by: name })} />}
-          {isOverTime && <Pick label="Bucket" of={[["", `Auto (${fitting})`], ...buckets.map((one) => [one, one] as const)]} now={size ?? ""} set={(bucket) => setQuery({ bucket })} />}
+          {chart !== "number" && (
+            <Pick
+              label="Split by"
+              of={[...(chart === "bars" || quantile ? [] : [["", "nothing"] as const]), ...named(splits)]}
+              now={by?.name ?? ""}
+              set={(name) => setQuery({ by: name })}
+            />
+          )}
+          {isOverTime && (
+            <Pick
+              label="Bucket"
+              of={[["", `Auto (${fitting})`], ...buckets.map((one) => [one, one] as const)]}
+              now={size ?? ""}
+              set={(bucket) => setQuery({ bucket })}
+            />
+          )}
         </div>
         <div class="panel-head">
           <Choice name="Chart type" of={types} now={chart} off={off} set={(id) => setQuery({ chart: id })} />
           <span class="spring" />
-          {asked("dashboard") ? <SaveTile dashboard={asked("dashboard")} build={tile} /> : <AddToDashboard tile={tile} zone={zone} isMain />}
+          {asked("dashboard") ? (
+            <SaveTile dashboard={asked("dashboard")} build={tile} />
+          ) : (
+            <AddToDashboard tile={tile} zone={zone} isMain />
+          )}
         </div>
         <Preview key={`${statement} ${chart} ${zone}`} statement={statement} display={display} title={title} zone={zone} span={span} />
       </section>
@@ -187,7 +332,9 @@ function Built({ info, fields, found }: Props & { found: Found }) {
           <h2>SQL</h2>
           <span class="spring" />
           <Copy text={statement} label="Copy SQL" />
-          <Link class="button small" to={displayPath(statement, display) + (zone ? `&zone=${encodeURIComponent(zone)}` : "")}><Icon name="sql" /> Open in SQL</Link>
+          <Link class="button small" to={displayPath(statement, display) + (zone ? `&zone=${encodeURIComponent(zone)}` : "")}>
+            <Icon name="sql" /> Open in SQL
+          </Link>
         </div>
         <pre>{statement}</pre>
       </section>
@@ -195,25 +342,68 @@ function Built({ info, fields, found }: Props & { found: Found }) {
   );
 }
 
-function Preview({ statement, display, title, zone, span }: { statement: string; display: Display; title: string; zone: string | undefined; span: () => Asked["span"] }) {
+function Preview({
+  statement,
+  display,
+  title,
+  zone,
+  span,
+}: {
+  statement: string;
+  display: Display;
+  title: string;
+  zone: string | undefined;
+  span: () => Asked["span"];
+}) {
   const result = useResource(async (signal) => {
     const { columns, rows, truncated, warnings } = answerIn(await answerTo(statement, { zone, signal }));
     const roles = rolesOf(columns, rows, display);
-    return { truncated, warnings, count: rows.length, drawn: roles.y.length > 0 ? draw(columns, rows, roles, display, 12, { sql: statement, truncated, span: span() }) : undefined };
+    return {
+      truncated,
+      warnings,
+      count: rows.length,
+      drawn: roles.y.length > 0 ? draw(columns, rows, roles, display, 12, { sql: statement, truncated, span: span() }) : undefined,
+    };
   }, 30_000);
   return (
     <div class="builder-chart">
-      {result.data.value?.warnings?.map((warning) => <p key={warning} class="status warn pad">{warning}</p>)}
+      {result.data.value?.warnings?.map((warning) => (
+        <p key={warning} class="status warn pad">
+          {warning}
+        </p>
+      ))}
       <Shown of={result} what="The chart">
-        {({ drawn, truncated, count }) => !drawn ? <Empty title="There is nothing to chart" icon="metrics"><p>Choose a longer time range, or change the filter.</p></Empty> : (
-          <>
-            {(drawn.kind === "bars" || drawn.kind === "number") && <h2 class="chart-title">{title}</h2>}
-            <Figure drawn={drawn} display={display} title={title} height={300} span={span()} zoom={(from, to) => narrow(from, to)} pick={(picked) => showEvents(statement, new Map(), picked)} />
-            {truncated ? <p class="status warn pad">The chart has only the first {f.full(count, "rows")}. Choose a larger bucket, or a split with fewer values.</p>
-              : drawn.kind === "bars" ? drawn.left > 0 && <p class="dim pad">{f.full(drawn.left)} more</p>
-              : drawn.kind === "series" && <p class="dim pad">{drawn.left > 0 && "These are the 8 largest series. "}Drag to zoom in, or click to see the events.</p>}
-          </>
-        )}
+        {({ drawn, truncated, count }) =>
+          !drawn ? (
+            <Empty title="There is nothing to chart" icon="metrics">
+              <p>Choose a longer time range, or change the filter.</p>
+            </Empty>
+          ) : (
+            <>
+              {(drawn.kind === "bars" || drawn.kind === "number") && <h2 class="chart-title">{title}</h2>}
+              <Figure
+                drawn={drawn}
+                display={display}
+                title={title}
+                height={300}
+                span={span()}
+                zoom={(from, to) => narrow(from, to)}
+                pick={(picked) => showEvents(statement, new Map(), picked)}
+              />
+              {truncated ? (
+                <p class="status warn pad">
+                  The chart has only the first {f.full(count, "rows")}. Choose a larger bucket, or a split with fewer values.
+                </p>
+              ) : drawn.kind === "bars" ? (
+                drawn.left > 0 && <p class="dim pad">{f.full(drawn.left)} more</p>
+              ) : (
+                drawn.kind === "series" && (
+                  <p class="dim pad">{drawn.left > 0 && "These are the 8 largest series. "}Drag to zoom in, or click to see the events.</p>
+                )
+              )}
+            </>
+          )
+        }
       </Shown>
     </div>
   );

@@ -16,12 +16,23 @@ export interface Metric {
 export function metricOf(name: string, type: string, unit: string, grows: boolean, examples: string[]): Metric {
   const isScraped = examples.some((event) => tokenAt(event, "$.scope") === '"prometheus"');
   const hasBounds = name.endsWith("_bucket") && examples.some((event) => tokenAt(event, "$.attributes.le"));
-  const kind = /histogram/i.test(type) ? "histogram" : type === "summary" ? "summary" : !grows ? "gauge" : hasBounds ? "buckets" : "counter";
-  return { name, kind, isScraped, unit: isScraped ? /_(seconds|bytes)(_total|_sum|_bucket)?$/.exec(name)?.[1] ?? "" : unit };
+  const kind = /histogram/i.test(type)
+    ? "histogram"
+    : type === "summary"
+      ? "summary"
+      : !grows
+        ? "gauge"
+        : hasBounds
+          ? "buckets"
+          : "counter";
+  return { name, kind, isScraped, unit: isScraped ? (/_(seconds|bytes)(_total|_sum|_bucket)?$/.exec(name)?.[1] ?? "") : unit };
 }
 
 // A failed scrape leaves a stale marker. It is filtered out, so that the next sample is compared with the one before the gap.
-export const pointsOf = (metric: Metric) => [`event_type = ${quote(metric.name)}`, ...(metric.isScraped ? ["_value ->> 'flags' IS NULL"] : [])];
+export const pointsOf = (metric: Metric) => [
+  `event_type = ${quote(metric.name)}`,
+  ...(metric.isScraped ? ["_value ->> 'flags' IS NULL"] : []),
+];
 
 interface Way {
   label: string;
@@ -30,7 +41,12 @@ interface Way {
   addsUp?: boolean; // over time and over series, so it can be stacked
 }
 const percentiles = (sql: (of: string, share: number) => string, takes?: "number") =>
-  Object.fromEntries([95, 50, 90, 99].map((n): [string, Way] => [`p${n}`, { label: n === 50 ? "Median" : `${n}th percentile`, sql: (of) => sql(of, n / 100), takes }]));
+  Object.fromEntries(
+    [95, 50, 90, 99].map((n): [string, Way] => [
+      `p${n}`,
+      { label: n === 50 ? "Median" : `${n}th percentile`, sql: (of) => sql(of, n / 100), takes },
+    ]),
+  );
 const simple = (label: string, call: string, takes?: "number"): Way => ({ label, sql: (of) => `${call}(${of})`, takes });
 const rate = simple("Rate per second", "otel_rate");
 const estimates = percentiles((delta, share) => `otel_percentile(${delta}, ${share})`);
@@ -49,7 +65,10 @@ const ways: Record<Metric["kind"] | "events", Record<string, Way>> = {
   },
   counter: { rate, increase: { label: "Increase", sql: (delta) => `sum(${delta} ->> 'value')`, addsUp: true } },
   histogram: { ...estimates, mean, rate },
-  buckets: { ...estimates, rate: { ...rate, sql: (delta) => `otel_rate(${delta}) FILTER (WHERE ${delta} ->> '$.attributes.le' = '+Inf')` } }, // that bucket counts every value
+  buckets: {
+    ...estimates,
+    rate: { ...rate, sql: (delta) => `otel_rate(${delta}) FILTER (WHERE ${delta} ->> '$.attributes.le' = '+Inf')` },
+  }, // that bucket counts every value
   summary: { mean, rate },
   gauge: { mean: simple("Mean", "avg"), min: simple("Minimum", "min"), max: simple("Maximum", "max") },
 };
@@ -81,12 +100,18 @@ export const splitName = (by: Field) => (by.isDeclared ? by.name : columnName(by
 
 export function statementOf({ stream, time, conditions, since, metric, measures, share, by, bucket }: Plan): string {
   const isDelta = metric !== undefined && metric.kind !== "gauge";
-  const argument = ({ how, of }: Measure) => (isDelta ? "delta" : how === "share" ? share.sql : !of ? "_value ->> 'value'" : how === "distinct" ? of.sql : numberSql(of));
-  const keys = [...(bucket ? [`bucket(${isDelta ? "point_time" : time}, ${bucket}) AS time`] : []), ...(by ? [isDelta ? ident(splitName(by)) : fieldItem(by)] : [])];
+  const argument = ({ how, of }: Measure) =>
+    isDelta ? "delta" : how === "share" ? share.sql : !of ? "_value ->> 'value'" : how === "distinct" ? of.sql : numberSql(of);
+  const keys = [
+    ...(bucket ? [`bucket(${isDelta ? "point_time" : time}, ${bucket}) AS time`] : []),
+    ...(by ? [isDelta ? ident(splitName(by)) : fieldItem(by)] : []),
+  ];
   const values = measures.map((m) => `${waysOf(metric)[m.how]!.sql(argument(m))} AS ${measureName(m, measures)}`);
   const events = `FROM ${ident(stream)}${whereOf(conditions).replace(" WHERE", isDelta ? "\n  WHERE" : "\nWHERE")}`;
   const point = metric?.isRetyped ? "json_set(_value, '$.temporality', 'cumulative')" : "_value";
-  const from = !isDelta ? events : `FROM (
+  const from = !isDelta
+    ? events
+    : `FROM (
   SELECT ${time} AS point_time,${by ? ` ${fieldItem(by)},` : ""}
     otel_delta(${point}, lag(${point}) OVER (PARTITION BY otel_series(_value) ORDER BY ${time}), ${since}) AS delta
   ${events}
@@ -97,7 +122,15 @@ export function statementOf({ stream, time, conditions, since, metric, measures,
 
 export function titleOf({ stream, metric, measures, filter, share, by }: Plan): string {
   const of = new Set(measures.map((m) => m.of));
-  const names = measures.map((m, i) => (m.how === "events" ? stream : m.how === "share" ? `share of ${share.words || "all events"}` : `${m.how}${m.of && (of.size > 1 || i === measures.length - 1) ? ` of ${m.of.name}` : ""}`)).join(", ");
+  const names = measures
+    .map((m, i) =>
+      m.how === "events"
+        ? stream
+        : m.how === "share"
+          ? `share of ${share.words || "all events"}`
+          : `${m.how}${m.of && (of.size > 1 || i === measures.length - 1) ? ` of ${m.of.name}` : ""}`,
+    )
+    .join(", ");
   const title = `${names}${metric ? ` of ${metric.name}` : ""}${filter && ` with ${filter}`}${by ? ` by ${by.name.replace(/^(attributes|resource)\./, "")}` : ""}`;
   return title.replace(/^(?!p\d)./, (first) => first.toUpperCase()).slice(0, 200);
 }
@@ -105,7 +138,17 @@ export function titleOf({ stream, metric, measures, filter, share, by }: Plan): 
 // The unit that all measures have, if any.
 export function unitOf({ metric, measures }: Plan): string | undefined {
   const given = metric && ({ s: "seconds", By: "bytes" }[metric.unit] ?? metric.unit.replace(/^(1|\{.*\})$/, ""));
-  const units = new Set(measures.map(({ how, of }) =>
-    how === "share" ? "%" : how === "rate" ? (given === "bytes" && metric?.kind === "counter" ? "bytes/s" : "/s") : given ?? (of && how !== "distinct" ? /(ms|seconds|bytes)$/i.exec(of.name.replace(/^.*[a-z]ms$/, ""))?.[1]!.toLowerCase() : "")));
+  const units = new Set(
+    measures.map(({ how, of }) =>
+      how === "share"
+        ? "%"
+        : how === "rate"
+          ? given === "bytes" && metric?.kind === "counter"
+            ? "bytes/s"
+            : "/s"
+          : (given ??
+            (of && how !== "distinct" ? /(ms|seconds|bytes)$/i.exec(of.name.replace(/^.*[a-z]ms$/, ""))?.[1]!.toLowerCase() : "")),
+    ),
+  );
   return (units.size === 1 && [...units][0]) || undefined;
 }

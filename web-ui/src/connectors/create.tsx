@@ -15,11 +15,32 @@ interface Props {
 }
 
 // What the text in connection('...') names, by the kind of connection.
-const sinkTargets: Record<string, string> = { postgresql: "Table", clickhouse: "Table", iceberg: "Table", mongodb: "Collection", redis: "Key", s3: "Folder", folder: "Folder", kafka: "Topic" };
-const sourceTargets: Record<string, [label: string, example: string]> = { postgresql: ["Table", "public.customers, or public.*"], s3: ["Files", "exports/*.csv"], folder: ["Files", "exports/*.csv"], kafka: ["Topic", "orders, or shop.*"] };
+const sinkTargets: Record<string, string> = {
+  postgresql: "Table",
+  clickhouse: "Table",
+  iceberg: "Table",
+  mongodb: "Collection",
+  redis: "Key",
+  s3: "Folder",
+  folder: "Folder",
+  kafka: "Topic",
+};
+const sourceTargets: Record<string, [label: string, example: string]> = {
+  postgresql: ["Table", "public.customers, or public.*"],
+  s3: ["Files", "exports/*.csv"],
+  folder: ["Files", "exports/*.csv"],
+  kafka: ["Topic", "orders, or shop.*"],
+};
 // Only the last one takes rows that change.
-const sinkFormats = [["PARQUET", "Parquet"], ["NDJSON", "NDJSON"], ["ICEBERG", "Iceberg"]] as const;
-const starts = [["", "the oldest event"], ["NOW", "now"]] as const;
+const sinkFormats = [
+  ["PARQUET", "Parquet"],
+  ["NDJSON", "NDJSON"],
+  ["ICEBERG", "Iceberg"],
+] as const;
+const starts = [
+  ["", "the oldest event"],
+  ["NOW", "now"],
+] as const;
 
 const optionsOf = (all: Connection[]) => all.map((c) => [c.name, `${c.name} (${c.kind})`] as const);
 const nameOf = (text: string) => text.replace(/\W+/g, "_").replace(/^_|_$/g, "");
@@ -43,17 +64,23 @@ export function SinkDialog({ connections, ...rest }: Props) {
     need(kind !== "iceberg" || field("namespace"), "Enter the namespace.");
     const place = kind === "iceberg" ? `${field("namespace")}.${field("target")}` : field("target");
     need(field("name"), "Enter a name.");
-    return [clauses(
-      `CREATE SINK ${ident(field("name"))} FROM ${ident(field("relation"))}`,
-      `INTO ${ident(field("connection"))}${target ? `(${quote(place)})` : ""}`,
-      field("answers") && `RETURNING INTO ${ident(field("answers"))} CONCURRENCY ${field("concurrency") || 8}`,
-      field("format") && `FORMAT ${field("format")} EVERY ${field("every")}`,
-      kind === "iceberg" && `FORMAT ICEBERG EVERY ${field("every")}`,
-      field("inserts") && `EVERY ${field("inserts")}`,
-      field("start") && `FROM ${field("start")}`,
-      field("key") && `KEY (${field("key").split(",").map((name) => ident(name.trim())).join(", ")})`,
-      field("tombstones") && "DELETE ON TOMBSTONE",
-    )];
+    return [
+      clauses(
+        `CREATE SINK ${ident(field("name"))} FROM ${ident(field("relation"))}`,
+        `INTO ${ident(field("connection"))}${target ? `(${quote(place)})` : ""}`,
+        field("answers") && `RETURNING INTO ${ident(field("answers"))} CONCURRENCY ${field("concurrency") || 8}`,
+        field("format") && `FORMAT ${field("format")} EVERY ${field("every")}`,
+        kind === "iceberg" && `FORMAT ICEBERG EVERY ${field("every")}`,
+        field("inserts") && `EVERY ${field("inserts")}`,
+        field("start") && `FROM ${field("start")}`,
+        field("key") &&
+          `KEY (${field("key")
+            .split(",")
+            .map((name) => ident(name.trim()))
+            .join(", ")})`,
+        field("tombstones") && "DELETE ON TOMBSTONE",
+      ),
+    ];
   };
   return (
     <SqlDialog title="New sink" verb="Create" fields={field} write={write} {...rest}>
@@ -67,9 +94,13 @@ export function SinkDialog({ connections, ...rest }: Props) {
         <div class="fields">
           {target === "Folder" && <Select label="Format" name="format" of={isTable ? sinkFormats.slice(-1) : sinkFormats} />}
           {kind === "clickhouse" && <Select label="An insert every" name="inserts" of={[["", "1s"], "5s", "30s"]} />}
-          {(target === "Folder" || kind === "iceberg") && <Select label="A new file every" name="every" value="1m" of={["10s", "1m", "10m", "1h"]} />}
+          {(target === "Folder" || kind === "iceberg") && (
+            <Select label="A new file every" name="every" value="1m" of={["10s", "1m", "10m", "1h"]} />
+          )}
           {isStream && <Select label="Begin with" name="start" of={starts} />}
-          {isStream && /^(postgresql|mongodb)$/.test(kind) && <Field label="Replace rows by key" name="key" placeholder="none, or shop, id" />}
+          {isStream && /^(postgresql|mongodb)$/.test(kind) && (
+            <Field label="Replace rows by key" name="key" placeholder="none, or shop, id" />
+          )}
         </div>
         {isStream && kind === "webhook" && (
           <div class="fields">
@@ -97,21 +128,28 @@ export function SourceDialog({ connections: all, ...rest }: Props) {
     need(field("target"), `Enter the ${target.toLowerCase()}.`);
     need((hasMany || field("into")) && field("name"), "Enter the names.");
     if (hasMany) {
-      const tables = field("target").split(",").map((table) => table.trim()).filter(Boolean);
-      return [clauses(
-        `CREATE SOURCE ${ident(field("name"))} FROM ${ident(field("connection"))}(${tables.map(quote).join(", ")})`,
-        field("groups") && "WITH GROUPS",
-        field("prefix") && `PREFIX ${ident(field("prefix"))}`,
-      )];
+      const tables = field("target")
+        .split(",")
+        .map((table) => table.trim())
+        .filter(Boolean);
+      return [
+        clauses(
+          `CREATE SOURCE ${ident(field("name"))} FROM ${ident(field("connection"))}(${tables.map(quote).join(", ")})`,
+          field("groups") && "WITH GROUPS",
+          field("prefix") && `PREFIX ${ident(field("prefix"))}`,
+        ),
+      ];
     }
     need(isMirror || into, `There is no stream ${field("into")}. Enter the name of one that exists.`);
-    return [clauses(
-      `CREATE SOURCE ${ident(field("name"))} FROM ${ident(field("connection"))}(${quote(field("target"))})`,
-      `INTO ${ident(field("into"))}`,
-      field("format") && `FORMAT ${field("format")}`,
-      field("follow") && "FOLLOW",
-      field("start") && `FROM ${field("start")}`,
-    )];
+    return [
+      clauses(
+        `CREATE SOURCE ${ident(field("name"))} FROM ${ident(field("connection"))}(${quote(field("target"))})`,
+        `INTO ${ident(field("into"))}`,
+        field("format") && `FORMAT ${field("format")}`,
+        field("follow") && "FOLLOW",
+        field("start") && `FROM ${field("start")}`,
+      ),
+    ];
   };
   const into = relations.find((r) => r.name.toLowerCase() === field("into").toLowerCase());
   return (
@@ -120,18 +158,52 @@ export function SourceDialog({ connections: all, ...rest }: Props) {
         <div class="fields">
           <Select label="Connection" name="connection" of={optionsOf(connections)} />
           <Field label={target} name="target" placeholder={example} />
-          {target === "Files" && <Select label="Format" name="format" of={[["", "by the file's name"], "CSV", "NDJSON", ["COMBINED", "access log"], ["RAW", "lines of text"], ["PARQUET", "Parquet"], ["XLSX", "Excel workbook"]]} />}
+          {target === "Files" && (
+            <Select
+              label="Format"
+              name="format"
+              of={[
+                ["", "by the file's name"],
+                "CSV",
+                "NDJSON",
+                ["COMBINED", "access log"],
+                ["RAW", "lines of text"],
+                ["PARQUET", "Parquet"],
+                ["XLSX", "Excel workbook"],
+              ]}
+            />
+          )}
           {kind === "kafka" && !hasMany && <Select label="Begin with" name="start" of={starts} />}
         </div>
         {hasMany && !isMirror && <Check label="Copy the positions of consumer groups" name="groups" />}
         {kind === "folder" && <Check label="Follow files that grow, such as logs" name="follow" />}
         <div class="fields">
           {hasMany && isMirror && <Field label="Prefix of the mirrors' names" name="prefix" placeholder="none, or shop_" />}
-          {!hasMany && <Field label={isMirror ? "Into the table" : "Into the stream"} name="into" value={nameOf(field("target").replace(isMirror ? /^.*\./ : /[*?].*/, ""))} />}
-          <Field label="Name" name="name" value={hasMany ? nameOf(field("connection")) : field("into") && nameOf(`${field("into")}_from_${field("connection")}`)} />
+          {!hasMany && (
+            <Field
+              label={isMirror ? "Into the table" : "Into the stream"}
+              name="into"
+              value={nameOf(field("target").replace(isMirror ? /^.*\./ : /[*?].*/, ""))}
+            />
+          )}
+          <Field
+            label="Name"
+            name="name"
+            value={hasMany ? nameOf(field("connection")) : field("into") && nameOf(`${field("into")}_from_${field("connection")}`)}
+          />
         </div>
-        {hasMany && <p class="dim">{isMirror ? "Each table gets a mirror of its own name, with PostgreSQL's columns and key." : "Each topic gets a stream of its own name, with Kafka's settings and offsets."}</p>}
-        {field("into") && (into || isMirror) && <p class="dim">{into ? `The ${into.kind} ${into.name} exists, and gets the rows.` : "The table is created, with PostgreSQL's columns and key."}</p>}
+        {hasMany && (
+          <p class="dim">
+            {isMirror
+              ? "Each table gets a mirror of its own name, with PostgreSQL's columns and key."
+              : "Each topic gets a stream of its own name, with Kafka's settings and offsets."}
+          </p>
+        )}
+        {field("into") && (into || isMirror) && (
+          <p class="dim">
+            {into ? `The ${into.kind} ${into.name} exists, and gets the rows.` : "The table is created, with PostgreSQL's columns and key."}
+          </p>
+        )}
       </WithConnection>
     </SqlDialog>
   );

@@ -19,7 +19,13 @@ export interface Hook {
 
 export const hooksStatement = "SELECT *, greatest(verified_at, second_verified_at) AS last_at FROM sys.hooks ORDER BY name";
 
-const refusals = [["no_signature", "unsigned"], ["wrong_signature", "wrongly signed"], ["old_timestamp", "too old"], ["rate_limited", "over the rate limit"], ["failed", "failed"]] as const;
+const refusals = [
+  ["no_signature", "unsigned"],
+  ["wrong_signature", "wrongly signed"],
+  ["old_timestamp", "too old"],
+  ["rate_limited", "over the rate limit"],
+  ["failed", "failed"],
+] as const;
 
 export function Hooks({ all }: { all: Hook[] }) {
   if (all.length === 0) return null;
@@ -31,7 +37,16 @@ export function Hooks({ all }: { all: Hook[] }) {
       </div>
       <Wide name="Incoming webhooks">
         <table class="table cards connectors">
-          <thead><tr><th>Address</th><th>Scheme</th><th>Stream</th><th class="right">Accepted</th><th>Not stored</th><th>Last valid signature ({f.zoneName()})</th></tr></thead>
+          <thead>
+            <tr>
+              <th>Address</th>
+              <th>Scheme</th>
+              <th>Stream</th>
+              <th class="right">Accepted</th>
+              <th>Not stored</th>
+              <th>Last valid signature ({f.zoneName()})</th>
+            </tr>
+          </thead>
           <tbody>
             {all.map((hook) => {
               const refused = refusals.filter(([count]) => hook[count] > 0).map(([count, why]) => `${hook[count]} ${why}`);
@@ -39,10 +54,18 @@ export function Hooks({ all }: { all: Hook[] }) {
                 <tr key={hook.name}>
                   <td class="connectors-text whole">{hook.path}</td>
                   <td>{hook.scheme}</td>
-                  <td><Link to={`/s/${encodeURIComponent(hook.stream)}`}>{hook.stream}</Link></td>
-                  <td class="right" data-name="accepted"><Count of={hook.accepted} /></td>
-                  <td data-name="not stored">{refused.length > 0 ? <Status tone="warn">{refused.join(", ")}</Status> : <span class="dim">none</span>}</td>
-                  <td data-name="last valid signature">{hook.last_at ? <Time at={hook.last_at} short /> : <span class="dim">never</span>}</td>
+                  <td>
+                    <Link to={`/s/${encodeURIComponent(hook.stream)}`}>{hook.stream}</Link>
+                  </td>
+                  <td class="right" data-name="accepted">
+                    <Count of={hook.accepted} />
+                  </td>
+                  <td data-name="not stored">
+                    {refused.length > 0 ? <Status tone="warn">{refused.join(", ")}</Status> : <span class="dim">none</span>}
+                  </td>
+                  <td data-name="last valid signature">
+                    {hook.last_at ? <Time at={hook.last_at} short /> : <span class="dim">never</span>}
+                  </td>
                 </tr>
               );
             })}

@@ -3,7 +3,16 @@ import * as f from "../base/format.ts";
 import { Link } from "../base/router.tsx";
 import { Count, Time, Wide } from "../ui/values.tsx";
 
-export interface Session { pid: number; key: string | null; client: string; application: string | null; tls: boolean; started_at: string; state: string; cursors: number }
+export interface Session {
+  pid: number;
+  key: string | null;
+  client: string;
+  application: string | null;
+  tls: boolean;
+  started_at: string;
+  state: string;
+  cursors: number;
+}
 
 export function PostgresSessions({ all }: { all: Session[] }) {
   if (all.length === 0) return null;
@@ -17,15 +26,33 @@ export function PostgresSessions({ all }: { all: Session[] }) {
       </div>
       <Wide name="PostgreSQL sessions">
         <table class="table cards connectors">
-          <thead><tr><th>Application</th><th>Who</th><th>State</th><th class="right">Cursors</th><th>Since ({f.zoneName()})</th></tr></thead>
+          <thead>
+            <tr>
+              <th>Application</th>
+              <th>Who</th>
+              <th>State</th>
+              <th class="right">Cursors</th>
+              <th>Since ({f.zoneName()})</th>
+            </tr>
+          </thead>
           <tbody>
             {all.map((s) => (
               <tr key={s.pid}>
                 <td class="connectors-text whole">{s.application ?? <span class="dim">not named</span>}</td>
-                <td>{s.key} <span class="dim">{s.client}{s.tls && ", TLS"}</span></td>
+                <td>
+                  {s.key}{" "}
+                  <span class="dim">
+                    {s.client}
+                    {s.tls && ", TLS"}
+                  </span>
+                </td>
                 <td>{s.state}</td>
-                <td class="right" data-name="cursors"><Count of={s.cursors} /></td>
-                <td data-name="since"><Time at={s.started_at} short /></td>
+                <td class="right" data-name="cursors">
+                  <Count of={s.cursors} />
+                </td>
+                <td data-name="since">
+                  <Time at={s.started_at} short />
+                </td>
               </tr>
             ))}
           </tbody>
@@ -46,7 +73,8 @@ export function IcebergCatalog({ sinks }: { sinks: { name: string; connection: s
         <Link to="/manual/iceberg#the-iceberg-catalog">How to connect</Link>
       </div>
       <p class="pad connectors-text">
-        Trino, Spark, DuckDB and pyiceberg find {tables.map((s) => `${s.connection}.${s.name}`).join(", ")} at <code>{location.origin}/iceberg</code>.
+        Trino, Spark, DuckDB and pyiceberg find {tables.map((s) => `${s.connection}.${s.name}`).join(", ")} at{" "}
+        <code>{location.origin}/iceberg</code>.
       </p>
     </section>
   );

@@ -19,7 +19,15 @@ export interface SourceTable {
 export const sourceTablesStatement = `SELECT source, target, relation, state, error, warning, copied_rows, estimated_rows, refused FROM sys.source_tables
 ORDER BY state <> 'stopped', state <> 'skipped', warning IS NULL AND refused = 0, state <> 'copying', state = 'copying' AND copied_rows = 0, target`;
 
-const tones: Record<string, Tone> = { running: "ok", copying: "off", paused: "off", retired: "off", held: "warn", skipped: "warn", retrying: "warn" };
+const tones: Record<string, Tone> = {
+  running: "ok",
+  copying: "off",
+  paused: "off",
+  retired: "off",
+  held: "warn",
+  skipped: "warn",
+  retrying: "warn",
+};
 const shownAtFirst = 10;
 
 // PostgreSQL only estimates the rows, so a copy that goes on is never shown as complete.
@@ -29,7 +37,9 @@ function Progress({ of: t }: { of: SourceTable }) {
   const percent = Math.min(99, Math.floor((100 * t.copied_rows) / t.estimated_rows));
   return (
     <>
-      <span class="progress" role="progressbar" aria-label={`Copy of ${t.target}`} aria-valuenow={percent}><i style={{ width: `${percent}%` }} /></span>
+      <span class="progress" role="progressbar" aria-label={`Copy of ${t.target}`} aria-valuenow={percent}>
+        <i style={{ width: `${percent}%` }} />
+      </span>
       <Count of={t.copied_rows} /> of about {f.withUnit(t.estimated_rows, "rows")}
     </>
   );
@@ -46,7 +56,9 @@ export function SourceTables({ source, tables }: { source: { name: string; state
     <section class="panel">
       <div class="panel-head">
         <h2>{title}</h2>
-        <span class="dim">{[...new Set(states)].map((state) => `${states.filter((other) => other === state).length} ${state}`).join(", ")}</span>
+        <span class="dim">
+          {[...new Set(states)].map((state) => `${states.filter((other) => other === state).length} ${state}`).join(", ")}
+        </span>
         <span class="spring" />
         {tables.length > shownAtFirst && (
           <button type="button" class="button small" aria-expanded={showsAll.value} onClick={() => (showsAll.value = !showsAll.value)}>
@@ -56,19 +68,37 @@ export function SourceTables({ source, tables }: { source: { name: string; state
       </div>
       <Wide name={title}>
         <table class="table cards connectors">
-          <thead><tr><th>Table</th><th>State</th><th>Mirror</th><th class="right">Last copy</th><th class="right">Refused</th></tr></thead>
+          <thead>
+            <tr>
+              <th>Table</th>
+              <th>State</th>
+              <th>Mirror</th>
+              <th class="right">Last copy</th>
+              <th class="right">Refused</th>
+            </tr>
+          </thead>
           <tbody>
             {(showsAll.value ? tables : tables.slice(0, shownAtFirst)).map((t) => (
               <tr key={t.target}>
                 <td>{t.target}</td>
-                <td><Status tone={tones[stateOf(t)] ?? "err"}>{stateOf(t)}</Status></td>
+                <td>
+                  <Status tone={tones[stateOf(t)] ?? "err"}>{stateOf(t)}</Status>
+                </td>
                 <td class="connectors-text whole">
                   {t.state !== "skipped" && t.relation}
                   {t.error && <div class="dim">{t.error}</div>}
-                  {t.warning && <div><Status tone="warn">{t.warning}</Status></div>}
+                  {t.warning && (
+                    <div>
+                      <Status tone="warn">{t.warning}</Status>
+                    </div>
+                  )}
                 </td>
-                <td class="right" data-name="last copy"><Progress of={t} /></td>
-                <td class="right" data-name="refused"><Count of={t.refused} /></td>
+                <td class="right" data-name="last copy">
+                  <Progress of={t} />
+                </td>
+                <td class="right" data-name="refused">
+                  <Count of={t.refused} />
+                </td>
               </tr>
             ))}
           </tbody>

@@ -6,25 +6,67 @@ import { may } from "../server/me.ts";
 import { Danger } from "../ui/danger.tsx";
 import { Count, Status, type Tone, Wide } from "../ui/values.tsx";
 
-export interface SourceTopic { source: string; topic: string; state: string; partitions: number; copied: number; lag: number; error: string | null; warning: string | null }
-export interface SourceGroup { source: string; name: string; state: string; reason: string | null }
+export interface SourceTopic {
+  source: string;
+  topic: string;
+  state: string;
+  partitions: number;
+  copied: number;
+  lag: number;
+  error: string | null;
+  warning: string | null;
+}
+export interface SourceGroup {
+  source: string;
+  name: string;
+  state: string;
+  reason: string | null;
+}
 
 // Those that need attention come first, so that a short list has them.
 export const sourceTopicsStatement = `SELECT source, topic, state, partitions, copied, lag, error, warning FROM sys.source_topics
 ORDER BY state <> 'stopped', state <> 'skipped', warning IS NULL, state <> 'copying', state = 'promoted', topic`;
-export const sourceGroupsStatement = "SELECT source, name, state, reason FROM sys.source_groups ORDER BY state <> 'waiting', state = 'moved', name";
+export const sourceGroupsStatement =
+  "SELECT source, name, state, reason FROM sys.source_groups ORDER BY state <> 'waiting', state = 'moved', name";
 
-const tones: Record<string, Tone> = { running: "ok", promoted: "ok", moved: "ok", stopped: "err", skipped: "warn", waiting: "warn", retrying: "warn", held: "warn" };
-const meanings: Record<string, string> = { active: "It has members in Kafka.", ready: "It can start here.", moved: "It has committed here." };
+const tones: Record<string, Tone> = {
+  running: "ok",
+  promoted: "ok",
+  moved: "ok",
+  stopped: "err",
+  skipped: "warn",
+  waiting: "warn",
+  retrying: "warn",
+  held: "warn",
+};
+const meanings: Record<string, string> = {
+  active: "It has members in Kafka.",
+  ready: "It can start here.",
+  moved: "It has committed here.",
+};
 const shownAtFirst = 10;
 const isRead = (t: { state: string }) => t.state === "copying" || t.state === "running";
 
 function Progress({ of: t }: { of: SourceTopic }) {
   const percent = Math.floor((100 * t.copied) / Math.max(1, t.copied + t.lag));
-  return <span class="progress" role="progressbar" aria-label={`Copy of ${t.topic}`} aria-valuenow={percent}><i style={{ width: `${percent}%` }} /></span>;
+  return (
+    <span class="progress" role="progressbar" aria-label={`Copy of ${t.topic}`} aria-valuenow={percent}>
+      <i style={{ width: `${percent}%` }} />
+    </span>
+  );
 }
 
-export function SourceTopics({ source, topics, groups, reload }: { source: { name: string; state: string }; topics: SourceTopic[]; groups: SourceGroup[]; reload: () => void }) {
+export function SourceTopics({
+  source,
+  topics,
+  groups,
+  reload,
+}: {
+  source: { name: string; state: string };
+  topics: SourceTopic[];
+  groups: SourceGroup[];
+  reload: () => void;
+}) {
   const showsAll = useSignal(false);
   const promoted = useSignal(""); // ALL, or a topic in quotes
   if (topics.length === 0) return null;
@@ -43,30 +85,67 @@ export function SourceTopics({ source, topics, groups, reload }: { source: { nam
     <section class="panel">
       <div class="panel-head">
         <h2>Topics of {source.name}</h2>
-        <span class="dim">{[...new Set(states)].map((state) => `${states.filter((other) => other === state).length} ${state}`).join(", ")}</span>
+        <span class="dim">
+          {[...new Set(states)].map((state) => `${states.filter((other) => other === state).length} ${state}`).join(", ")}
+        </span>
         <span class="spring" />
         {Math.max(topics.length, groups.length) > shownAtFirst && (
           <button type="button" class="button small" aria-expanded={showsAll.value} onClick={() => (showsAll.value = !showsAll.value)}>
             {showsAll.value ? `Show the first ${shownAtFirst}` : "Show all"}
           </button>
         )}
-        {mayPromote && topics.some(isRead) && <button type="button" class="button small" onClick={() => (promoted.value = "ALL")}>Promote all</button>}
+        {mayPromote && topics.some(isRead) && (
+          <button type="button" class="button small" onClick={() => (promoted.value = "ALL")}>
+            Promote all
+          </button>
+        )}
       </div>
       <Wide name={`Topics of ${source.name}`}>
         <table class="table cards connectors">
-          <thead><tr><th>Topic</th><th>State</th><th class="right">Partitions</th><th class="right">Copied</th><th class="right">Lag</th><th>Next step</th></tr></thead>
+          <thead>
+            <tr>
+              <th>Topic</th>
+              <th>State</th>
+              <th class="right">Partitions</th>
+              <th class="right">Copied</th>
+              <th class="right">Lag</th>
+              <th>Next step</th>
+            </tr>
+          </thead>
           <tbody>
             {topics.slice(0, shown).map((t) => (
               <tr key={t.topic}>
                 <td>{t.topic}</td>
-                <td><Status tone={tones[stateOf(t)] ?? "off"}>{stateOf(t)}</Status></td>
-                <td class="right" data-name="partitions">{t.partitions}</td>
-                <td class="right" data-name="copied">{t.state === "copying" && <Progress of={t} />}<Count of={t.copied} /></td>
-                <td class="right" data-name="lag"><Count of={t.lag} /></td>
+                <td>
+                  <Status tone={tones[stateOf(t)] ?? "off"}>{stateOf(t)}</Status>
+                </td>
+                <td class="right" data-name="partitions">
+                  {t.partitions}
+                </td>
+                <td class="right" data-name="copied">
+                  {t.state === "copying" && <Progress of={t} />}
+                  <Count of={t.copied} />
+                </td>
+                <td class="right" data-name="lag">
+                  <Count of={t.lag} />
+                </td>
                 <td class="connectors-text whole">
-                  {mayPromote && isRead(t) && <button type="button" class="button small" aria-label={`Promote ${t.topic}`} onClick={() => (promoted.value = quote(t.topic))}>Promote</button>}
+                  {mayPromote && isRead(t) && (
+                    <button
+                      type="button"
+                      class="button small"
+                      aria-label={`Promote ${t.topic}`}
+                      onClick={() => (promoted.value = quote(t.topic))}
+                    >
+                      Promote
+                    </button>
+                  )}
                   {t.error && <div class="dim">{t.error}</div>}
-                  {t.warning && <div><Status tone="warn">{t.warning}</Status></div>}
+                  {t.warning && (
+                    <div>
+                      <Status tone="warn">{t.warning}</Status>
+                    </div>
+                  )}
                 </td>
               </tr>
             ))}
@@ -76,12 +155,20 @@ export function SourceTopics({ source, topics, groups, reload }: { source: { nam
       {groups.length > 0 && (
         <Wide name={`Groups of ${source.name}`}>
           <table class="table cards connectors">
-            <thead><tr><th>Consumer group</th><th>State</th><th>Details</th></tr></thead>
+            <thead>
+              <tr>
+                <th>Consumer group</th>
+                <th>State</th>
+                <th>Details</th>
+              </tr>
+            </thead>
             <tbody>
               {groups.slice(0, shown).map((g) => (
                 <tr key={g.name}>
                   <td>{g.name}</td>
-                  <td><Status tone={tones[g.state] ?? "off"}>{g.state}</Status></td>
+                  <td>
+                    <Status tone={tones[g.state] ?? "off"}>{g.state}</Status>
+                  </td>
                   <td class="connectors-text whole dim">{g.reason ?? meanings[g.state]}</td>
                 </tr>
               ))}

@@ -10,7 +10,18 @@ import { Icon } from "../ui/icons.tsx";
 import { Shown } from "../ui/states.tsx";
 import { withFittingBuckets } from "./buckets.ts";
 import { filterableIn, lackedBy, withVariables } from "./filters.ts";
-import { change, create, type Dashboard, dashboardApi, dashboardPath, listDashboards, type Tile, usualRange, withSql, zoneOf } from "./model.ts";
+import {
+  change,
+  create,
+  type Dashboard,
+  dashboardApi,
+  dashboardPath,
+  listDashboards,
+  type Tile,
+  usualRange,
+  withSql,
+  zoneOf,
+} from "./model.ts";
 
 // The dashboard that was open last in this tab: new tiles go there by default.
 export const recent = { name: "" };
@@ -21,7 +32,9 @@ export function AddToDashboard({ tile, label, zone, isMain }: { tile: () => Tile
   if (!may("save")) return null;
   return (
     <>
-      <button type="button" class={`button small ${isMain ? "primary" : ""}`} aria-label={label} onClick={() => (adding.value = tile())}><Icon name="dashboard" /> Add to dashboard</button>
+      <button type="button" class={`button small ${isMain ? "primary" : ""}`} aria-label={label} onClick={() => (adding.value = tile())}>
+        <Icon name="dashboard" /> Add to dashboard
+      </button>
       {adding.value && <AddDialog tile={adding.value} zone={zone} close={() => (adding.value = undefined)} />}
     </>
   );
@@ -49,7 +62,11 @@ export function AddDialog({ tile, zone, close }: { tile: Tile; zone: string | un
     const { fields, variables } = filters ?? (await loadFilters(target));
     const sql = withVariables(follows?.sql ?? tile.sql, fields, !filters || field("variables") ? variables : []);
     // A shared link and an embedded dashboard use the stored bucket, so it must fit the default range.
-    const added = (range = usualRange) => ({ ...withSql(tile, follows ? withFittingBuckets(sql, durationMs(range)!) : sql), title: field("title"), display: { ...tile.display, unit: field("unit") || undefined } });
+    const added = (range = usualRange) => ({
+      ...withSql(tile, follows ? withFittingBuckets(sql, durationMs(range)!) : sql),
+      title: field("title"),
+      display: { ...tile.display, unit: field("unit") || undefined },
+    });
     if (target) await change(target, (now) => ({ ...now, tiles: [...now.tiles, added(now.range)] }));
     go(dashboardPath(target || (await create(field("dashboard"), [added(follows?.span)], all, follows?.span, zone))));
   };
@@ -64,7 +81,11 @@ export function AddDialog({ tile, zone, close }: { tile: Tile; zone: string | un
             <label>
               Dashboard
               <select value={target} onChange={(e) => (chosen.value = e.currentTarget.value)}>
-                {all.map((d) => <option key={d.name} value={d.name}>{d.title}</option>)}
+                {all.map((d) => (
+                  <option key={d.name} value={d.name}>
+                    {d.title}
+                  </option>
+                ))}
                 <option value="">New dashboard</option>
               </select>
             </label>
@@ -73,7 +94,11 @@ export function AddDialog({ tile, zone, close }: { tile: Tile; zone: string | un
         )}
       </Shown>
       {lacked.length > 0 && <Check label={`Filter it by the dashboard's ${lacked.join(", ")}`} name="variables" isOn />}
-      {(zoneThere ?? "UTC") !== (zone ?? "UTC") && <p class="status warn">This result has the days of {zone ?? "UTC"}, and the dashboard has those of {zoneThere ?? "UTC"}.</p>}
+      {(zoneThere ?? "UTC") !== (zone ?? "UTC") && (
+        <p class="status warn">
+          This result has the days of {zone ?? "UTC"}, and the dashboard has those of {zoneThere ?? "UTC"}.
+        </p>
+      )}
     </FormDialog>
   );
 }

@@ -9,4 +9,7 @@ export const bucketFor = (spanMs: number, least = "1s", most = 90) =>
 export const autoMark = (least?: string) => `/* auto${least ? `, at least ${least}` : ""} */`;
 
 export const withFittingBuckets = (sql: string, spanMs: number) =>
-  sql.replace(/'\d+[a-z]+' \/\* auto(?:, at least (\w+))? \*\//g, (_, least?: string) => `'${bucketFor(spanMs, least)}' ${autoMark(least)}`);
+  sql.replace(
+    /'\d+[a-z]+' \/\* auto(?:, at least (\w+))? \*\//g,
+    (_, least?: string) => `'${bucketFor(spanMs, least)}' ${autoMark(least)}`,
+  );

@@ -23,23 +23,29 @@ export function chosenOf(d: Dashboard, address: URLSearchParams): Chosen {
     range: from !== undefined && to !== undefined ? [from, to] : /^[1-9]\d{0,3}[smhdw]$/.test(asked) ? asked : (d.range ?? usualRange),
     variables: (d.variables ?? []).map((v) => {
       const values = (address.has(`v.${v.name}`) ? address.getAll(`v.${v.name}`) : [v.default ?? ""]).filter(Boolean);
-      return [v.name, v.multiple && values.length > 0 ? values : values[0] ?? ""];
+      return [v.name, v.multiple && values.length > 0 ? values : (values[0] ?? "")];
     }),
   };
 }
 
-export const boundsOf = (range: Chosen["range"]): [number, number] => (typeof range === "string" ? [serverNow() - (f.durationMs(range) ?? 0), serverNow()] : range);
+export const boundsOf = (range: Chosen["range"]): [number, number] =>
+  typeof range === "string" ? [serverNow() - (f.durationMs(range) ?? 0), serverNow()] : range;
 
-export const spanMsOf = ({ range }: Chosen) => (typeof range === "string" ? f.durationMs(range) ?? 0 : range[1] - range[0]);
+export const spanMsOf = ({ range }: Chosen) => (typeof range === "string" ? (f.durationMs(range) ?? 0) : range[1] - range[0]);
 
 export function valuesOf({ range, variables }: Chosen): Values {
   // The page knows the server's clock only to a second or two, and a live tile must not miss the newest event.
   const [from, to] = boundsOf(range).map((ms, i) => new Date(ms + (i === 1 && typeof range === "string" ? 2000 : 0)).toISOString());
-  return new Map<string, string | string[] | null>([["from", from!], ["to", to!], ...variables.map(([name, value]) => [name, value || null] as const)]);
+  return new Map<string, string | string[] | null>([
+    ["from", from!],
+    ["to", to!],
+    ...variables.map(([name, value]) => [name, value || null] as const),
+  ]);
 }
 
 // Changes when the tile has to start anew.
-export const keyOf = (sql: string, { range, variables }: Chosen) => JSON.stringify([usesRange(sql) && range, variables.filter(([name]) => namesIn(sql).includes(name))]);
+export const keyOf = (sql: string, { range, variables }: Chosen) =>
+  JSON.stringify([usesRange(sql) && range, variables.filter(([name]) => namesIn(sql).includes(name))]);
 
 // What the viewer has chosen and this statement does not read.
 export const ignoredBy = (sql: string, of: Dashboard, { variables }: Chosen) => [
@@ -55,8 +61,16 @@ const hasRange = (d: Dashboard) => d.tiles.some((tile) => usesRange(tile.sql));
 
 // For a wall, where nobody chooses.
 export function ChosenText({ of, chosen: { range, variables } }: { of: Dashboard; chosen: Chosen }) {
-  const span = typeof range === "string" ? rangeLabel(range) : `${range.map((ms) => minuteOf(ms).replace("T", " ")).join(" to ")} ${f.zoneName()}`;
-  return <span class="dim">{[...(hasRange(of) ? [span] : []), ...variables.filter(([, value]) => value).map(([name, value]) => `${name}: ${[value].flat().join(", ")}`)].join(" · ")}</span>;
+  const span =
+    typeof range === "string" ? rangeLabel(range) : `${range.map((ms) => minuteOf(ms).replace("T", " ")).join(" to ")} ${f.zoneName()}`;
+  return (
+    <span class="dim">
+      {[
+        ...(hasRange(of) ? [span] : []),
+        ...variables.filter(([, value]) => value).map(([name, value]) => `${name}: ${[value].flat().join(", ")}`),
+      ].join(" · ")}
+    </span>
+  );
 }
 
 // `list` runs the query of a variable's choices, and gives the text of its response.
@@ -66,7 +80,14 @@ export function Choices({ of, chosen, list }: { of: Dashboard; chosen: Chosen; l
   return (
     <div class="row board-choices" role="group" aria-label="Time range and variables">
       {hasRange(of) && <Range range={chosen.range} usual={of.range ?? usualRange} />}
-      {of.variables?.map((v, i) => <VariableChoice key={`${JSON.stringify(v)} ${zoneOf(of)} ${keyOf(v.sql ?? "", chosen)}`} of={v} list={list} value={chosen.variables[i]![1]} />)}
+      {of.variables?.map((v, i) => (
+        <VariableChoice
+          key={`${JSON.stringify(v)} ${zoneOf(of)} ${keyOf(v.sql ?? "", chosen)}`}
+          of={v}
+          list={list}
+          value={chosen.variables[i]![1]}
+        />
+      ))}
     </div>
   );
 }
@@ -79,21 +100,45 @@ function Range({ range, usual }: { range: Chosen["range"]; usual: string }) {
     setQuery({ range: next === usual ? undefined : next, from_ms: from, to_ms: to }, { replace: false });
   };
   const bound = (label: string, name: string, ms: number) => (
-    <label class="row tight"><span class="dim">{label}</span>
-      <input type="datetime-local" step={isZoomed ? 1 : 60} value={isZoomed ? `${f.day(ms)}T${f.clock(ms, { withMs: false })}` : minuteOf(ms)} onChange={(e) => {
-        const clock = Date.parse(`${e.currentTarget.value}Z`);
-        if (Number.isFinite(clock)) setQuery({ [name]: String(clock - f.minutesAhead(clock - f.minutesAhead(clock) * 60_000) * 60_000) });
-      }} />
+    <label class="row tight">
+      <span class="dim">{label}</span>
+      <input
+        type="datetime-local"
+        step={isZoomed ? 1 : 60}
+        value={isZoomed ? `${f.day(ms)}T${f.clock(ms, { withMs: false })}` : minuteOf(ms)}
+        onChange={(e) => {
+          const clock = Date.parse(`${e.currentTarget.value}Z`);
+          if (Number.isFinite(clock)) setQuery({ [name]: String(clock - f.minutesAhead(clock - f.minutesAhead(clock) * 60_000) * 60_000) });
+        }}
+      />
     </label>
   );
   return (
     <>
       <select aria-label="Time range" value={isFixed ? "" : range} onChange={(e) => choose(e.currentTarget.value)}>
-        {[...new Set([...ranges, usual, ...(isFixed ? [] : [range])])].map((r) => <option key={r} value={r}>{rangeLabel(r)}</option>)}
+        {[...new Set([...ranges, usual, ...(isFixed ? [] : [range])])].map((r) => (
+          <option key={r} value={r}>
+            {rangeLabel(r)}
+          </option>
+        ))}
         <option value="">Between two times</option>
       </select>
-      {isFixed && <>{bound("From", "from_ms", range[0])}{bound("To", "to_ms", range[1])}<span class="dim">{f.zoneName(range[1])}</span></>}
-      {isFixed && <button type="button" class="button quiet small" onClick={() => setQuery({ from_ms: undefined, to_ms: undefined }, { replace: false })}><Icon name="cross" size={12} /> Reset range</button>}
+      {isFixed && (
+        <>
+          {bound("From", "from_ms", range[0])}
+          {bound("To", "to_ms", range[1])}
+          <span class="dim">{f.zoneName(range[1])}</span>
+        </>
+      )}
+      {isFixed && (
+        <button
+          type="button"
+          class="button quiet small"
+          onClick={() => setQuery({ from_ms: undefined, to_ms: undefined }, { replace: false })}
+        >
+          <Icon name="cross" size={12} /> Reset range
+        </button>
+      )}
     </>
   );
 }
@@ -103,15 +148,32 @@ function VariableChoice({ of, value, list }: { of: Variable; value: string | str
   const listed = useResource((signal) => (sql ? list(of, signal).then(tokensIn) : undefined), 60_000);
   const found = listed.data.value?.rows.filter(([first]) => first !== "null").map(([first]) => plain(first!)) ?? [];
   // An empty value has to stand in the address too, if the default is another.
-  const set = (first = "", ...more: string[]) => setQuery({ [`v.${name}`]: first === usual && more.length === 0 ? undefined : [first, ...more] }, { replace: false });
-  if (of.multiple || typeof value !== "string") return <SeveralValues name={name} chosen={[value].flat().filter(Boolean)} offered={found.filter(Boolean)} failure={listed.error.value?.detail} set={(next) => set(...next)} />;
+  const set = (first = "", ...more: string[]) =>
+    setQuery({ [`v.${name}`]: first === usual && more.length === 0 ? undefined : [first, ...more] }, { replace: false });
+  if (of.multiple || typeof value !== "string")
+    return (
+      <SeveralValues
+        name={name}
+        chosen={[value].flat().filter(Boolean)}
+        offered={found.filter(Boolean)}
+        failure={listed.error.value?.detail}
+        set={(next) => set(...next)}
+      />
+    );
   return (
-    <label class="row tight"><span class="dim">{name}</span>
+    <label class="row tight">
+      <span class="dim">{name}</span>
       {sql && !listed.error.value && found.length <= choicesMost ? (
         <select aria-label={name} value={value} onChange={(e) => set(e.currentTarget.value)}>
-          {[...new Set(["", value, ...found])].map((one) => <option key={one} value={one}>{one || "All"}</option>)}
+          {[...new Set(["", value, ...found])].map((one) => (
+            <option key={one} value={one}>
+              {one || "All"}
+            </option>
+          ))}
         </select>
-      ) : <input type="text" key={value} size={14} placeholder="All" defaultValue={value} onChange={(e) => set(e.currentTarget.value)} />}
+      ) : (
+        <input type="text" key={value} size={14} placeholder="All" defaultValue={value} onChange={(e) => set(e.currentTarget.value)} />
+      )}
       {listed.error.value && <span class="status err">No choices: {listed.error.value.detail}</span>}
     </label>
   );

@@ -28,16 +28,37 @@ export function TileDialog({ of, at, apply, close }: Editing & { at: number }) {
   const tile = useRef(of.tiles[at]!).current; // it may be removed before the dialog has closed
   const save = async (field: (name: string) => string) => {
     const limit = field("warn_above");
-    const display: Display = { ...tile.display, chart: (field("chart") || undefined) as Display["chart"], unit: field("unit") || undefined, refresh: field("refresh"), warn_above: limit ? Number(limit) : undefined };
-    apply(withTiles(of, at, { title: field("title"), sql: field("sql"), width: Number(field("width")), height: Number(field("height")), display, form: validForm(field("sql"), tile.form) }));
+    const display: Display = {
+      ...tile.display,
+      chart: (field("chart") || undefined) as Display["chart"],
+      unit: field("unit") || undefined,
+      refresh: field("refresh"),
+      warn_above: limit ? Number(limit) : undefined,
+    };
+    apply(
+      withTiles(of, at, {
+        title: field("title"),
+        sql: field("sql"),
+        width: Number(field("width")),
+        height: Number(field("height")),
+        display,
+        form: validForm(field("sql"), tile.form),
+      }),
+    );
   };
   const move = (by: number) => async () => apply(withTileMoved(of, at, at + by));
   return (
-    <FormDialog title="Edit the tile" verb="Apply" submit={save} close={close} more={[
-      ["Move back", move(-1)],
-      ["Move forward", move(1)],
-      ["Remove", async () => apply(withTiles(of, at))],
-    ]}>
+    <FormDialog
+      title="Edit the tile"
+      verb="Apply"
+      submit={save}
+      close={close}
+      more={[
+        ["Move back", move(-1)],
+        ["Move forward", move(1)],
+        ["Remove", async () => apply(withTiles(of, at))],
+      ]}
+    >
       <Field label="Title" name="title" value={tile.title} required maxLength={200} />
       <div class="fields">
         <Select label="Chart" name="chart" value={tile.display?.chart} of={[["", "Automatic"], ...charts]} />
@@ -47,22 +68,50 @@ export function TileDialog({ of, at, apply, close }: Editing & { at: number }) {
         <Select label="Height" name="height" value={tile.height ?? 1} of={upTo(4)} />
         <Field label="Number: warn above" name="warn_above" value={tile.display?.warn_above} pattern="-?[0-9]+([.][0-9]+)?" />
       </div>
-      <label>SQL<textarea name="sql" rows={5} required spellcheck={false} defaultValue={tile.sql} /></label>
-      <p class="dim">For the time range, write <code>ts BETWEEN :from AND :to</code>.{of.variables?.slice(0, 1).map((v) => <> For a variable, write <code>{conditionFor(v, v.name)}</code>.</>)}{validForm(tile.sql, tile.form) && " If you change the SQL, the tile no longer opens in the chart builder."}</p>
+      <label>
+        SQL
+        <textarea name="sql" rows={5} required spellcheck={false} defaultValue={tile.sql} />
+      </label>
+      <p class="dim">
+        For the time range, write <code>ts BETWEEN :from AND :to</code>.
+        {of.variables?.slice(0, 1).map((v) => (
+          <>
+            {" "}
+            For a variable, write <code>{conditionFor(v, v.name)}</code>.
+          </>
+        ))}
+        {validForm(tile.sql, tile.form) && " If you change the SQL, the tile no longer opens in the chart builder."}
+      </p>
     </FormDialog>
   );
 }
 
 export function FilterDialog({ of, apply, close }: Editing) {
   const found = useResource(() => Promise.all(of.tiles.map((tile) => filterableIn(tile.sql))));
-  const fields = found.data.value ?? [], variables = of.variables ?? [];
+  const fields = found.data.value ?? [],
+    variables = of.variables ?? [];
   const tilesOf = (name: string) => of.tiles.filter((tile, i) => lackedBy(tile.sql, fields[i]!, [{ name }]).length > 0).length;
-  const names = [...new Set(fields.flatMap((some) => [...some.keys()]))].filter((name) => tilesOf(name) > 0 && (variables.length < variablesMost || variables.some((v) => v.name === name)));
+  const names = [...new Set(fields.flatMap((some) => [...some.keys()]))].filter(
+    (name) => tilesOf(name) > 0 && (variables.length < variablesMost || variables.some((v) => v.name === name)),
+  );
   return (
-    <FormDialog title="Add a filter" verb="Apply" isReady={names.length > 0} submit={async (field) => apply(withFilter(of, fields, field("field"), field("multiple") !== ""))} close={close}>
+    <FormDialog
+      title="Add a filter"
+      verb="Apply"
+      isReady={names.length > 0}
+      submit={async (field) => apply(withFilter(of, fields, field("field"), field("multiple") !== ""))}
+      close={close}
+    >
       <Shown of={found} what="The list of fields" rows={1}>
-        {() => names.length === 0 ? <p>There is no further field to filter by. You can define a variable under <b>Settings</b>, and use it in a tile's SQL.</p>
-          : <Select label="Field" name="field" of={names.map((name) => [name, `${name} (${tilesOf(name)} of ${of.tiles.length} tiles)`])} />}
+        {() =>
+          names.length === 0 ? (
+            <p>
+              There is no further field to filter by. You can define a variable under <b>Settings</b>, and use it in a tile's SQL.
+            </p>
+          ) : (
+            <Select label="Field" name="field" of={names.map((name) => [name, `${name} (${tilesOf(name)} of ${of.tiles.length} tiles)`])} />
+          )
+        }
       </Shown>
       {hasFormat(7) && <Check label="Allow several values" name="multiple" isOn />}
       <p class="dim">Viewers choose above the tiles. The filter applies to every tile whose stream or view has this field.</p>
@@ -74,8 +123,21 @@ export function SettingsDialog({ of, apply, close }: Editing) {
   const field = useFields();
   const slots = Array.from({ length: variablesMost }, (_, i) => i);
   const named = slots.filter((i) => field(`name ${i}`));
-  const variables = named.map((i) => ({ name: field(`name ${i}`), default: field(`default ${i}`) || undefined, sql: field(`sql ${i}`) || undefined, multiple: of.variables?.[i]?.multiple }));
-  const save = async () => apply({ ...of, title: field("title"), columns: Number(field("columns")) || undefined, range: field("range"), time_zone: field("zone") || undefined, variables });
+  const variables = named.map((i) => ({
+    name: field(`name ${i}`),
+    default: field(`default ${i}`) || undefined,
+    sql: field(`sql ${i}`) || undefined,
+    multiple: of.variables?.[i]?.multiple,
+  }));
+  const save = async () =>
+    apply({
+      ...of,
+      title: field("title"),
+      columns: Number(field("columns")) || undefined,
+      range: field("range"),
+      time_zone: field("zone") || undefined,
+      variables,
+    });
   const range = of.range ?? usualRange;
   return (
     <FormDialog title="Dashboard settings" verb="Apply" fields={field} submit={save} close={close}>
@@ -83,19 +145,54 @@ export function SettingsDialog({ of, apply, close }: Editing) {
       <div class="fields">
         <Select label="Columns" name="columns" value={of.columns} of={[["", "Automatic"], ...upTo(6)]} />
         <Select label="Time range" name="range" value={range} of={[...new Set([...ranges, range])].map((r) => [r, rangeLabel(r)])} />
-        <Select label="Time zone of its days" name="zone" value={of.time_zone} of={[["", "UTC"], ["viewer", "The viewer's"], ...places()]} />
+        <Select
+          label="Time zone of its days"
+          name="zone"
+          value={of.time_zone}
+          of={[["", "UTC"], ["viewer", "The viewer's"], ...places()]}
+        />
       </div>
       <div class="form-rows" role="group" aria-label="Variables">
-        <div aria-hidden="true"><span>Variable</span><span>Default</span><span>Query for its choices</span></div>
+        <div aria-hidden="true">
+          <span>Variable</span>
+          <span>Default</span>
+          <span>Query for its choices</span>
+        </div>
         {slots.slice(0, Math.max(of.variables?.length ?? 0, (named.at(-1) ?? -1) + 1) + 1).map((i) => (
           <div key={i}>
-            <Field isBare label={`Name of variable ${i + 1}`} name={`name ${i}`} value={of.variables?.[i]?.name} pattern="[a-z0-9_]+" title="Small letters, digits and _" placeholder="country" />
-            <Field isBare label={`Default of variable ${i + 1}`} name={`default ${i}`} value={of.variables?.[i]?.default} placeholder="All" />
-            <label><span class="offscreen">Query of variable {i + 1}</span><textarea name={`sql ${i}`} rows={2} spellcheck={false} defaultValue={of.variables?.[i]?.sql} placeholder="SELECT DISTINCT … (optional)" /></label>
+            <Field
+              isBare
+              label={`Name of variable ${i + 1}`}
+              name={`name ${i}`}
+              value={of.variables?.[i]?.name}
+              pattern="[a-z0-9_]+"
+              title="Small letters, digits and _"
+              placeholder="country"
+            />
+            <Field
+              isBare
+              label={`Default of variable ${i + 1}`}
+              name={`default ${i}`}
+              value={of.variables?.[i]?.default}
+              placeholder="All"
+            />
+            <label>
+              <span class="offscreen">Query of variable {i + 1}</span>
+              <textarea
+                name={`sql ${i}`}
+                rows={2}
+                spellcheck={false}
+                defaultValue={of.variables?.[i]?.sql}
+                placeholder="SELECT DISTINCT … (optional)"
+              />
+            </label>
           </div>
         ))}
       </div>
-      <p class="dim">Tiles get the range as <code>:from</code> and <code>:to</code>, and a variable as <code>:name</code>. Clear a name to remove its variable.</p>
+      <p class="dim">
+        Tiles get the range as <code>:from</code> and <code>:to</code>, and a variable as <code>:name</code>. Clear a name to remove its
+        variable.
+      </p>
     </FormDialog>
   );
 }
@@ -114,14 +211,35 @@ export function ShareDialog({ name, of, close }: { name: string; of: Dashboard; 
         <p>Anyone who has the link sees this dashboard without an API key. The link opens nothing else and changes nothing.</p>
         {made.value ? (
           <>
-            <div class="snippet"><pre>{made.value}</pre><Copy text={made.value} /></div>
+            <div class="snippet">
+              <pre>{made.value}</pre>
+              <Copy text={made.value} />
+            </div>
             <p class="dim">Copy it now. The server keeps only its hash and cannot show it again.</p>
           </>
-        ) : of.shared && <p class="dim">This dashboard has a link. A new link replaces it.</p>}
-        {failed.value && <p class="status err" role="alert">{failed.value}</p>}
+        ) : (
+          of.shared && <p class="dim">This dashboard has a link. A new link replaces it.</p>
+        )}
+        {failed.value && (
+          <p class="status err" role="alert">
+            {failed.value}
+          </p>
+        )}
         <div class="row">
-          {made.value ? <button type="button" class="button primary" onClick={close}>Done</button> : <button type="button" class="button primary" onClick={() => ask("POST", show)}>Create a link</button>}
-          {(of.shared || made.value) && <button type="button" class="button" onClick={() => ask("DELETE", close)}>Revoke the link</button>}
+          {made.value ? (
+            <button type="button" class="button primary" onClick={close}>
+              Done
+            </button>
+          ) : (
+            <button type="button" class="button primary" onClick={() => ask("POST", show)}>
+              Create a link
+            </button>
+          )}
+          {(of.shared || made.value) && (
+            <button type="button" class="button" onClick={() => ask("DELETE", close)}>
+              Revoke the link
+            </button>
+          )}
         </div>
       </div>
     </Dialog>

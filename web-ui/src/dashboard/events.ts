@@ -19,15 +19,22 @@ export function leadsToEvents(sql: string, timeColumn?: string): boolean {
 
 // Without a time and a value in `picked`, it shows all events that the statement reads.
 export async function showEvents(sql: string, values: Values, { time, value }: Picked) {
-  const outline = outlineOf(sql)!, ranged = rangedTime(outline);
-  const info = await streamInfo(outline.source.replace(/ \(changes\)$/, "")).catch((e: Error) => void say(`The events cannot be shown: ${e.message}`));
+  const outline = outlineOf(sql)!,
+    ranged = rangedTime(outline);
+  const info = await streamInfo(outline.source.replace(/ \(changes\)$/, "")).catch(
+    (e: Error) => void say(`The events cannot be shown: ${e.message}`),
+  );
   if (!info) return;
   const where = filtersOf(outline, values);
   if (value) {
     const left = expressionOf(outline, value.column);
-    where.push(`${/^[\w"]+$|^[\w"]+ ->> '[^']*'$/.test(left) ? left : `(${left})`} ${value.token === "null" ? "IS NULL" : `= ${value.token.startsWith('"') ? quote(plain(value.token)) : value.token}`}`);
+    where.push(
+      `${/^[\w"]+$|^[\w"]+ ->> '[^']*'$/.test(left) ? left : `(${left})`} ${value.token === "null" ? "IS NULL" : `= ${value.token.startsWith('"') ? quote(plain(value.token)) : value.token}`}`,
+    );
   }
-  const spans: [string, number, number][] = ranged ? [[ranged, Date.parse(String(values.get("from"))), Date.parse(String(values.get("to")))]] : [];
+  const spans: [string, number, number][] = ranged
+    ? [[ranged, Date.parse(String(values.get("from"))), Date.parse(String(values.get("to")))]]
+    : [];
   if (time) spans.push([bucketedTime(outline, time.column)!, time.from, time.to - 1]);
   go(eventsPath(info, where, spans));
 }
@@ -35,11 +42,17 @@ export async function showEvents(sql: string, values: Values, { time, value }: P
 // The stream's screen with these conditions and ranges of time. A search goes back into the search box.
 export function eventsPath(info: StreamInfo, conditions: string[], spans: [time: string, from: number, to: number][]): string {
   const wordsIn = (condition: string) => /^search\('((?:''|[^'])*)'\)$/.exec(bare(condition))?.[1]!.replaceAll("''", "'") ?? "";
-  const search = conditions.find((c) => wordsIn(c) && filterSql(wordsIn(c), []) === bare(c)), where = conditions.filter((c) => c !== search);
+  const search = conditions.find((c) => wordsIn(c) && filterSql(wordsIn(c), []) === bare(c)),
+    where = conditions.filter((c) => c !== search);
   // The stream's own range is one of event time. Any other time becomes a condition.
   const own = spans.filter(([of]) => of === eventTimeSql(info));
-  for (const [of, from, to] of spans) if (of !== eventTimeSql(info)) where.push(`${of} BETWEEN ${timeLiteral(from)} AND ${timeLiteral(to)}`);
-  const address = new URLSearchParams(own.length > 0 ? { from_ms: String(Math.max(...own.map((s) => s[1]))), to_ms: String(Math.min(...own.map((s) => s[2]))) } : { range: "all" });
+  for (const [of, from, to] of spans)
+    if (of !== eventTimeSql(info)) where.push(`${of} BETWEEN ${timeLiteral(from)} AND ${timeLiteral(to)}`);
+  const address = new URLSearchParams(
+    own.length > 0
+      ? { from_ms: String(Math.max(...own.map((s) => s[1]))), to_ms: String(Math.min(...own.map((s) => s[2]))) }
+      : { range: "all" },
+  );
   for (const condition of where) address.append("where", condition);
   if (search) address.set("q", wordsIn(search));
   return `${streamPath(info.name)}?${address}`;

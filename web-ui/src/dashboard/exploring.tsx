@@ -22,22 +22,37 @@ import type { Exploring } from "./tile.tsx";
 const numberIn = (token = "null") => (Number.isFinite(Number(token)) ? Number(token) : null);
 
 // `readsEvents`: its source is not a view or a table. `isStill`: nothing reacts to the pointer. `editPath` opens the tile in the chart builder.
-export function exploringOf(tile: Tile, chosen: Chosen, zone: string | undefined, { readsEvents, isStill, editPath }: { readsEvents: boolean; isStill: boolean; editPath?: string }): Exploring {
-  const periodMs = spanMsOf(chosen), sql = withFittingBuckets(tile.sql, periodMs), hasRange = usesRange(sql);
+export function exploringOf(
+  tile: Tile,
+  chosen: Chosen,
+  zone: string | undefined,
+  { readsEvents, isStill, editPath }: { readsEvents: boolean; isStill: boolean; editPath?: string },
+): Exploring {
+  const periodMs = spanMsOf(chosen),
+    sql = withFittingBuckets(tile.sql, periodMs),
+    hasRange = usesRange(sql);
   const rowsIn = async (statement: string | undefined, range: Chosen["range"], signal: AbortSignal) => {
     if (!statement) return [];
     const { query, params } = bound(statement, valuesOf({ ...chosen, range }));
     return (await tokens(query, { params, zone, signal })).rows;
   };
-  const history: Exploring["history"] = (column, signal) => untracked(async () => {
-    const [from, to] = boundsOf(chosen.range), bucket = bucketFor(periodMs, "1s", 40), stepMs = durationMs(bucket)!;
-    const [before, trend] = await Promise.all([rowsIn(sql, [from - periodMs, from - 1], signal), rowsIn(trendSql(sql, bucket), chosen.range, signal)]);
-    const points = trend.map((row) => ({ at: millis(plain(row[0]!))!, label: "", value: numberIn(row[column + 1]) }));
-    // The first and the last bucket are incomplete, and a count would seem to drop there.
-    const times = withMissingTimes(timesOf(points), stepMs, [from, Math.min(to, serverNow())]).filter((at) => at >= from && at + stepMs <= to);
-    const [line] = linesOf(points, times, () => isCountOrSum(outlineOf(sql)?.items[column]?.sql ?? "")).lines;
-    return { periodMs, before: numberIn(before[0]?.[column]), trend: line?.values ?? [] };
-  });
+  const history: Exploring["history"] = (column, signal) =>
+    untracked(async () => {
+      const [from, to] = boundsOf(chosen.range),
+        bucket = bucketFor(periodMs, "1s", 40),
+        stepMs = durationMs(bucket)!;
+      const [before, trend] = await Promise.all([
+        rowsIn(sql, [from - periodMs, from - 1], signal),
+        rowsIn(trendSql(sql, bucket), chosen.range, signal),
+      ]);
+      const points = trend.map((row) => ({ at: millis(plain(row[0]!))!, label: "", value: numberIn(row[column + 1]) }));
+      // The first and the last bucket are incomplete, and a count would seem to drop there.
+      const times = withMissingTimes(timesOf(points), stepMs, [from, Math.min(to, serverNow())]).filter(
+        (at) => at >= from && at + stepMs <= to,
+      );
+      const [line] = linesOf(points, times, () => isCountOrSum(outlineOf(sql)?.items[column]?.sql ?? "")).lines;
+      return { periodMs, before: numberIn(before[0]?.[column]), trend: line?.values ?? [] };
+    });
   if (isStill) return { history: hasRange ? history : undefined };
   const show = (picked: Picked) => showEvents(sql, valuesOf(chosen), picked);
   const pick: Exploring["pick"] = (timeColumn) => (readsEvents && leadsToEvents(sql, timeColumn) ? show : undefined);
@@ -45,10 +60,27 @@ export function exploringOf(tile: Tile, chosen: Chosen, zone: string | undefined
     <Dropdown label={`Actions of ${tile.title}`} icon="dots" class="board-menu">
       {() => (
         <>
-          {editPath && <Link class="menu-item" to={editPath}><Icon name="metrics" /> Edit</Link>}
-          {pick(undefined) && <button type="button" class="menu-item" onClick={() => show({})}><Icon name="streams" /> Show events</button>}
-          {answer && <button type="button" class="menu-item" onClick={() => download(answer, "csv", tile.title)}><Icon name="save" /> Download {answer.truncated ? `the first ${full(answer.rows.length, "rows")}` : "CSV"}</button>}
-          <Link class="menu-item" to={displayPath(withLiterals(sql, valuesOf(chosen)), tile.display ?? {}) + (zone ? `&zone=${encodeURIComponent(zone)}` : "")}><Icon name="sql" /> Open in SQL</Link>
+          {editPath && (
+            <Link class="menu-item" to={editPath}>
+              <Icon name="metrics" /> Edit
+            </Link>
+          )}
+          {pick(undefined) && (
+            <button type="button" class="menu-item" onClick={() => show({})}>
+              <Icon name="streams" /> Show events
+            </button>
+          )}
+          {answer && (
+            <button type="button" class="menu-item" onClick={() => download(answer, "csv", tile.title)}>
+              <Icon name="save" /> Download {answer.truncated ? `the first ${full(answer.rows.length, "rows")}` : "CSV"}
+            </button>
+          )}
+          <Link
+            class="menu-item"
+            to={displayPath(withLiterals(sql, valuesOf(chosen)), tile.display ?? {}) + (zone ? `&zone=${encodeURIComponent(zone)}` : "")}
+          >
+            <Icon name="sql" /> Open in SQL
+          </Link>
         </>
       )}
     </Dropdown>

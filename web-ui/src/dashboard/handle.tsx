@@ -37,10 +37,26 @@ export function Handle({ title, at, count, move }: { title: string; at: number; 
     move(to);
   };
   return (
-    <button type="button" ref={button} class="button quiet small board-handle" aria-label={`Move ${title}`} title="Drag, or press the arrow keys" onKeyDown={press}
-      onPointerDown={(e) => { if (e.button === 0) { e.currentTarget.setPointerCapture(e.pointerId); aim(null); } }}
-      onPointerMove={drag} onPointerUp={drop} onPointerCancel={() => aim(undefined)}>
-      <svg width="10" height="14" viewBox="0 0 10 14" aria-hidden="true"><path d="M2 2v.01M8 2v.01M2 7v.01M8 7v.01M2 12v.01M8 12v.01" stroke="currentColor" stroke-width="2.4" stroke-linecap="round" /></svg>
+    <button
+      type="button"
+      ref={button}
+      class="button quiet small board-handle"
+      aria-label={`Move ${title}`}
+      title="Drag, or press the arrow keys"
+      onKeyDown={press}
+      onPointerDown={(e) => {
+        if (e.button === 0) {
+          e.currentTarget.setPointerCapture(e.pointerId);
+          aim(null);
+        }
+      }}
+      onPointerMove={drag}
+      onPointerUp={drop}
+      onPointerCancel={() => aim(undefined)}
+    >
+      <svg width="10" height="14" viewBox="0 0 10 14" aria-hidden="true">
+        <path d="M2 2v.01M8 2v.01M2 7v.01M8 7v.01M2 12v.01M8 12v.01" stroke="currentColor" stroke-width="2.4" stroke-linecap="round" />
+      </svg>
     </button>
   );
 }

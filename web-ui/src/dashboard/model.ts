@@ -46,19 +46,34 @@ export const zoneOf = ({ time_zone }: Pick<Dashboard, "time_zone">) => (time_zon
 export const dashboardPath = (name: string) => `/dashboards/${encodeURIComponent(name)}`;
 export const dashboardApi = (name: string) => `/v1${dashboardPath(name)}`;
 export const sharedApi = (name: string, link: string) => `${dashboardApi(name)}/shared?link=${encodeURIComponent(link)}`;
-export const listDashboards = async (signal?: AbortSignal) => (await get<{ dashboards: Listed[] }>("/v1/dashboards", { signal })).dashboards;
+export const listDashboards = async (signal?: AbortSignal) =>
+  (await get<{ dashboards: Listed[] }>("/v1/dashboards", { signal })).dashboards;
 
 // Defaults are left out, because older data formats lack these members.
 export const storedText = ({ title, columns, range, time_zone, variables, tiles }: Dashboard) =>
-  JSON.stringify({ title, columns, range: range === usualRange ? undefined : range, time_zone, variables: variables?.length ? variables : undefined, tiles });
-const save = (name: string, board: Dashboard) => text(dashboardApi(name), { method: "PUT", type: "application/json", body: storedText(board) });
+  JSON.stringify({
+    title,
+    columns,
+    range: range === usualRange ? undefined : range,
+    time_zone,
+    variables: variables?.length ? variables : undefined,
+    tiles,
+  });
+const save = (name: string, board: Dashboard) =>
+  text(dashboardApi(name), { method: "PUT", type: "application/json", body: storedText(board) });
 
 // Reads it again first, so that what a colleague changed a moment ago is kept.
-export const change = async (name: string, edit: (now: Dashboard) => Dashboard) => save(name, edit(await get<Dashboard>(dashboardApi(name))));
+export const change = async (name: string, edit: (now: Dashboard) => Dashboard) =>
+  save(name, edit(await get<Dashboard>(dashboardApi(name))));
 
 // Returns the name, which is made from the title and is not one of `taken`.
 export async function create(title: string, tiles: Tile[], taken: Listed[], range?: string, zone?: string): Promise<string> {
-  const stem = title.toLowerCase().replace(/[^a-z0-9]+/g, "_").replace(/^[^a-z]+|_$/g, "").slice(0, 60) || "dashboard";
+  const stem =
+    title
+      .toLowerCase()
+      .replace(/[^a-z0-9]+/g, "_")
+      .replace(/^[^a-z]+|_$/g, "")
+      .slice(0, 60) || "dashboard";
   let name = stem;
   for (let n = 2; taken.some((d) => d.name.toLowerCase() === name); n++) name = `${stem}_${n}`;
   await save(name, { title, columns: tiles[0]?.width ? 4 : undefined, range, time_zone: zone, tiles });
@@ -72,7 +87,10 @@ export function withSql(tile: Tile, sql: string): Tile {
 }
 
 // `by` takes the place of the tile at `at`.
-export const withTiles = (board: Dashboard, at: number, ...by: Tile[]): Dashboard => ({ ...board, tiles: board.tiles.flatMap((tile, i) => (i === at ? by : [tile])) });
+export const withTiles = (board: Dashboard, at: number, ...by: Tile[]): Dashboard => ({
+  ...board,
+  tiles: board.tiles.flatMap((tile, i) => (i === at ? by : [tile])),
+});
 
 export function withTileMoved(board: Dashboard, from: number, to: number): Dashboard {
   const tiles = [...board.tiles];

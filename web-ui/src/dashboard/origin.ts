@@ -10,7 +10,9 @@ const choices = ["q", "where", "range", "from_ms", "to_ms", "metric", "kind", "m
 
 // `made`: choices that the address does not have, because they are defaults.
 export function formOfAddress(stream: string, made: Record<string, string[]>): Form {
-  const named = choices.flatMap((name) => (made[name] ?? query.value.getAll(name)).map((value, i) => [i === 0 ? name : `${name}.${i + 1}`, value] as const));
+  const named = choices.flatMap((name) =>
+    (made[name] ?? query.value.getAll(name)).map((value, i) => [i === 0 ? name : `${name}.${i + 1}`, value] as const),
+  );
   return { stream, ...Object.fromEntries(named) };
 }
 
@@ -18,9 +20,14 @@ export function formOfAddress(stream: string, made: Record<string, string[]>): F
 export function builderPath(dashboard: string, tile: Tile, at: number): string | undefined {
   const form = validForm(tile.sql, tile.form);
   if (!form?.["stream"]) return undefined;
-  const chosen = Object.entries(form).map(([name, value]) => [name.split(".")[0]!, value]).filter(([name]) => choices.includes(name!));
+  const chosen = Object.entries(form)
+    .map(([name, value]) => [name.split(".")[0]!, value])
+    .filter(([name]) => choices.includes(name!));
   return `${streamPath(form["stream"], "chart")}?${new URLSearchParams([...chosen, ["dashboard", dashboard], ["tile", `${at}.${form["checksum"]}`], ["back", String(query.value)]])}`;
 }
 
 // The filter of the address, for a title.
-export const filterText = (fields: Field[]) => [words(), ...chips().map((chip) => fields.reduce((text, field) => text.replaceAll(field.sql, () => field.name), chip))].filter(Boolean).join(", ");
+export const filterText = (fields: Field[]) =>
+  [words(), ...chips().map((chip) => fields.reduce((text, field) => text.replaceAll(field.sql, () => field.name), chip))]
+    .filter(Boolean)
+    .join(", ");

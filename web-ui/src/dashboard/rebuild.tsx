@@ -15,7 +15,8 @@ type Build = (age?: string) => Tile;
 
 // The tile keeps its size, its filters, and a title or a unit that somebody has typed.
 async function rebuilt(old: Tile, board: Dashboard, build: Build): Promise<Tile> {
-  const range = board.range ?? usualRange, next = build(usesRange(old.sql) ? usualRange : undefined);
+  const range = board.range ?? usualRange,
+    next = build(usesRange(old.sql) ? usualRange : undefined);
   const ranged = usesRange(old.sql) ? withFittingBuckets(followingRange(next.sql)?.sql ?? next.sql, durationMs(range)!) : next.sql;
   const variables = board.variables?.filter((v) => namesIn(old.sql).includes(v.name)) ?? [];
   const sql = withVariables(ranged, await filterableIn(ranged), variables);
@@ -24,13 +25,17 @@ async function rebuilt(old: Tile, board: Dashboard, build: Build): Promise<Tile>
   const { unit, refresh, warn_above } = old.display ?? {};
   const isSameValue = ["metric", "measure"].every((name) => old.form?.[name] === next.form?.[name]);
   const display = { ...next.display, refresh, ...(isSameValue && { unit, warn_above }) };
-  return withSql({ ...next, title: old.title === old.form?.["title"] ? next.title : old.title, width: old.width, height: old.height, display }, sql);
+  return withSql(
+    { ...next, title: old.title === old.form?.["title"] ? next.title : old.title, width: old.width, height: old.height, display },
+    sql,
+  );
 }
 
 // Takes the place of "Add to dashboard" while the address names a tile.
 export function SaveTile({ dashboard, build }: { dashboard: string; build: Build }) {
   const failed = useSignal("");
-  const draft = draftOf(dashboard), choicesThere = query.value.get("back");
+  const draft = draftOf(dashboard),
+    choicesThere = query.value.get("back");
   const back = dashboardPath(dashboard) + (choicesThere ? `?${choicesThere}` : "");
   const [at = 0, checksum] = (query.value.get("tile") ?? "").split(".").map(Number);
   const tileIn = ({ tiles }: Dashboard) => {
@@ -46,9 +51,21 @@ export function SaveTile({ dashboard, build }: { dashboard: string; build: Build
   };
   return (
     <>
-      {failed.value ? <span class="status err" role="alert">{failed.value}</span> : <span class="dim">Editing a tile of <b>{dashboard}</b></span>}
-      <Link class="button small" to={back}>Cancel</Link>
-      <button type="button" class="button small primary" onClick={() => save().catch((e: Error) => (failed.value = e.message))}>{draft.board ? "Apply to the tile" : "Save the tile"}</button>
+      {failed.value ? (
+        <span class="status err" role="alert">
+          {failed.value}
+        </span>
+      ) : (
+        <span class="dim">
+          Editing a tile of <b>{dashboard}</b>
+        </span>
+      )}
+      <Link class="button small" to={back}>
+        Cancel
+      </Link>
+      <button type="button" class="button small primary" onClick={() => save().catch((e: Error) => (failed.value = e.message))}>
+        {draft.board ? "Apply to the tile" : "Save the tile"}
+      </button>
     </>
   );
 }

@@ -32,7 +32,12 @@ export function answerIn(response: string): Answer {
   const answer: Answer = { columns: [], rows: [], truncated: false, tookMs: 0 };
   const reader = new AnswerReader(answer.rows, (head) => (answer.columns = apart(head)));
   reader.take(response, true);
-  return { ...answer, truncated: reader.end?.truncated ?? false, warnings: reader.end?.warnings, unhealthy: reader.end?.health && reader.end.warnings?.[0] };
+  return {
+    ...answer,
+    truncated: reader.end?.truncated ?? false,
+    warnings: reader.end?.warnings,
+    unhealthy: reader.end?.health && reader.end.warnings?.[0],
+  };
 }
 
 // What needs the tile's SQL and a key. A shared link and an embedded dashboard have none of it.
@@ -56,7 +61,13 @@ function useChanges(views: string[], result: Resource<Answer>) {
       timer = undefined;
       if (result.loading.peek() && held.length > 0) return later(50);
       const before = held;
-      held = views.map((view) => listen({ topic: `views/${view}`, from: "end" }, { subscribed: reload, health: reload, rows: changed, resync: changed, end: () => later(5000) }, 1));
+      held = views.map((view) =>
+        listen(
+          { topic: `views/${view}`, from: "end" },
+          { subscribed: reload, health: reload, rows: changed, resync: changed, end: () => later(5000) },
+          1,
+        ),
+      );
       before.forEach((s) => s.close());
     };
     // Before the first result `ms` is far below zero, which setTimeout would wrap around to days.
@@ -90,12 +101,28 @@ export function Board({ columns, isEditing, children }: { columns: number; isEdi
     addEventListener("resize", fill);
     return () => removeEventListener("resize", fill);
   });
-  return <div ref={board} class={`board ${isEditing ? "editing" : ""}`} style={{ "--columns": columns }}>{children}</div>;
+  return (
+    <div ref={board} class={`board ${isEditing ? "editing" : ""}`} style={{ "--columns": columns }}>
+      {children}
+    </div>
+  );
 }
 
 // `run` gives the text of the query's response. `views`: those that the query reads. `polls`: there is no WebSocket to
 // tell of their changes. `now` ticks, so that a tile turns stale by itself.
-export function TileBox({ tile, run, views, polls, columns, now, isPast, span, ignored, exploring = {}, tools }: {
+export function TileBox({
+  tile,
+  run,
+  views,
+  polls,
+  columns,
+  now,
+  isPast,
+  span,
+  ignored,
+  exploring = {},
+  tools,
+}: {
   tile: Tile;
   run: (abort: AbortSignal) => Promise<string>;
   views: string[];
@@ -111,25 +138,39 @@ export function TileBox({ tile, run, views, polls, columns, now, isPast, span, i
   const display = tile.display ?? {};
   const refreshMs = f.durationMs(display.refresh ?? "10s") ?? 10_000;
   const emptySince = useRef<number | undefined>(undefined);
-  const result = useResource<Answer>(async (abort) => {
-    const began = performance.now();
-    const answer = answerIn(await run(abort));
-    const hasValue = answer.rows.some((row) => cells(row).some((value) => value !== "null"));
-    emptySince.current = hasValue ? undefined : emptySince.current ?? Date.now();
-    return { ...answer, tookMs: performance.now() - began };
-  }, (last) => (views.length > 0 && (polls || socketBlocked.peek()) ? Math.min(refreshMs, Math.max(700, 3 * (last?.tookMs ?? 0))) : refreshMs));
+  const result = useResource<Answer>(
+    async (abort) => {
+      const began = performance.now();
+      const answer = answerIn(await run(abort));
+      const hasValue = answer.rows.some((row) => cells(row).some((value) => value !== "null"));
+      emptySince.current = hasValue ? undefined : (emptySince.current ?? Date.now());
+      return { ...answer, tookMs: performance.now() - began };
+    },
+    (last) =>
+      views.length > 0 && (polls || socketBlocked.peek()) ? Math.min(refreshMs, Math.max(700, 3 * (last?.tookMs ?? 0))) : refreshMs,
+  );
   useChanges(polls ? [] : views, result);
 
-  const answer = result.data.value, error = result.error.value;
+  const answer = result.data.value,
+    error = result.error.value;
   const [drawn, column] = useMemo(() => {
     if (!answer || display.chart === "table") return [];
     const roles = rolesOf(answer.columns, answer.rows, display);
-    const asked = { sql: tile.sql, truncated: answer.truncated, span: answer.unhealthy ? undefined : span?.().map((ms) => Math.min(ms, serverNow())) as [number, number] | undefined };
-    return roles.y.length === 0 ? [] : [draw(answer.columns, answer.rows, roles, display, (exploring.pick ? 7 : 8) * (tile.height ?? 1), asked), roles.y[0]] as const;
+    const asked = {
+      sql: tile.sql,
+      truncated: answer.truncated,
+      span: answer.unhealthy ? undefined : (span?.().map((ms) => Math.min(ms, serverNow())) as [number, number] | undefined),
+    };
+    return roles.y.length === 0
+      ? []
+      : ([draw(answer.columns, answer.rows, roles, display, (exploring.pick ? 7 : 8) * (tile.height ?? 1), asked), roles.y[0]] as const);
   }, [answer]);
   const numberAt = useSignal<number | undefined>(undefined);
   numberAt.value = drawn?.kind === "number" ? column : undefined;
-  const history = useResource((abort) => (numberAt.value === undefined ? undefined : exploring.history?.(numberAt.value, abort)), Math.max(refreshMs, 30_000));
+  const history = useResource(
+    (abort) => (numberAt.value === undefined ? undefined : exploring.history?.(numberAt.value, abort)),
+    Math.max(refreshMs, 30_000),
+  );
   const isCompact = display.chart === "number" || drawn?.kind === "number";
   const since = (ms: number) => f.shortTime(Math.floor(ms / 1000) * 1000);
   const isOffline = error?.status === 0 || node.value.state === "down";
@@ -138,32 +179,76 @@ export function TileBox({ tile, run, views, polls, columns, now, isPast, span, i
   const end = drawn?.kind === "series" && drawn.times.length > 2 ? drawn.lastRowAt + drawn.stepMs : undefined;
   const hasEnded = !isPast && drawn?.kind === "series" && end !== undefined && serverNow() - end > quietAfterMs(drawn.stepMs) + refreshMs;
   const [state, note] =
-    error && !isOffline ? ["failed", answer ? `Failed; showing the result of ${since(result.at.value)}: ${error.detail}` : `Failed: ${error.detail}`]
-    : !answer ? ["loading", isOffline ? "The server is not responding." : ""]
-    : isOffline || isOverdue ? ["old", `Not updated since ${since(result.at.value)}`]
-    : answer.unhealthy ? ["old", answer.unhealthy]
-    : hasEnded ? ["quiet", `No new data since ${drawn.calendar ? wallLabel(drawn.lastRowAt, drawn.calendar.unit) : since(end)}`]
-    : ["fresh", ""];
-  const left = drawn?.kind === "bars" || (drawn?.kind === "series" && display.chart !== "columns") ? drawn.left : drawn ? 0 : (answer?.rows.length ?? 0) - tableRowsMax;
+    error && !isOffline
+      ? ["failed", answer ? `Failed; showing the result of ${since(result.at.value)}: ${error.detail}` : `Failed: ${error.detail}`]
+      : !answer
+        ? ["loading", isOffline ? "The server is not responding." : ""]
+        : isOffline || isOverdue
+          ? ["old", `Not updated since ${since(result.at.value)}`]
+          : answer.unhealthy
+            ? ["old", answer.unhealthy]
+            : hasEnded
+              ? ["quiet", `No new data since ${drawn.calendar ? wallLabel(drawn.lastRowAt, drawn.calendar.unit) : since(end)}`]
+              : ["fresh", ""];
+  const left =
+    drawn?.kind === "bars" || (drawn?.kind === "series" && display.chart !== "columns")
+      ? drawn.left
+      : drawn
+        ? 0
+        : (answer?.rows.length ?? 0) - tableRowsMax;
   // The size of an automatic bucket changes with the range, and so does what a column counts.
   const bucket = drawn?.kind === "series" && drawn.addsUp && tile.sql.includes("/* auto") && drawn.stepMs < 28 * 86_400_000 && drawn.stepMs;
   const box = useRef<HTMLElement>(null);
   useLayoutEffect(() => fillGrid(box.current!.parentElement!), [isCompact, state === "failed"]); // both change its size
   return (
-    <section ref={box} class={`board-tile ${isCompact ? "compact" : ""}`} data-state={state} aria-label={tile.title} style={{ "--width": Math.min(tile.width ?? 1, columns), "--height": (tile.height ?? 1) * (isCompact ? 1 : 2) }}>
+    <section
+      ref={box}
+      class={`board-tile ${isCompact ? "compact" : ""}`}
+      data-state={state}
+      aria-label={tile.title}
+      style={{ "--width": Math.min(tile.width ?? 1, columns), "--height": (tile.height ?? 1) * (isCompact ? 1 : 2) }}
+    >
       <header>
         <h2 title={tile.title}>{tile.title}</h2>
-        {answer?.truncated ? <span class="dim">first {f.full(answer.rows.length, "rows")}</span> : left > 0 && <span class="dim">{isAtLimit(tile.sql, answer?.rows.length ?? 0) && "at least "}{f.full(left)} more</span>}
+        {answer?.truncated ? (
+          <span class="dim">first {f.full(answer.rows.length, "rows")}</span>
+        ) : (
+          left > 0 && (
+            <span class="dim">
+              {isAtLimit(tile.sql, answer?.rows.length ?? 0) && "at least "}
+              {f.full(left)} more
+            </span>
+          )
+        )}
         {bucket && <span class="dim">per {f.period(bucket).replace(/^1 /, "")}</span>}
         {tools || exploring.menu?.(answer)}
       </header>
       <div class="board-body">
-        {!answer ? state === "loading" && !note && <div class="bone" /> : emptySince.current !== undefined ? <p class="board-empty">No rows since {since(emptySince.current)}</p>
-          : drawn ? <Figure drawn={drawn} display={display} title={tile.title} height="fill" history={history.error.value ? undefined : history.data.value} span={span?.()} zoom={exploring.zoom} pick={exploring.pick?.(drawn.kind === "series" ? drawn.timeColumn : undefined)} />
-          : <Table answer={answer} name={tile.title} />}
+        {!answer ? (
+          state === "loading" && !note && <div class="bone" />
+        ) : emptySince.current !== undefined ? (
+          <p class="board-empty">No rows since {since(emptySince.current)}</p>
+        ) : drawn ? (
+          <Figure
+            drawn={drawn}
+            display={display}
+            title={tile.title}
+            height="fill"
+            history={history.error.value ? undefined : history.data.value}
+            span={span?.()}
+            zoom={exploring.zoom}
+            pick={exploring.pick?.(drawn.kind === "series" ? drawn.timeColumn : undefined)}
+          />
+        ) : (
+          <Table answer={answer} name={tile.title} />
+        )}
       </div>
       {ignored.length > 0 && <p class="board-ignores">Ignores {ignored.join(" and ")}</p>}
-      {note && <p class="board-note" title={note}><Icon name={state === "failed" || note === answer?.unhealthy ? "warn" : "clock"} /> {note}</p>}
+      {note && (
+        <p class="board-note" title={note}>
+          <Icon name={state === "failed" || note === answer?.unhealthy ? "warn" : "clock"} /> {note}
+        </p>
+      )}
     </section>
   );
 }
@@ -175,11 +260,29 @@ export function Table({ answer: { columns, rows }, name }: { answer: Answer; nam
   return (
     <div class="board-table" tabIndex={0} role="region" aria-label={`Rows of ${name}`}>
       <table class="table">
-        <thead><tr>{columns.map((column, c) => <th key={c} class={side(c)}>{column.name}</th>)}</tr></thead>
+        <thead>
+          <tr>
+            {columns.map((column, c) => (
+              <th key={c} class={side(c)}>
+                {column.name}
+              </th>
+            ))}
+          </tr>
+        </thead>
         <tbody>
           {read.map((row, r) => (
             <tr key={r}>
-              {row.map((v, c) => <td key={c} class={side(c)}>{v === "null" ? "–" : columns[c]!.type === "TIMESTAMP" ? labelIn(calendars[c], plain(v)) ?? <Time at={plain(v)} short /> : isNumber(v) && v.includes(".") ? f.amount(v)[0] : plain(v)}</td>)}
+              {row.map((v, c) => (
+                <td key={c} class={side(c)}>
+                  {v === "null"
+                    ? "–"
+                    : columns[c]!.type === "TIMESTAMP"
+                      ? (labelIn(calendars[c], plain(v)) ?? <Time at={plain(v)} short />)
+                      : isNumber(v) && v.includes(".")
+                        ? f.amount(v)[0]
+                        : plain(v)}
+                </td>
+              ))}
             </tr>
           ))}
         </tbody>

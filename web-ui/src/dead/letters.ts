@@ -45,7 +45,12 @@ export const meanings: Record<string, string> = {
   schema_violation: "the event does not satisfy the registered schema",
 };
 
-export const ranges = { "1h": "the last hour", "24h": "the last 24 hours", "7d": "the last 7 days", all: "all stored dead letters" } as const;
+export const ranges = {
+  "1h": "the last hour",
+  "24h": "the last 24 hours",
+  "7d": "the last 7 days",
+  all: "all stored dead letters",
+} as const;
 export type Range = keyof typeof ranges;
 
 // Which dead letters are listed.
@@ -60,7 +65,9 @@ const filterSql = (stream: string, { range, search, isResent }: Filter) =>
     range !== "all" && `received_at >= ago('${range}')`,
     `${isResent ? "" : "NOT "}${isResentSql(stream)}`,
     search && `(${containsSql("CAST(raw AS TEXT)", search)} OR instr(message, ${quote(search)}) > 0)`,
-  ].filter(Boolean).join(" AND ");
+  ]
+    .filter(Boolean)
+    .join(" AND ");
 
 // A column's path stands at the head of the message: "$.status: expected INTEGER".
 const pathOf = "CASE WHEN message LIKE '$%: %' THEN substr(message, 1, instr(message, ': ') - 1) END";
@@ -68,11 +75,15 @@ export const pathIn = (message: string) => /^(\$.*?): /.exec(message)?.[1];
 const groupsOf = (stream: string, filter: Filter) =>
   `SELECT ${quote(stream)} AS stream, reason, column_name, ${pathOf} AS path, count(*) AS n, min(received_at) AS first, max(received_at) AS last, min(message) AS message FROM ${ident(`${stream}_dead_letters`)} WHERE ${filterSql(stream, filter)} GROUP BY 2, 3, 4`;
 
-export const refusingSql = "SELECT stream, received, dead_lettered, (SELECT count(*) FROM sys.resent AS r WHERE r.stream = c.stream) AS resent, shard FROM sys.counters AS c JOIN sys.streams AS s ON s.name = c.stream WHERE dead_lettered > 0 ORDER BY dead_lettered DESC";
+export const refusingSql =
+  "SELECT stream, received, dead_lettered, (SELECT count(*) FROM sys.resent AS r WHERE r.stream = c.stream) AS resent, shard FROM sys.counters AS c JOIN sys.streams AS s ON s.name = c.stream WHERE dead_lettered > 0 ORDER BY dead_lettered DESC";
 
 export const streamsMost = 20; // a query joins no more with UNION
 export const groupsSql = (streams: string[], filter: Filter) =>
-  `${streams.slice(0, streamsMost).map((s) => groupsOf(s, filter)).join(" UNION ALL ")} ORDER BY n DESC LIMIT 500`;
+  `${streams
+    .slice(0, streamsMost)
+    .map((s) => groupsOf(s, filter))
+    .join(" UNION ALL ")} ORDER BY n DESC LIMIT 500`;
 
 export interface Picked {
   stream: string;
@@ -115,7 +126,9 @@ export async function loadBytes(stream: string, id: string, size: number): Promi
   const piece = 4 << 20;
   const out = new Uint8Array(size);
   for (let at = 0; at < size; at += piece) {
-    const found = await rows<{ hex: string }>(`SELECT ${hexOf(at, piece)} AS hex FROM ${ident(`${stream}_dead_letters`)} WHERE id = ${Number(id)}`);
+    const found = await rows<{ hex: string }>(
+      `SELECT ${hexOf(at, piece)} AS hex FROM ${ident(`${stream}_dead_letters`)} WHERE id = ${Number(id)}`,
+    );
     out.set(bytesOf(found[0]?.hex ?? ""), at);
   }
   return out;
@@ -130,7 +143,10 @@ export async function exportLetters(p: Picked, filter: Filter, told: (n: number)
   let after = -1;
   let n = 0;
   for (;;) {
-    const lines = await text("/v1/sql?format=ndjson", { body: JSON.stringify({ query: `${exportSql(p, filter, after)} LIMIT ${exportRows}` }), type: "application/json" });
+    const lines = await text("/v1/sql?format=ndjson", {
+      body: JSON.stringify({ query: `${exportSql(p, filter, after)} LIMIT ${exportRows}` }),
+      type: "application/json",
+    });
     if (lines === "") break;
     parts.push(new Blob([lines]));
     const all = lines.trimEnd().split("\n");
@@ -153,7 +169,8 @@ export interface Verdict {
 // The condition that the JSON in `column` contains a text, however the sender escaped it.
 function containsSql(column: string, text: string): string {
   const sent = JSON.stringify(text).slice(1, -1);
-  const escaped = (toCase: (hex: string) => string) => sent.replace(/[\u0080-\uffff]/g, (c) => `\\u${toCase(c.charCodeAt(0).toString(16).padStart(4, "0"))}`);
+  const escaped = (toCase: (hex: string) => string) =>
+    sent.replace(/[\u0080-\uffff]/g, (c) => `\\u${toCase(c.charCodeAt(0).toString(16).padStart(4, "0"))}`);
   const forms = new Set([text, sent, sent.replaceAll("/", "\\/"), escaped((h) => h), escaped((h) => h.toUpperCase())]);
   return [...forms].map((form) => `instr(${column}, ${quote(form)}) > 0`).join(" OR ");
 }

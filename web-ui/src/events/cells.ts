@@ -32,7 +32,9 @@ export const layoutOf = (info: StreamInfo, all: Field[], shown: Field[], hits: R
   hasDays: hasEventDays(info, all),
   level: all.find((f) => f.isLevel),
   message: all.find((f) => f.isMessage),
-  isTimeInMessage: info.columns.some((c) => c.name === info.settings["event_time"] && !c.path.startsWith("$") && c.path.includes(" MATCH ")),
+  isTimeInMessage: info.columns.some(
+    (c) => c.name === info.settings["event_time"] && !c.path.startsWith("$") && c.path.includes(" MATCH "),
+  ),
   hidden: new Set([...shown, ...all.filter((f) => f.isIdentity)].flatMap(pathsOf)),
   constants: new Map(shown.some((f) => f.isMessage) ? all.map((f) => [f.path, f.constant]) : []),
   computed: shown.length === 0 ? [] : all.filter((f) => f.isComputed && (f.isLevel || shown.includes(f))),
@@ -40,20 +42,39 @@ export const layoutOf = (info: StreamInfo, all: Field[], shown: Field[], hits: R
 
 // Leaves out the time and the level at the start of a text line, or of its pattern, because they have columns of their own.
 export function withoutPrefix(text: string, { isTimeInMessage, level, shown }: Layout): string {
-  const rest = isTimeInMessage ? text.replace(/^\[?(\d{4}[-/]\d\d[-/]\d\d[T ][\d:.,]+(Z|[+-][\d:]+)?|(<\*>[/ ,]){0,4}<\*>)\]?\s+/, "") : text;
-  const word = level && !level.path.startsWith("$") && shown.includes(level) && rest.slice(0, 100).match(/\b[A-Z]{4,8}\b|(?<=\[)[a-z]{4,6}(?=\])/g)?.find(levelOf);
+  const rest = isTimeInMessage
+    ? text.replace(/^\[?(\d{4}[-/]\d\d[-/]\d\d[T ][\d:.,]+(Z|[+-][\d:]+)?|(<\*>[/ ,]){0,4}<\*>)\]?\s+/, "")
+    : text;
+  const word =
+    level &&
+    !level.path.startsWith("$") &&
+    shown.includes(level) &&
+    rest
+      .slice(0, 100)
+      .match(/\b[A-Z]{4,8}\b|(?<=\[)[a-z]{4,6}(?=\])/g)
+      ?.find(levelOf);
   return word ? rest.replace(new RegExp(`^(.{0,100}?\\s)??(\\[${word} *\\]|${word}):?\\s+(- )?`), "$1") : rest;
 }
 
 // The grid's tracks, and the least width that they need.
 export function tracksOf({ shown }: Layout) {
-  const width = (f: Field, chars: number) => Math.ceil(Math.max(chars * 7.4 + (f.isMeasure ? 48 : 4), Math.min(f.name.length + 3, 24) * 7.4 + 4));
+  const width = (f: Field, chars: number) =>
+    Math.ceil(Math.max(chars * 7.4 + (f.isMeasure ? 48 : 4), Math.min(f.name.length + 3, 24) * 7.4 + 4));
   // Long texts are shortened before a column leaves the screen.
-  const least = (f: Field) => (f.isMessage ? 320 : f.isLevel ? width(f, 7) : width(f, f.kind === "text" ? Math.min(f.chars, f.isIdentity ? 9 : 12) : f.chars));
+  const least = (f: Field) =>
+    f.isMessage ? 320 : f.isLevel ? width(f, 7) : width(f, f.kind === "text" ? Math.min(f.chars, f.isIdentity ? 9 : 12) : f.chars);
   // A message takes all the room that is left, and without one the long texts share it.
   const isLog = shown.some((f) => f.isMessage);
-  const most = (f: Field) => (f.isLevel ? `${least(f)}px` : (isLog ? f.isMessage : f.isLong) ? "12fr" : `${width(f, isLog ? Math.min(f.chars, f.isIdentity ? 9 : 18) : f.chars)}px`);
-  const tracks = shown.length === 0 ? "172px 104px minmax(0, 1fr)" : `172px ${shown.map((f) => `minmax(${least(f)}px, ${most(f)})`).join(" ")} ${isLog ? "96px" : "minmax(92px, 1fr)"}`;
+  const most = (f: Field) =>
+    f.isLevel
+      ? `${least(f)}px`
+      : (isLog ? f.isMessage : f.isLong)
+        ? "12fr"
+        : `${width(f, isLog ? Math.min(f.chars, f.isIdentity ? 9 : 18) : f.chars)}px`;
+  const tracks =
+    shown.length === 0
+      ? "172px 104px minmax(0, 1fr)"
+      : `172px ${shown.map((f) => `minmax(${least(f)}px, ${most(f)})`).join(" ")} ${isLog ? "96px" : "minmax(92px, 1fr)"}`;
   return { "--tracks": tracks, "--least": `${shown.reduce((sum, f) => sum + least(f) + 12, 316)}px` };
 }
 
@@ -65,7 +86,19 @@ export function makeCells({ shown }: Layout): HTMLElement[] {
     return span;
   };
   if (shown.length === 0) return ["t", "o", "v"].map((name) => cell(name));
-  return [cell("t"), ...shown.map((f) => (f.isLevel ? cell("s level") : f.isIdentity ? cell("s id") : f.kind === "number" ? cell(f.isMeasure ? "n measure" : "n", f.name) : cell(f.isMessage ? "s said" : "s"))), cell("r")];
+  return [
+    cell("t"),
+    ...shown.map((f) =>
+      f.isLevel
+        ? cell("s level")
+        : f.isIdentity
+          ? cell("s id")
+          : f.kind === "number"
+            ? cell(f.isMeasure ? "n measure" : "n", f.name)
+            : cell(f.isMessage ? "s said" : "s"),
+    ),
+    cell("r"),
+  ];
 }
 
 export function fillCells(cells: HTMLElement[], layout: Layout, e: ListEvent) {
@@ -82,12 +115,24 @@ export function fillCells(cells: HTMLElement[], layout: Layout, e: ListEvent) {
   const sent = (field: Field) => (field.furtherPaths ? undefined : members.get(field.path)) ?? tokenOf(e.value, field);
   // A level that the server has no name for is shown as it was sent.
   const tokenIn = (field: Field) => e.computed?.get(field.sql)?.replace(/^null$/, "") || sent(field);
-  const rest = [...members].filter(([path, token]) => !hidden.has(path) && constants.get(path) !== token && !shown.some((f) => path.startsWith(`${f.path}.`))).slice(0, 20);
+  const rest = [...members]
+    .filter(([path, token]) => !hidden.has(path) && constants.get(path) !== token && !shown.some((f) => path.startsWith(`${f.path}.`)))
+    .slice(0, 20);
   let restCell = cells.at(-1)!;
   shown.forEach((field, i) => {
     const token = tokenIn(field);
-    const line = () => excerpt(field.isMessage ? withoutPrefix(wholeText(token), layout) : wholeText(token), hits, lineChars).replace(/\s*\n\s*/g, " ↵ ").replace(/\s/g, " ");
-    const text = token === "null" ? (field.fallback ?? "") : field.isLevel ? shortText(token).toUpperCase() : field.isMessage || field.isLong ? line() : shortText(token);
+    const line = () =>
+      excerpt(field.isMessage ? withoutPrefix(wholeText(token), layout) : wholeText(token), hits, lineChars)
+        .replace(/\s*\n\s*/g, " ↵ ")
+        .replace(/\s/g, " ");
+    const text =
+      token === "null"
+        ? (field.fallback ?? "")
+        : field.isLevel
+          ? shortText(token).toUpperCase()
+          : field.isMessage || field.isLong
+            ? line()
+            : shortText(token);
     const cell = cells[i + 1]!;
     setMarked(cell, text, hits);
     // In a log, the other fields follow the message and get the room that it leaves.
@@ -95,7 +140,9 @@ export function fillCells(cells: HTMLElement[], layout: Layout, e: ListEvent) {
     if (field.isMeasure) cell.style.setProperty("--share", String(Math.min(Math.abs(Number(text)) / (field.high || Infinity), 1) || 0));
   });
   const isPlain = members.size === 0 && !shown.some((f) => f.isMessage);
-  const others = isPlain ? excerpt(e.value, hits, lineChars) : rest.map(([path, token]) => `${labelOf(path)}=${shortText(token, 80)}`).join("  ");
+  const others = isPlain
+    ? excerpt(e.value, hits, lineChars)
+    : rest.map(([path, token]) => `${labelOf(path)}=${shortText(token, 80)}`).join("  ");
   setMarked(restCell, e.isTombstone ? "tombstone" : others, hits);
   row.dataset["level"] = (layout.level && levelOf(shortText(tokenIn(layout.level)))) ?? "";
 }

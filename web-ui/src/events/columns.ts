@@ -39,18 +39,37 @@ export interface Proposal {
 }
 
 export const types = [
-  ["TEXT", "Text"], ["INTEGER", "Whole number"], ["REAL", "Number"], ["REAL FORMAT 'money'", "Money"], ["REAL FORMAT 'percent'", "Percentage"],
-  ["TIMESTAMP", "Date and time"], ["TIMESTAMP FORMAT 'excel'", "Date as a serial number"], ["BOOLEAN", "True or false"], ["JSON", "JSON"],
+  ["TEXT", "Text"],
+  ["INTEGER", "Whole number"],
+  ["REAL", "Number"],
+  ["REAL FORMAT 'money'", "Money"],
+  ["REAL FORMAT 'percent'", "Percentage"],
+  ["TIMESTAMP", "Date and time"],
+  ["TIMESTAMP FORMAT 'excel'", "Date as a serial number"],
+  ["BOOLEAN", "True or false"],
+  ["JSON", "JSON"],
 ] as const;
 
 // These are only offered where all values fit.
 export const otherTypes: Record<string, string> = {
-  DECIMAL: "Exact number", DATE: "Date", TIME: "Time of day",
-  "REAL FORMAT 'spreadsheet'": "Number, errors left empty", "DECIMAL FORMAT 'spreadsheet'": "Exact number, errors left empty",
+  DECIMAL: "Exact number",
+  DATE: "Date",
+  TIME: "Time of day",
+  "REAL FORMAT 'spreadsheet'": "Number, errors left empty",
+  "DECIMAL FORMAT 'spreadsheet'": "Exact number, errors left empty",
 };
 
 // The name of a stream is in ASCII.
 export function streamNameOf(file: string): string {
-  const plain = file.replace(/\.\w+$/, "").normalize("NFD").replace(/\p{M}/gu, "").toLowerCase();
-  return plain.replace(/\W+/g, "_").replace(/^_+|_+$/g, "").replace(/^(?=\d)/, "upload_") || "upload";
+  const plain = file
+    .replace(/\.\w+$/, "")
+    .normalize("NFD")
+    .replace(/\p{M}/gu, "")
+    .toLowerCase();
+  return (
+    plain
+      .replace(/\W+/g, "_")
+      .replace(/^_+|_+$/g, "")
+      .replace(/^(?=\d)/, "upload_") || "upload"
+  );
 }

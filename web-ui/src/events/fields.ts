@@ -32,8 +32,12 @@ const depthMost = 4;
 export const charsMost = 64 << 10; // the page reads only this much of an event
 
 export const step = (name: string) => (/^[A-Za-z_]\w*$/.test(name) ? `.${name}` : `."${name}"`);
-const stepsOf = (path: string) => [...path.matchAll(/\."([^"]*)"|\.([^.[]+)|\[(\d+)\]/g)].map((m) => (m[3] ? Number(m[3]) : (m[1] ?? m[2]!)));
-export const canonical = (path: string) => `$${stepsOf(path).map((s) => (typeof s === "number" ? `[${s}]` : step(s))).join("")}`;
+const stepsOf = (path: string) =>
+  [...path.matchAll(/\."([^"]*)"|\.([^.[]+)|\[(\d+)\]/g)].map((m) => (m[3] ? Number(m[3]) : (m[1] ?? m[2]!)));
+export const canonical = (path: string) =>
+  `$${stepsOf(path)
+    .map((s) => (typeof s === "number" ? `[${s}]` : step(s)))
+    .join("")}`;
 
 // The values of an event by path, as they were sent. An array is one value. Of two members with one name the first counts.
 export function membersOf(event: string): Map<string, string> {
@@ -85,7 +89,11 @@ export const pathsOf = (field: Field) => [field.path, ...(field.furtherPaths ?? 
 
 // Returns the JSON of the field's value in an event, or "null".
 export function tokenOf(event: string, field: Field): string {
-  return pathsOf(field).map((path) => tokenAt(event, path)).find((token) => token !== undefined && token !== "null") ?? "null";
+  return (
+    pathsOf(field)
+      .map((path) => tokenAt(event, path))
+      .find((token) => token !== undefined && token !== "null") ?? "null"
+  );
 }
 
 // A flow can read a key or a header only through a column.

@@ -26,9 +26,15 @@ const computedMost = 20; // at most this many fields are sampled by a query
 const givenColumns = ["event_id", "event_type", "event_time", "event_source", "key"]; // of an undeclared stream
 
 // Numbers of up to eight digits are a spreadsheet's days, or days such as 20260301.
-const namesOnlyDay = (token: string) => (/^\d+$/.test(token) ? token.length <= 8 || Number(token) % 86_400 === 0 : !/:|\d{9}|^[\d.]+$/.test(token.replace(/[T ]00:00(:00(\.0+)?)?Z?"$/, "")));
+const namesOnlyDay = (token: string) =>
+  /^\d+$/.test(token)
+    ? token.length <= 8 || Number(token) % 86_400 === 0
+    : !/:|\d{9}|^[\d.]+$/.test(token.replace(/[T ]00:00(:00(\.0+)?)?Z?"$/, ""));
 const isTime = (token: string) => /^"\d{4}-\d\d-\d\d([T ]\d\d:\d\d[\d:.]*(Z|[+-]\d\d:?\d\d)?)?"$/.test(token);
-const isCode = (name: string) => /(^|[_.\s-])([ptug]?id|ppid|code|status|port|year|zip|v|version|no|number|level|priority|severity|thread|partition|offset)$/i.test(name) || /[a-z](Id|ID|Code|Port|Status)$/.test(name);
+const isCode = (name: string) =>
+  /(^|[_.\s-])([ptug]?id|ppid|code|status|port|year|zip|v|version|no|number|level|priority|severity|thread|partition|offset)$/i.test(
+    name,
+  ) || /[a-z](Id|ID|Code|Port|Status)$/.test(name);
 const nearTop = (values: number[], share: number) => values.sort((a, b) => a - b)[Math.floor((values.length - 1) * share + 0.5)] ?? 0;
 
 function fieldOf(info: StreamInfo, { name, source, path, type: sampledType, sql }: Described): Field {
@@ -45,7 +51,9 @@ function fieldOf(info: StreamInfo, { name, source, path, type: sampledType, sql 
     source: column?.path === "KEY" ? "key" : source,
     path: path ? canonical(path) : sql,
     sql: whole && path && (source === "member" || isGiven) ? `${ident(whole.name)} ->> ${quote(path)}` : sql,
-    type, kind, isIdentity,
+    type,
+    kind,
+    isIdentity,
     isComputed: !path,
     isDeclared: column !== undefined && !isGiven,
     isColumn: column !== undefined || (undeclared && source === "member" && /^\w+$/.test(name)),
@@ -53,7 +61,12 @@ function fieldOf(info: StreamInfo, { name, source, path, type: sampledType, sql 
     hasDays: column?.declared === "DATE",
     fallback: column?.default?.replace(/^'(.*)'$/, "$1"),
     furtherPaths: column?.further_paths?.map(canonical),
-    isUsual: false, isLong: false, isMessage: false, isLevel: false, chars: 12, high: 0,
+    isUsual: false,
+    isLong: false,
+    isMessage: false,
+    isLevel: false,
+    chars: 12,
+    high: 0,
   };
 }
 
@@ -61,8 +74,12 @@ function fieldOf(info: StreamInfo, { name, source, path, type: sampledType, sql 
 function fit(field: Field, tokens: string[], sampled: number) {
   if (tokens.length === 0) return;
   if (!field.isDeclared && tokens.every(isTime)) field.kind = "time";
-  if (field.type === "ANY" && tokens.every((t) => /^-?\d/.test(t))) Object.assign(field, { kind: "number", isMeasure: !isCode(field.name) });
-  const chars = nearTop(tokens.map((t) => shortText(t).length), field.kind === "text" ? 0.95 : 1);
+  if (field.type === "ANY" && tokens.every((t) => /^-?\d/.test(t)))
+    Object.assign(field, { kind: "number", isMeasure: !isCode(field.name) });
+  const chars = nearTop(
+    tokens.map((t) => shortText(t).length),
+    field.kind === "text" ? 0.95 : 1,
+  );
   field.chars = Math.min(chars, field.isIdentity ? 20 : 36);
   field.isLong = field.kind === "text" && !field.isIdentity && chars > field.chars;
   field.hasDays ||= field.kind === "time" && tokens.every(namesOnlyDay);
@@ -84,12 +101,15 @@ export async function loadSampled(info: StreamInfo, signal?: AbortSignal): Promi
   const path = `/v1/streams/${encodeURIComponent(info.name)}`;
   const [described, { events }] = await Promise.all([
     get<Description>(`${path}/fields`, { signal }),
-    get<{ events: ListEvent[] }>(`${path}/events?last=${sampleSize}&limit=${sampleSize}`, { raw: "value", signal }).catch(() => ({ events: [] })),
+    get<{ events: ListEvent[] }>(`${path}/events?last=${sampleSize}&limit=${sampleSize}`, { raw: "value", signal }).catch(() => ({
+      events: [],
+    })),
   ]);
   const members = events.map((e) => membersOf(e.value));
   // The members that most events have follow the columns, in the order in which they were sent.
   const sent = [...new Set(members.flatMap((of) => [...of.keys()]))];
-  const rank = (f: Described) => (f.source === "column" || f.source === "key" ? 0 : (f.path && f.share! >= 0.5 && sent.indexOf(canonical(f.path)) + 1) || sent.length + 1);
+  const rank = (f: Described) =>
+    f.source === "column" || f.source === "key" ? 0 : (f.path && f.share! >= 0.5 && sent.indexOf(canonical(f.path)) + 1) || sent.length + 1;
   described.fields.sort((a, b) => rank(a) - rank(b));
   const hasKeyColumn = info.columns.some((c) => c.path === "KEY");
   const all = described.fields.filter((f) => f.path !== "$" && !(f.source === "key" && hasKeyColumn)).map((f) => fieldOf(info, f));
@@ -105,11 +125,21 @@ export async function loadSampled(info: StreamInfo, signal?: AbortSignal): Promi
   const computed = all.filter((f) => !f.path.startsWith("$")).slice(0, computedMost);
   if (computed.length > 0) await computeValues(eventsName(info), events, computed, signal).catch(() => undefined);
   const fields = all.filter((field) => {
-    const tokenIn = (e: ListEvent, i: number) => e.computed?.get(field.sql) ?? pathsOf(field).map((at) => members[i]!.get(at)).find(Boolean) ?? (field.isDeclared ? tokenOf(e.value, field) : "null");
+    const tokenIn = (e: ListEvent, i: number) =>
+      e.computed?.get(field.sql) ??
+      pathsOf(field)
+        .map((at) => members[i]!.get(at))
+        .find(Boolean) ??
+      (field.isDeclared ? tokenOf(e.value, field) : "null");
     const tokens = events.map(tokenIn).filter((token) => token !== "null");
     fit(field, tokens, events.length);
     // Every log has a level, and every undeclared stream its given columns, even if no event has a value for them.
-    return tokens.length > 0 || field.isDeclared || field.isMessage || (field.isLevel ? described.level.field !== null : field.source !== "column");
+    return (
+      tokens.length > 0 ||
+      field.isDeclared ||
+      field.isMessage ||
+      (field.isLevel ? described.level.field !== null : field.source !== "column")
+    );
   });
   for (const field of usualOf(info, fields)) field.isUsual = true;
   return { fields, sample: events.map((e) => e.value) };
@@ -119,4 +149,6 @@ export const loadFields = async (info: StreamInfo, signal?: AbortSignal) => (awa
 
 // The members of some events as text fields, such as the labels of one metric among many.
 export const memberFields = (info: StreamInfo, events: string[]): Field[] =>
-  [...new Set(events.flatMap((event) => [...membersOf(event).keys()]))].map((path) => fieldOf(info, { name: labelOf(path), source: "member", path, type: "TEXT", sql: `_value ->> ${quote(path)}` }));
+  [...new Set(events.flatMap((event) => [...membersOf(event).keys()]))].map((path) =>
+    fieldOf(info, { name: labelOf(path), source: "member", path, type: "TEXT", sql: `_value ->> ${quote(path)}` }),
+  );

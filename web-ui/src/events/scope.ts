@@ -25,8 +25,10 @@ export const ages = ["5m", "1h", "24h", "7d", "all"] as const;
 export type Age = (typeof ages)[number];
 const largeEvents = 1_000_000; // a larger stream opens with its last hour, which is quick
 
-export const storedEvents = (info: StreamInfo) => info.partitions.reduce((sum, p) => sum + Number(p.end_offset) - Number(p.start_offset) - Number(p.removed ?? 0), 0);
-export const ageNow = (info: StreamInfo): Age => ages.find((a) => a === query.value.get("range")) ?? (storedEvents(info) > largeEvents && !query.value.has("from") ? "1h" : "all");
+export const storedEvents = (info: StreamInfo) =>
+  info.partitions.reduce((sum, p) => sum + Number(p.end_offset) - Number(p.start_offset) - Number(p.removed ?? 0), 0);
+export const ageNow = (info: StreamInfo): Age =>
+  ages.find((a) => a === query.value.get("range")) ?? (storedEvents(info) > largeEvents && !query.value.has("from") ? "1h" : "all");
 // from_ms= or to_ms= of the address; undefined where that is no time that SQL can write, as if it were not there.
 export function timeNow(name: "from_ms" | "to_ms") {
   const ms = millis(Number(query.value.get(name) || NaN));
@@ -34,14 +36,24 @@ export function timeNow(name: "from_ms" | "to_ms") {
 }
 // The range has been narrowed to certain times. Both ends belong to it, and it takes the place of the age.
 export const isNarrowed = () => timeNow("from_ms") !== undefined || timeNow("to_ms") !== undefined;
-export const narrow = (from?: number, to?: number) => setQuery({ from_ms: from?.toFixed(), to_ms: to?.toFixed(), from: undefined }, { replace: false });
+export const narrow = (from?: number, to?: number) =>
+  setQuery({ from_ms: from?.toFixed(), to_ms: to?.toFixed(), from: undefined }, { replace: false });
 export const setAge = (age: Age) => setQuery({ range: age, from_ms: undefined, to_ms: undefined, from: undefined }, { replace: false });
 
 // Returns the event time as a TIMESTAMP, also if it is a DATE, or a day and a time of day.
-export function declaredTimeSql({ settings, columns }: { settings: Record<string, unknown>; columns: { name: string; declared?: string }[] }): string {
+export function declaredTimeSql({
+  settings,
+  columns,
+}: {
+  settings: Record<string, unknown>;
+  columns: { name: string; declared?: string }[];
+}): string {
   const { event_time: name = "_append_time", event_clock: clock, event_zone: zone } = settings;
   const time = ident(String(name));
-  if (clock) return zone ? `((${time} + ${ident(String(clock))})::timestamp AT TIME ZONE ${quote(String(zone))})` : `(${time} + ${ident(String(clock))})`;
+  if (clock)
+    return zone
+      ? `((${time} + ${ident(String(clock))})::timestamp AT TIME ZONE ${quote(String(zone))})`
+      : `(${time} + ${ident(String(clock))})`;
   return columns.find((c) => c.name === name)?.declared === "DATE" ? `CAST(${time} AS TIMESTAMP)` : time;
 }
 
@@ -49,15 +61,23 @@ export function declaredTimeSql({ settings, columns }: { settings: Record<string
 export async function areDays(info: StreamInfo, time: string, ends: number[], signal?: AbortSignal): Promise<boolean> {
   if (ends.length === 0 || ends.some((ms) => ms % dayMs !== 0)) return false;
   if (time.startsWith("CAST(")) return true;
-  return (await sql(`SELECT 1 FROM ${ident(eventsName(info))} WHERE epoch_ms(${time}) % ${dayMs} <> 0 LIMIT 1`, { signal })).rows.length === 0;
+  return (
+    (await sql(`SELECT 1 FROM ${ident(eventsName(info))} WHERE epoch_ms(${time}) % ${dayMs} <> 0 LIMIT 1`, { signal })).rows.length === 0
+  );
 }
 
 // Where events have their time, and which events have it there. One without an event time counts at its arrival, as in views.
 // A query for each of these is much faster than one over coalesce(), which cannot skip files.
 export function timeColumns(info: StreamInfo): { time: string; only: string[] }[] {
-  const { settings } = info, time = declaredTimeSql(info);
+  const { settings } = info,
+    time = declaredTimeSql(info);
   const mayLack = settings["event_time"] && (settings.undeclared || settings["on_error"] === "KEEP");
-  return mayLack ? [{ time, only: [`${time} IS NOT NULL`] }, { time: "_append_time", only: [`${time} IS NULL`] }] : [{ time, only: [] }];
+  return mayLack
+    ? [
+        { time, only: [`${time} IS NOT NULL`] },
+        { time: "_append_time", only: [`${time} IS NULL`] },
+      ]
+    : [{ time, only: [] }];
 }
 export function eventTimeSql(info: StreamInfo): string {
   const times = timeColumns(info).map((c) => c.time);
@@ -65,12 +85,17 @@ export function eventTimeSql(info: StreamInfo): string {
 }
 
 export const timeLiteral = (ms: number) => quote(new Date(ms).toISOString());
-export const ageSql = (info: StreamInfo, time = eventTimeSql(info)) => (ageNow(info) === "all" ? [] : [`${time} >= ago('${ageNow(info)}')`]);
+export const ageSql = (info: StreamInfo, time = eventTimeSql(info)) =>
+  ageNow(info) === "all" ? [] : [`${time} >= ago('${ageNow(info)}')`];
 // The time range as conditions. None: all time. With `now`, an age does not move with the clock.
 export function rangeSql(info: StreamInfo, time = eventTimeSql(info), now?: number): string[] {
   const ageMs = durationMs(ageNow(info));
   const bound = (op: string, ms: number | undefined) => (ms === undefined ? [] : [`${time} ${op} ${timeLiteral(ms)}`]);
-  return isNarrowed() ? [...bound(">=", timeNow("from_ms")), ...bound("<=", timeNow("to_ms"))] : now && ageMs ? bound(">=", now - ageMs) : ageSql(info, time);
+  return isNarrowed()
+    ? [...bound(">=", timeNow("from_ms")), ...bound("<=", timeNow("to_ms"))]
+    : now && ageMs
+      ? bound(">=", now - ageMs)
+      : ageSql(info, time);
 }
 
 // The events of the time range that meet some conditions: a part for each time column. `from` is "FROM ... WHERE ...".
@@ -79,7 +104,10 @@ export interface Part {
   from: string;
 }
 export const partsOf = (info: StreamInfo, conditions: string[], now?: number): Part[] =>
-  timeColumns(info).map(({ time, only }) => ({ time, from: `FROM ${ident(eventsName(info))} WHERE ${[...only, ...rangeSql(info, time, now), ...conditions].map((c) => `(${c})`).join(" AND ") || "true"}` }));
+  timeColumns(info).map(({ time, only }) => ({
+    time,
+    from: `FROM ${ident(eventsName(info))} WHERE ${[...only, ...rangeSql(info, time, now), ...conditions].map((c) => `(${c})`).join(" AND ") || "true"}`,
+  }));
 export const unionOf = (parts: Part[], select: (part: Part) => string) => parts.map(select).join(" UNION ALL ");
 
 export function shownOf(fields: Field[]): Field[] {
@@ -104,6 +132,8 @@ export function sortOf(fields: Field[]): Sort | undefined {
   const asked = query.value.get("sort");
   if (asked === oldestFirst) return { name: "time", isDescending: false };
   const field = fields.find((f) => asked === f.name || asked === `-${f.name}`);
-  const sql = field?.isLevel ? `CASE ${field.sql} ${levels.map((level, i) => `WHEN '${level}' THEN ${levels.length - i}`).join(" ")} END` : field?.sql;
+  const sql = field?.isLevel
+    ? `CASE ${field.sql} ${levels.map((level, i) => `WHEN '${level}' THEN ${levels.length - i}`).join(" ")} END`
+    : field?.sql;
   return field && { name: field.name, sql, isDescending: asked !== field.name };
 }

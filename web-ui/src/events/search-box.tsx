@@ -65,7 +65,10 @@ const nameOf = (field: Field) => (field.isLevel ? "level" : field.name === "_key
 
 async function frequentValues(info: StreamInfo, field: Field, part: string, signal: AbortSignal): Promise<Offer[]> {
   const newest = `SELECT ${field.sql} AS v FROM ${ident(eventsName(info))} ORDER BY _append_time DESC LIMIT ${sampledEvents}`;
-  const { rows } = await tokens(`SELECT v, count(*) FROM (${newest}) WHERE length(v) <= 200 AND instr(lower(v), lower(${quote(part)})) > 0 GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT ${offersMost}`, { signal });
+  const { rows } = await tokens(
+    `SELECT v, count(*) FROM (${newest}) WHERE length(v) <= 200 AND instr(lower(v), lower(${quote(part)})) > 0 GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT ${offersMost}`,
+    { signal },
+  );
   return rows.map(([token, n]) => {
     const label = field.type === "BOOLEAN" ? String(/^(1|true)$/.test(token!)) : wholeText(token!);
     return { label, note: count(Number(n)), text: `${nameOf(field)}:${searchWord(label)} ` };
@@ -75,7 +78,10 @@ async function frequentValues(info: StreamInfo, field: Field, part: string, sign
 // `term`: what is being typed, or undefined while nothing should be offered.
 function useOffers(info: StreamInfo, fields: Field[], term: string | undefined): Offer[] {
   const field = fields.find((f) => term?.startsWith(`${nameOf(f)}:`) && f.kind !== "time" && !/^(JSON|BLOB)$/.test(f.type));
-  const values = useSettled(field ? term! : "", (signal) => field && frequentValues(info, field, term!.slice(nameOf(field).length + 1), signal));
+  const values = useSettled(
+    field ? term! : "",
+    (signal) => field && frequentValues(info, field, term!.slice(nameOf(field).length + 1), signal),
+  );
   if (field) return (values.isCurrent && values.data) || [];
   if (term === undefined) return [];
   const place = (f: Field) => nameOf(f).toLowerCase().indexOf(term.toLowerCase());
@@ -108,7 +114,8 @@ export function SearchBox({ info, fields, value, onChange, onSearch, children }:
     active.value = -1;
   };
   useLayoutEffect(() => {
-    if (caret.value !== undefined && input.current!.selectionEnd !== caret.value) input.current!.setSelectionRange(caret.value, caret.value);
+    if (caret.value !== undefined && input.current!.selectionEnd !== caret.value)
+      input.current!.setSelectionRange(caret.value, caret.value);
   }, [value]);
   const search = (text: string) => {
     offerAt(undefined);
@@ -135,15 +142,27 @@ export function SearchBox({ info, fields, value, onChange, onSearch, children }:
     e.preventDefault();
     e.stopPropagation();
   };
-  const correct = ({ text, field, suggestion }: Term) => search(value.replace(text, () => text.replace(searchWord(field!), () => searchWord(suggestion!))));
+  const correct = ({ text, field, suggestion }: Term) =>
+    search(value.replace(text, () => text.replace(searchWord(field!), () => searchWord(suggestion!))));
   return (
     <div class="search-box">
       <div class="row">
         <div class="where">
           <Icon name="search" />
           <input
-            ref={input} type="text" class="mono" value={value} enterKeyHint="search" autocapitalize="off" spellcheck={false} autocomplete="off"
-            role="combobox" aria-label="Search" aria-autocomplete="list" aria-expanded={offers.length > 0} aria-controls={id}
+            ref={input}
+            type="text"
+            class="mono"
+            value={value}
+            enterKeyHint="search"
+            autocapitalize="off"
+            spellcheck={false}
+            autocomplete="off"
+            role="combobox"
+            aria-label="Search"
+            aria-autocomplete="list"
+            aria-expanded={offers.length > 0}
+            aria-controls={id}
             aria-activedescendant={offers[active.value] && `${id}-${active.value}`}
             placeholder={`words, "a phrase", ${fields.some((f) => f.isLevel) ? "level:error" : "field:value"}, or SQL`}
             onKeyDown={onKeyDown}
@@ -154,11 +173,32 @@ export function SearchBox({ info, fields, value, onChange, onSearch, children }:
               offerAt(box.selectionEnd!);
             }}
           />
-          {value && <button type="button" class="button quiet small" aria-label="Clear the search" onClick={() => search("")}><Icon name="cross" size={12} /></button>}
-          <button type="button" class="button quiet small" aria-label="Show as SQL" aria-pressed={showsSql.value} onClick={() => (showsSql.value = !showsSql.value)}>SQL</button>
-          <ul class="suggestions" id={id} role="listbox" aria-label="Suggestions" hidden={offers.length === 0} onMouseDown={(e) => e.preventDefault()}>
+          {value && (
+            <button type="button" class="button quiet small" aria-label="Clear the search" onClick={() => search("")}>
+              <Icon name="cross" size={12} />
+            </button>
+          )}
+          <button
+            type="button"
+            class="button quiet small"
+            aria-label="Show as SQL"
+            aria-pressed={showsSql.value}
+            onClick={() => (showsSql.value = !showsSql.value)}
+          >
+            SQL
+          </button>
+          <ul
+            class="suggestions"
+            id={id}
+            role="listbox"
+            aria-label="Suggestions"
+            hidden={offers.length === 0}
+            onMouseDown={(e) => e.preventDefault()}
+          >
             {offers.map((offer, i) => (
-              <li key={offer.text} id={`${id}-${i}`} role="option" aria-selected={i === active.value} onClick={() => take(offer)}><span class="mono">{offer.label}</span> <small class="dim">{offer.note}</small></li>
+              <li key={offer.text} id={`${id}-${i}`} role="option" aria-selected={i === active.value} onClick={() => take(offer)}>
+                <span class="mono">{offer.label}</span> <small class="dim">{offer.note}</small>
+              </li>
             ))}
           </ul>
         </div>
@@ -166,15 +206,30 @@ export function SearchBox({ info, fields, value, onChange, onSearch, children }:
       </div>
       <div class="terms" role="status" aria-label="How the terms are read" aria-busy={!read.isCurrent}>
         {read.failure && <span class="status err">{read.failure}</span>}
-        {read.data?.terms.map((one, i) => <span key={i} class="term" title={one.text}>{one.negated && <b>not: </b>}{one.meaning}</span>)}
-        {read.data?.terms.filter((one) => one.warning).map((one) => (
-          <span key={one.text} class="status warn">
-            <Icon name="warn" /> {one.warning}
-            {one.suggestion && <button type="button" class="button small" onClick={() => correct(one)}>Use {one.suggestion}</button>}
+        {read.data?.terms.map((one, i) => (
+          <span key={i} class="term" title={one.text}>
+            {one.negated && <b>not: </b>}
+            {one.meaning}
           </span>
         ))}
+        {read.data?.terms
+          .filter((one) => one.warning)
+          .map((one) => (
+            <span key={one.text} class="status warn">
+              <Icon name="warn" /> {one.warning}
+              {one.suggestion && (
+                <button type="button" class="button small" onClick={() => correct(one)}>
+                  Use {one.suggestion}
+                </button>
+              )}
+            </span>
+          ))}
       </div>
-      {showsSql.value && read.isCurrent && read.data && <p class="becomes dim">As SQL: <code>{read.data.sql}</code></p>}
+      {showsSql.value && read.isCurrent && read.data && (
+        <p class="becomes dim">
+          As SQL: <code>{read.data.sql}</code>
+        </p>
+      )}
     </div>
   );
 }

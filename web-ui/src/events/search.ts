@@ -3,7 +3,8 @@ import { quote } from "../base/ident.ts";
 import type { Field } from "./fields.ts";
 
 const quotedText = /"(?:[^"\\]|\\.)*"|(?<!\w)'(?:[^']|'')*'|[“”„][^“”„"]+[“”]/g;
-const sqlSigns = /[=<>]|(?<![\w.])(?!(AND|OR|NOT)\()\w+\(|\b(IS (NOT )?(NULL\b|TRUE\b|FALSE\b|DISTINCT\b|['\d])|(I?LIKE|GLOB|REGEXP) ?'|IN ?\(|BETWEEN ('|-?\d|ago\())/i;
+const sqlSigns =
+  /[=<>]|(?<![\w.])(?!(AND|OR|NOT)\()\w+\(|\b(IS (NOT )?(NULL\b|TRUE\b|FALSE\b|DISTINCT\b|['\d])|(I?LIKE|GLOB|REGEXP) ?'|IN ?\(|BETWEEN ('|-?\d|ago\())/i;
 // A single colon, a URL's path with a query, or a /regular expression/.
 const searchSigns = /(?<!:):(?!:)|(^|\s)\/\S*\?|(^|[\s(])\/\S[^/]*\/($|[\s)])/;
 const comparison = /([\p{L}_@][\p{L}\d_.@-]*)(?<!-\d+)\s*(?:<>|[!<>]?=|<|>)\s*("[^"]*"|'(?:[^']|'')*'|[\p{L}\d_./-]+)/gu;
@@ -13,8 +14,10 @@ const comparison = /([\p{L}_@][\p{L}\d_.@-]*)(?<!-\d+)\s*(?:<>|[!<>]?=|<|>)\s*("
 function areTerms(typed: string, fields: Field[]): boolean {
   const outline = typed.replace(comparison, "=");
   if (!/^([=\s()-]|AND|OR|NOT)+$/i.test(outline)) return false;
-  const isColumn = (name: string) => /^(_\w+|event_(id|type|time|source)|key)$/.test(name) || fields.some((f) => f.isColumn && f.name.toLowerCase() === name.toLowerCase());
-  const isSqlValue = (value: string) => /^('.*|-?[\d.]+(e-?\d+)?|true|false|null|current_\w+)$/is.test(value) || isColumn(value.replaceAll('"', ""));
+  const isColumn = (name: string) =>
+    /^(_\w+|event_(id|type|time|source)|key)$/.test(name) || fields.some((f) => f.isColumn && f.name.toLowerCase() === name.toLowerCase());
+  const isSqlValue = (value: string) =>
+    /^('.*|-?[\d.]+(e-?\d+)?|true|false|null|current_\w+)$/is.test(value) || isColumn(value.replaceAll('"', ""));
   return /=[\s-]+=/.test(outline) || [...typed.matchAll(comparison)].some(([, name, value]) => !isColumn(name!) || !isSqlValue(value!));
 }
 
@@ -26,12 +29,15 @@ function isSql(typed: string, fields: Field[]): boolean {
 }
 
 export const phraseOf = (text: string) => `"${text.replace(/["\\]/g, "\\$&")}"`;
-export const searchWord = (text: string) => (/^[\p{L}\d_@][\p{L}\d_.@-]*$/u.test(text) && !/^(and|or|not)$/i.test(text) ? text : phraseOf(text));
+export const searchWord = (text: string) =>
+  /^[\p{L}\d_@][\p{L}\d_.@-]*$/u.test(text) && !/^(and|or|not)$/i.test(text) ? text : phraseOf(text);
 export const plainPattern = (text: string) => text.replace(/[\\^$.*+?()[\]{}|/]/g, "\\$&");
 
 // Returns the search, or undefined for SQL. A heading such as `Country name` may begin it without quotes.
 export function searchIn(typed: string, fields: Field[]): string | undefined {
-  const heading = fields.find(({ name }) => searchWord(name) !== name && typed.startsWith(name) && /^\s*[:=<>!]/.test(typed.slice(name.length)))?.name;
+  const heading = fields.find(
+    ({ name }) => searchWord(name) !== name && typed.startsWith(name) && /^\s*[:=<>!]/.test(typed.slice(name.length)),
+  )?.name;
   if (heading) return `${phraseOf(heading)}:${typed.slice(heading.length).replace(/^\s*:?\s*([<>!=]*)\s*/, "$1")}`;
   return isSql(typed, fields) ? undefined : typed;
 }

@@ -15,8 +15,15 @@ export const measureLabel = ({ of, how }: Measure) => (of ? `${how === "avg" ? "
 export const numberSql = (f: Field) => (f.isDeclared ? f.sql : `iif(typeof(${f.sql}) = 'text', NULL, ${f.sql})`);
 export const measureSql = ({ of, how }: Measure) => (of ? `${how}(${numberSql(of)})` : "count(*)");
 
-export const columnName = (name: string) => name.normalize("NFD").replace(/\p{M}/gu, "").replace(/\W+/g, "_").replace(/^_+|_+$/g, "").replace(/^(?=\d|$)/, "c");
-const measureItem = (m: Measure) => `${measureSql(m)} AS ${m.of ? `${m.how === "avg" ? "mean" : "sum"}_${columnName(m.of.name)}` : "events"}`;
+export const columnName = (name: string) =>
+  name
+    .normalize("NFD")
+    .replace(/\p{M}/gu, "")
+    .replace(/\W+/g, "_")
+    .replace(/^_+|_+$/g, "")
+    .replace(/^(?=\d|$)/, "c");
+const measureItem = (m: Measure) =>
+  `${measureSql(m)} AS ${m.of ? `${m.how === "avg" ? "mean" : "sum"}_${columnName(m.of.name)}` : "events"}`;
 export const fieldItem = (f: Field) => (f.isDeclared ? f.sql : `${f.sql} AS ${ident(columnName(f.name))}`);
 
 // The time of an event for a chart: its event time, else the first time that it has, else its arrival.
@@ -24,24 +31,53 @@ export function timeSql(info: StreamInfo, fields: Field[]): string {
   const { event_time: declared, undeclared } = info.settings;
   const field = fields.find((f) => f.kind === "time" && f.isIdentity) ?? fields.find((f) => f.kind === "time");
   if (declared && !undeclared) return declaredTimeSql(info);
-  if (declared && fields.some((f) => f.path === info.columns.find((c) => c.name === declared)?.path)) return `coalesce(${ident(String(declared))}, _append_time)`;
+  if (declared && fields.some((f) => f.path === info.columns.find((c) => c.name === declared)?.path))
+    return `coalesce(${ident(String(declared))}, _append_time)`;
   return !field ? "_append_time" : field.isDeclared ? field.sql : `epoch_ms(${field.sql})`;
 }
 
-const buckets = [["1s", 1e3], ["10s", 1e4], ["1m", 6e4], ["10m", 6e5], ["1h", 36e5], ["1d", 864e5], ["7d", 6048e5], ["1mo", 26e8], ["12mo", 316e8]] as const;
+const buckets = [
+  ["1s", 1e3],
+  ["10s", 1e4],
+  ["1m", 6e4],
+  ["10m", 6e5],
+  ["1h", 36e5],
+  ["1d", 864e5],
+  ["7d", 6048e5],
+  ["1mo", 26e8],
+  ["12mo", 316e8],
+] as const;
 
 // Lines over time if the events span some time, otherwise bars. `by`: one line or bar for each of its values. `zone`: in
 // which buckets are cut; nothing if the times stand for days.
-export function chartSql(stream: string, where: string, time: string, spanMs: number, by: Field | undefined, measure: Measure, zone: string | undefined): string {
+export function chartSql(
+  stream: string,
+  where: string,
+  time: string,
+  spanMs: number,
+  by: Field | undefined,
+  measure: Measure,
+  zone: string | undefined,
+): string {
   const from = `\nFROM ${ident(stream)}${where.replace(" WHERE", "\nWHERE")}`;
-  if (by && spanMs < 10_000) return `SELECT ${by.kind === "number" ? `CAST(${by.sql} AS TEXT) AS ${ident(columnName(by.name))}` : fieldItem(by)}, ${measureItem(measure)}${from}\nGROUP BY 1 ORDER BY 2 DESC LIMIT 40`;
-  const [bucket, sizeMs] = buckets.find(([size, ms]) => (zone || ms >= 864e5) && spanMs / ms <= (ms < 864e5 || size === "1mo" ? 150 : 45)) ?? buckets.at(-1)!;
+  if (by && spanMs < 10_000)
+    return `SELECT ${by.kind === "number" ? `CAST(${by.sql} AS TEXT) AS ${ident(columnName(by.name))}` : fieldItem(by)}, ${measureItem(measure)}${from}\nGROUP BY 1 ORDER BY 2 DESC LIMIT 40`;
+  const [bucket, sizeMs] =
+    buckets.find(([size, ms]) => (zone || ms >= 864e5) && spanMs / ms <= (ms < 864e5 || size === "1mo" ? 150 : 45)) ?? buckets.at(-1)!;
   return `SELECT bucket(${time}, '${bucket}'${zone && zone !== "UTC" && sizeMs >= 36e5 ? `, ${quote(zone)}` : ""}) AS time, ${by ? `${fieldItem(by)}, ` : ""}${measureItem(measure)}${from}\nGROUP BY ${by ? "1, 2" : "1"} ORDER BY 1`;
 }
 
 export const windowSizes = ["10s", "1m", "10m", "1h", "1d"];
 export const viewName = (stream: string, by: Field | undefined) => `${stream}_${by ? `by_${columnName(by.name)}` : "totals"}`.slice(0, 240);
-export function viewSql(name: string, stream: string, window: string, where: string, by: Field | undefined, measure: Measure, zone = "UTC"): string {
+export function viewSql(
+  name: string,
+  stream: string,
+  window: string,
+  where: string,
+  by: Field | undefined,
+  measure: Measure,
+  zone = "UTC",
+): string {
   const items = ["window_start", ...(by ? [fieldItem(by)] : []), measureItem(events), ...(measure.of ? [measureItem(measure)] : [])];
   return `CREATE MATERIALIZED VIEW ${ident(name)} AS\nSELECT ${items.join(", ")}\nFROM TUMBLE(${ident(stream)}, ${window})${window === "1d" && zone !== "UTC" ? ` ZONE ${quote(zone)}` : ""}${where.replace(" WHERE", "\nWHERE")}\nGROUP BY window_start${by ? `, ${by.isDeclared ? by.sql : ident(columnName(by.name))}` : ""}`;
 }

@@ -56,16 +56,25 @@ const envelopeOf = (row: Enveloped<object>): Hit["envelope"] => [["key", row._ke
 
 async function slicesOf(stream: string, age: string, signal: AbortSignal): Promise<Slice[]> {
   const path = `/v1/streams/${encodeURIComponent(stream)}/histogram?${age === "all" ? "" : `from=${age}&`}buckets=500`;
-  const a = await get<{ from_ms: number; to_ms: number; bucket_ms: number; untimed: number; buckets: { from_ms: number; events: number }[] }>(`${path}&to=0s`, { signal });
+  const a = await get<{
+    from_ms: number;
+    to_ms: number;
+    bucket_ms: number;
+    untimed: number;
+    buckets: { from_ms: number; events: number }[];
+  }>(`${path}&to=0s`, { signal });
   // The newest slice has no end, because an event's arrival time can be ahead of the clock.
   const slices: Slice[] = [{ from: a.to_ms, to: Infinity, events: 0 }];
   for (const bucket of a.buckets.reverse()) {
     const last = slices.at(-1)!;
-    if (last.events > 0 && last.events + bucket.events > sliceEvents) slices.push({ from: bucket.from_ms, to: last.from, events: bucket.events });
+    if (last.events > 0 && last.events + bucket.events > sliceEvents)
+      slices.push({ from: bucket.from_ms, to: last.from, events: bucket.events });
     else Object.assign(last, { from: bucket.from_ms, events: last.events + bucket.events });
   }
   // Events whose arrival time is no longer known match no condition on it.
-  return age === "all" && a.untimed > 0 ? [{ from: -Infinity, to: Infinity, events: slices.reduce((sum, s) => sum + s.events, a.untimed) }] : slices;
+  return age === "all" && a.untimed > 0
+    ? [{ from: -Infinity, to: Infinity, events: slices.reduce((sum, s) => sum + s.events, a.untimed) }]
+    : slices;
 }
 
 // `told` is called whenever `search` has changed. It ends without an error if `signal` aborts it.
@@ -87,11 +96,22 @@ export async function find(search: Search, value: string, age: string, isWhole: 
     s.total = slices.reduce((sum, slice) => sum + slice.events, 0);
     for (let slice = slices.shift(); slice; slice = slices.shift()) {
       const { from, to, events } = slice;
-      const where = [from > -Infinity && `_append_time >= ${from}`, to < Infinity && `_append_time < ${to}`, findSql(value, isWhole)].filter(Boolean).join(" AND ");
+      const where = [from > -Infinity && `_append_time >= ${from}`, to < Infinity && `_append_time < ${to}`, findSql(value, isWhole)]
+        .filter(Boolean)
+        .join(" AND ");
       try {
         const found = await rows<Enveloped<{ at: string; p: number; o: number; text: string; n: number }>>(
-          `SELECT _append_time AS at, _partition AS p, _offset AS o, coalesce(substr(_value, 1, ${textMost}), 'tombstone') AS text, ${envelopeSql}, count(*) OVER () AS n FROM ${ident(s.name)} WHERE ${where} ORDER BY 1 DESC, 3 DESC LIMIT ${listedMost}`, { signal });
-        for (const r of found.slice(0, Math.max(listedMost - s.found, 0))) search.hits.push({ at: millis(r.at) ?? 0, stream: s.name, text: r.text, envelope: envelopeOf(r), stored: { partition: r.p, offset: r.o, lateFor: [] } });
+          `SELECT _append_time AS at, _partition AS p, _offset AS o, coalesce(substr(_value, 1, ${textMost}), 'tombstone') AS text, ${envelopeSql}, count(*) OVER () AS n FROM ${ident(s.name)} WHERE ${where} ORDER BY 1 DESC, 3 DESC LIMIT ${listedMost}`,
+          { signal },
+        );
+        for (const r of found.slice(0, Math.max(listedMost - s.found, 0)))
+          search.hits.push({
+            at: millis(r.at) ?? 0,
+            stream: s.name,
+            text: r.text,
+            envelope: envelopeOf(r),
+            stored: { partition: r.p, offset: r.o, lateFor: [] },
+          });
         s.found += found[0]?.n ?? 0;
         s.read += events;
         told();
@@ -106,9 +126,30 @@ export async function find(search: Search, value: string, age: string, isWhole: 
   async function inLetters(s: Source) {
     const from = `FROM ${ident(`${s.name}_dead_letters`)} WHERE ${age === "all" ? "true" : `received_at >= ago('${age}')`}`;
     s.total = (await rows<{ n: number }>(`SELECT count(*) AS n ${from}`, { signal }))[0]!.n;
-    const found = await rows<Enveloped<{ id: number; at: string; reason: string; column_name: string | null; message: string; text: string; resent: number; n: number; n_resent: number }>>(
-      `SELECT id, received_at AS at, reason, column_name, message, iif(typeof(raw) = 'text', substr(raw, 1, ${textMost}), '') AS text, ${envelopeSql}, ${isResentSql(s.name)} AS resent, count(*) OVER () AS n, sum(${isResentSql(s.name)}) OVER () AS n_resent ${from} AND ${findSql(value, isWhole, ["raw", "_key", "_headers"])} ORDER BY resent, id DESC LIMIT ${listedMost}`, { signal });
-    for (const r of found) search.hits.push({ at: millis(r.at) ?? 0, stream: s.name, text: r.text, envelope: envelopeOf(r), letter: { id: r.id, reason: r.reason, column: r.column_name, message: r.message, isResent: Boolean(r.resent) } });
+    const found = await rows<
+      Enveloped<{
+        id: number;
+        at: string;
+        reason: string;
+        column_name: string | null;
+        message: string;
+        text: string;
+        resent: number;
+        n: number;
+        n_resent: number;
+      }>
+    >(
+      `SELECT id, received_at AS at, reason, column_name, message, iif(typeof(raw) = 'text', substr(raw, 1, ${textMost}), '') AS text, ${envelopeSql}, ${isResentSql(s.name)} AS resent, count(*) OVER () AS n, sum(${isResentSql(s.name)}) OVER () AS n_resent ${from} AND ${findSql(value, isWhole, ["raw", "_key", "_headers"])} ORDER BY resent, id DESC LIMIT ${listedMost}`,
+      { signal },
+    );
+    for (const r of found)
+      search.hits.push({
+        at: millis(r.at) ?? 0,
+        stream: s.name,
+        text: r.text,
+        envelope: envelopeOf(r),
+        letter: { id: r.id, reason: r.reason, column: r.column_name, message: r.message, isResent: Boolean(r.resent) },
+      });
     s.found = found[0]?.n ?? 0;
     s.resent = found[0]?.n_resent;
     s.read = s.total;
@@ -119,7 +160,13 @@ export async function find(search: Search, value: string, age: string, isWhole: 
     const table = ident(`${s.name}_late`);
     s.total = (await rows<{ n: number }>(`SELECT count(*) AS n FROM ${table}`, { signal }))[0]!.n;
     const stored = search.hits.flatMap((h) => (h.stream === stream && h.stored ? [h.stored] : []));
-    const late = stored.length === 0 ? [] : await rows<{ p: number; o: number }>(`SELECT "partition" AS p, "offset" AS o FROM ${table} WHERE "offset" IN (${stored.map((e) => e.offset).join()})`, { signal });
+    const late =
+      stored.length === 0
+        ? []
+        : await rows<{ p: number; o: number }>(
+            `SELECT "partition" AS p, "offset" AS o FROM ${table} WHERE "offset" IN (${stored.map((e) => e.offset).join()})`,
+            { signal },
+          );
     for (const e of stored.filter((one) => late.some((l) => l.p === one.partition && l.o === one.offset))) {
       e.lateFor.push(s.name);
       s.found++;
@@ -127,13 +174,21 @@ export async function find(search: Search, value: string, age: string, isWhole: 
     s.read = s.total;
   }
 
-  const streams = (await get<{ streams: { name: string; events: number; dead_lettered: number }[] }>("/v1/streams?limit=10000&sort=events&fields=name,events,dead_lettered", { signal })).streams;
+  const streams = (
+    await get<{ streams: { name: string; events: number; dead_lettered: number }[] }>(
+      "/v1/streams?limit=10000&sort=events&fields=name,events,dead_lettered",
+      { signal },
+    )
+  ).streams;
   const { views } = await get<{ views: { name: string; stream: string; late: number; kind: string }[] }>("/v1/views", { signal });
   // Dead letters come first: they are few, and explain most events that are missing. Then the smallest streams.
-  const steps = streams.filter((s) => s.dead_lettered > 0).map((s): [Source, (of: Source) => Promise<void>] => [source(s.name, "dead letters"), inLetters]);
+  const steps = streams
+    .filter((s) => s.dead_lettered > 0)
+    .map((s): [Source, (of: Source) => Promise<void>] => [source(s.name, "dead letters"), inLetters]);
   for (const s of streams.filter((one) => one.events > 0 && !views.some((v) => v.name === one.name && v.kind === "table"))) {
     steps.push([source(s.name, "stream"), inStream]);
-    for (const v of views.filter((one) => one.stream === s.name && one.late > 0)) steps.push([source(v.name, "late rows"), (of) => inLateRows(of, s.name)]);
+    for (const v of views.filter((one) => one.stream === s.name && one.late > 0))
+      steps.push([source(v.name, "late rows"), (of) => inLateRows(of, s.name)]);
   }
   for (const [of, read] of steps) await step(of, () => read(of));
   search.state = signal.aborted ? "cancelled" : "done";

@@ -33,14 +33,23 @@ interface Unfinished {
   to_do: string | null;
 }
 
-const spans = [["1d", "Today"], ["7d", "7 days"], ["30d", "30 days"]] as const;
+const spans = [
+  ["1d", "Today"],
+  ["7d", "7 days"],
+  ["30d", "30 days"],
+] as const;
 const reads = "'query', 'tail', 'read', 'fetch'";
-const kinds = [["Changes", `action NOT IN ('refused', ${reads})`], ["Refusals", "action = 'refused'"], ["Reads", `action IN (${reads})`]] as const;
+const kinds = [
+  ["Changes", `action NOT IN ('refused', ${reads})`],
+  ["Refusals", "action = 'refused'"],
+  ["Reads", `action IN (${reads})`],
+] as const;
 
 export default function Activity() {
   const span = spans.find(([value]) => value === query.value.get("span")) ?? spans[0];
   const kind = kinds.find(([name]) => name === query.value.get("show")) ?? kinds[0];
-  const usage = "SELECT key, sum(events) AS events, sum(bytes) AS bytes, sum(queries) AS queries, sum(query_ms) AS query_ms, " +
+  const usage =
+    "SELECT key, sum(events) AS events, sum(bytes) AS bytes, sum(queries) AS queries, sum(query_ms) AS query_ms, " +
     `sum(throttled) AS throttled FROM sys.usage WHERE day > ago(${span[0]}) GROUP BY key ORDER BY events DESC, key`;
   const audit = `SELECT time, action, key, address, object, detail, count FROM sys.audit WHERE ${kind[1]} ORDER BY time DESC LIMIT 200`;
   return (
@@ -67,26 +76,47 @@ export default function Activity() {
           <span class="spring" />
           <Choice name="Rows" of={plainly(kinds.map(([name]) => name))} now={kind[0]} set={(value) => setQuery({ show: value })} />
         </div>
-        <Audit key={audit} statement={audit} none={kind === kinds[2] ? "No reads. They are counted only with audit.reads = true." : `No ${kind[0].toLowerCase()} yet.`} />
+        <Audit
+          key={audit}
+          statement={audit}
+          none={kind === kinds[2] ? "No reads. They are counted only with audit.reads = true." : `No ${kind[0].toLowerCase()} yet.`}
+        />
       </section>
     </>
   );
 }
 
 function Deletions() {
-  const all = useResource((signal) => rows<Unfinished>("SELECT time, statement, node, to_do FROM sys.deletions WHERE NOT done ORDER BY time, node", { signal }), 5_000).data.value;
+  const all = useResource(
+    (signal) => rows<Unfinished>("SELECT time, statement, node, to_do FROM sys.deletions WHERE NOT done ORDER BY time, node", { signal }),
+    5_000,
+  ).data.value;
   return !all?.length ? null : (
     <section class="panel">
-      <div class="panel-head"><h2>Unfinished deletions</h2><span class="dim">these nodes may still have the data in their files</span></div>
+      <div class="panel-head">
+        <h2>Unfinished deletions</h2>
+        <span class="dim">these nodes may still have the data in their files</span>
+      </div>
       <Wide name="Unfinished deletions">
         <table class="table cards">
-          <thead><tr><th>Time ({f.zoneName()})</th><th>Node</th><th>Statement</th><th>Still to do</th></tr></thead>
+          <thead>
+            <tr>
+              <th>Time ({f.zoneName()})</th>
+              <th>Node</th>
+              <th>Statement</th>
+              <th>Still to do</th>
+            </tr>
+          </thead>
           <tbody>
             {all.map((row, i) => (
               <tr key={i}>
-                <td><Time at={row.time} short /></td>
+                <td>
+                  <Time at={row.time} short />
+                </td>
                 <td data-name="node">{row.node}</td>
-                <td class="audit-detail whole"><code title={row.statement}>{row.statement}</code></td>
+                <td class="audit-detail whole">
+                  <code title={row.statement}>{row.statement}</code>
+                </td>
                 <td class="whole">{row.to_do}</td>
               </tr>
             ))}
@@ -100,29 +130,51 @@ function Deletions() {
 function Usage({ statement }: { statement: string }) {
   const used = useResource((signal) => rows<Used>(statement, { signal }), 5_000);
   return (
-    <Shown of={used} what="The usage">{(all) => all.length === 0
-      ? <p class="dim pad">Nothing yet. Usage is counted for each <Link to="/manual/keys">API key</Link>.</p>
-      : (
-        <Wide name="Usage by key">
-          <table class="table cards">
-            <thead>
-              <tr><th>Key</th>{["Events", "Bytes", "Queries", "Query time", "Throttled"].map((name) => <th key={name} class="right">{name}</th>)}</tr>
-            </thead>
-            <tbody>
-              {all.map((row) => (
-                <tr key={row.key}>
-                  <td>{row.key}</td>
-                  <td class="right" data-name="events"><Count of={row.events} /></td>
-                  <td class="right num" data-name="bytes">{f.bytes(row.bytes)}</td>
-                  <td class="right" data-name="queries"><Count of={row.queries} /></td>
-                  <td class="right num" data-name="query time">{f.seconds(Number(row.query_ms) / 1000)}</td>
-                  <td class="right" data-name="throttled"><Count of={row.throttled} /></td>
+    <Shown of={used} what="The usage">
+      {(all) =>
+        all.length === 0 ? (
+          <p class="dim pad">
+            Nothing yet. Usage is counted for each <Link to="/manual/keys">API key</Link>.
+          </p>
+        ) : (
+          <Wide name="Usage by key">
+            <table class="table cards">
+              <thead>
+                <tr>
+                  <th>Key</th>
+                  {["Events", "Bytes", "Queries", "Query time", "Throttled"].map((name) => (
+                    <th key={name} class="right">
+                      {name}
+                    </th>
+                  ))}
                 </tr>
-              ))}
-            </tbody>
-          </table>
-        </Wide>
-      )}
+              </thead>
+              <tbody>
+                {all.map((row) => (
+                  <tr key={row.key}>
+                    <td>{row.key}</td>
+                    <td class="right" data-name="events">
+                      <Count of={row.events} />
+                    </td>
+                    <td class="right num" data-name="bytes">
+                      {f.bytes(row.bytes)}
+                    </td>
+                    <td class="right" data-name="queries">
+                      <Count of={row.queries} />
+                    </td>
+                    <td class="right num" data-name="query time">
+                      {f.seconds(Number(row.query_ms) / 1000)}
+                    </td>
+                    <td class="right" data-name="throttled">
+                      <Count of={row.throttled} />
+                    </td>
+                  </tr>
+                ))}
+              </tbody>
+            </table>
+          </Wide>
+        )
+      }
     </Shown>
   );
 }
@@ -130,29 +182,47 @@ function Usage({ statement }: { statement: string }) {
 function Audit({ statement, none }: { statement: string; none: string }) {
   const trail = useResource((signal) => rows<Audited>(statement, { signal }), 5_000);
   return (
-    <Shown of={trail} what="The audit trail">{(all) => all.length === 0
-      ? <p class="dim pad">{none}</p>
-      : (
-        <Wide name="Audit trail">
-          <table class="table cards audit-trail">
-            <thead>
-              <tr><th>Time ({f.zoneName()})</th><th>Action</th><th>Who</th><th>Object</th><th>Detail</th><th class="right">Count</th></tr>
-            </thead>
-            <tbody>
-              {all.map((row, i) => (
-                <tr key={i}>
-                  <td class="whole"><Time at={row.time} /></td>
-                  <td>{row.action.replaceAll("_", " ")}</td>
-                  <td>{row.key} <span class="dim">{row.address}</span></td>
-                  <td>{row.object}</td>
-                  <td class="audit-detail whole"><code title={row.detail ?? ""}>{row.detail}</code></td>
-                  <td class="right" data-name="count"><Count of={row.count} /></td>
+    <Shown of={trail} what="The audit trail">
+      {(all) =>
+        all.length === 0 ? (
+          <p class="dim pad">{none}</p>
+        ) : (
+          <Wide name="Audit trail">
+            <table class="table cards audit-trail">
+              <thead>
+                <tr>
+                  <th>Time ({f.zoneName()})</th>
+                  <th>Action</th>
+                  <th>Who</th>
+                  <th>Object</th>
+                  <th>Detail</th>
+                  <th class="right">Count</th>
                 </tr>
-              ))}
-            </tbody>
-          </table>
-        </Wide>
-      )}
+              </thead>
+              <tbody>
+                {all.map((row, i) => (
+                  <tr key={i}>
+                    <td class="whole">
+                      <Time at={row.time} />
+                    </td>
+                    <td>{row.action.replaceAll("_", " ")}</td>
+                    <td>
+                      {row.key} <span class="dim">{row.address}</span>
+                    </td>
+                    <td>{row.object}</td>
+                    <td class="audit-detail whole">
+                      <code title={row.detail ?? ""}>{row.detail}</code>
+                    </td>
+                    <td class="right" data-name="count">
+                      <Count of={row.count} />
+                    </td>
+                  </tr>
+                ))}
+              </tbody>
+            </table>
+          </Wide>
+        )
+      }
     </Shown>
   );
 }

@@ -21,7 +21,10 @@ export default function Alerts({ rest: [name] }: PageProps) {
 }
 
 function All() {
-  const all = useResource((signal) => rows<Alert>("SELECT * FROM sys.alerts ORDER BY state = 'ok', state, statement IS NULL, name, object", { signal }), 2_000);
+  const all = useResource(
+    (signal) => rows<Alert>("SELECT * FROM sys.alerts ORDER BY state = 'ok', state, statement IS NULL, name, object", { signal }),
+    2_000,
+  );
   const isNew = query.value.has("new");
   const firing = all.data.value?.filter((a) => a.state === "firing").length;
   const close = () => setQuery({ new: undefined });
@@ -32,7 +35,11 @@ function All() {
         {firing !== undefined && <span class="dim">{firing === 0 ? "none" : firing} firing</span>}
         <span class="spring" />
         <CopyAs forms={() => ({ curl: curlOf("/v1/sql", { sql: "SHOW ALERTS" }), cli: cliOf("sql 'SHOW ALERTS'"), sql: "SHOW ALERTS" })} />
-        {may("admin") && <button type="button" class="button primary" onClick={() => setQuery({ new: "1" })}>New alert</button>}
+        {may("admin") && (
+          <button type="button" class="button primary" onClick={() => setQuery({ new: "1" })}>
+            New alert
+          </button>
+        )}
       </div>
       {isNew && may("admin") && <AlertDialog done={all.reload} close={close} />}
       <Shown of={all} what="The list of alerts">
@@ -40,7 +47,11 @@ function All() {
           const [shown, quiet] = [alerts.filter((a) => !isQuietBuiltIn(a)), alerts.filter(isQuietBuiltIn)];
           return (
             <>
-              {shown.length > 0 ? <List name="Alerts" alerts={shown} reload={all.reload} /> : <p class="panel pad dim">Nothing is firing, and you have no alerts of your own yet.</p>}
+              {shown.length > 0 ? (
+                <List name="Alerts" alerts={shown} reload={all.reload} />
+              ) : (
+                <p class="panel pad dim">Nothing is firing, and you have no alerts of your own yet.</p>
+              )}
               {quiet.length > 0 && (
                 <details class="built-in">
                   <summary>{f.full(quiet.length, "built-in alerts")} with nothing to report</summary>
@@ -63,29 +74,87 @@ function List({ name, alerts, reload }: { name: string; alerts: Alert[]; reload:
     <section class="panel">
       <Wide name={name}>
         <table class="table cards alerts">
-          <thead><tr><th>State</th><th>Alert</th><th>Since ({f.zoneName()})</th><th>Notifies</th><th>Actions</th></tr></thead>
+          <thead>
+            <tr>
+              <th>State</th>
+              <th>Alert</th>
+              <th>Since ({f.zoneName()})</th>
+              <th>Notifies</th>
+              <th>Actions</th>
+            </tr>
+          </thead>
           <tbody>
             {(showsAll.value ? alerts : first).map((a) => (
               <tr key={titleOf(a)}>
-                <td><Status tone={tones[a.state]}>{a.state}</Status></td>
-                <td class="alerts-text whole">
-                  {a.about === null ? <Link to={alertPath(a.name, a.object)}><b>{a.name}</b>{a.object !== null && <> for <b>{a.object}</b></>}</Link> : <>{a.about}{a.object !== null && <>: <b>{a.object}</b></>} <Link to={alertPath(a.name, a.object)}>{a.name}</Link></>}
-                  {a.message && <div class="alerts-message">{a.message}</div>}
-                  {a.warnings && <div><Status tone="warn">{a.warnings}</Status></div>}
-                  {a.undelivered > 0 && a.delivery_error && <div><Status tone="warn">{f.full(a.undelivered, "messages")} not delivered: {a.delivery_error}</Status></div>}
+                <td>
+                  <Status tone={tones[a.state]}>{a.state}</Status>
                 </td>
-                <td data-name={a.since === null ? undefined : "since"}>{a.since === null ? <span class="dim">never fired</span> : <Time at={Math.floor(f.millis(a.since)! / 1000) * 1000} short />}</td>
+                <td class="alerts-text whole">
+                  {a.about === null ? (
+                    <Link to={alertPath(a.name, a.object)}>
+                      <b>{a.name}</b>
+                      {a.object !== null && (
+                        <>
+                          {" "}
+                          for <b>{a.object}</b>
+                        </>
+                      )}
+                    </Link>
+                  ) : (
+                    <>
+                      {a.about}
+                      {a.object !== null && (
+                        <>
+                          : <b>{a.object}</b>
+                        </>
+                      )}{" "}
+                      <Link to={alertPath(a.name, a.object)}>{a.name}</Link>
+                    </>
+                  )}
+                  {a.message && <div class="alerts-message">{a.message}</div>}
+                  {a.warnings && (
+                    <div>
+                      <Status tone="warn">{a.warnings}</Status>
+                    </div>
+                  )}
+                  {a.undelivered > 0 && a.delivery_error && (
+                    <div>
+                      <Status tone="warn">
+                        {f.full(a.undelivered, "messages")} not delivered: {a.delivery_error}
+                      </Status>
+                    </div>
+                  )}
+                </td>
+                <td data-name={a.since === null ? undefined : "since"}>
+                  {a.since === null ? (
+                    <span class="dim">never fired</span>
+                  ) : (
+                    <Time at={Math.floor(f.millis(a.since)! / 1000) * 1000} short />
+                  )}
+                </td>
                 <td data-name="notifies">
                   {a.connection ?? <span class="dim">only this page</span>}
-                  {a.silenced_until !== null && <div class="dim">silenced until <Time at={Math.floor(f.millis(a.silenced_until)! / 1000) * 1000} short /></div>}
+                  {a.silenced_until !== null && (
+                    <div class="dim">
+                      silenced until <Time at={Math.floor(f.millis(a.silenced_until)! / 1000) * 1000} short />
+                    </div>
+                  )}
                 </td>
-                <td class="whole"><AlertActions of={a} reload={reload} /></td>
+                <td class="whole">
+                  <AlertActions of={a} reload={reload} />
+                </td>
               </tr>
             ))}
           </tbody>
         </table>
       </Wide>
-      {first.length < alerts.length && <p class="pad"><button type="button" class="button small" onClick={() => (showsAll.value = !showsAll.value)}>{showsAll.value ? "Show fewer" : `Show ${f.full(alerts.length - first.length)} more`}</button></p>}
+      {first.length < alerts.length && (
+        <p class="pad">
+          <button type="button" class="button small" onClick={() => (showsAll.value = !showsAll.value)}>
+            {showsAll.value ? "Show fewer" : `Show ${f.full(alerts.length - first.length)} more`}
+          </button>
+        </p>
+      )}
     </section>
   );
 }

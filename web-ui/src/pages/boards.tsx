@@ -25,11 +25,38 @@ const boards: Board[] = [
     id: "ingest",
     title: "Ingest",
     tiles: [
-      { title: "Events", area: true, lines: [["events_stored", "stored"], ["events_duplicate", "duplicates", 4], ["events_dead_lettered", "dead letters", 2], ["events_refused", "refused", 5]] },
+      {
+        title: "Events",
+        area: true,
+        lines: [
+          ["events_stored", "stored"],
+          ["events_duplicate", "duplicates", 4],
+          ["events_dead_lettered", "dead letters", 2],
+          ["events_refused", "refused", 5],
+        ],
+      },
       { title: "Ingest throughput", area: true, lines: [["ingest_bytes", "received"]] },
-      { title: "Requests", lines: [["ingest_requests", "ingest"], ["requests_turned_away", "rejected", 5]] },
-      { title: "Ingest latency", lines: [["ingest_seconds_p99", "p99", 2], ["ingest_seconds_p50", "p50", 1]] },
-      { title: "Ingest queue", lines: [["admission_queue_bytes", "waiting to be written"], ["body_bytes_in_flight", "being received", 6]] },
+      {
+        title: "Requests",
+        lines: [
+          ["ingest_requests", "ingest"],
+          ["requests_turned_away", "rejected", 5],
+        ],
+      },
+      {
+        title: "Ingest latency",
+        lines: [
+          ["ingest_seconds_p99", "p99", 2],
+          ["ingest_seconds_p50", "p50", 1],
+        ],
+      },
+      {
+        title: "Ingest queue",
+        lines: [
+          ["admission_queue_bytes", "waiting to be written"],
+          ["body_bytes_in_flight", "being received", 6],
+        ],
+      },
     ],
   },
   {
@@ -52,8 +79,21 @@ const boards: Board[] = [
       { title: "WAL writes", area: true, lines: [["wal_bytes", "write-ahead log", 6]] },
       { title: "WAL size", lines: [["wal_bytes_in_use", "not yet reclaimable", 6]] },
       { title: "Disk syncs", lines: [["flushes", "fdatasync calls", 3]] },
-      { title: "Disk sync latency", lines: [["flush_seconds_p99", "p99", 2], ["flush_seconds_mean", "mean", 1]] },
-      { title: "Memory", area: true, lines: [["memory_bytes", "resident", 8], ["dedup_memory_bytes", "dedup index", 4]] },
+      {
+        title: "Disk sync latency",
+        lines: [
+          ["flush_seconds_p99", "p99", 2],
+          ["flush_seconds_mean", "mean", 1],
+        ],
+      },
+      {
+        title: "Memory",
+        area: true,
+        lines: [
+          ["memory_bytes", "resident", 8],
+          ["dedup_memory_bytes", "dedup index", 4],
+        ],
+      },
       { title: "Disk free", lines: [["disk_free_bytes", "free", 3]] },
       { title: "CPU", area: true, lines: [["cpu_cores", "used", 3]] },
     ],
@@ -63,7 +103,13 @@ const boards: Board[] = [
     title: "SQL and clients",
     tiles: [
       { title: "SQL queries", area: true, lines: [["sql_requests", "SQL"]] },
-      { title: "SQL latency", lines: [["sql_seconds_p99", "p99", 2], ["sql_seconds_p50", "p50", 1]] },
+      {
+        title: "SQL latency",
+        lines: [
+          ["sql_seconds_p99", "p99", 2],
+          ["sql_seconds_p50", "p50", 1],
+        ],
+      },
       { title: "Open tails", lines: [["tails", "open", 4]] },
       { title: "Events sent to tails", lines: [["tail_events", "sent", 4]] },
       { title: "Connections", lines: [["connections", "open", 6]] },
@@ -80,7 +126,10 @@ const statementOf = (series: string[], { stepMs } = { stepMs: 0 }) =>
 
 export default function Boards() {
   const board = boardNow();
-  const history = useResource((s) => loadHistory(spanNow(), seriesOf(boardNow()), s), () => spans[spanNow()].everyMs);
+  const history = useResource(
+    (s) => loadHistory(spanNow(), seriesOf(boardNow()), s),
+    () => spans[spanNow()].everyMs,
+  );
   const copied = () => {
     const sql = statementOf(seriesOf(board), history.data.value);
     return { curl: curlOf(historyPath(spanNow(), seriesOf(board))), cli: cliOf(`sql ${shell(sql)}`), sql };
@@ -93,33 +142,65 @@ export default function Boards() {
         <SpanChoice />
         <CopyAs forms={copied} />
       </div>
-      <Choice name="Board" class="boards-choice" of={boards.map((b) => [b.id, b.title])} now={board.id} set={(id) => setQuery({ board: id === boards[0]!.id ? undefined : id }, { replace: false })} />
+      <Choice
+        name="Board"
+        class="boards-choice"
+        of={boards.map((b) => [b.id, b.title])}
+        now={board.id}
+        set={(id) => setQuery({ board: id === boards[0]!.id ? undefined : id }, { replace: false })}
+      />
       {history.error.value?.detail.includes("is limited to the streams") ? (
-        <Empty title="This key cannot read the server's metrics" icon="lock"><p>It is limited to some streams. Their rates are in the <Link to="/streams">list of streams</Link>.</p></Empty>
+        <Empty title="This key cannot read the server's metrics" icon="lock">
+          <p>
+            It is limited to some streams. Their rates are in the <Link to="/streams">list of streams</Link>.
+          </p>
+        </Empty>
       ) : (
-        <Shown of={history} what="The history">{(h) => <Tiles board={board} h={h} />}</Shown>
+        <Shown of={history} what="The history">
+          {(h) => <Tiles board={board} h={h} />}
+        </Shown>
       )}
-      <p class="dim">The server keeps one point a second for the last hour and one every 30 seconds for the last day, in memory: a restart clears them. SQL reads them from <code>sys.history</code> and <code>sys.history_day</code>. To keep metrics for longer, let Prometheus scrape <code>/metrics</code>.</p>
+      <p class="dim">
+        The server keeps one point a second for the last hour and one every 30 seconds for the last day, in memory: a restart clears them.
+        SQL reads them from <code>sys.history</code> and <code>sys.history_day</code>. To keep metrics for longer, let Prometheus scrape{" "}
+        <code>/metrics</code>.
+      </p>
     </>
   );
 }
 
 function Tiles({ board, h }: { board: Board; h: History }) {
-  if (h.times.length === 0) return <Empty title="No data yet" icon="clock"><p>The first point appears one second after the server starts.</p></Empty>;
+  if (h.times.length === 0)
+    return (
+      <Empty title="No data yet" icon="clock">
+        <p>The first point appears one second after the server starts.</p>
+      </Empty>
+    );
   // What another board had asked for is on its way out.
   const tiles = board.tiles.filter((t) => t.lines.every(([name]) => h.series.has(name)));
   return (
     <div class="grid boards">
       {tiles.map((t) => {
         const series = t.lines.map(([name]) => h.series.get(name)!);
-        const sql = statementOf(t.lines.map(([name]) => name), h);
+        const sql = statementOf(
+          t.lines.map(([name]) => name),
+          h,
+        );
         return (
           <section class="panel" key={`${board.id} ${t.title}`} aria-label={t.title}>
-            <Chart title={t.title} unit={series[0]!.unit} times={h.times} lines={t.lines.map(([, label, color], i) => ({ label, color, values: series[i]!.values }))} area={t.area} />
+            <Chart
+              title={t.title}
+              unit={series[0]!.unit}
+              times={h.times}
+              lines={t.lines.map(([, label, color], i) => ({ label, color, values: series[i]!.values }))}
+              area={t.area}
+            />
             <div class="boards-foot">
               <span class="dim">{new Set(series.map((s) => s.help)).size === 1 && series[0]!.help}</span>
               <span class="spring" />
-              <Link to={`${sqlPath(sql)}&view=chart`} class="button quiet small" aria-label={`${t.title} as SQL`}><Icon name="sql" /> As SQL</Link>
+              <Link to={`${sqlPath(sql)}&view=chart`} class="button quiet small" aria-label={`${t.title} as SQL`}>
+                <Icon name="sql" /> As SQL
+              </Link>
             </div>
           </section>
         );

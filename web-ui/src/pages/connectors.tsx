@@ -37,8 +37,20 @@ interface Connector {
   slot_limit: number | null;
   verified: string | null;
 }
-interface Refusal { name: string; time: string; partition: number | null; offset: number | null; key: string | null; error: string; data: string | null }
-interface Connection { name: string; kind: string; address: string }
+interface Refusal {
+  name: string;
+  time: string;
+  partition: number | null;
+  offset: number | null;
+  key: string | null;
+  error: string;
+  data: string | null;
+}
+interface Connection {
+  name: string;
+  kind: string;
+  address: string;
+}
 
 const members = "name, relation, connection, target, state, node, written, refused, lag, lag_ms, error, statement";
 const statement = `SELECT 'SINK' AS kind, ${members}, dead_letters, warning, NULL AS slot_bytes, NULL AS slot_limit,
@@ -47,52 +59,105 @@ UNION ALL SELECT 'SOURCE', ${members}, 0, warning, slot_bytes, slot_limit,
 (SELECT v.state FROM sys.source_verifications v WHERE v.source = s.name) FROM sys.sources s ORDER BY name`;
 const refusals = `SELECT sink AS name, time, partition, offset, key, error, substr(data, 1, 300) AS data FROM sys.sink_dead_letters
 UNION ALL SELECT source, time, partition, offset, key, error, NULL FROM sys.source_errors ORDER BY time DESC LIMIT 50`;
-const tones: Record<string, Tone> = { running: "ok", copying: "ok", retrying: "warn", paused: "off", held: "warn", equal: "ok", waiting: "off" };
+const tones: Record<string, Tone> = {
+  running: "ok",
+  copying: "ok",
+  retrying: "warn",
+  paused: "off",
+  held: "warn",
+  equal: "ok",
+  waiting: "off",
+};
 const why = (e: unknown) => (e instanceof Problem ? e.detail : String(e));
 
 export default function Connectors() {
-  const all = useResource(async (signal) => ({
-    connectors: await rows<Connector>(statement, { signal }),
-    tables: await rows<SourceTable>(sourceTablesStatement, { signal }),
-    topics: await rows<SourceTopic>(sourceTopicsStatement, { signal }),
-    groups: await rows<SourceGroup>(sourceGroupsStatement, { signal }),
-    refused: await rows<Refusal>(refusals, { signal }),
-    connections: await rows<Connection>("SELECT * FROM sys.connections ORDER BY name", { signal }),
-    hooks: await rows<Hook>(hooksStatement, { signal }),
-    sessions: await rows<Session>("SELECT * FROM sys.postgres_sessions ORDER BY started_at DESC", { signal }),
-  }), 2_000);
+  const all = useResource(
+    async (signal) => ({
+      connectors: await rows<Connector>(statement, { signal }),
+      tables: await rows<SourceTable>(sourceTablesStatement, { signal }),
+      topics: await rows<SourceTopic>(sourceTopicsStatement, { signal }),
+      groups: await rows<SourceGroup>(sourceGroupsStatement, { signal }),
+      refused: await rows<Refusal>(refusals, { signal }),
+      connections: await rows<Connection>("SELECT * FROM sys.connections ORDER BY name", { signal }),
+      hooks: await rows<Hook>(hooksStatement, { signal }),
+      sessions: await rows<Session>("SELECT * FROM sys.postgres_sessions ORDER BY started_at DESC", { signal }),
+    }),
+    2_000,
+  );
   return (
     <>
       <div class="page-head">
         <h1>Connectors</h1>
         <span class="spring" />
         <CopyAs forms={() => ({ curl: curlOf("/v1/sql", { sql: "SHOW SINKS" }), cli: cliOf("sql 'SHOW SINKS'"), sql: "SHOW SINKS" })} />
-        {may("operate") && all.data.value && ([["New source", SourceDialog], ["New sink", SinkDialog]] as const).map(([label, Dialog]) => (
-          <Opener key={label} label={label} class={Dialog === SinkDialog ? "primary" : ""}>{(close) => <Dialog connections={all.data.value!.connections} done={all.reload} close={close} />}</Opener>
-        ))}
+        {may("operate") &&
+          all.data.value &&
+          (
+            [
+              ["New source", SourceDialog],
+              ["New sink", SinkDialog],
+            ] as const
+          ).map(([label, Dialog]) => (
+            <Opener key={label} label={label} class={Dialog === SinkDialog ? "primary" : ""}>
+              {(close) => <Dialog connections={all.data.value!.connections} done={all.reload} close={close} />}
+            </Opener>
+          ))}
       </div>
       <Shown of={all} what="The list of connectors">
         {({ connectors, tables, topics, groups, refused, connections, hooks, sessions }) => (
           <>
-            {connectors.length > 0 ? <List connectors={connectors} tables={tables} topics={topics} reload={all.reload} /> : (
+            {connectors.length > 0 ? (
+              <List connectors={connectors} tables={tables} topics={topics} reload={all.reload} />
+            ) : (
               <Empty title="No sinks or sources yet" icon="send">
-                <p>A sink writes a stream or view to PostgreSQL, ClickHouse, MongoDB, Redis, Kafka, S3, an Iceberg catalog, a folder or a webhook. A source reads files or a Kafka topic, or mirrors PostgreSQL's tables or a Kafka cluster.</p>
-                <Link to="/manual/connectors" class="button primary">Read how to add one</Link>
+                <p>
+                  A sink writes a stream or view to PostgreSQL, ClickHouse, MongoDB, Redis, Kafka, S3, an Iceberg catalog, a folder or a
+                  webhook. A source reads files or a Kafka topic, or mirrors PostgreSQL's tables or a Kafka cluster.
+                </p>
+                <Link to="/manual/connectors" class="button primary">
+                  Read how to add one
+                </Link>
               </Empty>
             )}
-            {connectors.filter((c) => c.kind === "SOURCE").map((c) => <SourceTables key={c.name} source={c} tables={tables.filter((t) => t.source === c.name)} />)}
-            {connectors.map((c) => <SourceTopics key={c.name} source={c} topics={topics.filter((t) => t.source === c.name)} groups={groups.filter((g) => g.source === c.name)} reload={all.reload} />)}
+            {connectors
+              .filter((c) => c.kind === "SOURCE")
+              .map((c) => (
+                <SourceTables key={c.name} source={c} tables={tables.filter((t) => t.source === c.name)} />
+              ))}
+            {connectors.map((c) => (
+              <SourceTopics
+                key={c.name}
+                source={c}
+                topics={topics.filter((t) => t.source === c.name)}
+                groups={groups.filter((g) => g.source === c.name)}
+                reload={all.reload}
+              />
+            ))}
             {refused.length > 0 && <Refused refused={refused} />}
             <Hooks all={hooks} />
             <IcebergCatalog sinks={connectors.filter((s) => !connections.some((c) => c.name === s.connection && c.kind === "iceberg"))} />
             <PostgresSessions all={sessions} />
             {connections.length > 0 && (
               <section class="panel">
-                <div class="panel-head"><h2>Connections</h2><span class="dim">of this node</span></div>
+                <div class="panel-head">
+                  <h2>Connections</h2>
+                  <span class="dim">of this node</span>
+                </div>
                 <Wide name="Connections">
                   <table class="table cards connectors">
-                    <thead><tr><th>Name</th><th>Kind</th><th>Address</th><th>Test</th></tr></thead>
-                    <tbody>{connections.map((c) => <ConnectionRow key={c.name} of={c} />)}</tbody>
+                    <thead>
+                      <tr>
+                        <th>Name</th>
+                        <th>Kind</th>
+                        <th>Address</th>
+                        <th>Test</th>
+                      </tr>
+                    </thead>
+                    <tbody>
+                      {connections.map((c) => (
+                        <ConnectionRow key={c.name} of={c} />
+                      ))}
+                    </tbody>
                   </table>
                 </Wide>
               </section>
@@ -104,7 +169,17 @@ export default function Connectors() {
   );
 }
 
-function List({ connectors, tables, topics, reload }: { connectors: Connector[]; tables: SourceTable[]; topics: SourceTopic[]; reload: () => void }) {
+function List({
+  connectors,
+  tables,
+  topics,
+  reload,
+}: {
+  connectors: Connector[];
+  tables: SourceTable[];
+  topics: SourceTopic[];
+  reload: () => void;
+}) {
   const refusal = useSignal("");
   const dropping = useSignal<Connector | undefined>(undefined);
   const change = (verb: string, c: Connector) => {
@@ -123,45 +198,133 @@ function List({ connectors, tables, topics, reload }: { connectors: Connector[];
   const dropped = dropping.value;
   return (
     <section class="panel">
-      <div class="panel-head"><h2>Sinks and sources</h2></div>
-      {refusal.value && <p class="pad" role="alert">{refusal.value}</p>}
+      <div class="panel-head">
+        <h2>Sinks and sources</h2>
+      </div>
+      {refusal.value && (
+        <p class="pad" role="alert">
+          {refusal.value}
+        </p>
+      )}
       <Wide name="Sinks and sources">
         <table class="table cards connectors">
           <thead>
-            <tr><th>Name</th><th>State</th><th>From, to</th><th class="right">Written</th><th class="right">Refused</th><th class="right">Lag</th><th>Node</th><th>Actions</th></tr>
+            <tr>
+              <th>Name</th>
+              <th>State</th>
+              <th>From, to</th>
+              <th class="right">Written</th>
+              <th class="right">Refused</th>
+              <th class="right">Lag</th>
+              <th>Node</th>
+              <th>Actions</th>
+            </tr>
           </thead>
           <tbody>
             {connectors.map((c) => {
               const there = c.target === null ? c.connection : `${c.connection}: ${c.target}`;
               const verb = c.state === "paused" || c.state === "stopped" ? "Resume" : "Pause";
               // A source's own warning comes before those of its tables, which have their list.
-              const isOfTables = tables.some((t) => t.source === c.name && c.warning?.startsWith(`${t.target}: `))
-                || topics.some((t) => t.source === c.name && c.warning?.startsWith(`${t.topic}: `));
+              const isOfTables =
+                tables.some((t) => t.source === c.name && c.warning?.startsWith(`${t.target}: `)) ||
+                topics.some((t) => t.source === c.name && c.warning?.startsWith(`${t.topic}: `));
               return (
                 <tr key={c.name}>
-                  <td>{c.name} <span class="dim">{c.kind.toLowerCase()}</span></td>
-                  <td><Status tone={tones[c.state] ?? "err"}>{c.state}</Status></td>
-                  <td class="connectors-text whole">
-                    <span title={c.statement}>{c.kind === "SINK" ? `${c.relation} → ${there}` : `${there} → ${c.relation ?? "mirrors"}`}</span>
-                    {c.error && <div class="dim">{c.error}</div>}
-                    {c.slot_bytes !== null && <div><Status tone={c.slot_bytes > (c.slot_limit ?? 0) ? "warn" : "off"}>PostgreSQL keeps {f.bytes(c.slot_bytes)} of WAL</Status></div>}
-                    {c.warning && !isOfTables && <div><Status tone="warn">{c.warning}</Status></div>}
-                    {c.verified && <div><Status tone={tones[c.verified] ?? "warn"}>Last verification: {c.verified}</Status></div>}
+                  <td>
+                    {c.name} <span class="dim">{c.kind.toLowerCase()}</span>
                   </td>
-                  <td class="right" data-name="written"><Count of={c.written} /></td>
+                  <td>
+                    <Status tone={tones[c.state] ?? "err"}>{c.state}</Status>
+                  </td>
+                  <td class="connectors-text whole">
+                    <span title={c.statement}>
+                      {c.kind === "SINK" ? `${c.relation} → ${there}` : `${there} → ${c.relation ?? "mirrors"}`}
+                    </span>
+                    {c.error && <div class="dim">{c.error}</div>}
+                    {c.slot_bytes !== null && (
+                      <div>
+                        <Status tone={c.slot_bytes > (c.slot_limit ?? 0) ? "warn" : "off"}>
+                          PostgreSQL keeps {f.bytes(c.slot_bytes)} of WAL
+                        </Status>
+                      </div>
+                    )}
+                    {c.warning && !isOfTables && (
+                      <div>
+                        <Status tone="warn">{c.warning}</Status>
+                      </div>
+                    )}
+                    {c.verified && (
+                      <div>
+                        <Status tone={tones[c.verified] ?? "warn"}>Last verification: {c.verified}</Status>
+                      </div>
+                    )}
+                  </td>
+                  <td class="right" data-name="written">
+                    <Count of={c.written} />
+                  </td>
                   <td class="right" data-name="refused">
                     <Count of={c.refused} />
-                    {c.dead_letters > 0 && <div><Status tone="warn"><Count of={c.dead_letters} /> kept</Status></div>}
+                    {c.dead_letters > 0 && (
+                      <div>
+                        <Status tone="warn">
+                          <Count of={c.dead_letters} /> kept
+                        </Status>
+                      </div>
+                    )}
                   </td>
-                  <td class="right" data-name="lag"><Count of={c.lag} />{!!c.lag_ms && <span class="dim"> ({f.seconds(c.lag_ms / 1000)})</span>}</td>
+                  <td class="right" data-name="lag">
+                    <Count of={c.lag} />
+                    {!!c.lag_ms && <span class="dim"> ({f.seconds(c.lag_ms / 1000)})</span>}
+                  </td>
                   <td data-name="node">{c.node}</td>
-                  <td class="whole">{may("operate") && <>
-                    <button type="button" class="button small" aria-label={`${verb} ${c.name}`} onClick={() => toggle(verb, c)}>{verb}</button>{" "}
-                    {verb === "Pause" && tables.some((t) => t.source === c.name && t.state === "stopped") && <><button type="button" class="button small" aria-label={`Resume tables of ${c.name}`} onClick={() => toggle("resume", c)}>Resume tables</button>{" "}</>}
-                    {c.dead_letters > 0 && <><button type="button" class="button small" aria-label={`Resend the dead letters of ${c.name}`} onClick={() => toggle("resend", c)}>Resend</button>{" "}</>}
-                    {c.error?.endsWith(" SKIP") && <><button type="button" class="button small" aria-label={`Skip the row that ${c.name} waits at`} onClick={() => toggle("skip", c)}>Skip</button>{" "}</>}
-                    <button type="button" class="button small" aria-label={`Drop ${c.name}`} onClick={() => (dropping.value = c)}>Drop</button>
-                  </>}</td>
+                  <td class="whole">
+                    {may("operate") && (
+                      <>
+                        <button type="button" class="button small" aria-label={`${verb} ${c.name}`} onClick={() => toggle(verb, c)}>
+                          {verb}
+                        </button>{" "}
+                        {verb === "Pause" && tables.some((t) => t.source === c.name && t.state === "stopped") && (
+                          <>
+                            <button
+                              type="button"
+                              class="button small"
+                              aria-label={`Resume tables of ${c.name}`}
+                              onClick={() => toggle("resume", c)}
+                            >
+                              Resume tables
+                            </button>{" "}
+                          </>
+                        )}
+                        {c.dead_letters > 0 && (
+                          <>
+                            <button
+                              type="button"
+                              class="button small"
+                              aria-label={`Resend the dead letters of ${c.name}`}
+                              onClick={() => toggle("resend", c)}
+                            >
+                              Resend
+                            </button>{" "}
+                          </>
+                        )}
+                        {c.error?.endsWith(" SKIP") && (
+                          <>
+                            <button
+                              type="button"
+                              class="button small"
+                              aria-label={`Skip the row that ${c.name} waits at`}
+                              onClick={() => toggle("skip", c)}
+                            >
+                              Skip
+                            </button>{" "}
+                          </>
+                        )}
+                        <button type="button" class="button small" aria-label={`Drop ${c.name}`} onClick={() => (dropping.value = c)}>
+                          Drop
+                        </button>
+                      </>
+                    )}
+                  </td>
                 </tr>
               );
             })}
@@ -169,9 +332,20 @@ function List({ connectors, tables, topics, reload }: { connectors: Connector[];
         </table>
       </Wide>
       {dropped && (
-        <Danger title={`Drop ${dropped.name}`} text={change("DROP", dropped)} name={dropped.name} verb="Drop" close={() => (dropping.value = undefined)} run={() => run("DROP", dropped)}>
+        <Danger
+          title={`Drop ${dropped.name}`}
+          text={change("DROP", dropped)}
+          name={dropped.name}
+          verb="Drop"
+          close={() => (dropping.value = undefined)}
+          run={() => run("DROP", dropped)}
+        >
           <p>What it has written stays. Its position is lost, so a new one would start from the beginning.</p>
-          {dropped.dead_letters > 0 && <p>Its dead letters are deleted: <Count of={dropped.dead_letters} />.</p>}
+          {dropped.dead_letters > 0 && (
+            <p>
+              Its dead letters are deleted: <Count of={dropped.dead_letters} />.
+            </p>
+          )}
         </Danger>
       )}
     </section>
@@ -181,18 +355,38 @@ function List({ connectors, tables, topics, reload }: { connectors: Connector[];
 function Refused({ refused }: { refused: Refusal[] }) {
   return (
     <section class="panel">
-      <div class="panel-head"><h2>Refused</h2><span class="dim">the last 50 dead letters of sinks and errors of sources</span></div>
+      <div class="panel-head">
+        <h2>Refused</h2>
+        <span class="dim">the last 50 dead letters of sinks and errors of sources</span>
+      </div>
       <Wide name="Refused">
         <table class="table cards connectors">
-          <thead><tr><th>Time ({f.zoneName()})</th><th>Connector</th><th>Event</th><th>Key or file</th><th>Why</th></tr></thead>
+          <thead>
+            <tr>
+              <th>Time ({f.zoneName()})</th>
+              <th>Connector</th>
+              <th>Event</th>
+              <th>Key or file</th>
+              <th>Why</th>
+            </tr>
+          </thead>
           <tbody>
             {refused.map((r, at) => (
               <tr key={at}>
-                <td><Time at={r.time} short /></td>
+                <td>
+                  <Time at={r.time} short />
+                </td>
                 <td>{r.name}</td>
                 <td class="num">{r.partition !== null && `${r.partition}:${r.offset}`}</td>
                 <td>{r.key}</td>
-                <td class="connectors-text whole">{r.error}{r.data && <div class="dim"><code>{r.data}</code></div>}</td>
+                <td class="connectors-text whole">
+                  {r.error}
+                  {r.data && (
+                    <div class="dim">
+                      <code>{r.data}</code>
+                    </div>
+                  )}
+                </td>
               </tr>
             ))}
           </tbody>
@@ -207,7 +401,11 @@ function ConnectionRow({ of }: { of: Connection }) {
   const test = async () => {
     result.value = { tone: "off", words: "Testing" };
     try {
-      const answer = await text(`/v1/connections/${encodeURIComponent(of.name)}/test`, { method: "POST", body: "", type: "application/json" });
+      const answer = await text(`/v1/connections/${encodeURIComponent(of.name)}/test`, {
+        method: "POST",
+        body: "",
+        type: "application/json",
+      });
       result.value = { tone: "ok", words: `Works: ${(parse(answer) as unknown as { found: string }).found}` };
     } catch (e) {
       result.value = { tone: "err", words: why(e) };
@@ -218,9 +416,15 @@ function ConnectionRow({ of }: { of: Connection }) {
     <tr>
       <td>{of.name}</td>
       <td>{of.kind}</td>
-      <td class="whole"><code>{of.address}</code></td>
+      <td class="whole">
+        <code>{of.address}</code>
+      </td>
       <td class="connectors-text whole">
-        {may("operate") && <button type="button" class="button small" aria-label={`Test ${of.name}`} onClick={() => void test()}>Test</button>}{" "}
+        {may("operate") && (
+          <button type="button" class="button small" aria-label={`Test ${of.name}`} onClick={() => void test()}>
+            Test
+          </button>
+        )}{" "}
         {result.value && <Status tone={result.value.tone}>{result.value.words}</Status>}
       </td>
     </tr>

@@ -40,11 +40,17 @@ interface Transaction {
 
 const everyMs = 3_000;
 const oldMs = 15 * 60_000; // as the alert sys.transaction_open
-const transactionsSql = "SELECT transactional_id AS id, min(state) AS state, max(age_ms) AS age_ms, sum(records) AS records, " +
+const transactionsSql =
+  "SELECT transactional_id AS id, min(state) AS state, max(age_ms) AS age_ms, sum(records) AS records, " +
   "sum(bytes) AS bytes FROM sys.transactions GROUP BY 1 ORDER BY 3 DESC LIMIT 100";
 const apiPath = (name: string) => `/v1/groups/${encodeURIComponent(name)}`;
 const age = ({ lag_ms }: Lag) => (lag_ms === null ? "–" : lag_ms === 0 ? "0 s" : f.seconds(lag_ms / 1000));
-const starts = [["beginning", "Beginning"], ["1d", "A day ago"], ["1h", "An hour ago"], ["end", "End"]] as const;
+const starts = [
+  ["beginning", "Beginning"],
+  ["1d", "A day ago"],
+  ["1h", "An hour ago"],
+  ["end", "End"],
+] as const;
 
 export default function Consumers({ rest }: PageProps) {
   return rest[0] === undefined ? <Groups /> : <OneGroup key={rest[0]} name={rest[0]} />;
@@ -66,7 +72,7 @@ function Groups() {
         <CopyAs forms={() => ({ curl: curlOf("/v1/groups"), cli: cliOf("group ls"), sql: "SELECT * FROM sys.groups" })} />
       </div>
       <Shown of={list} what="The list of groups">
-        {({ groups }) => groups.length > 0 ? <GroupTable groups={groups} /> : <NoGroup />}
+        {({ groups }) => (groups.length > 0 ? <GroupTable groups={groups} /> : <NoGroup />)}
       </Shown>
       <Transactions />
     </>
@@ -75,13 +81,33 @@ function Groups() {
 
 function NoGroup() {
   // Undefined for a key that may not read the settings.
-  const listen = useResource((signal) => rows<{ value: string }>("SELECT value FROM sys.config WHERE key = 'kafka.listen'", { signal })).data.value?.[0]?.value;
+  const listen = useResource((signal) => rows<{ value: string }>("SELECT value FROM sys.config WHERE key = 'kafka.listen'", { signal }))
+    .data.value?.[0]?.value;
   const port = /:(\d+)$/.exec(listen ?? "")?.[1];
   return (
     <Empty title="No consumer group yet" icon="consumers">
-      <p>Any Kafka client can read the streams. {listen === undefined ? "For example:" : !port ? <>Start the server with <code>--kafka 127.0.0.1:9092</code>, then try:</> : port === "0" ? "The Kafka port is on. The server chose its number, and printed it when it started." : "The Kafka port is on. Try:"}</p>
-      {port !== "0" && <pre class="wrap-text">kcat -b {location.hostname}:{port ?? 9092} -G my-group STREAM</pre>}
-      <Link to="/manual/kafka" class="button primary">Read about the Kafka port</Link>
+      <p>
+        Any Kafka client can read the streams.{" "}
+        {listen === undefined ? (
+          "For example:"
+        ) : !port ? (
+          <>
+            Start the server with <code>--kafka 127.0.0.1:9092</code>, then try:
+          </>
+        ) : port === "0" ? (
+          "The Kafka port is on. The server chose its number, and printed it when it started."
+        ) : (
+          "The Kafka port is on. Try:"
+        )}
+      </p>
+      {port !== "0" && (
+        <pre class="wrap-text">
+          kcat -b {location.hostname}:{port ?? 9092} -G my-group STREAM
+        </pre>
+      )}
+      <Link to="/manual/kafka" class="button primary">
+        Read about the Kafka port
+      </Link>
     </Empty>
   );
 }
@@ -90,20 +116,37 @@ function Transactions() {
   const open = useResource((signal) => rows<Transaction>(transactionsSql, { signal }), everyMs).data.value;
   return !open?.length ? null : (
     <section class="panel">
-      <div class="panel-head"><h2>Open transactions</h2><span class="dim">the oldest 100; their records cannot be read until the commit</span></div>
+      <div class="panel-head">
+        <h2>Open transactions</h2>
+        <span class="dim">the oldest 100; their records cannot be read until the commit</span>
+      </div>
       <Wide name="Open transactions">
         <table class="table cards">
           <thead>
-            <tr><th>Transactional id</th><th>State</th><th class="right">Age</th><th class="right">Records</th><th class="right">Size</th></tr>
+            <tr>
+              <th>Transactional id</th>
+              <th>State</th>
+              <th class="right">Age</th>
+              <th class="right">Records</th>
+              <th class="right">Size</th>
+            </tr>
           </thead>
           <tbody>
             {open.map((t) => (
               <tr key={t.id}>
                 <td class="whole">{t.id}</td>
-                <td><Status tone={t.age_ms < oldMs ? "ok" : "warn"}>{t.state}</Status></td>
-                <td class="right num" data-name="age">{f.seconds(t.age_ms / 1000)}</td>
-                <td class="right" data-name="records"><Count of={t.records} /></td>
-                <td class="right num" data-name="size">{f.bytes(t.bytes)}</td>
+                <td>
+                  <Status tone={t.age_ms < oldMs ? "ok" : "warn"}>{t.state}</Status>
+                </td>
+                <td class="right num" data-name="age">
+                  {f.seconds(t.age_ms / 1000)}
+                </td>
+                <td class="right" data-name="records">
+                  <Count of={t.records} />
+                </td>
+                <td class="right num" data-name="size">
+                  {f.bytes(t.bytes)}
+                </td>
               </tr>
             ))}
           </tbody>
@@ -119,18 +162,41 @@ function GroupTable({ groups }: { groups: Group[] }) {
       <Wide name="Consumer groups">
         <table class="table cards">
           <thead>
-            <tr><th>Group</th><th>State</th><th>Protocol</th><th class="right">Members</th><th class="right">Lag (events)</th><th class="right">Lag (time)</th><th>Streams</th></tr>
+            <tr>
+              <th>Group</th>
+              <th>State</th>
+              <th>Protocol</th>
+              <th class="right">Members</th>
+              <th class="right">Lag (events)</th>
+              <th class="right">Lag (time)</th>
+              <th>Streams</th>
+            </tr>
           </thead>
           <tbody>
             {groups.map((g) => (
               <tr key={g.name}>
-                <td class="whole"><Link class="name" to={`/consumers/${encodeURIComponent(g.name)}`}>{g.name}</Link></td>
-                <td><State of={g} /></td>
+                <td class="whole">
+                  <Link class="name" to={`/consumers/${encodeURIComponent(g.name)}`}>
+                    {g.name}
+                  </Link>
+                </td>
+                <td>
+                  <State of={g} />
+                </td>
                 <td data-name="protocol">{g.type}</td>
-                <td class="right num" data-name="members">{g.members}</td>
-                <td class="right" data-name="lag (events)"><Count of={g.lag} /></td>
-                <td class="right num" data-name="lag (time)">{age(g)}</td>
-                <td class="whole" data-name="streams">{g.streams.slice(0, 5).join(", ")}{g.streams.length > 5 && <span class="dim"> and {g.streams.length - 5} more</span>}</td>
+                <td class="right num" data-name="members">
+                  {g.members}
+                </td>
+                <td class="right" data-name="lag (events)">
+                  <Count of={g.lag} />
+                </td>
+                <td class="right num" data-name="lag (time)">
+                  {age(g)}
+                </td>
+                <td class="whole" data-name="streams">
+                  {g.streams.slice(0, 5).join(", ")}
+                  {g.streams.length > 5 && <span class="dim"> and {g.streams.length - 5} more</span>}
+                </td>
               </tr>
             ))}
           </tbody>
@@ -162,10 +228,20 @@ function OneGroup({ name }: { name: string }) {
         <h1>{name}</h1>
         <span class="spring" />
         <CopyAs forms={() => ({ curl: curlOf(apiPath(name)), cli: cliOf(`group info ${shell(name)}`), sql })} />
-        {may("write") && <button type="button" class="button quiet" onClick={() => (dialog.value = "delete")}>Delete</button>}
-        {may("write") && <button type="button" class="button primary" onClick={() => (dialog.value = "reset")}>Reset offsets</button>}
+        {may("write") && (
+          <button type="button" class="button quiet" onClick={() => (dialog.value = "delete")}>
+            Delete
+          </button>
+        )}
+        {may("write") && (
+          <button type="button" class="button primary" onClick={() => (dialog.value = "reset")}>
+            Reset offsets
+          </button>
+        )}
       </div>
-      <Shown of={group} what="The group">{(g) => <GroupDetails group={g} />}</Shown>
+      <Shown of={group} what="The group">
+        {(g) => <GroupDetails group={g} />}
+      </Shown>
       {dialog.value === "reset" && (
         <Danger title="Reset offsets" text={`weir group reset ${shell(name)} --to ${to.value}`} verb="Reset" close={close} run={reset}>
           <Choice name="Continue from" of={starts} now={to.value} set={(v) => (to.value = v)} />
@@ -188,29 +264,59 @@ function GroupDetails({ group }: { group: Details }) {
       <div class="tiles">
         <Tile name="Lag (events)" value={f.count(group.lag)} note="stored after the committed offsets" />
         <Tile name="Lag (time)" value={age(group)} note="since the oldest of those arrived" />
-        <Tile name="Members" value={String(group.members)} note={`${group.type === "consumer" ? "consumer protocol, epoch" : "generation"} ${group.generation}${group.protocol ? `, ${group.protocol}` : ""}`} />
+        <Tile
+          name="Members"
+          value={String(group.members)}
+          note={`${group.type === "consumer" ? "consumer protocol, epoch" : "generation"} ${group.generation}${group.protocol ? `, ${group.protocol}` : ""}`}
+        />
       </div>
       <section class="panel">
-        <div class="panel-head"><h2>Partitions</h2><State of={group} /></div>
-        {group.offsets.length === 0 ? <p class="dim pad">The group has no offsets and no partitions.</p> : (
+        <div class="panel-head">
+          <h2>Partitions</h2>
+          <State of={group} />
+        </div>
+        {group.offsets.length === 0 ? (
+          <p class="dim pad">The group has no offsets and no partitions.</p>
+        ) : (
           <Wide name="Partitions">
             <table class="table cards">
               <thead>
                 <tr>
-                  <th>Stream</th><th class="right">Partition</th><th class="right">Committed</th><th class="right">End</th>
-                  <th class="right">Lag (events)</th><th class="right">Lag (time)</th><th>Member</th>
+                  <th>Stream</th>
+                  <th class="right">Partition</th>
+                  <th class="right">Committed</th>
+                  <th class="right">End</th>
+                  <th class="right">Lag (events)</th>
+                  <th class="right">Lag (time)</th>
+                  <th>Member</th>
                 </tr>
               </thead>
               <tbody>
                 {group.offsets.map((o) => (
                   <tr key={`${o.stream}/${o.partition}`}>
-                    <td><Link class="name" to={streamPath(o.stream)}>{o.stream}</Link></td>
-                    <td class="right num" data-name="partition">{o.partition}</td>
-                    <td class="right num" data-name="committed">{o.committed ?? "–"}</td>
-                    <td class="right num" data-name="end">{o.end_offset}</td>
-                    <td class="right" data-name="lag (events)"><Count of={o.lag} /></td>
-                    <td class="right num" data-name="lag (time)">{age(o)}</td>
-                    <td class="whole" data-name="member" title={o.member ?? undefined}>{members.get(o.member ?? "") ?? "–"}</td>
+                    <td>
+                      <Link class="name" to={streamPath(o.stream)}>
+                        {o.stream}
+                      </Link>
+                    </td>
+                    <td class="right num" data-name="partition">
+                      {o.partition}
+                    </td>
+                    <td class="right num" data-name="committed">
+                      {o.committed ?? "–"}
+                    </td>
+                    <td class="right num" data-name="end">
+                      {o.end_offset}
+                    </td>
+                    <td class="right" data-name="lag (events)">
+                      <Count of={o.lag} />
+                    </td>
+                    <td class="right num" data-name="lag (time)">
+                      {age(o)}
+                    </td>
+                    <td class="whole" data-name="member" title={o.member ?? undefined}>
+                      {members.get(o.member ?? "") ?? "–"}
+                    </td>
                   </tr>
                 ))}
               </tbody>
@@ -236,15 +342,28 @@ function Members({ group }: { group: Details }) {
       <Wide name="Members">
         <table class="table cards">
           <thead>
-            <tr><th>Member</th><th>Host</th><th class="right">Partitions</th>{hasEpochs && <th class="right">Epoch</th>}</tr>
+            <tr>
+              <th>Member</th>
+              <th>Host</th>
+              <th class="right">Partitions</th>
+              {hasEpochs && <th class="right">Epoch</th>}
+            </tr>
           </thead>
           <tbody>
             {group.consumers.map((c) => (
               <tr key={c.member}>
-                <td class="whole" title={c.member}>{c.instance_id ?? c.client_id}</td>
+                <td class="whole" title={c.member}>
+                  {c.instance_id ?? c.client_id}
+                </td>
                 <td data-name="host">{c.host}</td>
-                <td class="right num" data-name="partitions">{held.get(c.member) ?? 0}</td>
-                {hasEpochs && <td class="right num" data-name="epoch">{c.epoch}</td>}
+                <td class="right num" data-name="partitions">
+                  {held.get(c.member) ?? 0}
+                </td>
+                {hasEpochs && (
+                  <td class="right num" data-name="epoch">
+                    {c.epoch}
+                  </td>
+                )}
               </tr>
             ))}
           </tbody>

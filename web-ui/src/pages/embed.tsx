@@ -30,14 +30,26 @@ export default function Embed({ rest: [name] }: PageProps) {
   const error = board.error.value;
   const hasEnded = error?.status === 401;
   const d = hasEnded ? undefined : board.data.value;
-  if (!d) return <main class="embed main">{error ? <Empty title={hasEnded ? "This view has expired" : "This view is not available"} icon="clock"><p>Reload the page to see it again.</p></Empty> : <Loading />}</main>;
+  if (!d)
+    return (
+      <main class="embed main">
+        {error ? (
+          <Empty title={hasEnded ? "This view has expired" : "This view is not available"} icon="clock">
+            <p>Reload the page to see it again.</p>
+          </Empty>
+        ) : (
+          <Loading />
+        )}
+      </main>
+    );
   const chosen = chosenOf(d, query.value);
   const zone = zoneOf(d);
   const columns = columnsOf(d);
   const run = (what: Record<string, string>, sql: string, signal: AbortSignal) => {
     const values = untracked(() => valuesOf(chosen));
     const url = new URLSearchParams({ ...what, ...(zone && { time_zone: zone }) });
-    for (const parameter of new Set(namesIn(sql))) for (const value of [values.get(parameter) ?? ""].flat()) url.append(`v.${parameter}`, value);
+    for (const parameter of new Set(namesIn(sql)))
+      for (const value of [values.get(parameter) ?? ""].flat()) url.append(`v.${parameter}`, value);
     return text(`${api}?${url}`, { signal });
   };
   return (
@@ -46,8 +58,18 @@ export default function Embed({ rest: [name] }: PageProps) {
       <Choices of={d} chosen={chosen} list={(variable, signal) => run({ choices: variable.name }, variable.sql!, signal)} />
       <Board columns={columns}>
         {d.tiles.map((tile, i) => (
-          <TileBox key={`${i} ${JSON.stringify(tile)} ${keyOf(tile.sql, chosen)} ${zone}`} tile={tile} views={[]} polls columns={columns} now={now} ignored={ignoredBy(tile.sql, d, chosen)}
-            run={(signal) => run({ tile: String(i) }, tile.sql, signal)} span={usesRange(tile.sql) ? () => boundsOf(chosen.range) : undefined} isPast={typeof chosen.range !== "string" && usesRange(tile.sql)} />
+          <TileBox
+            key={`${i} ${JSON.stringify(tile)} ${keyOf(tile.sql, chosen)} ${zone}`}
+            tile={tile}
+            views={[]}
+            polls
+            columns={columns}
+            now={now}
+            ignored={ignoredBy(tile.sql, d, chosen)}
+            run={(signal) => run({ tile: String(i) }, tile.sql, signal)}
+            span={usesRange(tile.sql) ? () => boundsOf(chosen.range) : undefined}
+            isPast={typeof chosen.range !== "string" && usesRange(tile.sql)}
+          />
         ))}
       </Board>
     </main>

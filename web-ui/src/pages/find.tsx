@@ -30,19 +30,49 @@ export default function Find() {
   useKeys([{ keys: "/", about: "find another value", run: () => input.current?.select() }]);
   return (
     <>
-      <div class="page-head"><h1>Find {value && <span class="mono find-value">{value}</span>}</h1></div>
-      <form class="row find-form" role="search" onSubmit={(e) => {
-        e.preventDefault();
-        if (input.current!.value.trim() === value) tries.value++;
-        else setQuery({ q: input.current!.value.trim() }, { replace: false });
-      }}>
-        <input key={value} ref={input} type="search" class="mono" aria-label="Value to find" placeholder="an id, a customer, any text" spellcheck={false} maxLength={500} defaultValue={value} />
-        <button type="submit" class="button primary">Find</button>
-        <label class="check"><input type="checkbox" checked={isWhole} onChange={() => setQuery({ part: isWhole ? "1" : undefined })} /> Whole word</label>
+      <div class="page-head">
+        <h1>Find {value && <span class="mono find-value">{value}</span>}</h1>
+      </div>
+      <form
+        class="row find-form"
+        role="search"
+        onSubmit={(e) => {
+          e.preventDefault();
+          if (input.current!.value.trim() === value) tries.value++;
+          else setQuery({ q: input.current!.value.trim() }, { replace: false });
+        }}
+      >
+        <input
+          key={value}
+          ref={input}
+          type="search"
+          class="mono"
+          aria-label="Value to find"
+          placeholder="an id, a customer, any text"
+          spellcheck={false}
+          maxLength={500}
+          defaultValue={value}
+        />
+        <button type="submit" class="button primary">
+          Find
+        </button>
+        <label class="check">
+          <input type="checkbox" checked={isWhole} onChange={() => setQuery({ part: isWhole ? "1" : undefined })} /> Whole word
+        </label>
         <Choice name="Time range" keys="t" of={plainly(all)} now={range} set={(r) => setQuery({ range: r === "24h" ? undefined : r })} />
       </form>
-      {value ? <Results key={`${value} ${range} ${isWhole} ${tries.value}`} value={value} range={range} isWhole={isWhole} retry={() => tries.value++} /> : (
-        <Empty title="Find a value anywhere" icon="search"><p>See every event that contains it, and whether the event was stored, became a dead letter, or was late for a view.</p></Empty>
+      {value ? (
+        <Results
+          key={`${value} ${range} ${isWhole} ${tries.value}`}
+          value={value}
+          range={range}
+          isWhole={isWhole}
+          retry={() => tries.value++}
+        />
+      ) : (
+        <Empty title="Find a value anywhere" icon="search">
+          <p>See every event that contains it, and whether the event was stored, became a dead letter, or was late for a view.</p>
+        </Empty>
       )}
     </>
   );
@@ -67,7 +97,10 @@ function Results({ value, range, isWhole, retry }: { value: string; range: Range
   const now = search.sources.find((s) => !s.failure && s.read !== s.total);
   const forms = () => {
     const since = range === "all" ? "" : `_append_time >= ago('${range}') AND `;
-    const each = streams.filter((s) => s.found > 0).slice(0, 20).map((s) => `SELECT _append_time, _value FROM ${ident(s.name)} WHERE ${since}${findSql(value, isWhole)}`);
+    const each = streams
+      .filter((s) => s.found > 0)
+      .slice(0, 20)
+      .map((s) => `SELECT _append_time, _value FROM ${ident(s.name)} WHERE ${since}${findSql(value, isWhole)}`);
     return formsOf(`${each.join(" UNION ALL ")} ORDER BY 1 DESC`);
   };
   return (
@@ -75,10 +108,19 @@ function Results({ value, range, isWhole, retry }: { value: string; range: Range
       <div role="status">
         {search.state === "running" ? (
           <p class="row searching">
-            <span class="pulse" /> <span>Searching{now && ` ${now.name}${now.kind === "stream" ? "" : `, ${now.kind}`}${now.total ? `: ${f.count(now.read)} of ${f.count(now.total)}` : ""}`}</span>
-            <button type="button" class="button small" onClick={() => abort.abort()}>Cancel</button>
+            <span class="pulse" />{" "}
+            <span>
+              Searching
+              {now &&
+                ` ${now.name}${now.kind === "stream" ? "" : `, ${now.kind}`}${now.total ? `: ${f.count(now.read)} of ${f.count(now.total)}` : ""}`}
+            </span>
+            <button type="button" class="button small" onClick={() => abort.abort()}>
+              Cancel
+            </button>
           </p>
-        ) : <Summary search={search} hits={hits} value={value} range={range} />}
+        ) : (
+          <Summary search={search} hits={hits} value={value} range={range} />
+        )}
       </div>
       {hits.length > 0 && <Timeline hits={hits.slice(0, rowsMost)} value={value} />}
       <div class="row searched-in">
@@ -100,12 +142,28 @@ function Summary({ search, hits, value, range }: { search: Search; hits: Hit[]; 
   const late = hits.filter((h) => h.stored?.lateFor.length).length;
   const partly = isWholeSearch(search) ? "" : " The search is incomplete.";
   if (n === 0)
-    return <Says tone="off" head={`No event contains ${value}.${partly}`}>{partly === "" && `${range === "all" ? "" : `This covers ${ranges[range]}. `}Duplicates are not stored, and neither are events that a stream with ON ERROR REJECT refused.`}</Says>;
+    return (
+      <Says tone="off" head={`No event contains ${value}.${partly}`}>
+        {partly === "" &&
+          `${range === "all" ? "" : `This covers ${ranges[range]}. `}Duplicates are not stored, and neither are events that a stream with ON ERROR REJECT refused.`}
+      </Says>
+    );
   const were = (k: number, one: string, many: string) => `${k === 1 ? "One" : f.full(k)} ${k === 1 ? one : many}.`;
-  const outcome = dead > 0 ? were(dead, "is a dead letter", "are dead letters") : resent > 0 ? were(resent, "was a dead letter, and was resent", "were dead letters, and were resent") : n === 1 ? "It was stored." : "All were stored.";
+  const outcome =
+    dead > 0
+      ? were(dead, "is a dead letter", "are dead letters")
+      : resent > 0
+        ? were(resent, "was a dead letter, and was resent", "were dead letters, and were resent")
+        : n === 1
+          ? "It was stored."
+          : "All were stored.";
   return (
-    <Says tone={dead + late > 0 || partly ? "warn" : "ok"} head={`${f.full(n, "events")} ${n === 1 ? "contains" : "contain"} ${value}. ${outcome}${partly}`}>
-      {newest && `${dead === 1 ? "It" : "The newest"} was rejected at ${f.shortTime(newest.at - (newest.at % 1000))}: ${newest.letter!.message}. `}
+    <Says
+      tone={dead + late > 0 || partly ? "warn" : "ok"}
+      head={`${f.full(n, "events")} ${n === 1 ? "contains" : "contain"} ${value}. ${outcome}${partly}`}
+    >
+      {newest &&
+        `${dead === 1 ? "It" : "The newest"} was rejected at ${f.shortTime(newest.at - (newest.at % 1000))}: ${newest.letter!.message}. `}
       {late > 0 && were(late, "was late for a view, which does not count it", "were late for a view, which does not count them")}
     </Says>
   );
@@ -124,7 +182,17 @@ function Timeline({ hits, value }: { hits: Hit[]; value: string }) {
   return (
     <section class="panel" aria-label="Timeline">
       <table class="table cards timeline">
-        <thead><tr><th>Arrived {f.zoneName()}</th><th>Stream</th><th>Outcome</th><th>Event</th><th><span class="offscreen">Action</span></th></tr></thead>
+        <thead>
+          <tr>
+            <th>Arrived {f.zoneName()}</th>
+            <th>Stream</th>
+            <th>Outcome</th>
+            <th>Event</th>
+            <th>
+              <span class="offscreen">Action</span>
+            </th>
+          </tr>
+        </thead>
         <tbody>
           {runs.flatMap((run) => {
             // A stream with few hits stays in sight: one order among a customer's many requests.
@@ -133,15 +201,20 @@ function Timeline({ hits, value }: { hits: Hit[]; value: string }) {
             if (folded.length < 2) return run.map(line);
             const names = [...new Set(folded.map((h) => h.stream))];
             const time = (h: Hit) => f.shortTime(h.at - (h.at % 1000));
-            return run.map((h) => h === folded[0] ? (
-              <tr key={`more ${hits.indexOf(h)}`}>
-                <td colSpan={5} class="whole">
-                  <button type="button" class="button quiet small name" onClick={() => (unfolded.value = [...unfolded.value, run[0]!])}>
-                    <Icon name="down" size={12} /> {f.full(folded.length)} more stored in {names.length > 3 ? f.full(names.length, "streams") : names.join(", ")}, {time(folded.at(-1)!)} to {time(h)}
-                  </button>
-                </td>
-              </tr>
-            ) : !folded.includes(h) && line(h));
+            return run.map((h) =>
+              h === folded[0] ? (
+                <tr key={`more ${hits.indexOf(h)}`}>
+                  <td colSpan={5} class="whole">
+                    <button type="button" class="button quiet small name" onClick={() => (unfolded.value = [...unfolded.value, run[0]!])}>
+                      <Icon name="down" size={12} /> {f.full(folded.length)} more stored in{" "}
+                      {names.length > 3 ? f.full(names.length, "streams") : names.join(", ")}, {time(folded.at(-1)!)} to {time(h)}
+                    </button>
+                  </td>
+                </tr>
+              ) : (
+                !folded.includes(h) && line(h)
+              ),
+            );
           })}
         </tbody>
       </table>
@@ -153,19 +226,62 @@ function Line({ hit: { at, stream, text, envelope, stored, letter }, value }: { 
   const path = letter && pathIn(letter.message);
   return (
     <tr class={letter && !letter.isResent ? "rejected" : ""}>
-      <td class="mono dim"><Time at={at} short /></td>
-      <td><Link to={streamPath(stream)} class="name">{stream}</Link></td>
+      <td class="mono dim">
+        <Time at={at} short />
+      </td>
+      <td>
+        <Link to={streamPath(stream)} class="name">
+          {stream}
+        </Link>
+      </td>
       <td class="outcome">
-        {letter ? <><Status tone={letter.isResent ? "off" : "warn"}>dead letter{letter.isResent && ", resent"}</Status><span class="under">{letter.reason}{path && ` at ${path}`}</span></>
-          : stored!.lateFor.length > 0 ? <><span class="status warn"><Icon name="clock" /> stored, but late</span><span class="under">not counted in {stored!.lateFor.map((view, i) => <span key={view}>{i > 0 && ", "}<Link to={viewPath(view, "late")}>{view}</Link></span>)}</span></>
-          : <Status tone="ok">stored</Status>}
+        {letter ? (
+          <>
+            <Status tone={letter.isResent ? "off" : "warn"}>dead letter{letter.isResent && ", resent"}</Status>
+            <span class="under">
+              {letter.reason}
+              {path && ` at ${path}`}
+            </span>
+          </>
+        ) : stored!.lateFor.length > 0 ? (
+          <>
+            <span class="status warn">
+              <Icon name="clock" /> stored, but late
+            </span>
+            <span class="under">
+              not counted in{" "}
+              {stored!.lateFor.map((view, i) => (
+                <span key={view}>
+                  {i > 0 && ", "}
+                  <Link to={viewPath(view, "late")}>{view}</Link>
+                </span>
+              ))}
+            </span>
+          </>
+        ) : (
+          <Status tone="ok">stored</Status>
+        )}
       </td>
       <td class="whole found-event">
-        {envelope.map(([name, text], i) => text && hitsOf([value])!.test(`${name}:${text}`) && <code key={i}><span class="dim">{name}</span> <mark>{text.slice(0, 120)}</mark> </code>)}
+        {envelope.map(
+          ([name, text], i) =>
+            text &&
+            hitsOf([value])!.test(`${name}:${text}`) && (
+              <code key={i}>
+                <span class="dim">{name}</span> <mark>{text.slice(0, 120)}</mark>{" "}
+              </code>
+            ),
+        )}
         <Members text={text} value={value} wrong={path} />
       </td>
       <td class="right action">
-        {letter ? <Link to={letterPath(stream, letter)} class={letter.isResent ? "" : "button small"}>{letter.isResent ? "Open" : "Fix and resend"}</Link> : <Link to={streamPath(stream, `p/${stored!.partition}/o/${stored!.offset}`)}>Open</Link>}
+        {letter ? (
+          <Link to={letterPath(stream, letter)} class={letter.isResent ? "" : "button small"}>
+            {letter.isResent ? "Open" : "Fix and resend"}
+          </Link>
+        ) : (
+          <Link to={streamPath(stream, `p/${stored!.partition}/o/${stored!.offset}`)}>Open</Link>
+        )}
       </td>
     </tr>
   );
@@ -180,19 +296,35 @@ function Members({ text, value, wrong }: { text: string; value: string; wrong: s
     // Not JSON: shown as text.
   }
   const hits = hitsOf([value])!;
-  const rank = ([path, token]: [string, string]) => (hits.test(shortText(token, 4000)) ? 0 : path === wrong ? 1 : token.length <= 20 ? 2 : 3);
+  const rank = ([path, token]: [string, string]) =>
+    hits.test(shortText(token, 4000)) ? 0 : path === wrong ? 1 : token.length <= 20 ? 2 : 3;
   const around = (all: string, most: number) => {
     const at = all.search(hits);
     const from = at + value.length > most ? Math.max(at - 20, 0) : 0;
     const cut = (part: string, room: number) => (part.length > room ? `${part.slice(0, room)}…` : part);
-    return at < 0 ? cut(all, most) : <>{from > 0 && "…"}{all.slice(from, at)}<mark>{all.slice(at, at + value.length)}</mark>{cut(all.slice(at + value.length), most)}</>;
+    return at < 0 ? (
+      cut(all, most)
+    ) : (
+      <>
+        {from > 0 && "…"}
+        {all.slice(from, at)}
+        <mark>{all.slice(at, at + value.length)}</mark>
+        {cut(all.slice(at + value.length), most)}
+      </>
+    );
   };
   if (members.length === 0) return <code>{text === "" ? "bytes that are not text" : around(text, 120)}</code>;
   return (
     <code>
-      {members.sort((a, b) => rank(a) - rank(b)).slice(0, 12).map(([path, token]) => (
-        <span key={path}><span class="dim">{labelOf(path)}</span> {path === wrong ? <b class="wrong">{around(token, 60)}</b> : around(shortText(token, 4000), 60)} </span>
-      ))}
+      {members
+        .sort((a, b) => rank(a) - rank(b))
+        .slice(0, 12)
+        .map(([path, token]) => (
+          <span key={path}>
+            <span class="dim">{labelOf(path)}</span>{" "}
+            {path === wrong ? <b class="wrong">{around(token, 60)}</b> : around(shortText(token, 4000), 60)}{" "}
+          </span>
+        ))}
     </code>
   );
 }
@@ -202,18 +334,41 @@ function Footer({ search, range }: { search: Search; range: Range }) {
   const of = (kind: Source["kind"]) => sources.filter((s) => s.kind === kind && s.total !== undefined);
   const named = of("stream").length <= 6 ? of("stream") : of("stream").filter((s) => s.found > 0);
   const others = of("stream").filter((s) => !named.includes(s));
-  const parts: [string, Source[]][] = [...named.map((s): [string, Source[]] => [s.name, [s]]), [f.full(others.length, named.length > 0 ? "other streams" : "streams"), others], ["dead letters", of("dead letters")], ["late rows", of("late rows")]];
-  const unread = sources.filter((s) => !s.failure && s.read !== s.total).map((s) => (s.kind === "stream" ? s.name : `${s.kind} of ${s.name}`));
+  const parts: [string, Source[]][] = [
+    ...named.map((s): [string, Source[]] => [s.name, [s]]),
+    [f.full(others.length, named.length > 0 ? "other streams" : "streams"), others],
+    ["dead letters", of("dead letters")],
+    ["late rows", of("late rows")],
+  ];
+  const unread = sources
+    .filter((s) => !s.failure && s.read !== s.total)
+    .map((s) => (s.kind === "stream" ? s.name : `${s.kind} of ${s.name}`));
   const isCut = search.hits.length > rowsMost || sources.some((s) => s.found > listedMost);
   return (
     <p class="dim">
       {sources.length > 0 && "Searched: "}
-      {parts.filter(([, some]) => some.length > 0).map(([name, some], i) => <span key={name}>{i > 0 && " · "}<b>{name}</b> {f.full(sum(some, (s) => s.found))} of {f.full(sum(some, (s) => s.read))}</span>)}
+      {parts
+        .filter(([, some]) => some.length > 0)
+        .map(([name, some], i) => (
+          <span key={name}>
+            {i > 0 && " · "}
+            <b>{name}</b> {f.full(sum(some, (s) => s.found))} of {f.full(sum(some, (s) => s.read))}
+          </span>
+        ))}
       {sources.length > 0 && ". "}
-      {isWholeSearch(search) && `${range === "all" ? "Everything" : `All of ${ranges[range]}`} was read, in ${f.seconds(search.ms / 1000)}. `}
-      {search.state === "cancelled" && `Cancelled${unread.length > 0 ? ` before the end of ${unread.slice(0, 5).join(", ")}${unread.length > 5 ? ` and ${f.full(unread.length - 5)} more` : ""}` : ""}. `}
+      {isWholeSearch(search) &&
+        `${range === "all" ? "Everything" : `All of ${ranges[range]}`} was read, in ${f.seconds(search.ms / 1000)}. `}
+      {search.state === "cancelled" &&
+        `Cancelled${unread.length > 0 ? ` before the end of ${unread.slice(0, 5).join(", ")}${unread.length > 5 ? ` and ${f.full(unread.length - 5)} more` : ""}` : ""}. `}
       {isCut && `Only the newest ${listedMost} of each stream are listed and checked for lateness, and ${f.full(rowsMost)} in all. `}
-      {sources.filter((s) => s.failure).slice(0, 5).map((s) => <span key={s.name + s.kind} class="warn-text">{s.name} ({s.kind}) could not be searched: {s.failure}. </span>)}
+      {sources
+        .filter((s) => s.failure)
+        .slice(0, 5)
+        .map((s) => (
+          <span key={s.name + s.kind} class="warn-text">
+            {s.name} ({s.kind}) could not be searched: {s.failure}.{" "}
+          </span>
+        ))}
     </p>
   );
 }

@@ -10,7 +10,17 @@ import { Dialog } from "../ui/dialog.tsx";
 import { Empty, Shown } from "../ui/states.tsx";
 import { Status, Time } from "../ui/values.tsx";
 
-interface Key { name: string; role: string; streams: string | null; origin: string; state: string; user_name: string | null; expires_at: string | null; made_by: string | null; origins: string | null }
+interface Key {
+  name: string;
+  role: string;
+  streams: string | null;
+  origin: string;
+  state: string;
+  user_name: string | null;
+  expires_at: string | null;
+  made_by: string | null;
+  origins: string | null;
+}
 
 const listing = "SELECT * FROM sys.keys ORDER BY name";
 const pathOf = (name: string) => `/v1/keys/${encodeURIComponent(name)}`;
@@ -36,35 +46,69 @@ export default function Keys() {
         <h1>Keys</h1>
         <span class="spring" />
         <CopyAs forms={() => ({ curl: curlOf(`/v1/sql?query=${encodeURIComponent(listing)}`), cli: cliOf("key ls"), sql: listing })} />
-        {!!list.data.value?.length && <button type="button" class="button primary" onClick={() => (adding.value = true)}>New key</button>}
+        {!!list.data.value?.length && (
+          <button type="button" class="button primary" onClick={() => (adding.value = true)}>
+            New key
+          </button>
+        )}
       </div>
       <Shown of={list} what="The list of keys">
-        {(all) => all.length === 0 ? (
-          <Empty title="This server has no keys" icon="lock">
-            <p>Everybody who can reach it is an admin.</p>
-            <button type="button" class="button primary" onClick={() => (isFirst.value = true)}>Make the first key</button>
-          </Empty>
-        ) : (
-          <ul class="access-list">
-            {all.map((key) => (
-              <li class="panel" key={`${key.origin} ${key.name} ${key.role} ${key.streams}`}>
-                <div class="panel-head">
-                  <h2>{key.user_name ?? key.name}</h2>
-                  <span>{key.role} of {key.streams?.replaceAll(",", ", ") ?? "all streams"}{key.origins && `, from ${key.origins.replaceAll(",", ", ")}`}</span>
-                  <span class="dim">{origins[key.origin]}{key.made_by && `, added by ${key.made_by}`}{key.expires_at && <>, until <Time at={key.expires_at} /></>}</span>
-                  {key.state !== "active" && <Status tone="warn">{key.state}</Status>}
-                  <span class="spring" />
-                  {key.origin !== "settings" && key.origin !== "first" && <button type="button" class="button quiet small" aria-label={`Remove ${key.name}`} onClick={() => (removing.value = key.name)}>Remove</button>}
-                </div>
-              </li>
-            ))}
-          </ul>
-        )}
+        {(all) =>
+          all.length === 0 ? (
+            <Empty title="This server has no keys" icon="lock">
+              <p>Everybody who can reach it is an admin.</p>
+              <button type="button" class="button primary" onClick={() => (isFirst.value = true)}>
+                Make the first key
+              </button>
+            </Empty>
+          ) : (
+            <ul class="access-list">
+              {all.map((key) => (
+                <li class="panel" key={`${key.origin} ${key.name} ${key.role} ${key.streams}`}>
+                  <div class="panel-head">
+                    <h2>{key.user_name ?? key.name}</h2>
+                    <span>
+                      {key.role} of {key.streams?.replaceAll(",", ", ") ?? "all streams"}
+                      {key.origins && `, from ${key.origins.replaceAll(",", ", ")}`}
+                    </span>
+                    <span class="dim">
+                      {origins[key.origin]}
+                      {key.made_by && `, added by ${key.made_by}`}
+                      {key.expires_at && (
+                        <>
+                          , until <Time at={key.expires_at} />
+                        </>
+                      )}
+                    </span>
+                    {key.state !== "active" && <Status tone="warn">{key.state}</Status>}
+                    <span class="spring" />
+                    {key.origin !== "settings" && key.origin !== "first" && (
+                      <button
+                        type="button"
+                        class="button quiet small"
+                        aria-label={`Remove ${key.name}`}
+                        onClick={() => (removing.value = key.name)}
+                      >
+                        Remove
+                      </button>
+                    )}
+                  </div>
+                </li>
+              ))}
+            </ul>
+          )
+        }
       </Shown>
       {adding.value && <NewKey close={() => (adding.value = false)} added={list.reload} />}
       {(isFirst.value || firstSecret.value) && <FirstKey close={() => (isFirst.value = false)} />}
       {removing.value && (
-        <Danger title={`Remove ${removing.value}?`} text={`weir key rm ${removing.value}`} verb="Remove it" close={() => (removing.value = "")} run={remove}>
+        <Danger
+          title={`Remove ${removing.value}?`}
+          text={`weir key rm ${removing.value}`}
+          verb="Remove it"
+          close={() => (removing.value = "")}
+          run={remove}
+        >
           <p>Its logins and open connections end on all nodes. A user of single sign-on can log in again while the provider allows it.</p>
           {made.length > 0 && <p>It added these keys, which stay until you remove them: {made.join(", ")}.</p>}
         </Danger>
@@ -77,9 +121,23 @@ const Secret = ({ secret, use, warning, close }: { secret: string; use?: string;
   <div class="form">
     <p role="status">Copy the key now. The server stores only its digest.</p>
     <pre class="access-secret">{secret}</pre>
-    {warning && <p><Status tone="warn">Warning:</Status> {warning}</p>}
-    {use && <><p>A page sends an event like this:</p><pre class="access-secret">{use}</pre></>}
-    <div class="row"><Copy text={secret} label="Copy the key" /><button type="button" class="button primary" onClick={close}>Done</button></div>
+    {warning && (
+      <p>
+        <Status tone="warn">Warning:</Status> {warning}
+      </p>
+    )}
+    {use && (
+      <>
+        <p>A page sends an event like this:</p>
+        <pre class="access-secret">{use}</pre>
+      </>
+    )}
+    <div class="row">
+      <Copy text={secret} label="Copy the key" />
+      <button type="button" class="button primary" onClick={close}>
+        Done
+      </button>
+    </div>
   </div>
 );
 
@@ -103,16 +161,50 @@ function FirstKey({ close }: { close: () => void }) {
   };
   return (
     <Dialog title="The first key" onClose={leave}>
-      {firstSecret.value ? <Secret secret={firstSecret.value} close={leave} /> : offer.error.value ? <div class="form"><p class="status err" role="alert">{offer.error.value.detail}</p></div> : offer.data.value && (
-        <form class="form" onInput={() => (failed.value = "")} onSubmit={(e) => { e.preventDefault(); void make(e.currentTarget); }}>
-          <p><Status tone="warn">Senders and readers without a key will stop.</Status> The first key is an admin's, and the server never starts without keys again.</p>
-          <p>To show that the server is yours, read its one-time token on its machine:</p>
-          <pre class="access-secret">cat {shell(offer.data.value.token_file)}</pre>
-          <label><span>Token</span><input type="password" name="token" required autocomplete="off" /></label>
-          <label><span>Name</span><input type="text" name="name" defaultValue="ops" required autocomplete="off" spellcheck={false} /></label>
-          {failed.value && <p class="status err" role="alert">{failed.value}</p>}
-          <div class="row"><button type="submit" class="button primary">Make the key</button></div>
-        </form>
+      {firstSecret.value ? (
+        <Secret secret={firstSecret.value} close={leave} />
+      ) : offer.error.value ? (
+        <div class="form">
+          <p class="status err" role="alert">
+            {offer.error.value.detail}
+          </p>
+        </div>
+      ) : (
+        offer.data.value && (
+          <form
+            class="form"
+            onInput={() => (failed.value = "")}
+            onSubmit={(e) => {
+              e.preventDefault();
+              void make(e.currentTarget);
+            }}
+          >
+            <p>
+              <Status tone="warn">Senders and readers without a key will stop.</Status> The first key is an admin's, and the server never
+              starts without keys again.
+            </p>
+            <p>To show that the server is yours, read its one-time token on its machine:</p>
+            <pre class="access-secret">cat {shell(offer.data.value.token_file)}</pre>
+            <label>
+              <span>Token</span>
+              <input type="password" name="token" required autocomplete="off" />
+            </label>
+            <label>
+              <span>Name</span>
+              <input type="text" name="name" defaultValue="ops" required autocomplete="off" spellcheck={false} />
+            </label>
+            {failed.value && (
+              <p class="status err" role="alert">
+                {failed.value}
+              </p>
+            )}
+            <div class="row">
+              <button type="submit" class="button primary">
+                Make the key
+              </button>
+            </div>
+          </form>
+        )
       )}
     </Dialog>
   );
@@ -134,19 +226,41 @@ function NewKey({ close, added }: { close: () => void; added: () => void }) {
       secret.value = answer.key;
       warning.value = answer.warning ?? "";
       const stream = encodeURIComponent(said.get("streams")?.split(",")[0]?.trim() ?? "");
-      if (isPublic.value) use.value = `navigator.sendBeacon("${origin}/v1/public/${stream}?key=${secret.value}", JSON.stringify({ url: location.href }));`;
+      if (isPublic.value)
+        use.value = `navigator.sendBeacon("${origin}/v1/public/${stream}?key=${secret.value}", JSON.stringify({ url: location.href }));`;
       added();
     } catch (e) {
       failed.value = (e as Error).message;
     }
   };
-  const field = (name: string, label: string, placeholder: string) => <label><span>{label}</span><input type="text" name={name} placeholder={placeholder} required={name === "name"} autocomplete="off" spellcheck={false} /></label>;
+  const field = (name: string, label: string, placeholder: string) => (
+    <label>
+      <span>{label}</span>
+      <input type="text" name={name} placeholder={placeholder} required={name === "name"} autocomplete="off" spellcheck={false} />
+    </label>
+  );
   return (
     <Dialog title="New key" onClose={close}>
-      {secret.value ? <Secret secret={secret.value} use={use.value} warning={warning.value} close={close} /> : (
-        <form class="form" onInput={() => (failed.value = "")} onSubmit={(e) => { e.preventDefault(); void add(e.currentTarget); }}>
+      {secret.value ? (
+        <Secret secret={secret.value} use={use.value} warning={warning.value} close={close} />
+      ) : (
+        <form
+          class="form"
+          onInput={() => (failed.value = "")}
+          onSubmit={(e) => {
+            e.preventDefault();
+            void add(e.currentTarget);
+          }}
+        >
           {field("name", "Name", "who or what uses it")}
-          <label><span>Role</span><select name="role" onChange={(e) => (isPublic.value = e.currentTarget.value === "public")}>{["reader", "writer", "admin", "sender", "public"].map((role) => <option key={role}>{role}</option>)}</select></label>
+          <label>
+            <span>Role</span>
+            <select name="role" onChange={(e) => (isPublic.value = e.currentTarget.value === "public")}>
+              {["reader", "writer", "admin", "sender", "public"].map((role) => (
+                <option key={role}>{role}</option>
+              ))}
+            </select>
+          </label>
           {isPublic.value && <p class="dim">A public key stands in a web page, where anybody can read it. It can only send.</p>}
           {field("streams", "Streams", isPublic.value ? "whole names, such as visits" : "all, or such as shop_*, returns")}
           {isPublic.value && field("origins", "Origins", "the address of each site, without a path")}
@@ -155,9 +269,21 @@ function NewKey({ close, added }: { close: () => void; added: () => void }) {
           {!isPublic.value && field("groups", "Consumer groups", "named like its streams")}
           {field("events_per_second", "Events per second", isPublic.value ? "10000" : "no limit")}
           {field("bytes_per_second", "Bytes per second", isPublic.value ? "10485760" : "no limit")}
-          {!isPublic.value && <label class="check"><input type="checkbox" name="strict" value="true" /> Strict PostgreSQL sessions, for an ORM</label>}
-          {failed.value && <p class="status err" role="alert">{failed.value}</p>}
-          <div class="row"><button type="submit" class="button primary">Add the key</button></div>
+          {!isPublic.value && (
+            <label class="check">
+              <input type="checkbox" name="strict" value="true" /> Strict PostgreSQL sessions, for an ORM
+            </label>
+          )}
+          {failed.value && (
+            <p class="status err" role="alert">
+              {failed.value}
+            </p>
+          )}
+          <div class="row">
+            <button type="submit" class="button primary">
+              Add the key
+            </button>
+          </div>
         </form>
       )}
     </Dialog>

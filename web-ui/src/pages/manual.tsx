@@ -12,7 +12,11 @@ import { Nowhere, Shown } from "../ui/states.tsx";
 
 export default function Manual({ rest }: PageProps) {
   const text = usePart(loadManual);
-  return <Shown of={text} what="The manual">{(pages) => <Book pages={pages} id={rest[0]} />}</Shown>;
+  return (
+    <Shown of={text} what="The manual">
+      {(pages) => <Book pages={pages} id={rest[0]} />}
+    </Shown>
+  );
 }
 
 function Book({ pages, id }: { pages: ManualPage[]; id: string | undefined }) {
@@ -36,8 +40,18 @@ function Book({ pages, id }: { pages: ManualPage[]; id: string | undefined }) {
             <ul aria-label={group}>
               {own.map((p) => (
                 <li key={p.id}>
-                  <Link to={`/manual/${p.id}`} aria-current={p === page ? "page" : undefined}>{p.title}</Link>
-                  {p === page && <ul>{headings(p).map(([to, title]) => <li key={to}><Link to={`/manual/${p.id}#${to}`}>{title}</Link></li>)}</ul>}
+                  <Link to={`/manual/${p.id}`} aria-current={p === page ? "page" : undefined}>
+                    {p.title}
+                  </Link>
+                  {p === page && (
+                    <ul>
+                      {headings(p).map(([to, title]) => (
+                        <li key={to}>
+                          <Link to={`/manual/${p.id}#${to}`}>{title}</Link>
+                        </li>
+                      ))}
+                    </ul>
+                  )}
                 </li>
               ))}
             </ul>
@@ -47,20 +61,39 @@ function Book({ pages, id }: { pages: ManualPage[]; id: string | undefined }) {
       <article>
         {page ? (
           <>
-            <p class="dim"><Link to="/manual/">Manual</Link> / {page.group}</p>
+            <p class="dim">
+              <Link to="/manual/">Manual</Link> / {page.group}
+            </p>
             <h1>{page.title}</h1>
             {page.body.map(shown)}
-            {next && <p class="manual-next">Next: <Link to={`/manual/${next.id}`}>{next.title}</Link></p>}
+            {next && (
+              <p class="manual-next">
+                Next: <Link to={`/manual/${next.id}`}>{next.title}</Link>
+              </p>
+            )}
           </>
         ) : (
           <>
             <h1>Manual</h1>
-            <p>Press <kbd>Ctrl K</kbd> to search it.</p>
+            <p>
+              Press <kbd>Ctrl K</kbd> to search it.
+            </p>
             {groups.map(([group, own]) => (
               <section key={group}>
                 <h2>{group}</h2>
                 <dl class="manual-list">
-                  {own.map((p) => <div key={p.id}><dt><Link to={`/manual/${p.id}`}>{p.title}</Link></dt><dd>{headings(p).map(([, title]) => title).join(" · ")}</dd></div>)}
+                  {own.map((p) => (
+                    <div key={p.id}>
+                      <dt>
+                        <Link to={`/manual/${p.id}`}>{p.title}</Link>
+                      </dt>
+                      <dd>
+                        {headings(p)
+                          .map(([, title]) => title)
+                          .join(" · ")}
+                      </dd>
+                    </div>
+                  ))}
                 </dl>
               </section>
             ))}
@@ -71,7 +104,8 @@ function Book({ pages, id }: { pages: ManualPage[]; id: string | undefined }) {
   );
 }
 
-const headings = (page: ManualPage) => page.body.flatMap((n) => (typeof n !== "string" && n[0] === "h2" ? [[n[1].id!, n.slice(2).join("")] as const] : []));
+const headings = (page: ManualPage) =>
+  page.body.flatMap((n) => (typeof n !== "string" && n[0] === "h2" ? [[n[1].id!, n.slice(2).join("")] as const] : []));
 
 function shown(node: ManualNode): ComponentChild {
   if (typeof node === "string") return node;
@@ -85,7 +119,11 @@ function shown(node: ManualNode): ComponentChild {
 const Block = ({ how, text }: { how: string; text: string }) => (
   <div class="snippet">
     <pre>{text}</pre>
-    {how === "sql" && <Link to={sqlPath(text)} class="button quiet small"><Icon name="sql" /> Open</Link>}
+    {how === "sql" && (
+      <Link to={sqlPath(text)} class="button quiet small">
+        <Icon name="sql" /> Open
+      </Link>
+    )}
     {how !== "json" && how !== "text" && <Copy text={text} />}
   </div>
 );

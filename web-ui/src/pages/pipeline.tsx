@@ -20,21 +20,36 @@ const rootsMax = 100;
 export default function Pipeline() {
   usePresent();
   const looks = useRef(0); // a rate needs two
-  const all = useResource(async (signal) => {
-    const [edges, streams, views] = await Promise.all([loadEdges(signal), loadStreams(signal), loadLags(signal)]);
-    looks.current++;
-    return { edges, streams, views };
-  }, (seen) => (seen && seen.streams.length > 1000 ? 30_000 : looks.current < 2 ? 1_000 : 4_000));
+  const all = useResource(
+    async (signal) => {
+      const [edges, streams, views] = await Promise.all([loadEdges(signal), loadStreams(signal), loadLags(signal)]);
+      looks.current++;
+      return { edges, streams, views };
+    },
+    (seen) => (seen && seen.streams.length > 1000 ? 30_000 : looks.current < 2 ? 1_000 : 4_000),
+  );
   return (
     <>
       <div class="page-head">
         <h1>Pipeline</h1>
         <span class="spring" />
-        <input type="search" placeholder="Filter by name" aria-label="Filter by name" value={query.value.get("q") ?? ""} onInput={(e) => setQuery({ q: e.currentTarget.value })} />
+        <input
+          type="search"
+          placeholder="Filter by name"
+          aria-label="Filter by name"
+          value={query.value.get("q") ?? ""}
+          onInput={(e) => setQuery({ q: e.currentTarget.value })}
+        />
         <CopyAs forms={() => formsOf(statement)} />
-        {may("admin") && !!all.data.value?.streams.length && <Opener label="New view" class="primary">{(close) => <Later>{({ NewView }) => <NewView close={close} />}</Later>}</Opener>}
+        {may("admin") && !!all.data.value?.streams.length && (
+          <Opener label="New view" class="primary">
+            {(close) => <Later>{({ NewView }) => <NewView close={close} />}</Later>}
+          </Opener>
+        )}
       </div>
-      <Shown of={all} what="The pipeline">{(seen) => <Picture {...seen} />}</Shown>
+      <Shown of={all} what="The pipeline">
+        {(seen) => <Picture {...seen} />}
+      </Shown>
     </>
   );
 }
@@ -42,12 +57,20 @@ export default function Pipeline() {
 function Picture({ edges, streams, views }: { edges: Edge[]; streams: StreamRow[]; views: Lagging[] }) {
   const g = useGraph(edges, streams, views);
   const box = useRef<HTMLDivElement>(null);
-  const all = useSteady(box, g.edges.get(null) ?? [], (e) => e.target, "", (roots) => inOrder(g, roots));
+  const all = useSteady(
+    box,
+    g.edges.get(null) ?? [],
+    (e) => e.target,
+    "",
+    (roots) => inOrder(g, roots),
+  );
   if (all.length === 0)
     return (
       <Empty title="Nothing flows yet" icon="pipeline">
         <p>Streams, their sources, and the views, sinks, consumers and alerts that read them appear here with their rates and lag.</p>
-        <Link to="/" class="button primary">Send the first event</Link>
+        <Link to="/" class="button primary">
+          Send the first event
+        </Link>
       </Empty>
     );
   const wanted = (query.value.get("q") ?? "").toLowerCase();
@@ -56,12 +79,33 @@ function Picture({ edges, streams, views }: { edges: Edge[]; streams: StreamRow[
   return (
     <>
       {slow[0] ? (
-        <Says tone="warn" head={slow.length === 1 ? `One ${slow[0].kind} ${slow[0].kind === "alert" ? "needs attention" : "lags"}.` : `${f.full(slow.length)} steps need attention.`}>{slow[0].target} {trouble(g, slow[0])}.</Says>
+        <Says
+          tone="warn"
+          head={
+            slow.length === 1
+              ? `One ${slow[0].kind} ${slow[0].kind === "alert" ? "needs attention" : "lags"}.`
+              : `${f.full(slow.length)} steps need attention.`
+          }
+        >
+          {slow[0].target} {trouble(g, slow[0])}.
+        </Says>
       ) : (
-        <Says tone="ok" head="Everything keeps up.">{f.full(streams.length, "streams")} and {f.full(views.length, "views")}.</Says>
+        <Says tone="ok" head="Everything keeps up.">
+          {f.full(streams.length, "streams")} and {f.full(views.length, "views")}.
+        </Says>
       )}
-      {roots.length === 0 ? <p class="dim pad">Nothing in the pipeline has such a name.</p> : <div ref={box}><Tree g={g} roots={roots.slice(0, rootsMax)} /></div>}
-      {roots.length > rootsMax && <p class="dim pad">The busiest {rootsMax} of {f.full(roots.length)} streams. Filter by name to see others.</p>}
+      {roots.length === 0 ? (
+        <p class="dim pad">Nothing in the pipeline has such a name.</p>
+      ) : (
+        <div ref={box}>
+          <Tree g={g} roots={roots.slice(0, rootsMax)} />
+        </div>
+      )}
+      {roots.length > rootsMax && (
+        <p class="dim pad">
+          The busiest {rootsMax} of {f.full(roots.length)} streams. Filter by name to see others.
+        </p>
+      )}
     </>
   );
 }

@@ -21,9 +21,13 @@ export default function Queries() {
       <div class="page-head">
         <h1>Saved queries</h1>
         <span class="spring" />
-        <CopyAs forms={() => ({ curl: curlOf("/v1/queries"), cli: cliOf("query ls"), sql: "SELECT name, description, sql FROM sys.queries" })} />
+        <CopyAs
+          forms={() => ({ curl: curlOf("/v1/queries"), cli: cliOf("query ls"), sql: "SELECT name, description, sql FROM sys.queries" })}
+        />
       </div>
-      <Shown of={list} what="The list of saved queries">{(all) => <List all={all} reload={list.reload} />}</Shown>
+      <Shown of={list} what="The list of saved queries">
+        {(all) => <List all={all} reload={list.reload} />}
+      </Shown>
     </>
   );
 }
@@ -48,36 +52,76 @@ function List({ all, reload }: { all: SavedQuery[]; reload: () => void }) {
     return (
       <Empty title="No query is saved yet" icon="saved">
         <p>Write a query, run it, and choose Save below the editor. Everyone with read access to this server can see it.</p>
-        <Link to="/sql" class="button primary"><Icon name="sql" /> Open the editor</Link>
+        <Link to="/sql" class="button primary">
+          <Icon name="sql" /> Open the editor
+        </Link>
       </Empty>
     );
   return (
     <>
       <p class="row queries-find">
-        <input type="search" placeholder="Find" aria-label="Find a query" value={query.value.get("find") ?? ""} onInput={(e) => setQuery({ find: e.currentTarget.value })} />
-        <span class="dim">{shown.length === all.length ? withUnit(all.length, "queries") : `${shown.length} of ${all.length} queries`}</span>
+        <input
+          type="search"
+          placeholder="Find"
+          aria-label="Find a query"
+          value={query.value.get("find") ?? ""}
+          onInput={(e) => setQuery({ find: e.currentTarget.value })}
+        />
+        <span class="dim">
+          {shown.length === all.length ? withUnit(all.length, "queries") : `${shown.length} of ${all.length} queries`}
+        </span>
       </p>
       <ul class="queries">
         {shown.map((q) => (
           <li class="panel" key={q.name}>
             <div class="panel-head">
-              <h2><Link to={savedPath(q)}>{q.name}</Link></h2>
+              <h2>
+                <Link to={savedPath(q)}>{q.name}</Link>
+              </h2>
               <span class="dim">{q.description}</span>
               <span class="spring" />
-              <Link to={savedPath(q)} class="button small" aria-label={`Run ${q.name}`}><Icon name="play" /> Run</Link>
-              <AddToDashboard label={`Add to dashboard: ${q.name}`} tile={() => ({ title: (q.description || q.name).slice(0, 200), sql: q.sql, display: q.display?.stream ? { chart: "table" } : q.display })} />
-              {may("save") && <button type="button" class="button quiet small" onClick={() => (edit.value = q)} aria-label={`Edit ${q.name}`}>Edit</button>}
-              {may("save") && <button type="button" class="button quiet small" onClick={() => (drop.value = q)} aria-label={`Delete ${q.name}`}>Delete</button>}
+              <Link to={savedPath(q)} class="button small" aria-label={`Run ${q.name}`}>
+                <Icon name="play" /> Run
+              </Link>
+              <AddToDashboard
+                label={`Add to dashboard: ${q.name}`}
+                tile={() => ({
+                  title: (q.description || q.name).slice(0, 200),
+                  sql: q.sql,
+                  display: q.display?.stream ? { chart: "table" } : q.display,
+                })}
+              />
+              {may("save") && (
+                <button type="button" class="button quiet small" onClick={() => (edit.value = q)} aria-label={`Edit ${q.name}`}>
+                  Edit
+                </button>
+              )}
+              {may("save") && (
+                <button type="button" class="button quiet small" onClick={() => (drop.value = q)} aria-label={`Delete ${q.name}`}>
+                  Delete
+                </button>
+              )}
             </div>
             <pre class="queries-sql">{q.sql}</pre>
-            <p class="dim queries-when">changed <Time at={q.updated_at} /> · <code>GET {addressOf(q)}</code>{q.max_age && ` · results can be ${q.max_age} old`}{q.timeout && ` · times out after ${q.timeout}`}</p>
+            <p class="dim queries-when">
+              changed <Time at={q.updated_at} /> · <code>GET {addressOf(q)}</code>
+              {q.max_age && ` · results can be ${q.max_age} old`}
+              {q.timeout && ` · times out after ${q.timeout}`}
+            </p>
           </li>
         ))}
       </ul>
       {shown.length === 0 && <p class="dim pad">No name, description or SQL matches.</p>}
       {edit.value && <SaveDialog from={edit.value} close={() => (edit.value = undefined)} saved={reload} />}
       {drop.value && (
-        <Danger title={`Delete ${drop.value.name}?`} text={drop.value.sql} name={drop.value.name} verb="Delete it" close={() => (drop.value = undefined)} run={() => remove(drop.value!.name)}>
+        <Danger
+          title={`Delete ${drop.value.name}?`}
+          text={drop.value.sql}
+          name={drop.value.name}
+          verb="Delete it"
+          close={() => (drop.value = undefined)}
+          run={() => remove(drop.value!.name)}
+        >
           <p>This deletes it for everyone. Its data stays.</p>
         </Danger>
       )}

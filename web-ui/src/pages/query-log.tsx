@@ -33,10 +33,15 @@ export default function QueryLog() {
       <div class="page-head">
         <h1>Query log</h1>
         <span class="spring" />
-        <label class="check"><input type="checkbox" checked={withOwn} onChange={() => setQuery({ own: withOwn ? undefined : "1" })} /> Show the page's own queries</label>
+        <label class="check">
+          <input type="checkbox" checked={withOwn} onChange={() => setQuery({ own: withOwn ? undefined : "1" })} /> Show the page's own
+          queries
+        </label>
         <CopyAs forms={() => ({ curl: curlOf("/v1/sql", { sql: statement }), cli: cliOf(`sql '${statement}'`), sql: statement })} />
       </div>
-      <Shown of={log} what="The query log">{(all) => <Lists all={all.filter((q) => withOwn || !q.sql.startsWith(pageMark))} reload={log.reload} />}</Shown>
+      <Shown of={log} what="The query log">
+        {(all) => <Lists all={all.filter((q) => withOwn || !q.sql.startsWith(pageMark))} reload={log.reload} />}
+      </Shown>
     </>
   );
 }
@@ -57,7 +62,9 @@ function Lists({ all, reload }: { all: Logged[]; reload: () => void }) {
     return (
       <Empty title="No query has run yet" icon="clock">
         <p>Running and recent queries of this node appear here. Admins see all of them, other keys only their own.</p>
-        <Link to="/sql" class="button primary">Open the editor</Link>
+        <Link to="/sql" class="button primary">
+          Open the editor
+        </Link>
       </Empty>
     );
   const slowestFirst = query.value.get("sort") === "slowest";
@@ -67,9 +74,19 @@ function Lists({ all, reload }: { all: Logged[]; reload: () => void }) {
   return (
     <>
       <section class="panel">
-        <div class="panel-head"><h2>Running</h2></div>
-        {refusal.value && <p class="pad" role="alert">{refusal.value}</p>}
-        {running.length > 0 ? <Table name="Running queries" queries={running} cancel={cancel} /> : <p class="dim pad">No query is running.</p>}
+        <div class="panel-head">
+          <h2>Running</h2>
+        </div>
+        {refusal.value && (
+          <p class="pad" role="alert">
+            {refusal.value}
+          </p>
+        )}
+        {running.length > 0 ? (
+          <Table name="Running queries" queries={running} cancel={cancel} />
+        ) : (
+          <p class="dim pad">No query is running.</p>
+        )}
       </section>
       <section class="panel">
         <div class="panel-head">
@@ -106,21 +123,40 @@ function Table({ name, queries, cancel }: { name: string; queries: Logged[]; can
         <tbody>
           {queries.map((q) => (
             <tr key={q.id}>
-              <td class="num" data-name="id">{q.id}</td>
-              <td>
-                {cancel
-                  ? <button type="button" class="button small" aria-label={`Cancel query ${q.id}`} onClick={() => void cancel(q.id)}>Cancel</button>
-                  : <Status tone={tones[q.state] ?? "err"}>{q.state.replace("_", " ")}</Status>}
+              <td class="num" data-name="id">
+                {q.id}
               </td>
-              <td class="right num" data-name="time">{q.elapsed_ms === 0 ? "< 1 ms" : f.seconds(q.elapsed_ms / 1000)}</td>
-              <td class="right" data-name="rows"><Count of={q.rows} /></td>
-              {hasSpilled && <td class="right num" data-name="spilled">{q.spilled_bytes ? f.bytes(q.spilled_bytes) : "–"}</td>}
+              <td>
+                {cancel ? (
+                  <button type="button" class="button small" aria-label={`Cancel query ${q.id}`} onClick={() => void cancel(q.id)}>
+                    Cancel
+                  </button>
+                ) : (
+                  <Status tone={tones[q.state] ?? "err"}>{q.state.replace("_", " ")}</Status>
+                )}
+              </td>
+              <td class="right num" data-name="time">
+                {q.elapsed_ms === 0 ? "< 1 ms" : f.seconds(q.elapsed_ms / 1000)}
+              </td>
+              <td class="right" data-name="rows">
+                <Count of={q.rows} />
+              </td>
+              {hasSpilled && (
+                <td class="right num" data-name="spilled">
+                  {q.spilled_bytes ? f.bytes(q.spilled_bytes) : "–"}
+                </td>
+              )}
               <td class="whole query-log-text">
                 <code title={q.sql}>{q.sql}</code>
                 {q.error && <span class="dim">{q.error}</span>}
               </td>
-              <td>{q.key ?? q.client}{q.key && <span class="dim"> {q.client}</span>}</td>
-              <td><Time at={q.started_at} short /></td>
+              <td>
+                {q.key ?? q.client}
+                {q.key && <span class="dim"> {q.client}</span>}
+              </td>
+              <td>
+                <Time at={q.started_at} short />
+              </td>
             </tr>
           ))}
         </tbody>

@@ -25,7 +25,16 @@ interface NodeRow {
 
 const statement = "SELECT key, value, origin, source, default_value, about FROM sys.config";
 const origins = { default: "default", file: "file", env: "variable", flag: "flag" };
-const sections: Record<string, string> = { node: "Node", http: "HTTP", auth: "Keys", limits: "Limits", storage: "Storage", streams: "Streams", ui: "This page", "": "Safety" };
+const sections: Record<string, string> = {
+  node: "Node",
+  http: "HTTP",
+  auth: "Keys",
+  limits: "Limits",
+  storage: "Storage",
+  streams: "Streams",
+  ui: "This page",
+  "": "Safety",
+};
 
 export default function Settings() {
   const settings = useResource((s) => rows<Setting>(statement, { signal: s }));
@@ -35,15 +44,18 @@ export default function Settings() {
       <div class="page-head">
         <h1>Settings</h1>
         <span class="spring" />
-        <CopyAs forms={() => (formsOf(statement))} />
+        <CopyAs forms={() => formsOf(statement)} />
       </div>
       <Browser />
       {nodes.data.value?.map((n) => (
         <p class="settings-node" key={n.name}>
-          <b>{n.name}</b>, weir {n.version}, at <span class="mono">{n.address}</span>, started <Time at={n.started_at} /> ({ago(millis(n.started_at) ?? 0)})
+          <b>{n.name}</b>, weir {n.version}, at <span class="mono">{n.address}</span>, started <Time at={n.started_at} /> (
+          {ago(millis(n.started_at) ?? 0)})
         </p>
       ))}
-      <Shown of={settings} what="The list of settings" rows={10}>{(all) => <Server all={all} />}</Shown>
+      <Shown of={settings} what="The list of settings" rows={10}>
+        {(all) => <Server all={all} />}
+      </Shown>
     </>
   );
 }
@@ -52,39 +64,82 @@ function Server({ all }: { all: Setting[] }) {
   const changedOnly = query.value.get("changed") === "1";
   const changed = all.filter((s) => s.origin !== "default");
   const wanted = query.value.get("q") ?? "";
-  const shown = (changedOnly ? changed : all).filter((s) => `${s.key} ${s.about ?? ""}`.toLowerCase().includes(wanted.trim().toLowerCase()));
+  const shown = (changedOnly ? changed : all).filter((s) =>
+    `${s.key} ${s.about ?? ""}`.toLowerCase().includes(wanted.trim().toLowerCase()),
+  );
   const groups = [...new Set(shown.map((s) => (s.key.includes(".") ? s.key.slice(0, s.key.indexOf(".")) : "")))];
   return (
     <section class="panel">
       <div class="panel-head">
         <h2>The server</h2>
-        <span class="dim">{changed.length} of {all.length} settings {changed.length === 1 ? "is" : "are"} not at their default</span>
-        <label class="check"><input type="checkbox" checked={changedOnly} onChange={(e) => setQuery({ changed: e.currentTarget.checked ? "1" : undefined })} /> Only those</label>
+        <span class="dim">
+          {changed.length} of {all.length} settings {changed.length === 1 ? "is" : "are"} not at their default
+        </span>
+        <label class="check">
+          <input type="checkbox" checked={changedOnly} onChange={(e) => setQuery({ changed: e.currentTarget.checked ? "1" : undefined })} />{" "}
+          Only those
+        </label>
         <span class="spring" />
-        <input type="search" placeholder="Find a setting" aria-label="Find a setting" value={wanted} onInput={(e) => setQuery({ q: e.currentTarget.value })} />
+        <input
+          type="search"
+          placeholder="Find a setting"
+          aria-label="Find a setting"
+          value={wanted}
+          onInput={(e) => setQuery({ q: e.currentTarget.value })}
+        />
       </div>
-      {shown.length === 0 && wanted ? <p class="dim pad">No setting matches.</p> : shown.length === 0 ? (
-        <Empty title="Every setting is at its default" icon="ok"><p>A flag wins over a variable, a variable over the file, the file over the default.</p></Empty>
+      {shown.length === 0 && wanted ? (
+        <p class="dim pad">No setting matches.</p>
+      ) : shown.length === 0 ? (
+        <Empty title="Every setting is at its default" icon="ok">
+          <p>A flag wins over a variable, a variable over the file, the file over the default.</p>
+        </Empty>
       ) : (
         <table class="table settings cards">
-          <thead><tr><th>Setting</th><th>Value</th><th>Source</th></tr></thead>
+          <thead>
+            <tr>
+              <th>Setting</th>
+              <th>Value</th>
+              <th>Source</th>
+            </tr>
+          </thead>
           {groups.map((group) => (
             <tbody key={group}>
-              <tr class="settings-group"><th colSpan={3} scope="rowgroup">{sections[group] ?? group}</th></tr>
-              {shown.filter((s) => (s.key.includes(".") ? s.key.startsWith(`${group}.`) : group === "")).map((s) => (
-                <tr key={s.key} id={s.key}>
-                  <td class="whole"><code>{s.key}</code><p class="dim">{s.about}</p></td>
-                  <td class="whole"><code class="settings-value">{s.value === "" ? <span class="dim">none</span> : s.value}</code>{s.origin !== "default" && s.default_value !== s.value && <p class="dim">default: {s.default_value || "none"}</p>}</td>
-                  <td class="whole"><span class={`origin ${s.origin}`}>{origins[s.origin] ?? s.origin}</span> {s.source && <code class="settings-value">{s.source}</code>}
-                    {s.origin === "default" && <span class="dim">set with <code>WEIR_{s.key.replace(".", "_").toUpperCase()}</code></span>}
-                  </td>
-                </tr>
-              ))}
+              <tr class="settings-group">
+                <th colSpan={3} scope="rowgroup">
+                  {sections[group] ?? group}
+                </th>
+              </tr>
+              {shown
+                .filter((s) => (s.key.includes(".") ? s.key.startsWith(`${group}.`) : group === ""))
+                .map((s) => (
+                  <tr key={s.key} id={s.key}>
+                    <td class="whole">
+                      <code>{s.key}</code>
+                      <p class="dim">{s.about}</p>
+                    </td>
+                    <td class="whole">
+                      <code class="settings-value">{s.value === "" ? <span class="dim">none</span> : s.value}</code>
+                      {s.origin !== "default" && s.default_value !== s.value && <p class="dim">default: {s.default_value || "none"}</p>}
+                    </td>
+                    <td class="whole">
+                      <span class={`origin ${s.origin}`}>{origins[s.origin] ?? s.origin}</span>{" "}
+                      {s.source && <code class="settings-value">{s.source}</code>}
+                      {s.origin === "default" && (
+                        <span class="dim">
+                          set with <code>WEIR_{s.key.replace(".", "_").toUpperCase()}</code>
+                        </span>
+                      )}
+                    </td>
+                  </tr>
+                ))}
             </tbody>
           ))}
         </table>
       )}
-      <p class="dim pad">After a change, run <code>weir config reload</code>. It lists the settings that need a restart. Secrets are never shown.</p>
+      <p class="dim pad">
+        After a change, run <code>weir config reload</code>. It lists the settings that need a restart. Secrets are never shown.
+      </p>
     </section>
   );
 }
@@ -92,17 +147,51 @@ function Server({ all }: { all: Setting[] }) {
 function Browser() {
   return (
     <section class="panel" aria-label="This browser">
-      <div class="panel-head"><h2>This browser</h2><span class="dim">stored in this browser only</span></div>
+      <div class="panel-head">
+        <h2>This browser</h2>
+        <span class="dim">stored in this browser only</span>
+      </div>
       <dl class="settings-own">
-        <div><dt>Theme</dt><dd><Choice name="Theme" of={[["auto", "System"], ["light", "Light"], ["dark", "Dark"]]} now={theme.value} set={(t) => (theme.value = t)} /></dd></div>
+        <div>
+          <dt>Theme</dt>
+          <dd>
+            <Choice
+              name="Theme"
+              of={[
+                ["auto", "System"],
+                ["light", "Light"],
+                ["dark", "Dark"],
+              ]}
+              now={theme.value}
+              set={(t) => (theme.value = t)}
+            />
+          </dd>
+        </div>
         <div>
           <dt>Times</dt>
           <dd>
-            <Choice name="Zone of times" of={[["local", "Local"], ["utc", "UTC"]]} now={zone.value} set={(z) => (zone.value = z)} />
-            <label class="choose">local is
-              <select value={place.value} onChange={(e) => { place.value = e.currentTarget.value; zone.value = "local"; }}>
+            <Choice
+              name="Zone of times"
+              of={[
+                ["local", "Local"],
+                ["utc", "UTC"],
+              ]}
+              now={zone.value}
+              set={(z) => (zone.value = z)}
+            />
+            <label class="choose">
+              local is
+              <select
+                value={place.value}
+                onChange={(e) => {
+                  place.value = e.currentTarget.value;
+                  zone.value = "local";
+                }}
+              >
                 <option value="">this computer's</option>
-                {places().map((p) => <option key={p}>{p}</option>)}
+                {places().map((p) => (
+                  <option key={p}>{p}</option>
+                ))}
               </select>
             </label>
             <span class="dim">now {zoneName()}</span>
@@ -110,7 +199,16 @@ function Browser() {
         </div>
         <div>
           <dt>Keyboard</dt>
-          <dd><label class="check"><input type="checkbox" checked={letterKeys.value === "on"} onChange={(e) => (letterKeys.value = e.currentTarget.checked ? "on" : "off")} /> Single-letter shortcuts, such as <kbd>g</kbd> <kbd>s</kbd></label></dd>
+          <dd>
+            <label class="check">
+              <input
+                type="checkbox"
+                checked={letterKeys.value === "on"}
+                onChange={(e) => (letterKeys.value = e.currentTarget.checked ? "on" : "off")}
+              />{" "}
+              Single-letter shortcuts, such as <kbd>g</kbd> <kbd>s</kbd>
+            </label>
+          </dd>
         </div>
       </dl>
     </section>

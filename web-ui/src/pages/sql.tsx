@@ -34,7 +34,11 @@ import { Name, Status } from "../ui/values.tsx";
 const linkMax = 6000; // characters of a statement in the address; a server takes no more in one line
 const rowChoices = ["1000", "10000", "100000"];
 const readerRows = 10_000; // what a reader's key may ask for
-const timeChoices: [string, number][] = [["10 s", 10_000], ["1 m", 60_000], ["10 m", 600_000]];
+const timeChoices: [string, number][] = [
+  ["10 s", 10_000],
+  ["1 m", 60_000],
+  ["10 m", 600_000],
+];
 
 // What a key may is known only once it got more than a reader does.
 const mayTakeAll = (r: Result) => !(apiKey.value || me.value) || r.rows.length > readerRows;
@@ -83,7 +87,8 @@ export default function Sql() {
   const go = (prefix = "") => {
     const statement = statementAt(text.value, editor.current?.caret() ?? 0);
     if (!statement || running) return;
-    if (prefix && !/^explain\b/i.test(statement.text)) return void start({ ...statement, text: prefix + statement.text, start: statement.start - prefix.length });
+    if (prefix && !/^explain\b/i.test(statement.text))
+      return void start({ ...statement, text: prefix + statement.text, start: statement.start - prefix.length });
     if (dangerOf(statement.text)) ask.value = statement;
     else void start(statement);
   };
@@ -113,7 +118,10 @@ export default function Sql() {
   };
   useEffect(() => {
     if (!refresh || !visible.value || now?.state !== "done" || !onlyReads(now.statement)) return;
-    const timer = setTimeout(() => void run(now.statement, now.source, now.offset, { ...limits, quietly: true }), Math.min(durationMs(refresh)!, 86_400_000));
+    const timer = setTimeout(
+      () => void run(now.statement, now.source, now.offset, { ...limits, quietly: true }),
+      Math.min(durationMs(refresh)!, 86_400_000),
+    );
     return () => clearTimeout(timer);
   }, [now, refresh, visible.value]);
   useKeys([
@@ -125,20 +133,35 @@ export default function Sql() {
   const set = (sql: string) => {
     text.value = sql;
     linked.current = sql;
-    setQuery({ q: undefined, view: undefined, x: undefined, y: undefined, by: undefined, chart: undefined, unit: undefined, refresh: undefined, warn_above: undefined });
+    setQuery({
+      q: undefined,
+      view: undefined,
+      x: undefined,
+      y: undefined,
+      by: undefined,
+      chart: undefined,
+      unit: undefined,
+      refresh: undefined,
+      warn_above: undefined,
+    });
     const statement = statementAt(sql, 0);
     if (statement && onlyReads(statement.text)) void start(statement);
     editor.current?.focus();
   };
   const problem = now?.state === "failed" ? now.problem : undefined;
   const where = problem?.at.position;
-  const fault = now && problem && where !== undefined && text.value === now.source ? { at: Math.max(0, now.offset + unitsOf(now.statement, where)), detail: problem.detail } : undefined;
+  const fault =
+    now && problem && where !== undefined && text.value === now.source
+      ? { at: Math.max(0, now.offset + unitsOf(now.statement, where)), detail: problem.detail }
+      : undefined;
   const one = () => statementAt(text.value, editor.current?.caret() ?? 0)?.text ?? "";
   const copied = () => {
     const sql = one();
     // If it was cut: all of its rows, and the time for them.
     const isCut = now?.truncated && now.statement === sql && mayTakeAll(now);
-    const parameters = [isCut && "max_rows=1000000000&timeout_ms=600000", zone && `time_zone=${encodeURIComponent(zone)}`].filter(Boolean).join("&");
+    const parameters = [isCut && "max_rows=1000000000&timeout_ms=600000", zone && `time_zone=${encodeURIComponent(zone)}`]
+      .filter(Boolean)
+      .join("&");
     return {
       curl: curlOf(`/v1/sql${parameters && `?${parameters}`}`, { sql }),
       cli: cliOf(`sql ${shell(sql)}${isCut ? " --max-rows 1000000000 --timeout 10m" : ""}${zone ? ` --time-zone ${shell(zone)}` : ""}`),
@@ -152,8 +175,12 @@ export default function Sql() {
       <div class="page-head">
         <h1>SQL</h1>
         <span class="spring" />
-        <Link to="/queries" class="button small"><Icon name="saved" /> Saved</Link>
-        <button type="button" class="button small" onClick={() => (pastOpen.value = true)}><Icon name="clock" /> History</button>
+        <Link to="/queries" class="button small">
+          <Icon name="saved" /> Saved
+        </Link>
+        <button type="button" class="button small" onClick={() => (pastOpen.value = true)}>
+          <Icon name="clock" /> History
+        </button>
         <CopyAs forms={copied} />
       </div>
       <div class="sql">
@@ -163,19 +190,31 @@ export default function Sql() {
             <Editor text={text} fault={fault} onRun={go} handle={(h) => (editor.current = h)} />
             <div class="panel-foot">
               {running ? (
-                <button type="button" class="button" onClick={cancel} title="Esc"><Icon name="cross" /> Cancel</button>
+                <button type="button" class="button" onClick={cancel} title="Esc">
+                  <Icon name="cross" /> Cancel
+                </button>
               ) : (
-                <button type="button" class="button primary" onClick={() => go()} title="Ctrl+Enter"><Icon name="play" /> Run</button>
+                <button type="button" class="button primary" onClick={() => go()} title="Ctrl+Enter">
+                  <Icon name="play" /> Run
+                </button>
               )}
-              <button type="button" class="button" onClick={() => go("EXPLAIN ")} disabled={running} title="Show the query plan">Explain</button>
-              {may("save") && <button type="button" class="button" onClick={() => (saving.value = one())} disabled={text.value.trim() === ""}><Icon name="saved" /> Save</button>}
+              <button type="button" class="button" onClick={() => go("EXPLAIN ")} disabled={running} title="Show the query plan">
+                Explain
+              </button>
+              {may("save") && (
+                <button type="button" class="button" onClick={() => (saving.value = one())} disabled={text.value.trim() === ""}>
+                  <Icon name="saved" /> Save
+                </button>
+              )}
               <span class="spring" />
               {zones.length > 0 && (
                 <label class="row tight" title="The time zone of current_date, date_trunc() and times without an offset">
                   <span class="dim">days in</span>
                   <select value={zone ?? ""} onChange={(e) => chooseZone(e.currentTarget.value)}>
                     <option value="">UTC</option>
-                    {zones.map((name) => <option key={name}>{name}</option>)}
+                    {zones.map((name) => (
+                      <option key={name}>{name}</option>
+                    ))}
                   </select>
                 </label>
               )}
@@ -183,19 +222,37 @@ export default function Sql() {
                 <span class="dim">refresh</span>
                 <select value={refresh ?? ""} onChange={(e) => setQuery({ refresh: e.currentTarget.value })}>
                   <option value="">never</option>
-                  {[...new Set([...refreshes, refresh ?? "1s"])].map((r) => <option key={r} value={r}>every {r}</option>)}
+                  {[...new Set([...refreshes, refresh ?? "1s"])].map((r) => (
+                    <option key={r} value={r}>
+                      every {r}
+                    </option>
+                  ))}
                 </select>
               </label>
               <label class="row tight">
                 <span class="dim">at most</span>
-                <select value={rows} onChange={(e) => setQuery({ rows: e.currentTarget.value === "10000" ? undefined : e.currentTarget.value })}>
-                  {rowChoices.map((r) => <option key={r} value={r}>{full(Number(r))} rows</option>)}
+                <select
+                  value={rows}
+                  onChange={(e) => setQuery({ rows: e.currentTarget.value === "10000" ? undefined : e.currentTarget.value })}
+                >
+                  {rowChoices.map((r) => (
+                    <option key={r} value={r}>
+                      {full(Number(r))} rows
+                    </option>
+                  ))}
                 </select>
               </label>
               <label class="row tight">
                 <span class="dim">within</span>
-                <select value={String(time)} onChange={(e) => setQuery({ timeout_ms: e.currentTarget.value === "10000" ? undefined : e.currentTarget.value })}>
-                  {timeChoices.map(([label, ms]) => <option key={ms} value={String(ms)}>{label}</option>)}
+                <select
+                  value={String(time)}
+                  onChange={(e) => setQuery({ timeout_ms: e.currentTarget.value === "10000" ? undefined : e.currentTarget.value })}
+                >
+                  {timeChoices.map(([label, ms]) => (
+                    <option key={ms} value={String(ms)}>
+                      {label}
+                    </option>
+                  ))}
                 </select>
               </label>
             </div>
@@ -204,7 +261,14 @@ export default function Sql() {
         </div>
       </div>
       {ask.value && (
-        <Danger title="This changes the server" text={ask.value.text} name={danger?.name} verb="Run it" close={() => (ask.value = undefined)} run={() => void start(ask.value!)}>
+        <Danger
+          title="This changes the server"
+          text={ask.value.text}
+          name={danger?.name}
+          verb="Run it"
+          close={() => (ask.value = undefined)}
+          run={() => void start(ask.value!)}
+        >
           <p>{danger?.about}</p>
           {danger?.stream && <InUse name={danger.stream} />}
         </Danger>
@@ -221,7 +285,12 @@ function Answer({ now, located }: { now: Result; located: boolean }) {
   const title = () => {
     const chosen = (key: string) => now.columns.flatMap((c, i) => (c.name === query.value.get(key) ? [i] : []));
     const by = chosen("by").length > 0 ? chosen("by") : shape.label;
-    return titleOf(now.columns, chosen("y").length > 0 ? chosen("y") : shape.number.filter((i) => !by.includes(i)), by, shape.time.length > 0);
+    return titleOf(
+      now.columns,
+      chosen("y").length > 0 ? chosen("y") : shape.number.filter((i) => !by.includes(i)),
+      by,
+      shape.time.length > 0,
+    );
   };
   const asChart = query.value.get("view") === "chart" && drawable;
   const isPlan = now.columns.length === 1 && now.columns[0]!.name === "plan";
@@ -237,31 +306,66 @@ function Answer({ now, located }: { now: Result; located: boolean }) {
         {now.columns.length > 0 && !isPlan && (
           <>
             {drawable && (
-              <Choice name="Show as" of={[["table", "Table"], ["chart", "Chart"]]} now={asChart ? "chart" : "table"} set={(v) => setQuery({ view: v === "chart" ? v : undefined })} />
+              <Choice
+                name="Show as"
+                of={[
+                  ["table", "Table"],
+                  ["chart", "Chart"],
+                ]}
+                now={asChart ? "chart" : "table"}
+                set={(v) => setQuery({ view: v === "chart" ? v : undefined })}
+              />
             )}
             {now.state === "done" && onlyReads(now.statement) && (
-              <AddToDashboard zone={query.value.get("zone") || undefined} tile={() => ({ title: title().slice(0, 60), sql: now.statement, display: displayOf(query.value) })} />
+              <AddToDashboard
+                zone={query.value.get("zone") || undefined}
+                tile={() => ({ title: title().slice(0, 60), sql: now.statement, display: displayOf(query.value) })}
+              />
             )}
             {now.state !== "running" && now.rows.length > 0 && (
               <div class="row tight" role="group" aria-label="Download">
                 {(["csv", "ndjson", "json"] as const).map((f) => (
-                  <button type="button" class="button quiet small" key={f} onClick={() => save(f)} aria-label={`Download as ${f.toUpperCase()}`}><Icon name="save" /> {f.toUpperCase()}</button>
+                  <button
+                    type="button"
+                    class="button quiet small"
+                    key={f}
+                    onClick={() => save(f)}
+                    aria-label={`Download as ${f.toUpperCase()}`}
+                  >
+                    <Icon name="save" /> {f.toUpperCase()}
+                  </button>
                 ))}
               </div>
             )}
           </>
         )}
       </div>
-      {now.truncated && <p class="sql-note warn"><Icon name="warn" /> The result was cut at the row limit. Raise it below the editor{mayTakeAll(now) ? ", or take all of them: Copy as, curl or weir" : `; more than ${full(readerRows)} rows need an admin's key`}.</p>}
+      {now.truncated && (
+        <p class="sql-note warn">
+          <Icon name="warn" /> The result was cut at the row limit. Raise it below the editor
+          {mayTakeAll(now) ? ", or take all of them: Copy as, curl or weir" : `; more than ${full(readerRows)} rows need an admin's key`}.
+        </p>
+      )}
       {now.notice && <p class="sql-note">{now.notice}</p>}
-      {now.warnings?.map((warning) => <p class="sql-note warn" key={warning}><Icon name="warn" /> {warning}</p>)}
+      {now.warnings?.map((warning) => (
+        <p class="sql-note warn" key={warning}>
+          <Icon name="warn" /> {warning}
+        </p>
+      ))}
       {now.problem && !located && <Failed problem={now.problem} what="The statement" />}
       {isPlan ? (
-        <pre class="sql-plan" tabIndex={0}>{now.rows.map((r) => `${plain(cells(r)[0]!)}\n`).join("")}</pre>
+        <pre class="sql-plan" tabIndex={0}>
+          {now.rows.map((r) => `${plain(cells(r)[0]!)}\n`).join("")}
+        </pre>
       ) : now.rows.length > 0 ? (
-        asChart ? <Drawn statement={now.statement} truncated={now.truncated} columns={now.columns} rows={now.rows} /> : <Grid columns={now.columns} rows={now.rows} />
+        asChart ? (
+          <Drawn statement={now.statement} truncated={now.truncated} columns={now.columns} rows={now.rows} />
+        ) : (
+          <Grid columns={now.columns} rows={now.rows} />
+        )
       ) : (
-        now.state === "done" && now.columns.length > 0 && <p class="dim pad">No rows. The columns would be {now.columns.map((c) => c.name).join(", ")}.</p>
+        now.state === "done" &&
+        now.columns.length > 0 && <p class="dim pad">No rows. The columns would be {now.columns.map((c) => c.name).join(", ")}.</p>
       )}
     </section>
   );
@@ -269,25 +373,62 @@ function Answer({ now, located }: { now: Result; located: boolean }) {
 
 function Drawn(of: Pick<Result, "columns" | "rows" | "statement" | "truncated">) {
   const part = usePart(() => import("../sql/picture.tsx"));
-  return <Shown of={part} what="The chart">{({ Picture }) => <Picture {...of} />}</Shown>;
+  return (
+    <Shown of={part} what="The chart">
+      {({ Picture }) => <Picture {...of} />}
+    </Shown>
+  );
 }
 
 function Outcome({ now }: { now: Result }) {
   const took = seconds(now.tookMs / 1000);
-  const n = <b class="num" title={full(now.rows.length)}>{withUnit(now.rows.length, "rows")}</b>;
-  if (now.state === "running") return <span class="row tight"><span class="pulse" aria-hidden="true" /> <span class="num">{took}</span>{now.rows.length > 0 && <>, {n}</>}</span>;
-  if (now.state === "cancelled") return <span class="row tight"><Status tone="off">cancelled after {took}</Status>{now.rows.length > 0 && <>{n} received</>}</span>;
-  if (now.state === "failed") return <Status tone="err">{now.problem!.code === "deadline" ? "stopped at its time limit" : now.problem!.status === 0 ? "no response" : "refused"}</Status>;
+  const n = (
+    <b class="num" title={full(now.rows.length)}>
+      {withUnit(now.rows.length, "rows")}
+    </b>
+  );
+  if (now.state === "running")
+    return (
+      <span class="row tight">
+        <span class="pulse" aria-hidden="true" /> <span class="num">{took}</span>
+        {now.rows.length > 0 && <>, {n}</>}
+      </span>
+    );
+  if (now.state === "cancelled")
+    return (
+      <span class="row tight">
+        <Status tone="off">cancelled after {took}</Status>
+        {now.rows.length > 0 && <>{n} received</>}
+      </span>
+    );
+  if (now.state === "failed")
+    return (
+      <Status tone="err">
+        {now.problem!.code === "deadline" ? "stopped at its time limit" : now.problem!.status === 0 ? "no response" : "refused"}
+      </Status>
+    );
   if (now.columns.length === 0) return <Status tone="ok">done in {seconds((now.serverMs ?? 0) / 1000)}</Status>;
   return (
     <span class="row tight">
       <Status tone="ok">{n}</Status>
-      <span class="dim num" title={`${took} until it was here; everything up to ${now.appliedIndex} was seen`}>in {seconds((now.serverMs ?? 0) / 1000)}</span>
+      <span class="dim num" title={`${took} until it was here; everything up to ${now.appliedIndex} was seen`}>
+        in {seconds((now.serverMs ?? 0) / 1000)}
+      </span>
     </span>
   );
 }
 
-function Tables({ names, failed, insert, open }: { names: Table[]; failed?: string; insert: (text: string) => void; open: (sql: string) => void }) {
+function Tables({
+  names,
+  failed,
+  insert,
+  open,
+}: {
+  names: Table[];
+  failed?: string;
+  insert: (text: string) => void;
+  open: (sql: string) => void;
+}) {
   const filter = useSignal("");
   const chosen = useSignal("");
   const wanted = filter.value.toLowerCase();
@@ -298,36 +439,69 @@ function Tables({ names, failed, insert, open }: { names: Table[]; failed?: stri
   return (
     <details class="panel sql-tables" open={innerWidth >= 1000}>
       <summary>Tables</summary>
-      {names.length > 12 && <input type="search" placeholder="Filter" aria-label="Filter tables" value={filter.value} onInput={(e) => (filter.value = e.currentTarget.value)} />}
+      {names.length > 12 && (
+        <input
+          type="search"
+          placeholder="Filter"
+          aria-label="Filter tables"
+          value={filter.value}
+          onInput={(e) => (filter.value = e.currentTarget.value)}
+        />
+      )}
       {failed && names.length === 0 && <p class="dim pad">{failed}</p>}
       {(["Streams", "Tables", "Views", "Server"] as const).map((group) => {
         const mine = fit.filter((t) => t.group === group);
-        return mine.length > 0 && (
-          <div key={group}>
-            <h2>{group}</h2>
-            <ul>
-              {mine.slice(0, most).map((t) => (
-                <li key={t.name}>
-                  <button type="button" class="sql-table" aria-label={t.name} aria-expanded={chosen.value === t.name} title={`${t.name}, ${t.about}`} onClick={() => {
-                    chosen.value = chosen.value === t.name ? "" : t.name;
-                    if (chosen.value) void wantColumns(t.name);
-                  }}><Name of={t.name} /></button>
-                  {chosen.value === t.name && (
-                    <ul class="sql-columns">
-                      {catalog.value.columns.get(t.name)?.map((c) => (
-                        <li key={c.name}><button type="button" onClick={() => insert(quoted(c.name))} title={`Put ${c.name} into the statement`}>{c.name} <small class="dim">{c.type.toLowerCase()}</small></button></li>
-                      ))}
-                      <li><button type="button" class="sql-look" onClick={() => open(newest(t))}>Preview</button></li>
-                      {names.filter((below) => below.under?.includes(t.name)).map((below) => (
-                        <li key={below.name}><button type="button" class="sql-look" title={`Preview ${below.name}`} onClick={() => open(newest(below))}>{below.about === "late rows" ? `Late rows of ${below.under![1]}` : "Dead letters"}</button></li>
-                      ))}
-                    </ul>
-                  )}
-                </li>
-              ))}
-            </ul>
-            {mine.length > most && <p class="dim pad">{full(mine.length - most)} more: use the filter</p>}
-          </div>
+        return (
+          mine.length > 0 && (
+            <div key={group}>
+              <h2>{group}</h2>
+              <ul>
+                {mine.slice(0, most).map((t) => (
+                  <li key={t.name}>
+                    <button
+                      type="button"
+                      class="sql-table"
+                      aria-label={t.name}
+                      aria-expanded={chosen.value === t.name}
+                      title={`${t.name}, ${t.about}`}
+                      onClick={() => {
+                        chosen.value = chosen.value === t.name ? "" : t.name;
+                        if (chosen.value) void wantColumns(t.name);
+                      }}
+                    >
+                      <Name of={t.name} />
+                    </button>
+                    {chosen.value === t.name && (
+                      <ul class="sql-columns">
+                        {catalog.value.columns.get(t.name)?.map((c) => (
+                          <li key={c.name}>
+                            <button type="button" onClick={() => insert(quoted(c.name))} title={`Put ${c.name} into the statement`}>
+                              {c.name} <small class="dim">{c.type.toLowerCase()}</small>
+                            </button>
+                          </li>
+                        ))}
+                        <li>
+                          <button type="button" class="sql-look" onClick={() => open(newest(t))}>
+                            Preview
+                          </button>
+                        </li>
+                        {names
+                          .filter((below) => below.under?.includes(t.name))
+                          .map((below) => (
+                            <li key={below.name}>
+                              <button type="button" class="sql-look" title={`Preview ${below.name}`} onClick={() => open(newest(below))}>
+                                {below.about === "late rows" ? `Late rows of ${below.under![1]}` : "Dead letters"}
+                              </button>
+                            </li>
+                          ))}
+                      </ul>
+                    )}
+                  </li>
+                ))}
+              </ul>
+              {mine.length > most && <p class="dim pad">{full(mine.length - most)} more: use the filter</p>}
+            </div>
+          )
         );
       })}
       {names.length > 0 && fit.length === 0 && <p class="dim pad">No such table</p>}
@@ -336,7 +510,9 @@ function Tables({ names, failed, insert, open }: { names: Table[]; failed?: stri
 }
 
 const newest = (t: Table) =>
-  t.about === "stream" ? `SELECT *, _append_time\nFROM ${quoted(t.name)}\nORDER BY _append_time DESC\nLIMIT 100` : `SELECT *\nFROM ${quoted(t.name)}\nLIMIT 100`;
+  t.about === "stream"
+    ? `SELECT *, _append_time\nFROM ${quoted(t.name)}\nORDER BY _append_time DESC\nLIMIT 100`
+    : `SELECT *\nFROM ${quoted(t.name)}\nLIMIT 100`;
 
 function Examples({ tables, open }: { tables: Table[]; open: (sql: string) => void }) {
   const stream = tables.find((t) => t.about === "stream");
@@ -344,7 +520,10 @@ function Examples({ tables, open }: { tables: Table[]; open: (sql: string) => vo
   const all: [string, string][] = [];
   if (stream) {
     all.push([`The newest events of ${stream.name}`, newest(stream)]);
-    all.push([`Events of ${stream.name} per minute`, `SELECT bucket(_append_time, '1m') AS minute, count(*) AS events\nFROM ${quoted(stream.name)}\nWHERE _append_time >= ago('1h')\nGROUP BY 1 ORDER BY 1`]);
+    all.push([
+      `Events of ${stream.name} per minute`,
+      `SELECT bucket(_append_time, '1m') AS minute, count(*) AS events\nFROM ${quoted(stream.name)}\nWHERE _append_time >= ago('1h')\nGROUP BY 1 ORDER BY 1`,
+    ]);
   }
   if (view) all.push([`Preview ${view.name}`, newest(view)]);
   all.push(["Events received, by outcome", "SELECT * FROM sys.counters"]);
@@ -353,10 +532,17 @@ function Examples({ tables, open }: { tables: Table[]; open: (sql: string) => vo
       <h2>Examples</h2>
       <ul>
         {all.map(([name, sql]) => (
-          <li key={name}><button type="button" onClick={() => open(sql)}><b>{name}</b><code>{sql.replace(/\s+/g, " ")}</code></button></li>
+          <li key={name}>
+            <button type="button" onClick={() => open(sql)}>
+              <b>{name}</b>
+              <code>{sql.replace(/\s+/g, " ")}</code>
+            </button>
+          </li>
         ))}
       </ul>
-      <p class="dim"><kbd>Ctrl Enter</kbd> runs the statement at the caret, <kbd>Ctrl Space</kbd> completes, <kbd>Esc</kbd> cancels.</p>
+      <p class="dim">
+        <kbd>Ctrl Enter</kbd> runs the statement at the caret, <kbd>Ctrl Space</kbd> completes, <kbd>Esc</kbd> cancels.
+      </p>
     </div>
   );
 }
@@ -383,19 +569,34 @@ function InUse({ name }: { name: string }) {
 function PastDialog({ close, open }: { close: () => void; open: (sql: string) => void }) {
   return (
     <Dialog title="Earlier statements" onClose={close} class="past">
-      {past.value.length === 0 ? <p class="dim pad">None yet. Your queries are listed here, in this browser only.</p> : (
+      {past.value.length === 0 ? (
+        <p class="dim pad">None yet. Your queries are listed here, in this browser only.</p>
+      ) : (
         <>
           <ul class="past-list" tabIndex={0}>
             {past.value.map((p) => (
               <li key={p.sql}>
-                <button type="button" onClick={() => { close(); open(p.sql); }}>
+                <button
+                  type="button"
+                  onClick={() => {
+                    close();
+                    open(p.sql);
+                  }}
+                >
                   <code>{p.sql}</code>
-                  <small class="dim">{day(p.at)} {clock(p.at, { withMs: false })} {zoneName()}, {p.ok ? withUnit(p.rows, "rows") : "failed"}</small>
+                  <small class="dim">
+                    {day(p.at)} {clock(p.at, { withMs: false })} {zoneName()}, {p.ok ? withUnit(p.rows, "rows") : "failed"}
+                  </small>
                 </button>
               </li>
             ))}
           </ul>
-          <p class="pad"><button type="button" class="button small" onClick={forget}>Forget all</button> <span class="dim">Stored in this browser only.</span></p>
+          <p class="pad">
+            <button type="button" class="button small" onClick={forget}>
+              Forget all
+            </button>{" "}
+            <span class="dim">Stored in this browser only.</span>
+          </p>
         </>
       )}
     </Dialog>

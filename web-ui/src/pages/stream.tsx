@@ -10,7 +10,22 @@ import { go, Link, query, setQuery, streamPath, viewPath } from "../base/router.
 import { hasEventDays, layoutOf } from "../events/cells.ts";
 import { type Field, sampleSize } from "../events/fields.ts";
 import { loadSampled } from "../events/load-fields.ts";
-import { addChip, allOf, chips, eventsName, filterOf, isNarrowed, partsOf, rangeSql, setChips, setSort, shownOf, sortOf, timeNow, words } from "../events/scope.ts";
+import {
+  addChip,
+  allOf,
+  chips,
+  eventsName,
+  filterOf,
+  isNarrowed,
+  partsOf,
+  rangeSql,
+  setChips,
+  setSort,
+  shownOf,
+  sortOf,
+  timeNow,
+  words,
+} from "../events/scope.ts";
 import { SearchBox, useHits } from "../events/search-box.tsx";
 import type { Measure } from "../events/statements.ts";
 import type { ListEvent } from "../events/stored.ts";
@@ -35,7 +50,13 @@ import type { Pick } from "../ui/payload.tsx";
 import { Empty, Failed, Loading, Nowhere, Shown } from "../ui/states.tsx";
 import { Count, isAlarming } from "../ui/values.tsx";
 
-const tabs = [["", "Events"], ["chart", "Chart"], ["schema", "Schema"], ["settings", "Settings"], ["send", "Send"]] as const;
+const tabs = [
+  ["", "Events"],
+  ["chart", "Chart"],
+  ["schema", "Schema"],
+  ["settings", "Settings"],
+  ["send", "Send"],
+] as const;
 
 // from= of the address: the list reads the log from there, in the order of arrival.
 const fromNow = () => query.value.get("from")?.replace(/^latest$/, "") || undefined;
@@ -60,22 +81,36 @@ export default function StreamPage({ rest }: PageProps) {
   const chooser = (
     <label class={`button chooser ${name ? "" : "primary"}`}>
       Choose a file
-      <input type="file" class="offscreen" onChange={(e) => {
-        file.value = e.currentTarget.files?.[0];
-        e.currentTarget.value = "";
-      }} />
+      <input
+        type="file"
+        class="offscreen"
+        onChange={(e) => {
+          file.value = e.currentTarget.files?.[0];
+          e.currentTarget.value = "";
+        }}
+      />
     </label>
   );
   return (
     <>
-      {name ? <Stream key={`${name} ${sent.value}`} name={name} rest={rest} chooser={chooser} /> : (
+      {name ? (
+        <Stream key={`${name} ${sent.value}`} name={name} rest={rest} chooser={chooser} />
+      ) : (
         <Empty title="Upload a file" icon="send" first>
           <p>Drop a CSV, Excel, JSON or Parquet file here. You see its first rows and a dry run before anything is stored.</p>
           {chooser}
         </Empty>
       )}
-      {isOver.value && <div class="drop-here"><b>Drop the file to preview it{name && ` for ${name}`}</b></div>}
-      {file.value && <Later>{({ Upload }) => <Upload file={file.value!} stream={name} onClose={() => (file.value = undefined)} onSent={() => sent.value++} />}</Later>}
+      {isOver.value && (
+        <div class="drop-here">
+          <b>Drop the file to preview it{name && ` for ${name}`}</b>
+        </div>
+      )}
+      {file.value && (
+        <Later>
+          {({ Upload }) => <Upload file={file.value!} stream={name} onClose={() => (file.value = undefined)} onSent={() => sent.value++} />}
+        </Later>
+      )}
     </>
   );
 }
@@ -97,18 +132,30 @@ function Stream({ name, rest, chooser }: PageProps & { name: string; chooser: Co
   const made = info.data.value && `${info.data.value.id} ${info.data.value.created_at}`;
   const sampled = useSampled(info.data.value, tab === "" || tab === "chart" || tab === "schema");
   const { fields = [], sample } = sampled.data.value ?? {};
-  const waiting = sampled.error.value ? <Failed problem={sampled.error.value} what="The list of fields" retry={sampled.reload} /> : <Loading />;
+  const waiting = sampled.error.value ? (
+    <Failed problem={sampled.error.value} what="The list of fields" retry={sampled.reload} />
+  ) : (
+    <Loading />
+  );
   const counts = useSignal<Counts | undefined>(undefined); // of the histogram
   const isDeclaring = useSignal(false);
-  const declare = info.data.value?.settings.undeclared && may("admin") && fields.some((c) => !c.isDeclared) && <button type="button" class="button quiet small" onClick={() => (isDeclaring.value = true)}>Declare columns</button>;
+  const declare = info.data.value?.settings.undeclared && may("admin") && fields.some((c) => !c.isDeclared) && (
+    <button type="button" class="button quiet small" onClick={() => (isDeclaring.value = true)}>
+      Declare columns
+    </button>
+  );
   const forms = (): CopyForms => {
     if (tab === "schema") return formsOf(faultsSql(name));
-    if (tab !== "" || !info.data.value) return { curl: curlOf(path), cli: cliOf(`stream info ${shell(name)}`), sql: `SELECT * FROM sys.streams WHERE name = ${quote(name)}` };
+    if (tab !== "" || !info.data.value)
+      return { curl: curlOf(path), cli: cliOf(`stream info ${shell(name)}`), sql: `SELECT * FROM sys.streams WHERE name = ${quote(name)}` };
     return eventForms(info.data.value, fields);
   };
-  if (info.error.value && !info.data.value) return (
+  if (info.error.value && !info.data.value)
+    return (
       <>
-        <div class="page-head"><h1>{name}</h1></div>
+        <div class="page-head">
+          <h1>{name}</h1>
+        </div>
         <Failed problem={info.error.value} what="The stream" retry={info.reload} all="streams" />
       </>
     );
@@ -118,7 +165,17 @@ function Stream({ name, rest, chooser }: PageProps & { name: string; chooser: Co
         <h1>{name}</h1>
         <Protection key={name} name={name} kind={info.data.value?.settings.table ? "table" : "stream"} isEditable={tab === "settings"} />
         <nav class="tabs" aria-label={`Parts of ${name}`}>
-          {tabs.filter(([id]) => id !== "send" || may("write")).map(([id, title]) => <Link key={id} to={streamPath(name, id) + (id === "" || id === "chart" ? scopeQuery() : "")} aria-current={tab === id ? "page" : undefined}>{title}</Link>)}
+          {tabs
+            .filter(([id]) => id !== "send" || may("write"))
+            .map(([id, title]) => (
+              <Link
+                key={id}
+                to={streamPath(name, id) + (id === "" || id === "chart" ? scopeQuery() : "")}
+                aria-current={tab === id ? "page" : undefined}
+              >
+                {title}
+              </Link>
+            ))}
         </nav>
         <span class="spring" />
         {info.data.value && <Summary info={info.data.value} />}
@@ -126,17 +183,35 @@ function Stream({ name, rest, chooser }: PageProps & { name: string; chooser: Co
         {tab === "" && info.data.value && sample && <Actions info={info.data.value} fields={fields} counts={counts.value} />}
       </div>
       {(info.data.value?.settings.table || info.data.value?.settings.derived) && (
-        <p class="dim">{info.data.value.settings.table ? "These are the changes of a table." : "This stream is derived from another."} <Link to={viewPath(name)}>{info.data.value.settings.table ? "Show its rows" : "Show its state"}</Link></p>
+        <p class="dim">
+          {info.data.value.settings.table ? "These are the changes of a table." : "This stream is derived from another."}{" "}
+          <Link to={viewPath(name)}>{info.data.value.settings.table ? "Show its rows" : "Show its state"}</Link>
+        </p>
       )}
       <HealthNotice key={name} name={name} />
       {info.data.value?.settings.undeclared && <Notices key={made} info={info.data.value} />}
-      {tab === "" && (info.data.value && sample ? <Events key={made} info={info.data.value} fields={fields} counts={counts} declare={declare} chosen={chosen.value} /> : waiting)}
+      {tab === "" &&
+        (info.data.value && sample ? (
+          <Events key={made} info={info.data.value} fields={fields} counts={counts} declare={declare} chosen={chosen.value} />
+        ) : (
+          waiting
+        ))}
       {tab === "chart" && (info.data.value && sample ? <ChartTab key={made} info={info.data.value} fields={fields} /> : waiting)}
-      {tab === "schema" && <Shown of={info} what="The stream">{(i) => <Schema info={i} declare={declare} reload={info.reload} />}</Shown>}
+      {tab === "schema" && (
+        <Shown of={info} what="The stream">
+          {(i) => <Schema info={i} declare={declare} reload={info.reload} />}
+        </Shown>
+      )}
       {tab === "settings" && <Settings of={info} />}
       {!tabs.some(([id]) => id === tab) && <Nowhere />}
       {tab === "send" && (info.data.value ? <Produce key={made} info={info.data.value} chooser={chooser} /> : <Loading />)}
-      {isDeclaring.value && <Later>{({ Declare }) => <Declare info={info.data.value!} sample={sample ?? []} done={info.reload} onClose={() => (isDeclaring.value = false)} />}</Later>}
+      {isDeclaring.value && (
+        <Later>
+          {({ Declare }) => (
+            <Declare info={info.data.value!} sample={sample ?? []} done={info.reload} onClose={() => (isDeclaring.value = false)} />
+          )}
+        </Later>
+      )}
     </>
   );
 }
@@ -147,7 +222,9 @@ function eventForms(info: StreamInfo, fields: Field[]): CopyForms {
   const statement = listSql(info, fields);
   if (timeNow("to_ms") !== undefined) return formsOf(statement);
   const [from, where] = [fromNow()?.replace(/^end$/, ""), allOf(conditions)];
-  const asked = Object.entries({ from, where }).map(([k, v]) => (v ? ` --data-urlencode ${shell(`${k}=${v}`)}` : "")).join("");
+  const asked = Object.entries({ from, where })
+    .map(([k, v]) => (v ? ` --data-urlencode ${shell(`${k}=${v}`)}` : ""))
+    .join("");
   return {
     curl: curlOf(`/v1/streams/${encodeURIComponent(info.name)}/tail`, { options: asked && `-G${asked}` }),
     cli: cliOf(`tail ${shell(info.name)} -f${from ? ` --from ${shell(from)}` : ""}${where && ` --where ${shell(where)}`}`),
@@ -167,17 +244,41 @@ function scopeQuery() {
   return kept.length > 0 ? `?${new URLSearchParams(kept)}` : "";
 }
 
-const ChartTab = (props: { info: StreamInfo; fields: Field[] }) => <><Filter {...props} /><Later>{({ Builder }) => <Builder {...props} />}</Later></>;
+const ChartTab = (props: { info: StreamInfo; fields: Field[] }) => (
+  <>
+    <Filter {...props} />
+    <Later>{({ Builder }) => <Builder {...props} />}</Later>
+  </>
+);
 
 const Summary = ({ info }: { info: StreamInfo }) => (
   <span class="dim row below">
-    <span><Count of={info.counters.stored} /> stored,</span>
+    <span>
+      <Count of={info.counters.stored} /> stored,
+    </span>
     <span>{f.percent(info.counters.duplicate, info.counters.received)} duplicates,</span>
-    <Link to={`/dead-letters?stream=${encodeURIComponent(info.name)}&range=all`} class={isAlarming(info.counters.dead_lettered, info.counters.received) ? "warn-text" : "dim"}><Count of={info.counters.dead_lettered} /> {f.noun(info.counters.dead_lettered, "dead letters")}</Link>
+    <Link
+      to={`/dead-letters?stream=${encodeURIComponent(info.name)}&range=all`}
+      class={isAlarming(info.counters.dead_lettered, info.counters.received) ? "warn-text" : "dim"}
+    >
+      <Count of={info.counters.dead_lettered} /> {f.noun(info.counters.dead_lettered, "dead letters")}
+    </Link>
   </span>
 );
 
-function Events({ info, fields, counts, declare, chosen }: { info: StreamInfo; fields: Field[]; counts: Signal<Counts | undefined>; declare: ComponentChildren; chosen: string | undefined }) {
+function Events({
+  info,
+  fields,
+  counts,
+  declare,
+  chosen,
+}: {
+  info: StreamInfo;
+  fields: Field[];
+  counts: Signal<Counts | undefined>;
+  declare: ComponentChildren;
+  chosen: string | undefined;
+}) {
   const { name } = info;
   const shown = shownOf(fields);
   const isJson = query.value.get("view") === "json" || shown.length === 0;
@@ -196,14 +297,24 @@ function Events({ info, fields, counts, declare, chosen }: { info: StreamInfo; f
     closeHeading();
   };
   const opened = useSignal<ListEvent | undefined>(undefined);
-  const at = (id: string | undefined) => streamPath(name, id === undefined ? "" : `p/${id.replace("/", "/o/")}`) + (query.value.size ? `?${query.value}` : "");
+  const at = (id: string | undefined) =>
+    streamPath(name, id === undefined ? "" : `p/${id.replace("/", "/o/")}`) + (query.value.size ? `?${query.value}` : "");
   const close = () => go(at(undefined), { replace: true, keepsScroll: true });
   useKeys([{ keys: "Escape", about: "close the event", run: close }]);
   const pick = (p: Pick) => addChip(condition(p, info));
   const where = allOf([...rangeSql(info), ...filter]);
   const hasPatterns = query.value.get("view") === "patterns" && layout.message !== undefined;
   const views = [["columns", "Columns"], ["json", "JSON"], ...(layout.message ? [["patterns", "Patterns"] as const] : [])] as const;
-  const tools = <Choice name="Show events as" keys="v" of={views} now={hasPatterns ? "patterns" : isJson ? "json" : "columns"} off={shown.length === 0 ? ["columns"] : []} set={(view) => setQuery({ view: view === "columns" ? undefined : view })} />;
+  const tools = (
+    <Choice
+      name="Show events as"
+      keys="v"
+      of={views}
+      now={hasPatterns ? "patterns" : isJson ? "json" : "columns"}
+      off={shown.length === 0 ? ["columns"] : []}
+      set={(view) => setQuery({ view: view === "columns" ? undefined : view })}
+    />
+  );
   const showHeading = (of: Field | "columns", left: number) => {
     const path = of === "columns" ? "" : of.path;
     heading.value = heading.value?.path === path ? undefined : { path, left };
@@ -214,19 +325,54 @@ function Events({ info, fields, counts, declare, chosen }: { info: StreamInfo; f
       <Filter info={info} fields={fields} />
       <div class="over-time">
         <Histogram key={`${where} ${shownZone()} ${layout.level?.sql}`} info={info} fields={fields} counts={counts} />
-        {query.value.has("compare") && <Later>{({ Compare }) => <Compare key={`${names} ${where}`} info={info} fields={fields} shown={shown} />}</Later>}
+        {query.value.has("compare") && (
+          <Later>{({ Compare }) => <Compare key={`${names} ${where}`} info={info} fields={fields} shown={shown} />}</Later>
+        )}
       </div>
       <div class="events">
-        {hasPatterns ? <Later>{({ Patterns }) => <Patterns key={where} info={info} fields={fields} layout={layout} tools={tools} />}</Later> : (
+        {hasPatterns ? (
+          <Later>{({ Patterns }) => <Patterns key={where} info={info} fields={fields} layout={layout} tools={tools} />}</Later>
+        ) : (
           <Tail
-            asked={{ stream: name, relation: eventsName(info), hasEventTime: !from && Boolean(info.settings["event_time"]), sort, parts: partsOf(info, filter), where, isLive: !sort && timeNow("to_ms") === undefined, from }}
+            asked={{
+              stream: name,
+              relation: eventsName(info),
+              hasEventTime: !from && Boolean(info.settings["event_time"]),
+              sort,
+              parts: partsOf(info, filter),
+              where,
+              isLive: !sort && timeNow("to_ms") === undefined,
+              from,
+            }}
             isFiltered={filter.length > 0}
             chosen={chosen}
-            unfolded={chosen && <EventPanel key={chosen} isInList stream={name} sqlName={eventsName(info)} id={chosen} known={known} hits={hits} messagePath={layout.message?.path} onClose={close} onPick={pick} onFilter={addChip} onAround={() => setQuery({ around: "1" })} />}
+            unfolded={
+              chosen && (
+                <EventPanel
+                  key={chosen}
+                  isInList
+                  stream={name}
+                  sqlName={eventsName(info)}
+                  id={chosen}
+                  known={known}
+                  hits={hits}
+                  messagePath={layout.message?.path}
+                  onClose={close}
+                  onPick={pick}
+                  onFilter={addChip}
+                  onAround={() => setQuery({ around: "1" })}
+                />
+              )
+            }
             layout={layout}
             heading={heading.value && (field ?? "columns")}
             onHeading={showHeading}
-            tools={<><span class="wide">{declare}</span>{tools}</>}
+            tools={
+              <>
+                <span class="wide">{declare}</span>
+                {tools}
+              </>
+            }
             onOpen={(e) => {
               const id = `${e.partition}/${e.offset}`;
               opened.value = e;
@@ -235,13 +381,57 @@ function Events({ info, fields, counts, declare, chosen }: { info: StreamInfo; f
           >
             {heading.value && (
               <Later>
-                {({ TopValues, ColumnChoice }) => field ? <TopValues key={field.path} info={info} fields={fields} field={field} left={heading.value!.left} onCount={count} onClose={closeHeading} /> : <ColumnChoice fields={fields} left={heading.value!.left} onValues={(of) => showHeading(of, heading.value!.left)} onClose={closeHeading} />}
+                {({ TopValues, ColumnChoice }) =>
+                  field ? (
+                    <TopValues
+                      key={field.path}
+                      info={info}
+                      fields={fields}
+                      field={field}
+                      left={heading.value!.left}
+                      onCount={count}
+                      onClose={closeHeading}
+                    />
+                  ) : (
+                    <ColumnChoice
+                      fields={fields}
+                      left={heading.value!.left}
+                      onValues={(of) => showHeading(of, heading.value!.left)}
+                      onClose={closeHeading}
+                    />
+                  )
+                }
               </Later>
             )}
           </Tail>
         )}
-        {counting.value && <Later>{({ CountBy }) => <CountBy stream={name} fields={fields} hasDays={hasEventDays(info, fields)} {...counting.value!} onClose={() => (counting.value = undefined)} />}</Later>}
-        {chosen && query.value.has("around") && <Later>{({ Around }) => <Around key={`${chosen} ${fields.length}`} info={info} fields={fields} id={chosen} hits={hits} onClose={() => setQuery({ around: undefined })} />}</Later>}
+        {counting.value && (
+          <Later>
+            {({ CountBy }) => (
+              <CountBy
+                stream={name}
+                fields={fields}
+                hasDays={hasEventDays(info, fields)}
+                {...counting.value!}
+                onClose={() => (counting.value = undefined)}
+              />
+            )}
+          </Later>
+        )}
+        {chosen && query.value.has("around") && (
+          <Later>
+            {({ Around }) => (
+              <Around
+                key={`${chosen} ${fields.length}`}
+                info={info}
+                fields={fields}
+                id={chosen}
+                hits={hits}
+                onClose={() => setQuery({ around: undefined })}
+              />
+            )}
+          </Later>
+        )}
       </div>
     </div>
   );
@@ -253,7 +443,10 @@ function condition({ path, token }: Pick, info: StreamInfo | undefined): string 
   const text = isText ? unquote(token) : token;
   if (text.includes("\0")) return `_value -> ${quote(path)} = ${quote(token)}`; // at which a text of SQL ends
   const isOther = (c: StreamInfo["columns"][0]) =>
-    c.type === "BLOB" || (token === "null" && c.default !== undefined) || (c.type === "TIMESTAMP" && info!.settings.undeclared) || (c.type === "TEXT" && c.format !== undefined); // null where it was no time
+    c.type === "BLOB" ||
+    (token === "null" && c.default !== undefined) ||
+    (c.type === "TIMESTAMP" && info!.settings.undeclared) ||
+    (c.type === "TEXT" && c.format !== undefined); // null where it was no time
   const column = info?.columns.find((c) => c.path === path && !isOther(c));
   const left = column ? ident(column.name) : `_value ->> ${quote(path)}`;
   if (token === "null") return `${left} IS NULL`;
@@ -266,7 +459,8 @@ function condition({ path, token }: Pick, info: StreamInfo | undefined): string 
 }
 
 // A pattern is shown without the SQL around it.
-const chipText = (condition: string) => /^log_pattern\([^()]*\) = '((?:[^']|'')*)'$/.exec(condition)?.[1]!.replaceAll("''", "'") ?? condition;
+const chipText = (condition: string) =>
+  /^log_pattern\([^()]*\) = '((?:[^']|'')*)'$/.exec(condition)?.[1]!.replaceAll("''", "'") ?? condition;
 
 function Filter({ info, fields }: { info: StreamInfo; fields: Field[] }) {
   const text = useSignal(words());
@@ -277,19 +471,52 @@ function Filter({ info, fields }: { info: StreamInfo; fields: Field[] }) {
   const [from, sort] = [fromNow(), sortOf(fields)];
   return (
     <section class="filter" aria-label="Filter" ref={section}>
-      <SearchBox info={info} fields={fields} value={text.value} onChange={(typed) => (text.value = typed)} onSearch={(q) => q === words() || setQuery({ q }, { replace: false })}>
+      <SearchBox
+        info={info}
+        fields={fields}
+        value={text.value}
+        onChange={(typed) => (text.value = typed)}
+        onSearch={(q) => q === words() || setQuery({ q }, { replace: false })}
+      >
         <Dropdown label="Saved" icon="saved" class="saved-searches">
           {() => <Later>{({ SavedSearches }) => <SavedSearches stream={info.name} onSave={() => (isSaving.value = true)} />}</Later>}
         </Dropdown>
         <RangeChoice info={info} />
       </SearchBox>
-      {isSaving.value && <Later>{({ SaveSearch }) => <SaveSearch stream={info.name} sql={listSql(info, fields)} columns={shownOf(fields).map((c) => c.name)} close={() => (isSaving.value = false)} />}</Later>}
+      {isSaving.value && (
+        <Later>
+          {({ SaveSearch }) => (
+            <SaveSearch
+              stream={info.name}
+              sql={listSql(info, fields)}
+              columns={shownOf(fields).map((c) => c.name)}
+              close={() => (isSaving.value = false)}
+            />
+          )}
+        </Later>
+      )}
       {(chips().length > 0 || isNarrowed() || from || sort) && (
         <ul class="chips">
           <RangeChip />
-          {sort && <li><Chip text={`by ${sort.name}, ${sort.isDescending ? "descending" : "ascending"}`} what="order" remove={() => setSort(undefined)} /></li>}
-          {from && <li><Chip text={`in order of arrival, from ${from}`} what="start" remove={() => setQuery({ from: undefined })} /></li>}
-          {chips().map((c) => <li key={c}><Chip text={chipText(c)} what="filter" remove={() => setChips(chips().filter((x) => x !== c))} /></li>)}
+          {sort && (
+            <li>
+              <Chip
+                text={`by ${sort.name}, ${sort.isDescending ? "descending" : "ascending"}`}
+                what="order"
+                remove={() => setSort(undefined)}
+              />
+            </li>
+          )}
+          {from && (
+            <li>
+              <Chip text={`in order of arrival, from ${from}`} what="start" remove={() => setQuery({ from: undefined })} />
+            </li>
+          )}
+          {chips().map((c) => (
+            <li key={c}>
+              <Chip text={chipText(c)} what="filter" remove={() => setChips(chips().filter((x) => x !== c))} />
+            </li>
+          ))}
         </ul>
       )}
     </section>

@@ -36,7 +36,8 @@ function statements(info: StreamInfo) {
   const from = (...more: string[]) => `FROM ${ident(info.name)}${whereOf([...rangeSql(info, time), isRequest, ...more])}`;
   const ofChosen = chosen === null ? [] : [`${service} = ${quote(chosen)}`];
   return {
-    services: `SELECT ${service} AS service, count(*) AS requests, count_if(${hasFailed}) AS failed, median(${duration}) AS median_ms, ` +
+    services:
+      `SELECT ${service} AS service, count(*) AS requests, count_if(${hasFailed}) AS failed, median(${duration}) AS median_ms, ` +
       `percentile_cont(0.95) WITHIN GROUP (ORDER BY ${duration}) AS p95_ms, max(${duration}) AS max_ms ${from()} GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT ${servicesMost}`,
     slowest: `SELECT ${spanItems} ${from(...ofChosen)} ORDER BY ${duration} DESC LIMIT ${requestsMost}`,
     failed: `SELECT ${spanItems} ${from(...ofChosen, hasFailed)} ORDER BY ${time} DESC LIMIT ${requestsMost}`,
@@ -58,8 +59,12 @@ function Search() {
       {stream.error.value?.status === 404 ? (
         <Empty title="No traces yet" icon="trace">
           <p>Spans that arrive by OpenTelemetry are stored in the stream {spansStream()}. An SDK needs these settings:</p>
-          <div class="snippet"><pre>{`OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf\nOTEL_EXPORTER_OTLP_ENDPOINT=${origin}`}</pre></div>
-          <Link to="/manual/telemetry#opentelemetry" class="button primary">Read about OpenTelemetry</Link>
+          <div class="snippet">
+            <pre>{`OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf\nOTEL_EXPORTER_OTLP_ENDPOINT=${origin}`}</pre>
+          </div>
+          <Link to="/manual/telemetry#opentelemetry" class="button primary">
+            Read about OpenTelemetry
+          </Link>
         </Empty>
       ) : (
         <Shown of={stream} what="The stream of spans">
@@ -67,16 +72,37 @@ function Search() {
             <>
               <section class="filter" aria-label="Filter">
                 <div class="row">
-                  <form class="where" onSubmit={(e) => {
-                    e.preventDefault();
-                    go(tracesPath(id.value.trim().toLowerCase()));
-                  }}>
+                  <form
+                    class="where"
+                    onSubmit={(e) => {
+                      e.preventDefault();
+                      go(tracesPath(id.value.trim().toLowerCase()));
+                    }}
+                  >
                     <Icon name="search" />
-                    <input type="text" class="mono" aria-label="Trace id" spellcheck={false} autocomplete="off" placeholder="a trace id, to open it" value={id.value} onInput={(e) => (id.value = e.currentTarget.value)} />
+                    <input
+                      type="text"
+                      class="mono"
+                      aria-label="Trace id"
+                      spellcheck={false}
+                      autocomplete="off"
+                      placeholder="a trace id, to open it"
+                      value={id.value}
+                      onInput={(e) => (id.value = e.currentTarget.value)}
+                    />
                   </form>
                   <RangeChoice info={info} />
                 </div>
-                {(isNarrowed() || chosen !== null) && <ul class="chips"><RangeChip />{chosen !== null && <li><Chip text={chosen} what="service" remove={() => setQuery({ service: undefined })} /></li>}</ul>}
+                {(isNarrowed() || chosen !== null) && (
+                  <ul class="chips">
+                    <RangeChip />
+                    {chosen !== null && (
+                      <li>
+                        <Chip text={chosen} what="service" remove={() => setQuery({ service: undefined })} />
+                      </li>
+                    )}
+                  </ul>
+                )}
               </section>
               <Results {...statements(info)} />
             </>
@@ -104,27 +130,68 @@ function Services({ statement }: { statement: string }) {
   const chosen = query.value.get("service");
   return (
     <section class="panel" aria-label="Services">
-      <div class="panel-head"><h2>Services</h2>{found.data.value?.length === servicesMost && <span class="dim">the {servicesMost} busiest</span>}</div>
+      <div class="panel-head">
+        <h2>Services</h2>
+        {found.data.value?.length === servicesMost && <span class="dim">the {servicesMost} busiest</span>}
+      </div>
       <Shown of={found} what="Counting requests" rows={3}>
-        {(all) => all.length === 0 ? <p class="pad dim">No requests in this time range.</p> : (
-          <div class="services">
-            <table class="table cards">
-              <thead><tr><th>Service</th>{["Requests", "Failed", "Median", "95th percentile", "Slowest"].map((name) => <th key={name} class="right">{name}</th>)}</tr></thead>
-              <tbody>
-                {all.map((s) => (
-                  <tr key={s.service}>
-                    <td><button type="button" class="button small name" aria-pressed={s.service === chosen} onClick={() => setQuery({ service: s.service === chosen ? undefined : s.service }, { replace: false })}>{s.service}</button></td>
-                    <td class="right" data-name="requests"><Count of={s.requests} /></td>
-                    <td class="right num" data-name="failed">{s.failed > 0 ? <Status tone="err">{f.count(s.failed)} ({f.percent(s.failed, s.requests)})</Status> : 0}</td>
-                    <td class="right num" data-name="median">{took(s.median_ms)}</td>
-                    <td class="right num" data-name="95th percentile">{took(s.p95_ms)}</td>
-                    <td class="right num" data-name="slowest">{took(s.max_ms)}</td>
+        {(all) =>
+          all.length === 0 ? (
+            <p class="pad dim">No requests in this time range.</p>
+          ) : (
+            <div class="services">
+              <table class="table cards">
+                <thead>
+                  <tr>
+                    <th>Service</th>
+                    {["Requests", "Failed", "Median", "95th percentile", "Slowest"].map((name) => (
+                      <th key={name} class="right">
+                        {name}
+                      </th>
+                    ))}
                   </tr>
-                ))}
-              </tbody>
-            </table>
-          </div>
-        )}
+                </thead>
+                <tbody>
+                  {all.map((s) => (
+                    <tr key={s.service}>
+                      <td>
+                        <button
+                          type="button"
+                          class="button small name"
+                          aria-pressed={s.service === chosen}
+                          onClick={() => setQuery({ service: s.service === chosen ? undefined : s.service }, { replace: false })}
+                        >
+                          {s.service}
+                        </button>
+                      </td>
+                      <td class="right" data-name="requests">
+                        <Count of={s.requests} />
+                      </td>
+                      <td class="right num" data-name="failed">
+                        {s.failed > 0 ? (
+                          <Status tone="err">
+                            {f.count(s.failed)} ({f.percent(s.failed, s.requests)})
+                          </Status>
+                        ) : (
+                          0
+                        )}
+                      </td>
+                      <td class="right num" data-name="median">
+                        {took(s.median_ms)}
+                      </td>
+                      <td class="right num" data-name="95th percentile">
+                        {took(s.p95_ms)}
+                      </td>
+                      <td class="right num" data-name="slowest">
+                        {took(s.max_ms)}
+                      </td>
+                    </tr>
+                  ))}
+                </tbody>
+              </table>
+            </div>
+          )
+        }
       </Shown>
     </section>
   );
@@ -134,19 +201,31 @@ function Requests({ title, statement }: { title: string; statement: string }) {
   const found = useRows<Span>(statement);
   return (
     <section class="panel" aria-label={title}>
-      <div class="panel-head"><h2>{title}</h2><span class="dim">times in {f.zoneName()}</span></div>
+      <div class="panel-head">
+        <h2>{title}</h2>
+        <span class="dim">times in {f.zoneName()}</span>
+      </div>
       <Shown of={found} what="The list of requests" rows={4}>
-        {(all) => all.length === 0 ? <p class="pad dim">None in this time range.</p> : (
-          <ol class="requests">
-            {all.map((s, i) => (
-              <li key={i}>
-                <span><span class="dim">{s.service}</span> {s.trace ? <Link to={tracesPath(s.trace)}>{s.name || "no name"}</Link> : s.name} {s.failed ? <Status tone="err">{s.message ?? "failed"}</Status> : null}</span>
-                <span class="dim"><Time at={Math.floor(Date.parse(s.start ?? "") / 1000) * 1000} short /></span>
-                <b class="num right">{took(s.ms)}</b>
-              </li>
-            ))}
-          </ol>
-        )}
+        {(all) =>
+          all.length === 0 ? (
+            <p class="pad dim">None in this time range.</p>
+          ) : (
+            <ol class="requests">
+              {all.map((s, i) => (
+                <li key={i}>
+                  <span>
+                    <span class="dim">{s.service}</span> {s.trace ? <Link to={tracesPath(s.trace)}>{s.name || "no name"}</Link> : s.name}{" "}
+                    {s.failed ? <Status tone="err">{s.message ?? "failed"}</Status> : null}
+                  </span>
+                  <span class="dim">
+                    <Time at={Math.floor(Date.parse(s.start ?? "") / 1000) * 1000} short />
+                  </span>
+                  <b class="num right">{took(s.ms)}</b>
+                </li>
+              ))}
+            </ol>
+          )
+        }
       </Shown>
     </section>
   );

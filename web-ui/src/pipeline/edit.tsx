@@ -34,16 +34,35 @@ interface Ends {
 const changes = (step: Step) => !["unchanged", "unlisted", "refused"].includes(step.action);
 
 // `stream`: one that is in the same shard. A table that a source has created has no statement.
-function WithDefinition({ title, name, stream, close, children }: { title: string; name: string; stream: string; close: () => void; children: (stored: Stored) => ComponentChildren }) {
+function WithDefinition({
+  title,
+  name,
+  stream,
+  close,
+  children,
+}: {
+  title: string;
+  name: string;
+  stream: string;
+  close: () => void;
+  children: (stored: Stored) => ComponentChildren;
+}) {
   const stored = useResource(async (signal): Promise<Stored> => {
-    const shard = Number((await rows<{ shard: number }>(`SELECT shard FROM sys.streams WHERE name = ${quote(stream)}`, { signal }))[0]?.shard ?? 0);
-    const { definitions } = await get<{ definitions: { kind: string; statement: string }[] }>(`/v1/definitions?shard=${shard}&name=${encodeURIComponent(name)}`, { signal });
+    const shard = Number(
+      (await rows<{ shard: number }>(`SELECT shard FROM sys.streams WHERE name = ${quote(stream)}`, { signal }))[0]?.shard ?? 0,
+    );
+    const { definitions } = await get<{ definitions: { kind: string; statement: string }[] }>(
+      `/v1/definitions?shard=${shard}&name=${encodeURIComponent(name)}`,
+      { signal },
+    );
     return { shard, statement: definitions.find((d) => ["view", "table", "stream"].includes(d.kind))?.statement ?? "" };
   });
   if (stored.data.value?.statement) return <>{children(stored.data.value)}</>;
   return (
     <Dialog title={title} onClose={close}>
-      <Shown of={stored} what="The definition">{() => <p>A source has created {name}, and keeps its columns current. Change the table in PostgreSQL.</p>}</Shown>
+      <Shown of={stored} what="The definition">
+        {() => <p>A source has created {name}, and keeps its columns current. Change the table in PostgreSQL.</p>}
+      </Shown>
     </Dialog>
   );
 }
@@ -58,21 +77,43 @@ function Plan({ steps }: { steps: Step[] }) {
       <h3>Plan</h3>
       {shown.map((step, i) => (
         <div key={i}>
-          <Status tone={step.action === "refused" ? "err" : step.notes.length > 0 || step.rows === "lost" ? "warn" : "ok"}>{step.action === "unlisted" ? "affects" : step.action} {step.name}</Status>
+          <Status tone={step.action === "refused" ? "err" : step.notes.length > 0 || step.rows === "lost" ? "warn" : "ok"}>
+            {step.action === "unlisted" ? "affects" : step.action} {step.name}
+          </Status>
           {step.notice && <p>{step.notice[0]!.toUpperCase() + step.notice.slice(1)}.</p>}
           {step.action === "rebuild" && <p class="dim">The old view answers until the new one is complete.</p>}
-          {step.notes.map((note) => <p key={note}>{note}</p>)}
+          {step.notes.map((note) => (
+            <p key={note}>{note}</p>
+          ))}
           {changes(step) && <pre>{step.statement}</pre>}
         </div>
       ))}
       {!steps.some((step) => changes(step) || step.action === "refused") && <p>Nothing would change.</p>}
-      {readers.length > 0 && <p class="dim">These depend on it, and stay: {readers.map((step) => `${step.kind} ${step.name}`).join(", ")}.</p>}
+      {readers.length > 0 && (
+        <p class="dim">These depend on it, and stay: {readers.map((step) => `${step.kind} ${step.name}`).join(", ")}.</p>
+      )}
     </section>
   );
 }
 
 // The main button first asks for the plan, and then runs it. A plan counts only until a field changes.
-function PlanDialog({ title, shard, fields, script, mayLose = "", done, close, children }: Ends & { title: string; shard: number; fields: ReturnType<typeof useFields>; script: () => string; mayLose?: string; children: ComponentChildren }) {
+function PlanDialog({
+  title,
+  shard,
+  fields,
+  script,
+  mayLose = "",
+  done,
+  close,
+  children,
+}: Ends & {
+  title: string;
+  shard: number;
+  fields: ReturnType<typeof useFields>;
+  script: () => string;
+  mayLose?: string;
+  children: ComponentChildren;
+}) {
   const planned = useSignal<{ script: string; steps: Step[] } | undefined>(undefined);
   const current = () => {
     try {
@@ -105,7 +146,14 @@ function PlanDialog({ title, shard, fields, script, mayLose = "", done, close, c
   };
   const steps = current();
   return (
-    <FormDialog title={title} verb={mayRun(steps) ? "Apply the plan" : "Show the plan"} fields={fields} write={check} submit={submit} close={close}>
+    <FormDialog
+      title={title}
+      verb={mayRun(steps) ? "Apply the plan" : "Show the plan"}
+      fields={fields}
+      write={check}
+      submit={submit}
+      close={close}
+    >
       {children}
       {steps && <Plan steps={steps} />}
     </FormDialog>
@@ -119,7 +167,17 @@ export function SqlEditor({ name, stream, ...ends }: Ends & { name: string; stre
     <WithDefinition title={title} name={name} stream={stream} close={ends.close}>
       {({ shard, statement }) => (
         <PlanDialog title={title} shard={shard} fields={field} script={() => field("sql")} {...ends}>
-          <label>SQL<textarea name="sql" aria-label="SQL" rows={Math.min(16, statement.split("\n").length + 3)} required spellcheck={false} defaultValue={statement} /></label>
+          <label>
+            SQL
+            <textarea
+              name="sql"
+              aria-label="SQL"
+              rows={Math.min(16, statement.split("\n").length + 3)}
+              required
+              spellcheck={false}
+              defaultValue={statement}
+            />
+          </label>
         </PlanDialog>
       )}
     </WithDefinition>
@@ -152,12 +210,25 @@ interface Column {
 function readTable(statement: string, info: StreamInfo) {
   const [head, list = "", ...tail] = cut(statement, (token) => token.text === "(" || token.text === ")");
   const items = cut(list.slice(1), (token) => token.text === ",").map((item) => item.replace(/^,\s*/, ""));
-  const key = tokens(items.pop()!).filter((token) => token.kind === "word" || token.kind === "name").slice(2).map((token) => (token.kind === "name" ? token.text.slice(1, -1).replaceAll('""', '"') : token.text));
+  const key = tokens(items.pop()!)
+    .filter((token) => token.kind === "word" || token.kind === "name")
+    .slice(2)
+    .map((token) => (token.kind === "name" ? token.text.slice(1, -1).replaceAll('""', '"') : token.text));
   const columns = items.map((item, i): Column => {
-    const [type = "", ...clauses] = cut(item.slice(tokens(item)[0]!.text.length), (token) => token.kind === "word" && /^(NOT|CHECK|DEFAULT|FROM)$/.test(token.text));
+    const [type = "", ...clauses] = cut(
+      item.slice(tokens(item)[0]!.text.length),
+      (token) => token.kind === "word" && /^(NOT|CHECK|DEFAULT|FROM)$/.test(token.text),
+    );
     const { name, path } = info.columns[i]!;
     const isDefault = (clause: string) => clause.startsWith("DEFAULT");
-    return { name, path, type, initial: clauses.find(isDefault)?.slice("DEFAULT (".length, -1) ?? "", clauses: clauses.filter((clause) => !isDefault(clause)), isKey: key.includes(name) };
+    return {
+      name,
+      path,
+      type,
+      initial: clauses.find(isDefault)?.slice("DEFAULT (".length, -1) ?? "",
+      clauses: clauses.filter((clause) => !isDefault(clause)),
+      isKey: key.includes(name),
+    };
   });
   return { head, columns, key, tail: tail.join(" ") };
 }
@@ -166,15 +237,23 @@ function TableColumns({ title, info, stored, ...ends }: Ends & { title: string; 
   const field = useFields();
   const added = useSignal(0);
   const { head, columns, key, tail } = readTable(stored.statement, info);
-  const all = [...columns, ...Array.from({ length: added.value }, (): Column => ({ name: "", path: "", type: "TEXT", initial: "", clauses: [], isKey: false }))];
+  const all = [
+    ...columns,
+    ...Array.from({ length: added.value }, (): Column => ({ name: "", path: "", type: "TEXT", initial: "", clauses: [], isKey: false })),
+  ];
   const script = () => {
     const lines = all.flatMap((column, i) => {
       const name = field(`name ${i}`);
       if (field(`drop ${i}`) || (!name && !column.name)) return [];
       need(name, `Enter a name for ${column.name}.`);
       // With its old path, the plan knows that it is the same column.
-      const path = column.name && name !== column.name && !column.clauses.some((clause) => clause.startsWith("FROM")) && `FROM ${quote(column.path)}`;
-      return [[ident(name), field(`type ${i}`), field(`default ${i}`) && `DEFAULT (${field(`default ${i}`)})`, ...column.clauses, path].filter(Boolean).join(" ")];
+      const path =
+        column.name && name !== column.name && !column.clauses.some((clause) => clause.startsWith("FROM")) && `FROM ${quote(column.path)}`;
+      return [
+        [ident(name), field(`type ${i}`), field(`default ${i}`) && `DEFAULT (${field(`default ${i}`)})`, ...column.clauses, path]
+          .filter(Boolean)
+          .join(" "),
+      ];
     });
     const keyNow = key.map((name) => ident(field(`name ${columns.findIndex((column) => column.name === name)}`)));
     return `${head} (${lines.join(", ")}, PRIMARY KEY (${keyNow.join(", ")})${tail}`;
@@ -183,20 +262,41 @@ function TableColumns({ title, info, stored, ...ends }: Ends & { title: string; 
   return (
     <PlanDialog title={title} shard={stored.shard} fields={field} script={script} mayLose={drops ? info.name : ""} {...ends}>
       <div class="form-rows of-table" role="group" aria-label="Columns">
-        <div aria-hidden="true"><span>Column</span><span>Type</span><span>Default, in SQL</span><span /></div>
+        <div aria-hidden="true">
+          <span>Column</span>
+          <span>Type</span>
+          <span>Default, in SQL</span>
+          <span />
+        </div>
         {all.map((column, i) => {
           const label = column.name || `new column ${i - columns.length + 1}`;
           return (
             <div key={i}>
               <Field isBare label={`Name of ${label}`} name={`name ${i}`} value={column.name} />
-              <Select isBare label={`Type of ${label}`} name={`type ${i}`} value={column.type} of={column.isKey ? types.filter(([type]) => type === column.type) : types} />
+              <Select
+                isBare
+                label={`Type of ${label}`}
+                name={`type ${i}`}
+                value={column.type}
+                of={column.isKey ? types.filter(([type]) => type === column.type) : types}
+              />
               <Field isBare label={`Default of ${label}`} name={`default ${i}`} value={column.initial} placeholder="none" />
-              <span>{column.isKey ? <span class="dim">key</span> : column.name && <Check label="Drop" fullLabel={`Drop ${label}`} name={`drop ${i}`} />}</span>
+              <span>
+                {column.isKey ? (
+                  <span class="dim">key</span>
+                ) : (
+                  column.name && <Check label="Drop" fullLabel={`Drop ${label}`} name={`drop ${i}`} />
+                )}
+              </span>
             </div>
           );
         })}
       </div>
-      <div><button type="button" class="button small" onClick={() => added.value++}>Add a column</button></div>
+      <div>
+        <button type="button" class="button small" onClick={() => added.value++}>
+          Add a column
+        </button>
+      </div>
     </PlanDialog>
   );
 }

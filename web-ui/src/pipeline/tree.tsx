@@ -65,8 +65,18 @@ export function useGraph(all: Edge[], streams: StreamRow[], views: Lagging[]): G
   const leafRates = useRates(all, (e) => [keyOf(e), e.count]);
   return useMemo(() => {
     const edges: Graph["edges"] = new Map();
-    for (const edge of all) edges.set(edge.source, edges.get(edge.source) ?? []).get(edge.source)!.push(edge);
-    return { edges, streams: new Map(streams.map((s) => [s.name, s])), views: new Map(views.map((v) => [v.name, v])), viewRates, leafRates };
+    for (const edge of all)
+      edges
+        .set(edge.source, edges.get(edge.source) ?? [])
+        .get(edge.source)!
+        .push(edge);
+    return {
+      edges,
+      streams: new Map(streams.map((s) => [s.name, s])),
+      views: new Map(views.map((v) => [v.name, v])),
+      viewRates,
+      leafRates,
+    };
   }, [all, streams, views]);
 }
 
@@ -91,15 +101,25 @@ export const edgesFrom = (g: Graph, e: Edge, above: Edge[] = []): Edge[] =>
 export function inOrder(g: Graph, roots: Edge[]): Edge[] {
   const troubled = new Set(roots.filter((root) => edgesFrom(g, root).some((e) => trouble(g, e))));
   const byLoad = (a?: StreamRow, b?: StreamRow) => (a && b ? busiestFirst(a, b) : Number(!a) - Number(!b));
-  return [...roots].sort((a, b) => Number(troubled.has(b)) - Number(troubled.has(a)) || byLoad(g.streams.get(a.target), g.streams.get(b.target)));
+  return [...roots].sort(
+    (a, b) => Number(troubled.has(b)) - Number(troubled.has(a)) || byLoad(g.streams.get(a.target), g.streams.get(b.target)),
+  );
 }
 
 // The steps of the longest path that begins with `e`.
 const stepsFrom = (g: Graph, e: Edge, above: Edge[] = []): number =>
-  above.includes(e) || e.kind === "source" ? 0 : 1 + Math.max(0, ...(isLeaf(e) ? [] : (g.edges.get(e.target) ?? [])).map((next) => stepsFrom(g, next, [...above, e])));
+  above.includes(e) || e.kind === "source"
+    ? 0
+    : 1 + Math.max(0, ...(isLeaf(e) ? [] : (g.edges.get(e.target) ?? [])).map((next) => stepsFrom(g, next, [...above, e])));
 
 export const Tree = ({ g, roots }: { g: Graph; roots: Edge[] }) => (
-  <div class={roots.some((root) => g.edges.get(root.target)?.some((e) => e.kind === "source")) ? "flow with-sources" : "flow"} tabIndex={0} role="region" aria-label="Pipeline" style={{ "--steps": String(Math.max(3, ...roots.map((root) => stepsFrom(g, root)))) }}>
+  <div
+    class={roots.some((root) => g.edges.get(root.target)?.some((e) => e.kind === "source")) ? "flow with-sources" : "flow"}
+    tabIndex={0}
+    role="region"
+    aria-label="Pipeline"
+    style={{ "--steps": String(Math.max(3, ...roots.map((root) => stepsFrom(g, root)))) }}
+  >
     <div class="flow-box producers">
       <b>Producers</b>
       <small>HTTP, Kafka, TCP</small>
@@ -108,7 +128,14 @@ export const Tree = ({ g, roots }: { g: Graph; roots: Edge[] }) => (
   </div>
 );
 
-interface Box { icon: IconName; kind: string; facts?: string; to?: string; rate: number | null; lagS: number | null }
+interface Box {
+  icon: IconName;
+  kind: string;
+  facts?: string;
+  to?: string;
+  rate: number | null;
+  lagS: number | null;
+}
 
 function boxOf(g: Graph, e: Edge): Box {
   if (isStoredSql(e)) {
@@ -119,59 +146,110 @@ function boxOf(g: Graph, e: Edge): Box {
     const flow = { kind: e.kind, rate: g.leafRates.get(keyOf(e)) ?? null, lagS: e.lag_ms === null ? null : Number(e.lag_ms) / 1000 };
     const paused = e.state === "paused" || e.state === "held";
     if (e.kind === "sink") return { ...flow, icon: "send", facts: `into ${e.place}${paused ? `, ${e.state}` : ""}`, to: "/connectors" };
-    if (e.kind === "source") return { ...flow, icon: "send", facts: `from ${e.place}, ${paused || e.count === null ? e.state : f.withUnit(flow.rate, "events/s")}`, to: "/connectors" };
-    if (e.kind === "alert") return { ...flow, rate: null, icon: "bell", facts: `${e.state}${e.place ? `, notifies ${e.place}` : ""}`, to: alertPath(e.target) };
+    if (e.kind === "source")
+      return {
+        ...flow,
+        icon: "send",
+        facts: `from ${e.place}, ${paused || e.count === null ? e.state : f.withUnit(flow.rate, "events/s")}`,
+        to: "/connectors",
+      };
+    if (e.kind === "alert")
+      return { ...flow, rate: null, icon: "bell", facts: `${e.state}${e.place ? `, notifies ${e.place}` : ""}`, to: alertPath(e.target) };
     return { ...flow, icon: "consumers", to: `/consumers/${encodeURIComponent(e.target)}` };
   }
-  const stream = e.kind === "table" ? undefined : g.streams.get(e.target), view = g.views.get(e.target);
+  const stream = e.kind === "table" ? undefined : g.streams.get(e.target),
+    view = g.views.get(e.target);
   const rate = view ? (g.viewRates.get(e.target) ?? null) : rateOf(e.target);
-  const flow = { kind: e.kind === "stream" && e.source !== null ? "derived stream" : e.kind.replaceAll("_", " "), rate, lagS: view?.lagS ?? (rate ? now("query_lag_seconds") : null) };
-  if (stream) return { ...flow, icon: "streams", facts: `${f.withUnit(stream.events, "events")}${isSilent(stream) ? ", silent" : ""}`, to: streamPath(e.target) };
+  const flow = {
+    kind: e.kind === "stream" && e.source !== null ? "derived stream" : e.kind.replaceAll("_", " "),
+    rate,
+    lagS: view?.lagS ?? (rate ? now("query_lag_seconds") : null),
+  };
+  if (stream)
+    return {
+      ...flow,
+      icon: "streams",
+      facts: `${f.withUnit(stream.events, "events")}${isSilent(stream) ? ", silent" : ""}`,
+      to: streamPath(e.target),
+    };
   return { ...flow, icon: "views", facts: view && f.withUnit(view.rows, "rows"), to: view && viewPath(e.target) };
 }
 
 function Card({ e, box: { icon, kind, facts, to }, why }: { e: Edge; box: Box; why: string | undefined }) {
   const inner = (
     <>
-      <b><Icon name={why ? "warn" : icon} /> <span>{e.target.split(/(?<=_)/).flatMap((part, i) => [part, <wbr key={i} />])}</span></b>
+      <b>
+        <Icon name={why ? "warn" : icon} /> <span>{e.target.split(/(?<=_)/).flatMap((part, i) => [part, <wbr key={i} />])}</span>
+      </b>
       <small>{[kind, why ?? facts, !why && e.health].filter(Boolean).join(" · ")}</small>
     </>
   );
-  return to ? <Link to={to} class="flow-box" title={e.target}>{inner}</Link> : <div class="flow-box">{inner}</div>;
+  return to ? (
+    <Link to={to} class="flow-box" title={e.target}>
+      {inner}
+    </Link>
+  ) : (
+    <div class="flow-box">{inner}</div>
+  );
 }
 
 function Source({ g, e }: { g: Graph; e: Edge }) {
-  const box = boxOf(g, e), why = trouble(g, e);
-  return <div class={why ? "slow" : box.rate ? "flowing" : ""}><div class="flow-step"><Card e={e} box={box} why={why} /></div></div>;
+  const box = boxOf(g, e),
+    why = trouble(g, e);
+  return (
+    <div class={why ? "slow" : box.rate ? "flowing" : ""}>
+      <div class="flow-step">
+        <Card e={e} box={box} why={why} />
+      </div>
+    </div>
+  );
 }
 
 function Branches({ g, edges, above }: { g: Graph; edges: Edge[]; above: Edge[] }) {
   return (
     <ul class="flow-branches">
-      {edges.filter((e) => !above.includes(e)).map((e) => {
-        const box = boxOf(g, e), { rate, lagS } = box;
-        const why = trouble(g, e);
-        // A view that joins a table is below its stream too, and is followed from there.
-        const from = isLeaf(e) || isStoredSql(e) ? undefined : g.views.get(e.source ?? "")?.kind;
-        const isJoin = from === "table" && g.views.get(e.target)?.stream !== e.source;
-        // Rows pass here, and only events have a rate.
-        const passesRows = from === "table" || from === "view" || isStoredSql(e);
-        const around = (isLeaf(e) || isJoin ? undefined : g.edges.get(e.target)) ?? [];
-        const sources = around.filter((n) => n.kind === "source"), next = around.filter((n) => n.kind !== "source");
-        return (
-          <li key={keyOf(e)} class={why ? "slow" : rate && !passesRows ? "flowing" : ""}>
-            {sources.length > 0 && <div class="flow-sources">{sources.map((s) => <Source key={s.target} g={g} e={s} />)}</div>}
-            <div class="flow-step">
-              <p class="flow-arrow num">
-                <b>{isJoin ? "joined by" : passesRows ? "read by" : e.kind === "alert" ? "checked by" : f.withUnit(rate, e.kind === "sink" ? "rows/s" : "events/s")}</b>
-                <span>{lagS !== null && !passesRows && `lag ${f.seconds(lagS)}`}</span>
-              </p>
-              <Card e={e} box={box} why={why} />
-            </div>
-            {next.length > 0 && <Branches g={g} edges={next} above={[...above, e]} />}
-          </li>
-        );
-      })}
+      {edges
+        .filter((e) => !above.includes(e))
+        .map((e) => {
+          const box = boxOf(g, e),
+            { rate, lagS } = box;
+          const why = trouble(g, e);
+          // A view that joins a table is below its stream too, and is followed from there.
+          const from = isLeaf(e) || isStoredSql(e) ? undefined : g.views.get(e.source ?? "")?.kind;
+          const isJoin = from === "table" && g.views.get(e.target)?.stream !== e.source;
+          // Rows pass here, and only events have a rate.
+          const passesRows = from === "table" || from === "view" || isStoredSql(e);
+          const around = (isLeaf(e) || isJoin ? undefined : g.edges.get(e.target)) ?? [];
+          const sources = around.filter((n) => n.kind === "source"),
+            next = around.filter((n) => n.kind !== "source");
+          return (
+            <li key={keyOf(e)} class={why ? "slow" : rate && !passesRows ? "flowing" : ""}>
+              {sources.length > 0 && (
+                <div class="flow-sources">
+                  {sources.map((s) => (
+                    <Source key={s.target} g={g} e={s} />
+                  ))}
+                </div>
+              )}
+              <div class="flow-step">
+                <p class="flow-arrow num">
+                  <b>
+                    {isJoin
+                      ? "joined by"
+                      : passesRows
+                        ? "read by"
+                        : e.kind === "alert"
+                          ? "checked by"
+                          : f.withUnit(rate, e.kind === "sink" ? "rows/s" : "events/s")}
+                  </b>
+                  <span>{lagS !== null && !passesRows && `lag ${f.seconds(lagS)}`}</span>
+                </p>
+                <Card e={e} box={box} why={why} />
+              </div>
+              {next.length > 0 && <Branches g={g} edges={next} above={[...above, e]} />}
+            </li>
+          );
+        })}
     </ul>
   );
 }

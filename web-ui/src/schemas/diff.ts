@@ -7,10 +7,12 @@ export interface Line {
 const cellsMax = 4_000_000; // beyond it, what lies between the common ends counts as replaced
 
 export function diff(before: string[], after: string[]): Line[] {
-  let head = 0, tail = 0;
+  let head = 0,
+    tail = 0;
   while (head < before.length && before[head] === after[head]) head++;
   while (head + tail < Math.min(before.length, after.length) && before.at(-1 - tail) === after.at(-1 - tail)) tail++;
-  const a = before.slice(head, before.length - tail), b = after.slice(head, after.length - tail);
+  const a = before.slice(head, before.length - tail),
+    b = after.slice(head, after.length - tail);
 
   // common(i, j): the length of the longest common subsequence of a from i and b from j.
   const fits = a.length * b.length <= cellsMax;
@@ -22,7 +24,7 @@ export function diff(before: string[], after: string[]): Line[] {
 
   const same = (text: string): Line => ({ change: "same", text });
   const lines = before.slice(0, head).map(same);
-  for (let i = 0, j = 0; i < a.length || j < b.length; ) {
+  for (let i = 0, j = 0; i < a.length || j < b.length;) {
     if (a[i] === b[j]) {
       lines.push(same(a[i++]!));
       j++;

@@ -50,10 +50,7 @@ export const keyBytes = () => Array.from(new TextEncoder().encode(apiKey.peek())
 
 // What the last answers said of the node.
 export type NodeState =
-  | { state: "unknown" }
-  | { state: "up"; skewMs: number }
-  | { state: "down"; since: number }
-  | { state: "locked"; detail: string }; // 401
+  { state: "unknown" } | { state: "up"; skewMs: number } | { state: "down"; since: number } | { state: "locked"; detail: string }; // 401
 export const node = signal<NodeState>({ state: "unknown" });
 
 export const nodeName = signal(""); // once it is known
@@ -135,11 +132,16 @@ export async function text(path: string, how: Ask = {}): Promise<string> {
   return response.text();
 }
 
-export const get = async <T,>(path: string, options: Options & { signal?: AbortSignal } = {}): Promise<T> =>
+export const get = async <T>(path: string, options: Options & { signal?: AbortSignal } = {}): Promise<T> =>
   parse(await text(path, { signal: options.signal }), options) as T;
 
 // What came of events that are sent. Where all are rejected it is a 400 that tells the same as a 200.
-export async function sendEvents<T extends { accepted: number }>(path: string, body: BodyInit, type: string, idempotencyKey?: string): Promise<T> {
+export async function sendEvents<T extends { accepted: number }>(
+  path: string,
+  body: BodyInit,
+  type: string,
+  idempotencyKey?: string,
+): Promise<T> {
   const response = await ask(path, { body, type, idempotencyKey });
   const isTold = (response.ok || response.status === 400) && isOf(response, "application/json");
   if (!isTold) throw await problemOf(response);
@@ -165,11 +167,16 @@ interface How {
 export const pageMark = "/* page */";
 export function answerTo(statement: string, { params, timeoutMs, zone, binding, signal: abort }: How) {
   const query = /^\s*(select|with|explain)\b/i.test(statement) ? `${pageMark} ${statement}` : statement;
-  return text("/v1/sql", { body: JSON.stringify({ query, params, timeout_ms: timeoutMs, time_zone: zone, binding }), type: "application/json", signal: abort });
+  return text("/v1/sql", {
+    body: JSON.stringify({ query, params, timeout_ms: timeoutMs, time_zone: zone, binding }),
+    type: "application/json",
+    signal: abort,
+  });
 }
 
 // One statement. Numbers that a double would change are Exact.
-export const sql = async (statement: string, how: How = {}) => parse(await answerTo(statement, how), { exact: true }) as unknown as SqlAnswer;
+export const sql = async (statement: string, how: How = {}) =>
+  parse(await answerTo(statement, how), { exact: true }) as unknown as SqlAnswer;
 
 // The same, every value as the JSON that came: what people sent is in it.
 export const tokens = async (statement: string, how: How = {}) => tokensIn(await answerTo(statement, how));
@@ -181,7 +188,8 @@ export function tokensIn(result: string): { columns: SqlAnswer["columns"]; rows:
 }
 
 // Rows as objects by column name.
-export const recordsOf = <T>(answer: SqlAnswer) => answer.rows.map((row) => Object.fromEntries(row.map((v, i) => [answer.columns[i]!.name, v])) as T);
+export const recordsOf = <T>(answer: SqlAnswer) =>
+  answer.rows.map((row) => Object.fromEntries(row.map((v, i) => [answer.columns[i]!.name, v])) as T);
 export const rows = async <T>(statement: string, how: How = {}) => recordsOf<T>(await sql(statement, how));
 
 export { ident, quote } from "../base/ident.ts";
@@ -223,7 +231,10 @@ function useEffectAtOnce(run: () => () => void) {
 // Fetches when `load` is first used and whenever a signal that it reads (before its first await) changes; again every
 // `every` milliseconds while the tab is visible; at once when it becomes visible and that long has passed. After a
 // failure the pause doubles, up to 30 s.
-export function useResource<T>(load: (signal: AbortSignal) => Promise<T> | undefined, every: number | ((data: T | undefined) => number) = 0): Resource<T> {
+export function useResource<T>(
+  load: (signal: AbortSignal) => Promise<T> | undefined,
+  every: number | ((data: T | undefined) => number) = 0,
+): Resource<T> {
   const data = useSignal<T | undefined>(undefined);
   const error = useSignal<Problem | undefined>(undefined);
   const at = useSignal(0);
@@ -310,4 +321,8 @@ async function loadPartAgain<T>(load: () => Promise<T>): Promise<T> {
 
 // Code of the page that is loaded when it is first wanted. It is asked for until it is there, and fails as the node does:
 // only one that answers and does not have it is of another version.
-export const usePart = <T,>(load: () => Promise<T>) => useResource(() => load().catch(() => loadPartAgain(load)), (part) => (part ? 0 : 1_000));
+export const usePart = <T>(load: () => Promise<T>) =>
+  useResource(
+    () => load().catch(() => loadPartAgain(load)),
+    (part) => (part ? 0 : 1_000),
+  );

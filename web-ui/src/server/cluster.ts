@@ -57,7 +57,8 @@ export function trouble(c: Cluster | undefined): { tone: "warn" | "err"; head: s
   if (!c || c.nodes.length < 2) return undefined;
   const named = (role: string) => c.nodes.filter((n) => n.role === role).map((n) => n.name);
   const are = (names: string[]) => `${names.join(" and ")} ${names.length === 1 ? "is" : "are"}`;
-  const away = named("away"), copying = named("copying");
+  const away = named("away"),
+    copying = named("copying");
   const voters = c.nodes.filter((n) => n.voter);
   const troubled = c.nodes.find((n) => n.problem);
   const stopped = c.shards.length > 1 ? c.shards.find((s) => s.state !== "ready") : undefined;
@@ -68,5 +69,7 @@ export function trouble(c: Cluster | undefined): { tone: "warn" | "err"; head: s
   if (away.length > 0) return { tone: "warn", head: `${are(away)} away.` };
   if (copying.length > 0) return { tone: "warn", head: `${are(copying)} copying data.` };
   if (troubled) return { tone: "warn", head: `${troubled.name} has a problem.` };
-  return c.highly_available ? undefined : { tone: "warn", head: c.shards.length > 1 ? "A shard has fewer than three voters." : "Not all nodes can vote yet." };
+  return c.highly_available
+    ? undefined
+    : { tone: "warn", head: c.shards.length > 1 ? "A shard has fewer than three voters." : "Not all nodes can vote yet." };
 }

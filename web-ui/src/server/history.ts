@@ -45,7 +45,14 @@ export const historyPath = (span: Span, names: string[]) =>
 // The newest point, for as long as somebody uses it.
 const present = signal<Map<string, number | null> | undefined>(undefined);
 // A series now. Without a WebSocket it is the end of `past`, whose last point may not be filled yet.
-export const now = (name: string, past?: History) => (present.value ? present.value.get(name) : past?.series.get(name)?.values.slice(-3).filter((v) => v !== null).at(-1)) ?? null;
+export const now = (name: string, past?: History) =>
+  (present.value
+    ? present.value.get(name)
+    : past?.series
+        .get(name)
+        ?.values.slice(-3)
+        .filter((v) => v !== null)
+        .at(-1)) ?? null;
 let users = 0;
 let stop: (() => void) | undefined;
 

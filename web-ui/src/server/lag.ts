@@ -21,9 +21,16 @@ const waitS = 60; // partitions always differ a little
 const explainedMost = 10; // views that wait: a query each
 
 export async function loadLags(signal: AbortSignal): Promise<Lagging[]> {
-  const [views, marks] = await Promise.all([loadViews(signal), rows<Mark>("SELECT view, partition, watermark, max_event_time FROM sys.watermarks WHERE watermark IS NOT NULL AND view IN (SELECT name FROM sys.views WHERE kind = 'view')", { signal })]);
+  const [views, marks] = await Promise.all([
+    loadViews(signal),
+    rows<Mark>(
+      "SELECT view, partition, watermark, max_event_time FROM sys.watermarks WHERE watermark IS NOT NULL AND view IN (SELECT name FROM sys.views WHERE kind = 'view')",
+      { signal },
+    ),
+  ]);
   const byView = new Map<string, { partition: number; at: number; newest: number }[]>(views.map((v) => [v.name, []]));
-  for (const m of marks) byView.get(m.view)?.push({ partition: m.partition, at: f.millis(m.watermark)!, newest: f.millis(m.max_event_time) ?? -Infinity });
+  for (const m of marks)
+    byView.get(m.view)?.push({ partition: m.partition, at: f.millis(m.watermark)!, newest: f.millis(m.max_event_time) ?? -Infinity });
   const all = views.map((view): Lagging => {
     const own = byView.get(view.name)!.sort((a, b) => a.at - b.at);
     const lowest = own[0];
@@ -47,5 +54,7 @@ export async function loadLags(signal: AbortSignal): Promise<Lagging[]> {
 export function slowness(v: Lagging): string | undefined {
   if (v.state.startsWith("stopped")) return `has stopped: ${v.state.replace(/^stopped:? ?/, "")}`;
   if (v.state === "building") return `is being built: ${f.percent(Number(v.progress), 1)} done`;
-  return v.withholds ? `waits for partition ${v.holder}, which is ${f.seconds(Math.round(v.lagS! - v.delayS))} behind the others` : undefined;
+  return v.withholds
+    ? `waits for partition ${v.holder}, which is ${f.seconds(Math.round(v.lagS! - v.delayS))} behind the others`
+    : undefined;
 }

@@ -67,7 +67,10 @@ let refusals = 0;
 
 // After a socket that never opened: is it the socket alone?
 async function judgeRefusal() {
-  const answers = await ask("/v1/cluster").then((a) => a.ok, () => false);
+  const answers = await ask("/v1/cluster").then(
+    (a) => a.ok,
+    () => false,
+  );
   if (linkState.peek() === "open") return;
   refusals = answers ? refusals + 1 : 0;
   socketBlocked.value = refusals >= 2;

@@ -9,7 +9,18 @@ export interface StreamInfo {
   version: number;
   created_at: string;
   partitions: { partition: number; leader: string; start_offset: Num; end_offset: Num; removed?: Num }[];
-  columns: { name: string; type: string; declared?: string; path: string; further_paths?: string[]; not_null: boolean; format?: string; zone?: string; check?: string; default?: string }[];
+  columns: {
+    name: string;
+    type: string;
+    declared?: string;
+    path: string;
+    further_paths?: string[];
+    not_null: boolean;
+    format?: string;
+    zone?: string;
+    check?: string;
+    default?: string;
+  }[];
   settings: Record<string, string | number | boolean | string[]> & { statement: string; undeclared: boolean };
   counters: { received: number; stored: number; duplicate: number; dead_lettered: number; refused: number };
   changes: { time: string; key: string | null; statement: string }[];

@@ -20,7 +20,8 @@ export interface StreamRow {
   retain_bytes: number | null;
   last_event_at: string | null;
 }
-const fields = "name,partitions,events,bytes,stored_bytes,received,stored,refused,duplicate,dead_lettered,retain,retain_bytes,last_event_at";
+const fields =
+  "name,partitions,events,bytes,stored_bytes,received,stored,refused,duplicate,dead_lettered,retain,retain_bytes,last_event_at";
 
 const kept = 40; // looks a stream
 interface Sample {

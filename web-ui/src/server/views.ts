@@ -60,13 +60,15 @@ export interface Standing {
 }
 
 export const serverNow = () => Date.now() + (node.peek().state === "up" ? (node.peek() as { skewMs: number }).skewMs : 0);
-export const loadViews = async (abort?: AbortSignal) => (await get<{ views: ViewInfo[] }>("/v1/views", { signal: abort })).views.map((v) => ({ ...v, stream: v.stream ?? v.name }));
+export const loadViews = async (abort?: AbortSignal) =>
+  (await get<{ views: ViewInfo[] }>("/v1/views", { signal: abort })).views.map((v) => ({ ...v, stream: v.stream ?? v.name }));
 
 // A view keeps up to a million closed windows, and the page asks every few seconds: it reads only open ones, and not all.
 const windowsMax = 40;
 const countedMax = 1000;
 export const openCount = (n: number) => (n >= countedMax ? `${f.full(countedMax)}+` : f.full(n));
-export const windowsOf = (name: string) => `SELECT window_start, window_end, groups, state FROM sys.open_windows WHERE view = ${quote(name)}`;
+export const windowsOf = (name: string) =>
+  `SELECT window_start, window_end, groups, state FROM sys.open_windows WHERE view = ${quote(name)}`;
 // `view`: a literal or a column. All windows before the newest closed one are closed; saying so lets the scan start there.
 const openOf = (view: string) =>
   `FROM sys.open_windows WHERE view = ${view} AND state = 'open' AND window_start >= coalesce((SELECT window_start FROM sys.open_windows WHERE view = ${view} AND state = 'final' ORDER BY window_start DESC LIMIT 1), -9e18)`;
@@ -117,14 +119,38 @@ export interface Reason {
 // In words: what the view waits for.
 export function reason(s: Standing): Reason {
   const { view, holder, firstOpen, marks } = s;
-  if (view.state.startsWith("stopped")) return { tone: "err", head: `This ${kindOf(view)} has stopped.`, text: `${view.state.replace(/^stopped:? ?/, "")}. Its rows stay as they are.` };
-  if (view.state === "building") return { tone: "warn", head: `This ${kindOf(view)} is being built.`, text: `${f.percent(Number(view.progress), 1)} of what the stream keeps has been read; until then a query answers "building".` };
-  if (!holder) return { tone: "off", head: "No event has come yet.", text: `There is no watermark and no window. The first event of ${view.stream} opens one.` };
-  if (!firstOpen) return { tone: "ok", head: "No window is open.", text: `The watermark, ${moment(holder.watermark)}, has passed the end of every window that has events. Nothing is waited for.` };
+  if (view.state.startsWith("stopped"))
+    return {
+      tone: "err",
+      head: `This ${kindOf(view)} has stopped.`,
+      text: `${view.state.replace(/^stopped:? ?/, "")}. Its rows stay as they are.`,
+    };
+  if (view.state === "building")
+    return {
+      tone: "warn",
+      head: `This ${kindOf(view)} is being built.`,
+      text: `${f.percent(Number(view.progress), 1)} of what the stream keeps has been read; until then a query answers "building".`,
+    };
+  if (!holder)
+    return {
+      tone: "off",
+      head: "No event has come yet.",
+      text: `There is no watermark and no window. The first event of ${view.stream} opens one.`,
+    };
+  if (!firstOpen)
+    return {
+      tone: "ok",
+      head: "No window is open.",
+      text: `The watermark, ${moment(holder.watermark)}, has passed the end of every window that has events. Nothing is waited for.`,
+    };
   const who = `partition ${holder.partition}`;
   const window = `The window ${span(firstOpen)} is open`;
   if (!holder.watermark)
-    return { tone: "warn", head: `${window}: it waits for ${who}.`, text: `That partition has had no event yet, so there is no watermark. 30 s after the stream's first event it takes the lowest watermark of the others.` };
+    return {
+      tone: "warn",
+      head: `${window}: it waits for ${who}.`,
+      text: `That partition has had no event yet, so there is no watermark. 30 s after the stream's first event it takes the lowest watermark of the others.`,
+    };
   const gap = about(f.millis(firstOpen.window_end)! - f.millis(holder.watermark)!);
   const silent = s.lastAppend ? serverNow() - f.millis(s.lastAppend)! : 0;
   // So far FLUSH brings them all. Of several that go on side by side one is always the last by a little.
@@ -135,13 +161,19 @@ export function reason(s: Standing): Reason {
   const idleAfter = s.stream?.settings.idle_after;
   const delay = s.stream?.settings.delay;
   const text = `The watermark stands at ${at(holder.watermark, true)}, ${gap} before the window's end${delay && delay !== "0s" && delay !== "0ms" && delay !== "0" ? ` (the highest event time seen, less DELAY ${delay})` : ""}. ${
-    idleAfter ? `An event past the end moves it on; without one it follows the clock after ${idleAfter} of silence (IDLE AFTER).` : `Only a later event in ${who} moves it on: the stream has no IDLE AFTER.${furthest >= f.millis(firstOpen.window_end)! ? ` FLUSH ${ident(view.name)} closes it now.` : ""}`
+    idleAfter
+      ? `An event past the end moves it on; without one it follows the clock after ${idleAfter} of silence (IDLE AFTER).`
+      : `Only a later event in ${who} moves it on: the stream has no IDLE AFTER.${furthest >= f.millis(firstOpen.window_end)! ? ` FLUSH ${ident(view.name)} closes it now.` : ""}`
   }`;
   return { tone: silent > 60_000 ? "warn" : "ok", head, text };
 }
 
 export const standing = (v: ViewInfo): { tone: "ok" | "warn" | "err"; word: string } =>
-  v.state === "live" ? { tone: "ok", word: v.replacement_progress == null ? "live" : `live, ${f.percent(Number(v.replacement_progress), 1)} replaced` } : v.state === "building" ? { tone: "warn", word: `building, ${f.percent(Number(v.progress), 1)}` } : { tone: "err", word: v.state };
+  v.state === "live"
+    ? { tone: "ok", word: v.replacement_progress == null ? "live" : `live, ${f.percent(Number(v.replacement_progress), 1)} replaced` }
+    : v.state === "building"
+      ? { tone: "warn", word: `building, ${f.percent(Number(v.progress), 1)}` }
+      : { tone: "err", word: v.state };
 
 // What EXPLAIN VIEW tells: the definition, its lateness, and from that which columns are measured and which are keys.
 export interface Definition {
@@ -158,7 +190,10 @@ export interface Definition {
 function selected(statement: string): string[] {
   const items = [""];
   let depth = 0;
-  for (const [token] of statement.slice(statement.search(/\bAS\s+SELECT\b/i)).replace(/^AS\s+SELECT/i, "").matchAll(/'[^']*'|"[^"]*"|\w+|[^]/g)) {
+  for (const [token] of statement
+    .slice(statement.search(/\bAS\s+SELECT\b/i))
+    .replace(/^AS\s+SELECT/i, "")
+    .matchAll(/'[^']*'|"[^"]*"|\w+|[^]/g)) {
     depth += token === "(" ? 1 : token === ")" ? -1 : 0;
     if (depth === 0 && token.toUpperCase() === "FROM") break;
     if (depth === 0 && token === ",") items.push("");
@@ -167,8 +202,10 @@ function selected(statement: string): string[] {
   return items;
 }
 const unquoted = (name: string) => name.replace(/^"|"$/g, "").replaceAll('""', '"');
-export const isKey = (d: Definition, column: string) => d.primaryKey?.includes(column) ?? (!d.measures.has(column) && !/^window_(start|end)$/.test(column));
-const aggregate = /\b(count|sum|total|min|max|avg|first|last|approx_\w+|arg_?m(?:in|ax)|m(?:in|ax)_by|(?:first|last)_value|var\w*|stddev\w*)\s*\(/i;
+export const isKey = (d: Definition, column: string) =>
+  d.primaryKey?.includes(column) ?? (!d.measures.has(column) && !/^window_(start|end)$/.test(column));
+const aggregate =
+  /\b(count|sum|total|min|max|avg|first|last|approx_\w+|arg_?m(?:in|ax)|m(?:in|ax)_by|(?:first|last)_value|var\w*|stddev\w*)\s*\(/i;
 export function readDefinition(lines: string[]): Definition {
   const stored = lines.find((l) => /^CREATE\s/i.test(l)) ?? "";
   const measures = new Map<string, string>();
@@ -177,7 +214,9 @@ export function readDefinition(lines: string[]): Definition {
     if (!aggregate.test(expression)) continue;
     let outer = expression;
     while (/\([^()]*\)/.test(outer)) outer = outer.replace(/\([^()]*\)/g, "");
-    const alone = /\bDISTINCT\b/i.test(expression) ? "" : /^(count|sum|total|min|max)(\s+FILTER\s*)?$/i.exec(outer)?.[1]?.toLowerCase() ?? "";
+    const alone = /\bDISTINCT\b/i.test(expression)
+      ? ""
+      : (/^(count|sum|total|min|max)(\s+FILTER\s*)?$/i.exec(outer)?.[1]?.toLowerCase() ?? "");
     measures.set(unquoted(name), alone === "count" || alone === "total" ? "sum" : alone);
   }
   return {
@@ -185,7 +224,10 @@ export function readDefinition(lines: string[]): Definition {
     warnings: lines.flatMap((l) => /^warning: ([^]*)/.exec(l)?.[1] ?? []),
     statement: shownStatement(stored),
     measures,
-    primaryKey: /^CREATE TABLE\b[^]*?\bPRIMARY KEY \(((?:"[^"]*"|[^")])*)\)/.exec(stored)?.[1]?.match(/"(?:[^"]|"")+"|[^\s,]+/g)?.map(unquoted),
+    primaryKey: /^CREATE TABLE\b[^]*?\bPRIMARY KEY \(((?:"[^"]*"|[^")])*)\)/
+      .exec(stored)?.[1]
+      ?.match(/"(?:[^"]|"")+"|[^\s,]+/g)
+      ?.map(unquoted),
     lateness: /\bLATENESS (\w+)/.exec(stored)?.[1] ?? "",
     size: /\bFROM\s+(?:TUMBLE|HOP)\s*\((?:"[^"]*"|[^,])*,\s*(\w+)/i.exec(stored)?.[1] ?? "",
     withholds: /\bEMIT FINAL\b/.test(stored),

@@ -5,14 +5,20 @@ import { get, sql } from "../server/api.ts";
 import { quoted } from "./lex.ts";
 
 const mostTables = 2000;
-const names = (statement: string) => sql(statement, { timeoutMs: 2000 }).then((a) => a.rows.map((row) => String(row[0])), () => []);
+const names = (statement: string) =>
+  sql(statement, { timeoutMs: 2000 }).then(
+    (a) => a.rows.map((row) => String(row[0])),
+    () => [],
+  );
 
 export const catalog = signal<Catalog>({ tables: [], columns: new Map() });
 const asked = new Map<string, Promise<void>>();
 
 // Aggregates first, then short names: few offers are shown. A failure leaves only these offers out.
 const loadFunctions = () =>
-  sql("SELECT name, call, help FROM sys.functions WHERE kind <> 'alias' ORDER BY kind <> 'aggregate', length(name), name", { timeoutMs: 2000 }).then(
+  sql("SELECT name, call, help FROM sys.functions WHERE kind <> 'alias' ORDER BY kind <> 'aggregate', length(name), name", {
+    timeoutMs: 2000,
+  }).then(
     (a) =>
       a.rows.map((row): [string, string] => {
         const [name, call, help] = row.map(String) as [string, string, string];

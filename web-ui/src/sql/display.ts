@@ -1,7 +1,13 @@
 // How a result is shown. Saved queries and dashboard tiles keep it as `display`; the SQL screen has it in its address.
 import { sqlPath } from "../base/router.tsx";
 
-export const charts = [["line", "Lines"], ["columns", "Columns"], ["bars", "Bars"], ["number", "Number"], ["table", "Table"]] as const;
+export const charts = [
+  ["line", "Lines"],
+  ["columns", "Columns"],
+  ["bars", "Bars"],
+  ["number", "Number"],
+  ["table", "Table"],
+] as const;
 export const refreshes = ["1s", "5s", "10s", "30s", "1m", "5m", "1h"];
 
 export interface Display {

@@ -39,11 +39,17 @@ export function rolesOf(columns: Column[], rows: string[], display: Display): Ro
   const all = display.chart === "bars" ? [...shape.label, ...shape.time, ...shape.number] : [...shape.time, ...others];
   const x = named(display.x, all) ?? all[0] ?? -1;
   const overTime = shape.time.includes(x) && display.chart !== "bars";
-  const split = !overTime || display.by === "-" ? -1 : named(display.by, others) ?? splitOf(rows, shape, x);
+  const split = !overTime || display.by === "-" ? -1 : (named(display.by, others) ?? splitOf(rows, shape, x));
   const free = shape.number.filter((c) => c !== x && c !== split);
   const chosen = named(display.y, shape.number);
   const most = display.chart === "number" || split >= 0 ? 1 : overTime ? 8 : display.chart === "bars" || shape.label.includes(x) ? 4 : 1;
-  return { shape, x, split, overTime, y: chosen !== undefined ? [chosen] : free.length === 0 ? shape.number.slice(0, 1) : free.slice(0, most) };
+  return {
+    shape,
+    x,
+    split,
+    overTime,
+    y: chosen !== undefined ? [chosen] : free.length === 0 ? shape.number.slice(0, 1) : free.slice(0, most),
+  };
 }
 
 // A point of a chart, by the result's columns: its bucket, and the value (as JSON) that its series or bar stands for.
@@ -54,7 +60,17 @@ export interface Picked {
 
 export type Drawn =
   // `left` series have no line of their own. With a `calendar`, the times are those of its zone's clock.
-  | { kind: "series"; times: number[]; stepMs: number; lines: (Line & Pick<Picked, "value">)[]; left: number; addsUp: boolean; calendar?: Calendar; timeColumn: string; lastRowAt: number }
+  | {
+      kind: "series";
+      times: number[];
+      stepMs: number;
+      lines: (Line & Pick<Picked, "value">)[];
+      left: number;
+      addsUp: boolean;
+      calendar?: Calendar;
+      timeColumn: string;
+      lastRowAt: number;
+    }
   | { kind: "bars"; bars: (Bar & { of: Picked["value"] })[]; measures: string[]; left: number } // `left` rows have no bar
   | { kind: "number"; value: number }
   | { kind: "none"; why: string };
@@ -70,7 +86,9 @@ export interface Asked {
 function isZeroWithoutRows(column: string, { sql = "", truncated }: Asked, rowCount: number): boolean {
   if (truncated || rowCount > rowsMax || clauseOf(sql, "having") || isAtLimit(sql, rowCount)) return false;
   const outline = outlineOf(sql);
-  return outline ? isCountOrSum(expressionOf(outline, column)) : isCountOrSum(column) || /^(events|increase|(sum|distinct)_\w+)$/.test(column);
+  return outline
+    ? isCountOrSum(expressionOf(outline, column))
+    : isCountOrSum(column) || /^(events|increase|(sum|distinct)_\w+)$/.test(column);
 }
 export const isAtLimit = (sql: string, rowCount: number) => parseInt(clauseOf(sql, "limit")) <= rowCount;
 
@@ -80,26 +98,58 @@ export const quietAfterMs = (stepMs: number) => Math.max(3 * stepMs, 60_000);
 // The axis, with the buckets that have no row.
 function axisOf(own: number[], { bucket }: Column, calendar: Calendar | undefined, span: Asked["span"]) {
   const last = own.at(-1) ?? 0;
-  const stepMs = calendar && own.length > 0 ? bucketEnds(calendar, own).at(-1)! - last : durationMs(bucket ?? "") ?? (own.length > 1 ? Math.min(...own.slice(1).map((t, i) => t - own[i]!)) : 60_000);
+  const stepMs =
+    calendar && own.length > 0
+      ? bucketEnds(calendar, own).at(-1)! - last
+      : (durationMs(bucket ?? "") ?? (own.length > 1 ? Math.min(...own.slice(1).map((t, i) => t - own[i]!)) : 60_000));
   const [from = Infinity, to = -Infinity] = span?.map((ms) => wallOf(ms, calendar?.zone ?? "UTC")) ?? [];
-  const times = bucket ? withMissingTimes(own, stepMs, [from, to - last - stepMs > quietAfterMs(stepMs) ? to : last], calendar?.months) : withGuessedTimes(own);
+  const times = bucket
+    ? withMissingTimes(own, stepMs, [from, to - last - stepMs > quietAfterMs(stepMs) ? to : last], calendar?.months)
+    : withGuessedTimes(own);
   return { times, stepMs, lastRowAt: last };
 }
 
-export function draw(columns: Column[], rows: string[], { x, y, split, overTime }: Roles, display: Display, barsMax: number, asked: Asked = {}): Drawn {
+export function draw(
+  columns: Column[],
+  rows: string[],
+  { x, y, split, overTime }: Roles,
+  display: Display,
+  barsMax: number,
+  asked: Asked = {},
+): Drawn {
   const first = y[0];
   if (first === undefined) return { kind: "none", why: "There is no numeric column to draw." };
   const read = rows.slice(0, rowsMax).map(cells);
-  const calendar = x < 0 ? undefined : calendarsOf([columns[x]!], read.map((r) => [r[x]!]))[0];
+  const calendar =
+    x < 0
+      ? undefined
+      : calendarsOf(
+          [columns[x]!],
+          read.map((r) => [r[x]!]),
+        )[0];
   if (!overTime) {
     const known = read.filter((r) => r[first] !== "null");
-    if (known.length > 0 && (display.chart === "number" || (rows.length === 1 && x === first))) return { kind: "number", value: Number(known[0]![first]) };
-    const shown = known.slice(0, Math.ceil(barsMax / y.length)), measures = y.map((c) => columns[c]!.name);
+    if (known.length > 0 && (display.chart === "number" || (rows.length === 1 && x === first)))
+      return { kind: "number", value: Number(known[0]![first]) };
+    const shown = known.slice(0, Math.ceil(barsMax / y.length)),
+      measures = y.map((c) => columns[c]!.name);
     const colors = colorsOf(measures);
     // Bars of one measure have one colour, unless their labels are statuses or levels.
-    const ofLabels = y.length === 1 && /status|level|severity/i.test(columns[x]!.name) ? colorsOf(shown.map((r) => plain(r[x]!)), columns[x]!.name) : [];
+    const ofLabels =
+      y.length === 1 && /status|level|severity/i.test(columns[x]!.name)
+        ? colorsOf(
+            shown.map((r) => plain(r[x]!)),
+            columns[x]!.name,
+          )
+        : [];
     const bars = shown.map((r, i) => {
-      const [own, ...more] = y.map((c, m) => ({ value: Number(r[c]) || 0, text: amount(r[c] === "null" ? null : r[c], display.unit).join(" ").trim(), color: ofLabels[i] ?? colors[m] }));
+      const [own, ...more] = y.map((c, m) => ({
+        value: Number(r[c]) || 0,
+        text: amount(r[c] === "null" ? null : r[c], display.unit)
+          .join(" ")
+          .trim(),
+        color: ofLabels[i] ?? colors[m],
+      }));
       return { ...own!, more, label: labelIn(calendar, plain(r[x]!)) ?? plain(r[x]!), of: { column: columns[x]!.name, token: r[x]! } };
     });
     return { kind: "bars", bars, measures, left: rows.length - bars.length };
@@ -110,18 +160,39 @@ export function draw(columns: Column[], rows: string[], { x, y, split, overTime 
     const at = millis(plain(r[x]!));
     if (at === undefined) continue;
     for (const column of split >= 0 ? [first] : y)
-      points.push({ at: calendar ? wallOf(at, calendar.zone) : at, label: split >= 0 ? plain(r[split]!) : columns[column]!.name, value: r[column] === "null" ? null : Number(r[column]) });
+      points.push({
+        at: calendar ? wallOf(at, calendar.zone) : at,
+        label: split >= 0 ? plain(r[split]!) : columns[column]!.name,
+        value: r[column] === "null" ? null : Number(r[column]),
+      });
   }
   const axis = axisOf(timesOf(points), columns[x]!, calendar, asked.span);
   const zeros = y.map((c) => columns[c]!.name).filter((name) => isZeroWithoutRows(name, asked, rows.length));
   const { lines, twice } = linesOf(points, axis.times, (label) => zeros.includes(split >= 0 ? columns[first]!.name : label));
   if (twice) return { kind: "none", why: "Several rows have the same time. Group by time, or split by a column that distinguishes them." };
   // Nothing says whether the series can be added up: means and percentiles cannot.
-  if (display.chart === "number" && lines.length > 1) return { kind: "none", why: "A number shows one series, and this result has several. Group by time only, or choose another chart." };
+  if (display.chart === "number" && lines.length > 1)
+    return { kind: "none", why: "A number shows one series, and this result has several. Group by time only, or choose another chart." };
   const addsUp = y.every((column) => /^(sum_\w+|events|increase|count\(\*\))$/i.test(columns[column]!.name)); // over time
   const column = columns[split]?.name ?? "";
   const kept: Line[] = split >= 0 ? largestEight(lines, display.chart === "columns") : lines;
-  const own = kept.slice(0, 8).sort(split >= 0 ? byLabel(column) : () => 0), colors = colorsOf(own.map((line) => line.label), column);
-  const colored = own.map((line, i) => ({ ...line, color: colors[i], ...(split >= 0 && { isNamed: true, value: { column, token: tokens.get(line.label)! } }) }));
-  return { kind: "series", ...axis, addsUp, ...(calendar && { calendar }), timeColumn: columns[x]!.name, lines: [...colored, ...kept.slice(8)], left: Math.max(0, lines.length - 8) };
+  const own = kept.slice(0, 8).sort(split >= 0 ? byLabel(column) : () => 0),
+    colors = colorsOf(
+      own.map((line) => line.label),
+      column,
+    );
+  const colored = own.map((line, i) => ({
+    ...line,
+    color: colors[i],
+    ...(split >= 0 && { isNamed: true, value: { column, token: tokens.get(line.label)! } }),
+  }));
+  return {
+    kind: "series",
+    ...axis,
+    addsUp,
+    ...(calendar && { calendar }),
+    timeColumn: columns[x]!.name,
+    lines: [...colored, ...kept.slice(8)],
+    left: Math.max(0, lines.length - 8),
+  };
 }

@@ -70,7 +70,10 @@ export function Editor({ text, fault, onRun, handle }: Props) {
     if (a.selectionStart !== a.selectionEnd) return close();
     const statement = statementAt(a.value, a.selectionStart)?.text ?? "";
     for (const table of tablesIn(statement, catalog.peek()))
-      if (!catalog.peek().columns.has(table)) void wantColumns(table).then(() => catalog.peek().columns.has(table) && document.activeElement === a && asking.current !== undefined && look(asking.current));
+      if (!catalog.peek().columns.has(table))
+        void wantColumns(table).then(
+          () => catalog.peek().columns.has(table) && document.activeElement === a && asking.current !== undefined && look(asking.current),
+        );
     const found = complete(a.value, a.selectionStart, catalog.peek(), asked);
     at.value = 0;
     asking.current = asked || found.offers.length > 0 ? asked : undefined;
@@ -108,7 +111,7 @@ export function Editor({ text, fault, onRun, handle }: Props) {
   const open = offers.value.offers.length > 0;
   const key = (e: KeyboardEvent) => {
     const count = offers.value.offers.length;
-    if (e.key === "Enter" && (e.ctrlKey || e.metaKey)) close(), onRun();
+    if (e.key === "Enter" && (e.ctrlKey || e.metaKey)) (close(), onRun());
     else if (e.key === " " && e.ctrlKey) look(true);
     else if (e.key === "Escape" && open) close();
     else if (open && e.key === "ArrowDown") at.value = (at.value + 1) % count;
@@ -131,11 +134,15 @@ export function Editor({ text, fault, onRun, handle }: Props) {
   return (
     <div class="editor" style={{ height: `${height}px` }}>
       <div class="editor-gutter" aria-hidden="true">
-        <pre ref={gutter}>{Array.from({ length: lines }, (_, i) => (i + 1 === faultLine ? <b key={i}>{`${i + 1}\n`}</b> : `${i + 1}\n`))}</pre>
+        <pre ref={gutter}>
+          {Array.from({ length: lines }, (_, i) => (i + 1 === faultLine ? <b key={i}>{`${i + 1}\n`}</b> : `${i + 1}\n`))}
+        </pre>
       </div>
       <div class="editor-box">
         <pre class="editor-paint" aria-hidden="true" ref={paint}>
-          {all.length > 0 ? all.map((t, i) => colour(t, all[i + 1], fault !== undefined && fault.at >= t.at && fault.at < t.at + t.text.length)) : value}
+          {all.length > 0
+            ? all.map((t, i) => colour(t, all[i + 1], fault !== undefined && fault.at >= t.at && fault.at < t.at + t.text.length))
+            : value}
           {"\n"}
         </pre>
         <textarea
@@ -154,16 +161,36 @@ export function Editor({ text, fault, onRun, handle }: Props) {
           wrap="off"
           value={value}
           placeholder="SELECT …"
-          onInput={(e) => { text.value = e.currentTarget.value; look(false); }}
+          onInput={(e) => {
+            text.value = e.currentTarget.value;
+            look(false);
+          }}
           onKeyDown={key}
           onScroll={scroll}
           onBlur={close}
           onPointerDown={close}
         />
       </div>
-      <ul id="sql-offers" class="editor-offers" role="listbox" aria-label="Completions" hidden={!open} ref={list} style={{ left: `${spot.value.x}px`, top: `${spot.value.y}px` }}>
+      <ul
+        id="sql-offers"
+        class="editor-offers"
+        role="listbox"
+        aria-label="Completions"
+        hidden={!open}
+        ref={list}
+        style={{ left: `${spot.value.x}px`, top: `${spot.value.y}px` }}
+      >
         {offers.value.offers.map((o, i) => (
-          <li id={`sql-offer-${i}`} key={o.insert} role="option" aria-selected={i === at.value} onPointerDown={(e) => { e.preventDefault(); accept(i); }}>
+          <li
+            id={`sql-offer-${i}`}
+            key={o.insert}
+            role="option"
+            aria-selected={i === at.value}
+            onPointerDown={(e) => {
+              e.preventDefault();
+              accept(i);
+            }}
+          >
             <span class="mono">{o.label}</span> <span class="dim">{o.about}</span>
           </li>
         ))}

@@ -12,5 +12,8 @@ export function checksumOf(sql: string): string {
 }
 
 // Returns what is stored beside `sql`. Empty choices are left out.
-export const formFor = (sql: string, choices: Form): Form => ({ ...Object.fromEntries(Object.entries(choices).filter(([, value]) => value)), checksum: checksumOf(sql) });
+export const formFor = (sql: string, choices: Form): Form => ({
+  ...Object.fromEntries(Object.entries(choices).filter(([, value]) => value)),
+  checksum: checksumOf(sql),
+});
 export const validForm = (sql: string, form: Form | null | undefined) => (form?.["checksum"] === checksumOf(sql) ? form : undefined);

@@ -15,7 +15,9 @@ const spare = 8;
 const shownMax = 300; // characters of a value in the table
 
 function shown(token: string, type: string, calendar: Calendar | undefined): string {
-  const text = plain(token.length > 8 * shownMax && token.startsWith('"') ? `${token.slice(0, shownMax).replace(/\\[^]?[^]{0,4}$/, "")}…"` : token);
+  const text = plain(
+    token.length > 8 * shownMax && token.startsWith('"') ? `${token.slice(0, shownMax).replace(/\\[^]?[^]{0,4}$/, "")}…"` : token,
+  );
   if (type === "TIMESTAMP") {
     const ms = millis(text);
     if (ms !== undefined) return labelIn(calendar, text) ?? `${day(ms)} ${clock(ms)}${finerDigits(text)}`;
@@ -28,7 +30,8 @@ const zoneOf = (column: Column, calendar: Calendar | undefined) => (calendar ? (
 // In characters, by the first rows.
 function widths(columns: Column[], rows: string[], calendars: (Calendar | undefined)[]): number[] {
   const out = columns.map((c, i) => c.name.length + 2 + (c.type === "TIMESTAMP" ? zoneOf(c, calendars[i]).length + 1 : 0));
-  for (const row of rows.slice(0, 200)) cells(row).forEach((v, i) => (out[i] = Math.max(out[i] ?? 4, shown(v, columns[i]?.type ?? "", calendars[i]).length + 1)));
+  for (const row of rows.slice(0, 200))
+    cells(row).forEach((v, i) => (out[i] = Math.max(out[i] ?? 4, shown(v, columns[i]?.type ?? "", calendars[i]).length + 1)));
   return out.map((n) => Math.min(Math.max(n, 6), 48));
 }
 
@@ -73,16 +76,28 @@ export function Grid({ columns, rows }: { columns: Column[]; rows: string[] }) {
   };
   return (
     <>
-      <div class="grid-box scroll-x" ref={box} tabIndex={0} role="region" aria-label="Rows of the result" style={{ height: `${Math.min(rows.length + 1, 17) * rowHeight + 14}px` }} onScroll={() => (top.value = box.current!.scrollTop)}>
+      <div
+        class="grid-box scroll-x"
+        ref={box}
+        tabIndex={0}
+        role="region"
+        aria-label="Rows of the result"
+        style={{ height: `${Math.min(rows.length + 1, 17) * rowHeight + 14}px` }}
+        onScroll={() => (top.value = box.current!.scrollTop)}
+      >
         <table class="grid-table" aria-rowcount={rows.length + 1}>
           <colgroup>
             <col style={{ width: `${String(rows.length).length + 3}ch` }} />
-            {wide.current.all.map((n, i) => <col key={i} style={{ width: `${n + 2}ch` }} />)}
+            {wide.current.all.map((n, i) => (
+              <col key={i} style={{ width: `${n + 2}ch` }} />
+            ))}
             <col />
           </colgroup>
           <thead>
             <tr>
-              <th scope="col"><span class="offscreen">Row</span></th>
+              <th scope="col">
+                <span class="offscreen">Row</span>
+              </th>
               {columns.map((c, i) => (
                 <th key={i} scope="col" class={numeric[i] ? "right" : undefined} title={c.declared ?? (c.type || undefined)}>
                   {c.name} {c.type === "TIMESTAMP" && <small>{zoneOf(c, calendars[i])}</small>}
@@ -92,23 +107,48 @@ export function Grid({ columns, rows }: { columns: Column[]; rows: string[] }) {
             </tr>
           </thead>
           <tbody onKeyDown={keys}>
-            {first > 0 && <tr aria-hidden="true" style={{ height: `${first * rowHeight}px` }}><td colSpan={columns.length + 2} /></tr>}
+            {first > 0 && (
+              <tr aria-hidden="true" style={{ height: `${first * rowHeight}px` }}>
+                <td colSpan={columns.length + 2} />
+              </tr>
+            )}
             {rows.slice(first, last).map((row, i) => {
               const n = first + i;
               return (
                 <tr key={n} aria-rowindex={n + 2} class={n === active.value ? "active" : undefined}>
                   <th scope="row">
-                    <button type="button" data-row={n} tabIndex={n === tabbable ? 0 : -1} aria-label={`Row ${n + 1}, open`} onFocus={() => (active.value = n)} onClick={() => (open.value = n)}>{n + 1}</button>
+                    <button
+                      type="button"
+                      data-row={n}
+                      tabIndex={n === tabbable ? 0 : -1}
+                      aria-label={`Row ${n + 1}, open`}
+                      onFocus={() => (active.value = n)}
+                      onClick={() => (open.value = n)}
+                    >
+                      {n + 1}
+                    </button>
                   </th>
                   {cells(row).map((token, c) => {
                     const text = shown(token, columns[c]?.type ?? "", calendars[c]);
-                    return <td key={c} class={token === "null" ? "null" : isNumber(token) ? "right" : undefined} title={text.length > 24 ? text : undefined}>{token === "null" ? "NULL" : text}</td>;
+                    return (
+                      <td
+                        key={c}
+                        class={token === "null" ? "null" : isNumber(token) ? "right" : undefined}
+                        title={text.length > 24 ? text : undefined}
+                      >
+                        {token === "null" ? "NULL" : text}
+                      </td>
+                    );
                   })}
                   <td />
                 </tr>
               );
             })}
-            {last < rows.length && <tr aria-hidden="true" style={{ height: `${(rows.length - last) * rowHeight}px` }}><td colSpan={columns.length + 2} /></tr>}
+            {last < rows.length && (
+              <tr aria-hidden="true" style={{ height: `${(rows.length - last) * rowHeight}px` }}>
+                <td colSpan={columns.length + 2} />
+              </tr>
+            )}
           </tbody>
         </table>
       </div>
@@ -117,9 +157,13 @@ export function Grid({ columns, rows }: { columns: Column[]; rows: string[] }) {
           <dl class="row-values" tabIndex={0}>
             {cells(rows[open.value]!).map((token, i) => (
               <div key={i}>
-                <dt>{columns[i]?.name} <small class="dim">{(columns[i]?.declared ?? columns[i]?.type)?.toLowerCase()}</small></dt>
+                <dt>
+                  {columns[i]?.name} <small class="dim">{(columns[i]?.declared ?? columns[i]?.type)?.toLowerCase()}</small>
+                </dt>
                 <dd>
-                  <pre class={token === "null" ? "null" : undefined}>{token === "null" ? "NULL" : /^[{[]/.test(token) ? pretty(token) : plain(token)}</pre>
+                  <pre class={token === "null" ? "null" : undefined}>
+                    {token === "null" ? "NULL" : /^[{[]/.test(token) ? pretty(token) : plain(token)}
+                  </pre>
                   {token !== "null" && <Copy text={plain(token)} />}
                 </dd>
               </div>

@@ -10,12 +10,14 @@ export interface Token {
   at: number;
 }
 
-const pattern = /(--[^\n]*|\/\*[^]*?(?:\*\/|$))|('(?:''|[^'])*(?:'|$))|("(?:""|[^"])*(?:"|$))|(\d+(?:\.\d*)?(?:[eE][+-]?\d+)?)|([\p{L}_][\p{L}\p{N}_$]*)|(\s+)|([^])/gu;
+const pattern =
+  /(--[^\n]*|\/\*[^]*?(?:\*\/|$))|('(?:''|[^'])*(?:'|$))|("(?:""|[^"])*(?:"|$))|(\d+(?:\.\d*)?(?:[eE][+-]?\d+)?)|([\p{L}_][\p{L}\p{N}_$]*)|(\s+)|([^])/gu;
 const kinds: Kind[] = ["comment", "string", "name", "number", "word", "space", "other"];
 
 export function tokens(text: string): Token[] {
   const out: Token[] = [];
-  for (const m of text.matchAll(pattern)) out.push({ kind: kinds[m.findIndex((part, i) => i > 0 && part !== undefined) - 1]!, text: m[0], at: m.index });
+  for (const m of text.matchAll(pattern))
+    out.push({ kind: kinds[m.findIndex((part, i) => i > 0 && part !== undefined) - 1]!, text: m[0], at: m.index });
   return out;
 }
 
@@ -67,28 +69,38 @@ const undoNote = "Only the command weir archive undo can bring that back, and it
 // What takes something away for good is asked about first; of a DROP the name is asked for. `stream`: whose events go.
 export function dangerOf(statement: string): { about: string; name?: string; stream?: string } | undefined {
   const found = code(statement);
-  if (isWord(found[0], "ALTER") && isWord(found[1], "MATERIALIZED", "VIEW")) return { about: "It changes a view for everybody. A dropped column loses its values, and REBUILD computes all rows again." };
+  if (isWord(found[0], "ALTER") && isWord(found[1], "MATERIALIZED", "VIEW"))
+    return { about: "It changes a view for everybody. A dropped column loses its values, and REBUILD computes all rows again." };
   if (isWord(found[0], "ALTER")) return { about: "It changes a stream for everybody. A shorter RETAIN or a smaller MAX deletes events." };
   if (isWord(found[0], "UPDATE") && !found.some((t) => isWord(t, "WHERE"))) return { about: "It has no WHERE, so it changes every row." };
   if (isWord(found[0], "DELETE")) return { about: `It deletes events or rows. Put EXPLAIN before it to count first. ${undoNote}` };
-  if (isWord(found[0], "FLUSH")) return { about: "It closes every window of the view that its furthest watermark has passed: what comes later for them is late." };
-  if (isWord(found[0], "CREATE") && isWord(found[1], "OR")) return { about: "It takes the place of what has that name. A view's rows are made anew." };
+  if (isWord(found[0], "FLUSH"))
+    return { about: "It closes every window of the view that its furthest watermark has passed: what comes later for them is late." };
+  if (isWord(found[0], "CREATE") && isWord(found[1], "OR"))
+    return { about: "It takes the place of what has that name. A view's rows are made anew." };
   if (!isWord(found[0], "DROP")) return undefined;
-  const first = found.findIndex((t, i) => i > 0 && (t.kind === "name" || (t.kind === "word" && !isWord(t, "STREAM", "VIEW", "MATERIALIZED", "IF", "EXISTS"))));
+  const first = found.findIndex(
+    (t, i) => i > 0 && (t.kind === "name" || (t.kind === "word" && !isWord(t, "STREAM", "VIEW", "MATERIALIZED", "IF", "EXISTS"))),
+  );
   let name = "";
-  if (first > 0) for (const t of found.slice(first)) {
-    if (isWord(t, "CASCADE")) break;
-    name += t.kind === "name" ? t.text.slice(1, -1).replaceAll('""', '"') : t.text;
-  }
-  const lost = found.some((t) => isWord(t, "CASCADE")) ? "It is deleted with its events, and all that depends on it." : "It is deleted with what it holds.";
+  if (first > 0)
+    for (const t of found.slice(first)) {
+      if (isWord(t, "CASCADE")) break;
+      name += t.kind === "name" ? t.text.slice(1, -1).replaceAll('""', '"') : t.text;
+    }
+  const lost = found.some((t) => isWord(t, "CASCADE"))
+    ? "It is deleted with its events, and all that depends on it."
+    : "It is deleted with what it holds.";
   const about = `${lost} ${isWord(found[1], "STREAM", "TABLE", "MATERIALIZED") ? undoNote : "There is no undo."}`;
   return { about, name, stream: isWord(found[1], "STREAM") ? name : undefined };
 }
 
-const keywords = ("ADD ALL ALTER AND AS ASC BETWEEN BY CANCEL CASCADE CASE CAST CHANGES CHECK COLUMN CREATE CROSS DEAD DEDUP DEFAULT DELAY DELETE DESC DISTINCT DROP EACH ELSE EMIT END " +
+const keywords = (
+  "ADD ALL ALTER AND AS ASC BETWEEN BY CANCEL CASCADE CASE CAST CHANGES CHECK COLUMN CREATE CROSS DEAD DEDUP DEFAULT DELAY DELETE DESC DISTINCT DROP EACH ELSE EMIT END " +
   "ERROR EVENT EXCEPT EXISTS EXPLAIN FINAL FLUSH FROM FUTURE GROUP HAVING IDLE IF IN INNER INTEGER INTERSECT IS JOIN KEY LATENESS LEFT LETTER LIKE LIMIT " +
   "MATERIALIZED MAX NOT NOW NULL OFFSET ON OR ORDER OVER PARTITION PARTITIONS QUERIES QUERY REAL REFRESH REJECT REPLACE RETAIN SELECT SET SHOW STREAM STREAMS TEXT THEN TIME TIMESTAMP " +
-  "BOOLEAN JSON BLOB HOP SESSION TUMBLE UNION USING VALUES VIEW VIEWS WATERMARKS WHEN WHERE WITH WITHIN").split(" ");
+  "BOOLEAN JSON BLOB HOP SESSION TUMBLE UNION USING VALUES VIEW VIEWS WATERMARKS WHEN WHERE WITH WITHIN"
+).split(" ");
 const known = new Set(keywords);
 export const isKeyword = (word: string) => known.has(word.toUpperCase());
 
@@ -114,7 +126,14 @@ export function tablesIn(statement: string, catalog: Catalog): string[] {
   const found = new Set<string>();
   const all = code(statement);
   all.forEach((t, i) => {
-    const text = t.kind === "name" ? t.text.slice(1, -1) : t.kind !== "word" ? "" : isWord(t, "SYS") && all[i + 1]?.text === "." ? `sys.${all[i + 2]?.text ?? ""}` : t.text;
+    const text =
+      t.kind === "name"
+        ? t.text.slice(1, -1)
+        : t.kind !== "word"
+          ? ""
+          : isWord(t, "SYS") && all[i + 1]?.text === "."
+            ? `sys.${all[i + 2]?.text ?? ""}`
+            : t.text;
     const name = lower.get(text.toLowerCase());
     if (name !== undefined && found.size < 8) found.add(name);
   });
@@ -145,7 +164,9 @@ export function complete(text: string, caret: number, catalog: Catalog, asked: b
     if (label.toLowerCase().startsWith(small) && label.toLowerCase() !== small) offers.push({ label, insert, about });
   };
   const previous = here.at(-1);
-  const wantsTable = isWord(previous, "FROM", "JOIN", "FLUSH", "STREAM", "VIEW") || (previous?.text === "(" && isWord(here.at(-2), "TUMBLE", "HOP", "SESSION"));
+  const wantsTable =
+    isWord(previous, "FROM", "JOIN", "FLUSH", "STREAM", "VIEW") ||
+    (previous?.text === "(" && isWord(here.at(-2), "TUMBLE", "HOP", "SESSION"));
   if (wantsTable) {
     for (const t of catalog.tables) offer(t.name, t.about, quoted(t.name));
   } else {

@@ -53,20 +53,32 @@ export function isCountOrSum(sql: string): boolean {
 
 export function outlineOf(sql: string): Outline | undefined {
   const flat = topLevel(sql).replace(/[\s;]+$/, "");
-  const found = /^(\s*select\s+)(?!distinct\b)(.*?\bfrom\s*)(\(_*\)|#+|\b\w+)(?:(\s+where\b\s*)(.*?))?(\s*\b(?:group\s+by|order\s+by|having|limit)\b.*)?$/is.exec(flat);
+  const found =
+    /^(\s*select\s+)(?!distinct\b)(.*?\bfrom\s*)(\(_*\)|#+|\b\w+)(?:(\s+where\b\s*)(.*?))?(\s*\b(?:group\s+by|order\s+by|having|limit)\b.*)?$/is.exec(
+      flat,
+    );
   if (!found || /\b(union|except|intersect|join|window)\b/i.test(flat)) return undefined;
   const [, select = "", list = "", from = "", keyword = "", filter = "", tail] = found;
-  const fromAt = select.length + list.length, whereAt = fromAt + from.length + keyword.length;
+  const fromAt = select.length + list.length,
+    whereAt = fromAt + from.length + keyword.length;
   const items = cut(sql.slice(select.length, select.length + list.search(/from\s*$/i)), /(,)/).map((item) => {
     const [value, name = value] = cut(item, /(\bas\b)/i);
     return { name: unquoted(name!), sql: value! };
   });
   const own = { items, hasTail: tail !== undefined, itemsAt: [select.length] };
   const [source, where] = [sql.slice(fromAt, fromAt + from.length), sql.slice(whereAt, whereAt + filter.length)];
-  if (!source.startsWith("(")) return { ...own, source: unquoted(source), conditions: conjunctsOf(where), where: [whereAt, whereAt + where.length] };
-  const inner = outlineOf(source.slice(1, -1)), shift = (at: number) => at + fromAt + 1;
+  if (!source.startsWith("("))
+    return { ...own, source: unquoted(source), conditions: conjunctsOf(where), where: [whereAt, whereAt + where.length] };
+  const inner = outlineOf(source.slice(1, -1)),
+    shift = (at: number) => at + fromAt + 1;
   if (!inner || inner.hasTail || inner.itemsAt.length > 1 || where) return undefined;
-  return { ...inner, ...own, items: [...items, ...inner.items], itemsAt: [select.length, shift(inner.itemsAt[0]!)], where: [shift(inner.where[0]), shift(inner.where[1])] };
+  return {
+    ...inner,
+    ...own,
+    items: [...items, ...inner.items],
+    itemsAt: [select.length, shift(inner.itemsAt[0]!)],
+    where: [shift(inner.where[0]), shift(inner.where[1])],
+  };
 }
 
 export function withCondition(sql: string, condition: string): string {
@@ -81,7 +93,8 @@ const rangedIn = (condition: string) => /^([^]+?)\s+BETWEEN :from AND :to$/i.exe
 export const rangedTime = ({ conditions }: Outline) => conditions.map(rangedIn).find(Boolean);
 
 // The expression of a result's column, over the source's columns.
-export const expressionOf = ({ items }: Outline, column: string) => items.reduce((sql, item) => (item.name === unquoted(sql) ? item.sql : sql), ident(column));
+export const expressionOf = ({ items }: Outline, column: string) =>
+  items.reduce((sql, item) => (item.name === unquoted(sql) ? item.sql : sql), ident(column));
 
 // The time that a column such as bucket(ts, '1m') rounds.
 export function bucketedTime(outline: Outline, column: string): string | undefined {
@@ -93,15 +106,18 @@ export function bucketedTime(outline: Outline, column: string): string | undefin
 
 // The conditions other than the time range, with the values in place of the variables.
 export function filtersOf({ conditions }: Outline, values: Values): string[] {
-  return conditions.filter((c) => !rangedIn(c)).flatMap((condition) => {
-    const [, name, rest] = /^:(\w+) IS NULL OR ([^]+)$/i.exec(bare(condition)) ?? [];
-    return name && values.get(name) === null ? [] : [withLiterals(rest ?? bare(condition), values)];
-  });
+  return conditions
+    .filter((c) => !rangedIn(c))
+    .flatMap((condition) => {
+      const [, name, rest] = /^:(\w+) IS NULL OR ([^]+)$/i.exec(bare(condition)) ?? [];
+      return name && values.get(name) === null ? [] : [withLiterals(rest ?? bare(condition), values)];
+    });
 }
 
 // A query of one row, as a row for each bucket of the time range.
 export function trendSql(sql: string, bucket: string): string | undefined {
-  const outline = outlineOf(sql), time = outline && rangedTime(outline);
+  const outline = outlineOf(sql),
+    time = outline && rangedTime(outline);
   if (!time || outline.hasTail) return undefined;
   const [outer, inner] = outline.itemsAt;
   const rest = inner ? `${sql.slice(outer, inner)}${time} AS _trend, ${sql.slice(inner)}` : sql.slice(outer);

@@ -22,29 +22,44 @@ const typed = (name: string, value: string) => (name === "from" || name === "to"
 // A list stands for its values in IN (:name), and for their JSON array anywhere else.
 const withValues = (sql: string, values: Values, write: (value: string | null) => string, unknown: (name: string) => string) =>
   replaced(sql, /(\bIN\s*\(\s*:\w+|:\w+)/, (found) => {
-    const [before = "", name = ""] = found.split(":"), value = values.get(name);
+    const [before = "", name = ""] = found.split(":"),
+      value = values.get(name);
     if (value === undefined) return before + unknown(name);
-    return before + (!Array.isArray(value) ? typed(name, write(value)) : before ? value.map(write).join(", ") : write(JSON.stringify(value)));
+    return (
+      before + (!Array.isArray(value) ? typed(name, write(value)) : before ? value.map(write).join(", ") : write(JSON.stringify(value)))
+    );
   });
 
 // The values travel beside the statement, so they never become SQL.
 export function bound(sql: string, values: Values) {
   const params: (string | null)[] = [];
-  const query = withValues(sql, values, (value) => `?${params.push(value)}`, (name) => {
-    throw new Error(`this dashboard has no variable ${name}; add it under Edit, Settings`);
-  });
+  const query = withValues(
+    sql,
+    values,
+    (value) => `?${params.push(value)}`,
+    (name) => {
+      throw new Error(`this dashboard has no variable ${name}; add it under Edit, Settings`);
+    },
+  );
   return { query, params };
 }
 
 // For the SQL screen, which has no parameters.
 export const withLiterals = (sql: string, values: Values) =>
-  withValues(sql, values, (value) => (value === null ? "NULL" : quote(value)), (name) => `:${name}`);
+  withValues(
+    sql,
+    values,
+    (value) => (value === null ? "NULL" : quote(value)),
+    (name) => `:${name}`,
+  );
 
 // The statement with the dashboard's range in place of its own `>= ago('1h')`. One with several different spans compares them, and stays as it is.
 export function followingRange(sql: string): { sql: string; span: string } | undefined {
   const spans = new Set<string>();
   const ranged = replaced(sql, /(?<![<>-])>=?\s*ago\('(\d+[smhdw])'\)(?!\s*[-+*/|])/, (span) => (spans.add(span), "BETWEEN :from AND :to"));
   // The last argument of otel_delta() is the start of the range.
-  const next = /\botel_delta\(/i.test(sql) ? replaced(ranged, /\), ago\('(\d+[smhdw])'\)\)/, (span) => (spans.add(span), "), :from)")) : ranged;
+  const next = /\botel_delta\(/i.test(sql)
+    ? replaced(ranged, /\), ago\('(\d+[smhdw])'\)\)/, (span) => (spans.add(span), "), :from)"))
+    : ranged;
   return spans.size === 1 && replaced(next, /\b(ago|now)\(/, () => "") === next ? { sql: next, span: [...spans][0]! } : undefined;
 }

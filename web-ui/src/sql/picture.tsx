@@ -11,25 +11,50 @@ import { titleOf } from "./shape.ts";
 
 const barsMax = 40;
 
-export function Picture({ columns: given, rows, statement, truncated }: { columns: Column[]; rows: string[]; statement: string; truncated: boolean }) {
+export function Picture({
+  columns: given,
+  rows,
+  statement,
+  truncated,
+}: {
+  columns: Column[];
+  rows: string[];
+  statement: string;
+  truncated: boolean;
+}) {
   const display = displayOf(query.value);
   const { columns, roles, usual, drawn } = useMemo(() => {
     const columns = apart(given);
     const roles = rolesOf(columns, rows, display);
     const without = (key: string) => rolesOf(columns, rows, { ...display, [key]: undefined });
     const usualY = without("y").y;
-    return { columns, roles, usual: { x: without("x").x, y: usualY.length === 1 ? usualY[0]! : -1, by: without("by").split }, drawn: draw(columns, rows, roles, display, barsMax, { sql: statement, truncated }) };
+    return {
+      columns,
+      roles,
+      usual: { x: without("x").x, y: usualY.length === 1 ? usualY[0]! : -1, by: without("by").split },
+      drawn: draw(columns, rows, roles, display, barsMax, { sql: statement, truncated }),
+    };
   }, [given, rows, query.value]);
   const { shape, x, y, split, overTime } = roles;
   const choice = (name: string, key: keyof typeof usual, now: number, options: number[], none?: string) => (
     <label class="row tight">
       <span class="dim">{name}</span>
-      <select value={String(now)} onChange={(e) => {
-        const n = Number(e.currentTarget.value);
-        setQuery({ ...(key === "x" && { y: undefined, by: undefined }), [key]: n === usual[key] ? undefined : columns[n]?.name ?? "-" });
-      }}>
+      <select
+        value={String(now)}
+        onChange={(e) => {
+          const n = Number(e.currentTarget.value);
+          setQuery({
+            ...(key === "x" && { y: undefined, by: undefined }),
+            [key]: n === usual[key] ? undefined : (columns[n]?.name ?? "-"),
+          });
+        }}
+      >
         {none && <option value="-1">{none}</option>}
-        {options.map((i) => <option key={i} value={String(i)}>{columns[i]!.name}</option>)}
+        {options.map((i) => (
+          <option key={i} value={String(i)}>
+            {columns[i]!.name}
+          </option>
+        ))}
       </select>
     </label>
   );
@@ -41,7 +66,11 @@ export function Picture({ columns: given, rows, statement, truncated }: { column
           <span class="dim">Type</span>
           <select value={display.chart ?? ""} onChange={(e) => setQuery({ chart: e.currentTarget.value })}>
             <option value="">Automatic</option>
-            {types.map(([id, label]) => <option key={id} value={id}>{label}</option>)}
+            {types.map(([id, label]) => (
+              <option key={id} value={id}>
+                {label}
+              </option>
+            ))}
           </select>
         </label>
         {choice("Axis", "x", x, [...shape.time, ...shape.label, ...shape.number])}
@@ -49,12 +78,40 @@ export function Picture({ columns: given, rows, statement, truncated }: { column
         {overTime && choice("Split by", "by", split, [...shape.label, ...shape.number], "nothing")}
         <label class="row tight">
           <span class="dim">Unit</span>
-          <input type="text" size={6} maxLength={20} value={display.unit ?? ""} onInput={(e) => setQuery({ unit: e.currentTarget.value })} />
+          <input
+            type="text"
+            size={6}
+            maxLength={20}
+            value={display.unit ?? ""}
+            onInput={(e) => setQuery({ unit: e.currentTarget.value })}
+          />
         </label>
       </div>
-      <Figure drawn={drawn} display={display} title={titleOf(columns, y, [overTime ? split : x].filter((c) => c >= 0 && !y.includes(c)), overTime)} height={300} />
-      {drawn.kind === "bars" && drawn.left > 0 && <p class="dim pad">The first {drawn.bars.length} rows; {full(drawn.left)} more are in the table.</p>}
-      {drawn.kind === "series" && drawn.left > 0 && <p class="dim pad">The 8 largest series{display.chart === "columns" ? `. "others" is the sum of the other ${full(drawn.left)}` : `; ${full(drawn.left)} more are in the table`}.</p>}
+      <Figure
+        drawn={drawn}
+        display={display}
+        title={titleOf(
+          columns,
+          y,
+          [overTime ? split : x].filter((c) => c >= 0 && !y.includes(c)),
+          overTime,
+        )}
+        height={300}
+      />
+      {drawn.kind === "bars" && drawn.left > 0 && (
+        <p class="dim pad">
+          The first {drawn.bars.length} rows; {full(drawn.left)} more are in the table.
+        </p>
+      )}
+      {drawn.kind === "series" && drawn.left > 0 && (
+        <p class="dim pad">
+          The 8 largest series
+          {display.chart === "columns"
+            ? `. "others" is the sum of the other ${full(drawn.left)}`
+            : `; ${full(drawn.left)} more are in the table`}
+          .
+        </p>
+      )}
     </div>
   );
 }

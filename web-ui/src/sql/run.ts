@@ -39,7 +39,18 @@ export async function run(statement: string, source: string, offset: number, lim
   const mine = new AbortController();
   abort = mine;
   const started = performance.now();
-  let now: Result = { statement, source, offset, state: "running", columns: [], rows: [], truncated: false, appliedIndex: "", serverMs: undefined, tookMs: 0 };
+  let now: Result = {
+    statement,
+    source,
+    offset,
+    state: "running",
+    columns: [],
+    rows: [],
+    truncated: false,
+    appliedIndex: "",
+    serverMs: undefined,
+    tookMs: 0,
+  };
   const rows: string[] = [];
   const show = (change: Partial<Result> = {}) => {
     // Another array where rows have come: what draws them looks at nothing else.
@@ -60,10 +71,24 @@ export async function run(statement: string, source: string, offset: number, lim
       if (done) break;
     }
     if (!answer.end) throw new Problem(-1, "cut_off", `the answer ended after ${withUnit(rows.length, "rows")}, before its end`);
-    show({ state: "done", truncated: answer.end.truncated, warnings: answer.end.warnings, notice: answer.end.notice, appliedIndex: answer.end.applied_index, serverMs: answer.end.elapsed_ms });
+    show({
+      state: "done",
+      truncated: answer.end.truncated,
+      warnings: answer.end.warnings,
+      notice: answer.end.notice,
+      appliedIndex: answer.end.applied_index,
+      serverMs: answer.end.elapsed_ms,
+    });
   } catch (e) {
     if (mine.signal.aborted) show({ state: "cancelled" });
-    else show({ state: "failed", problem: e instanceof Problem ? e : new Problem(-1, "cut_off", `the answer was cut off after ${withUnit(rows.length, "rows")}: ${String((e as Error).message)}`) });
+    else
+      show({
+        state: "failed",
+        problem:
+          e instanceof Problem
+            ? e
+            : new Problem(-1, "cut_off", `the answer was cut off after ${withUnit(rows.length, "rows")}: ${String((e as Error).message)}`),
+      });
   } finally {
     clearInterval(ticker);
     if (abort === mine) abort = undefined;

@@ -23,11 +23,19 @@ export interface SavedQuery {
 export function savedPath({ sql, display, parameters = [] }: Pick<SavedQuery, "sql" | "display" | "parameters">) {
   if (display?.stream) return `${streamPath(display.stream)}?${new URLSearchParams(display.search)}`;
   const literalOf = (value: unknown) => (typeof value === "string" ? quote(value) : ` ${String(value).toUpperCase()}`);
-  return displayPath(eachName(sql, (name) => {
-    const { type = "", default: value } = parameters.find((one) => one.name === name) ?? {};
-    const cast = /^(DATE|DECIMAL)/i.exec(type)?.[0];
-    return value === undefined ? `:${name}` : [value].flat().map((one) => literalOf(one) + (cast ? `::${cast}` : "")).join(", ");
-  }), display);
+  return displayPath(
+    eachName(sql, (name) => {
+      const { type = "", default: value } = parameters.find((one) => one.name === name) ?? {};
+      const cast = /^(DATE|DECIMAL)/i.exec(type)?.[0];
+      return value === undefined
+        ? `:${name}`
+        : [value]
+            .flat()
+            .map((one) => literalOf(one) + (cast ? `::${cast}` : ""))
+            .join(", ");
+    }),
+    display,
+  );
 }
 
 // Of `from` what is known: the SQL of a new one, all of one that is there.
@@ -43,11 +51,28 @@ export function SaveDialog({ from, close, saved }: { from: Partial<SavedQuery> &
     const path = `/v1/queries/${encodeURIComponent(name.value)}`;
     try {
       if (name.value !== from.name && taken.value !== name.value) {
-        const there = await get(path).then(() => true, (e: unknown) => { if (e instanceof Problem && e.status === 404) return false; throw e; });
+        const there = await get(path).then(
+          () => true,
+          (e: unknown) => {
+            if (e instanceof Problem && e.status === 404) return false;
+            throw e;
+          },
+        );
         if (there) return void (taken.value = name.value);
       }
       const parameters = from.parameters?.filter((one) => namesIn(sql.value).includes(one.name));
-      await text(path, { method: "PUT", type: "application/json", body: JSON.stringify({ sql: sql.value, description: about.value, display, parameters: parameters?.length ? parameters : undefined, max_age: from.max_age || undefined, timeout: from.timeout }) });
+      await text(path, {
+        method: "PUT",
+        type: "application/json",
+        body: JSON.stringify({
+          sql: sql.value,
+          description: about.value,
+          display,
+          parameters: parameters?.length ? parameters : undefined,
+          max_age: from.max_age || undefined,
+          timeout: from.timeout,
+        }),
+      });
       close();
       say(`Saved as ${name.value}`);
       saved?.();
@@ -58,18 +83,60 @@ export function SaveDialog({ from, close, saved }: { from: Partial<SavedQuery> &
   const replaces = taken.value !== "" && taken.value === name.value;
   return (
     <Dialog title={from.name ? `Edit ${from.name}` : "Save the query"} onClose={close} class="row-dialog">
-      <form class="form" onInput={() => (failed.value = "")} onSubmit={(e) => { e.preventDefault(); failed.value = ""; void save(); }}>
+      <form
+        class="form"
+        onInput={() => (failed.value = "")}
+        onSubmit={(e) => {
+          e.preventDefault();
+          failed.value = "";
+          void save();
+        }}
+      >
         {from.name === undefined && (
-          <label>Name<input type="text" autofocus autocomplete="off" spellcheck={false} maxLength={249} value={name.value} onInput={(e) => (name.value = e.currentTarget.value.trim())} /></label>
+          <label>
+            Name
+            <input
+              type="text"
+              autofocus
+              autocomplete="off"
+              spellcheck={false}
+              maxLength={249}
+              value={name.value}
+              onInput={(e) => (name.value = e.currentTarget.value.trim())}
+            />
+          </label>
         )}
-        <label>Description<input type="text" autocomplete="off" value={about.value} onInput={(e) => (about.value = e.currentTarget.value)} /></label>
-        <label>SQL<textarea rows={6} spellcheck={false} value={sql.value} onInput={(e) => (sql.value = e.currentTarget.value)} /></label>
-        {query.value.get("zone") && <p class="status warn">A saved query runs in UTC. To keep the days of {query.value.get("zone")}, name that zone in the SQL, as the last argument of date_trunc() or with AT TIME ZONE.</p>}
-        {replaces && <p class="status warn" role="alert">A query with this name exists. Saving replaces it.</p>}
-        {failed.value && <p class="status err" role="alert">{failed.value}</p>}
+        <label>
+          Description
+          <input type="text" autocomplete="off" value={about.value} onInput={(e) => (about.value = e.currentTarget.value)} />
+        </label>
+        <label>
+          SQL
+          <textarea rows={6} spellcheck={false} value={sql.value} onInput={(e) => (sql.value = e.currentTarget.value)} />
+        </label>
+        {query.value.get("zone") && (
+          <p class="status warn">
+            A saved query runs in UTC. To keep the days of {query.value.get("zone")}, name that zone in the SQL, as the last argument of
+            date_trunc() or with AT TIME ZONE.
+          </p>
+        )}
+        {replaces && (
+          <p class="status warn" role="alert">
+            A query with this name exists. Saving replaces it.
+          </p>
+        )}
+        {failed.value && (
+          <p class="status err" role="alert">
+            {failed.value}
+          </p>
+        )}
         <div class="row">
-          <button type="submit" class="button primary" disabled={name.value === "" || sql.value.trim() === ""}>{replaces ? "Replace it" : "Save"}</button>
-          <button type="button" class="button" onClick={close}>Cancel</button>
+          <button type="submit" class="button primary" disabled={name.value === "" || sql.value.trim() === ""}>
+            {replaces ? "Replace it" : "Save"}
+          </button>
+          <button type="button" class="button" onClick={close}>
+            Cancel
+          </button>
         </div>
       </form>
     </Dialog>

@@ -35,24 +35,63 @@ export function Schema({ info, declare, reload }: { info: StreamInfo; declare: C
       <section class="panel">
         <div class="panel-head">
           <h2>Columns</h2>
-          <span class="dim">version {info.version}{info.settings.undeclared ? ", created by the first event: no column rejects events" : ""}</span>
+          <span class="dim">
+            version {info.version}
+            {info.settings.undeclared ? ", created by the first event: no column rejects events" : ""}
+          </span>
           <span class="spring" />
           {declare}
-          {may("operate") && info.settings.table && !info.settings.derived && <Opener label="Edit columns">{(close) => <TableEditor info={info} done={reload} close={close} />}</Opener>}
+          {may("operate") && info.settings.table && !info.settings.derived && (
+            <Opener label="Edit columns">{(close) => <TableEditor info={info} done={reload} close={close} />}</Opener>
+          )}
           {mayAlter(info) && <Opener label="Add column">{(close) => <ColumnDialog info={info} done={reload} close={close} />}</Opener>}
         </div>
         <Wide name="Columns">
           <table class="table cards">
-            <thead><tr><th>Column</th><th>Type</th><th>Read from</th><th>Rule</th><th>Dead letters</th>{mayAlter(info) && <th><span class="offscreen">Actions</span></th>}</tr></thead>
+            <thead>
+              <tr>
+                <th>Column</th>
+                <th>Type</th>
+                <th>Read from</th>
+                <th>Rule</th>
+                <th>Dead letters</th>
+                {mayAlter(info) && (
+                  <th>
+                    <span class="offscreen">Actions</span>
+                  </th>
+                )}
+              </tr>
+            </thead>
             <tbody>
               {info.columns.map((c) => (
                 <tr key={c.name}>
                   <td class="mono">{c.name}</td>
-                  <td>{c.declared ?? c.type}{c.format && <span class="dim mono"> {c.format}</span>}</td>
-                  <td class="mono whole" data-name="from">{[c.path, ...(c.further_paths ?? [])].join(" or ")}</td>
-                  <td class="mono whole" data-name="rule">{[c.not_null && "NOT NULL", c.check && `CHECK (${c.check})`, c.default !== undefined && `DEFAULT ${c.default}`].filter(Boolean).join(" ") || <span class="dim nothing">–</span>}</td>
-                  <td class="whole" data-name="dead letters">{of(c.name).length === 0 ? <span class="dim nothing">none</span> : of(c.name).map((x) => <FaultLine key={x.reason} fault={x} info={info} />)}</td>
-                  {mayAlter(info) && <td class="right"><Opener label="Edit" name={`Edit ${c.name}`}>{(close) => <ColumnDialog info={info} column={c} done={reload} close={close} />}</Opener></td>}
+                  <td>
+                    {c.declared ?? c.type}
+                    {c.format && <span class="dim mono"> {c.format}</span>}
+                  </td>
+                  <td class="mono whole" data-name="from">
+                    {[c.path, ...(c.further_paths ?? [])].join(" or ")}
+                  </td>
+                  <td class="mono whole" data-name="rule">
+                    {[c.not_null && "NOT NULL", c.check && `CHECK (${c.check})`, c.default !== undefined && `DEFAULT ${c.default}`]
+                      .filter(Boolean)
+                      .join(" ") || <span class="dim nothing">–</span>}
+                  </td>
+                  <td class="whole" data-name="dead letters">
+                    {of(c.name).length === 0 ? (
+                      <span class="dim nothing">none</span>
+                    ) : (
+                      of(c.name).map((x) => <FaultLine key={x.reason} fault={x} info={info} />)
+                    )}
+                  </td>
+                  {mayAlter(info) && (
+                    <td class="right">
+                      <Opener label="Edit" name={`Edit ${c.name}`}>
+                        {(close) => <ColumnDialog info={info} column={c} done={reload} close={close} />}
+                      </Opener>
+                    </td>
+                  )}
                 </tr>
               ))}
             </tbody>
@@ -65,13 +104,25 @@ export function Schema({ info, declare, reload }: { info: StreamInfo; declare: C
       <section class="panel">
         <div class="panel-head">
           <h2>Validation</h2>
-          <span class="dim">{f.full(info.counters.received, "events")} received, {f.full(info.counters.dead_lettered + info.counters.refused)} invalid</span>
+          <span class="dim">
+            {f.full(info.counters.received, "events")} received, {f.full(info.counters.dead_lettered + info.counters.refused)} invalid
+          </span>
         </div>
         <div class="pad">
           {faults.data.value?.length === 0 && <p class="dim">Every event was valid.</p>}
-          {other.length > 0 && <p>Dead letters not caused by a single column: {other.map((x) => <FaultLine key={x.reason} fault={x} info={info} />)}</p>}
+          {other.length > 0 && (
+            <p>
+              Dead letters not caused by a single column:{" "}
+              {other.map((x) => (
+                <FaultLine key={x.reason} fault={x} info={info} />
+              ))}
+            </p>
+          )}
           {faults.data.value !== undefined && faults.data.value.length > 0 && (
-            <p>{f.percent(info.counters.dead_lettered, info.counters.received)} of received events became dead letters: <Link to={`/dead-letters?stream=${encodeURIComponent(info.name)}`}>show them</Link>.</p>
+            <p>
+              {f.percent(info.counters.dead_lettered, info.counters.received)} of received events became dead letters:{" "}
+              <Link to={`/dead-letters?stream=${encodeURIComponent(info.name)}`}>show them</Link>.
+            </p>
           )}
         </div>
       </section>
@@ -81,7 +132,10 @@ export function Schema({ info, declare, reload }: { info: StreamInfo; declare: C
 
 const FaultLine = ({ fault, info }: { fault: Fault; info: StreamInfo }) => (
   <span class="misfit">
-    <code>{fault.reason}</code> <Count of={fault.events} unit="events" /> <span class="dim num">{f.percent(Number(fault.events), info.counters.received)}, last {f.ago(f.millis(fault.last) ?? 0)}</span>
+    <code>{fault.reason}</code> <Count of={fault.events} unit="events" />{" "}
+    <span class="dim num">
+      {f.percent(Number(fault.events), info.counters.received)}, last {f.ago(f.millis(fault.last) ?? 0)}
+    </span>
   </span>
 );
 
@@ -113,12 +167,32 @@ const masksOf = ({ settings }: StreamInfo) => /\sMASK \(((?:'[^']*'|[^')])+)\)/.
 
 const Changes = ({ of }: { of: StreamInfo["changes"] }) => (
   <section class="panel">
-    <div class="panel-head"><h2>Changes</h2></div>
+    <div class="panel-head">
+      <h2>Changes</h2>
+    </div>
     <Wide name="Changes">
       <table class="table cards">
-        <thead><tr><th>Time</th><th>Key</th><th>Statement</th></tr></thead>
+        <thead>
+          <tr>
+            <th>Time</th>
+            <th>Key</th>
+            <th>Statement</th>
+          </tr>
+        </thead>
         <tbody>
-          {of.map((c, i) => <tr key={i}><td><Time at={c.time} /></td><td data-name="key">{c.key ?? "–"}</td><td class="whole"><pre class="wrap-text">{shownStatement(c.statement)}</pre></td></tr>).reverse()}
+          {of
+            .map((c, i) => (
+              <tr key={i}>
+                <td>
+                  <Time at={c.time} />
+                </td>
+                <td data-name="key">{c.key ?? "–"}</td>
+                <td class="whole">
+                  <pre class="wrap-text">{shownStatement(c.statement)}</pre>
+                </td>
+              </tr>
+            ))
+            .reverse()}
         </tbody>
       </table>
     </Wide>
@@ -132,20 +206,45 @@ export function Settings({ of }: { of: Resource<StreamInfo> }) {
         <>
           <section class="panel">
             <div class="panel-head">
-              <h2>Settings</h2><span class="dim">created <Time at={info.created_at} /></span><span class="spring" />
-              {may("admin") && !info.settings.table && <Opener label="Change retention">{(close) => <RetentionDialog info={info} done={of.reload} close={close} />}</Opener>}
+              <h2>Settings</h2>
+              <span class="dim">
+                created <Time at={info.created_at} />
+              </span>
+              <span class="spring" />
+              {may("admin") && !info.settings.table && (
+                <Opener label="Change retention">{(close) => <RetentionDialog info={info} done={of.reload} close={close} />}</Opener>
+              )}
             </div>
             <dl class="facts">
-              {Object.entries({ ...info.settings, masks: masksOf(info) } as StreamInfo["settings"]).filter(([k, v]) => k !== "statement" && v !== "").map(([k, v]) => (
-                <div key={k}>
-                  <dt>{words[k]?.[0] ?? k.replaceAll("_", " ")}<small class="dim">{words[k]?.[1]}</small></dt>
-                  <dd class="num">{k.endsWith("_bytes") ? f.bytes(v as number) : Array.isArray(v) ? v.join(", ") : typeof v === "boolean" ? (v ? "yes" : "no") : String(v)}</dd>
-                </div>
-              ))}
+              {Object.entries({ ...info.settings, masks: masksOf(info) } as StreamInfo["settings"])
+                .filter(([k, v]) => k !== "statement" && v !== "")
+                .map(([k, v]) => (
+                  <div key={k}>
+                    <dt>
+                      {words[k]?.[0] ?? k.replaceAll("_", " ")}
+                      <small class="dim">{words[k]?.[1]}</small>
+                    </dt>
+                    <dd class="num">
+                      {k.endsWith("_bytes")
+                        ? f.bytes(v as number)
+                        : Array.isArray(v)
+                          ? v.join(", ")
+                          : typeof v === "boolean"
+                            ? v
+                              ? "yes"
+                              : "no"
+                            : String(v)}
+                    </dd>
+                  </div>
+                ))}
             </dl>
           </section>
           <section class="panel">
-            <div class="panel-head"><h2>Definition</h2><span class="spring" /><Copy text={shownStatement(info.settings.statement)} /></div>
+            <div class="panel-head">
+              <h2>Definition</h2>
+              <span class="spring" />
+              <Copy text={shownStatement(info.settings.statement)} />
+            </div>
             <pre class="pad wrap-text">{shownStatement(info.settings.statement)}</pre>
           </section>
           {info.changes.length > 0 && <Changes of={info.changes} />}
@@ -159,20 +258,45 @@ export function Settings({ of }: { of: Resource<StreamInfo> }) {
 function Partitions({ info }: { info: StreamInfo }) {
   const isCompacted = "cleanup_policy" in info.settings;
   const statement = `SELECT partition, compacted_below FROM sys.compactions WHERE stream = ${quote(info.name)}`;
-  const compactions = useResource((signal) => (isCompacted ? rows<{ partition: number; compacted_below: f.Num }>(statement, { signal }) : undefined), 10_000).data.value;
+  const compactions = useResource(
+    (signal) => (isCompacted ? rows<{ partition: number; compacted_below: f.Num }>(statement, { signal }) : undefined),
+    10_000,
+  ).data.value;
   const compactedBelow = (partition: number) => compactions?.find((c) => c.partition === partition)?.compacted_below;
   return (
     <section class="panel">
-      <div class="panel-head"><h2>Partitions</h2></div>
+      <div class="panel-head">
+        <h2>Partitions</h2>
+      </div>
       <Wide name="Partitions">
         <table class="table cards">
-          <thead><tr><th>Partition</th><th>Leader</th><th class="right">First offset</th><th class="right">Next offset</th>{isCompacted && <th class="right">Compacted below</th>}</tr></thead>
+          <thead>
+            <tr>
+              <th>Partition</th>
+              <th>Leader</th>
+              <th class="right">First offset</th>
+              <th class="right">Next offset</th>
+              {isCompacted && <th class="right">Compacted below</th>}
+            </tr>
+          </thead>
           <tbody>
             {info.partitions.map((p) => (
               <tr key={p.partition}>
-                <td class="num" data-name="partition">{p.partition}</td><td data-name="leader">{p.leader}</td>
-                <td class="right num" data-name="first offset">{f.full(p.start_offset)}</td><td class="right num" data-name="next offset">{f.full(p.end_offset)}</td>
-                {isCompacted && <td class="right num" data-name="compacted below">{f.full(compactedBelow(p.partition) ?? 0)}</td>}
+                <td class="num" data-name="partition">
+                  {p.partition}
+                </td>
+                <td data-name="leader">{p.leader}</td>
+                <td class="right num" data-name="first offset">
+                  {f.full(p.start_offset)}
+                </td>
+                <td class="right num" data-name="next offset">
+                  {f.full(p.end_offset)}
+                </td>
+                {isCompacted && (
+                  <td class="right num" data-name="compacted below">
+                    {f.full(compactedBelow(p.partition) ?? 0)}
+                  </td>
+                )}
               </tr>
             ))}
           </tbody>

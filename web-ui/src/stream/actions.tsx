@@ -6,7 +6,20 @@ import { go, query, sqlPath } from "../base/router.tsx";
 import { ranges } from "../dashboard/model.ts";
 import { filterText, formOfAddress } from "../dashboard/origin.ts";
 import type { Field } from "../events/fields.ts";
-import { ageNow, allOf, chips, eventsName, eventTimeSql, filterOf, isNarrowed, rangeSql, shownOf, sortOf, whereOf, words } from "../events/scope.ts";
+import {
+  ageNow,
+  allOf,
+  chips,
+  eventsName,
+  eventTimeSql,
+  filterOf,
+  isNarrowed,
+  rangeSql,
+  shownOf,
+  sortOf,
+  whereOf,
+  words,
+} from "../events/scope.ts";
 import { chartSql, events, fieldItem } from "../events/statements.ts";
 import { pageEvents } from "../events/stored.ts";
 import { ident } from "../server/api.ts";
@@ -23,20 +36,32 @@ export function listSql(info: StreamInfo, fields: Field[]): string {
   const time = eventTimeSql(info);
   const sort = sortOf(fields);
   const order = !sort ? `${time} DESC` : sort.sql ? `${sort.sql}${sort.isDescending ? " DESC" : ""} NULLS LAST` : time;
-  const items = query.value.has("column") || fields.some((f) => f.isMessage && !f.isDeclared) ? [`${time} AS _time`, ...shownOf(fields).map(fieldItem), "_value"].join(", ") : "*";
+  const items =
+    query.value.has("column") || fields.some((f) => f.isMessage && !f.isDeclared)
+      ? [`${time} AS _time`, ...shownOf(fields).map(fieldItem), "_value"].join(", ")
+      : "*";
   return `SELECT ${items} FROM ${ident(eventsName(info))}${whereOf([...rangeSql(info), ...filterOf(fields)])} ORDER BY ${order} LIMIT ${pageEvents}`;
 }
 
 // The histogram as a tile. A dashboard's range ends now, so the tile gets the shortest one that has these events.
 function tileOf(info: StreamInfo, fields: Field[], counts: Counts | undefined) {
   const [time, level] = [eventTimeSql(info), fields.find((f) => f.isLevel)];
-  const age = isNarrowed() || ageNow(info) === "all" ? ranges.find((range) => serverNow() - (counts?.from ?? 0) <= durationMs(range)!) : ageNow(info).replace("24h", "1d");
+  const age =
+    isNarrowed() || ageNow(info) === "all"
+      ? ranges.find((range) => serverNow() - (counts?.from ?? 0) <= durationMs(range)!)
+      : ageNow(info).replace("24h", "1d");
   const where = whereOf([...(age ? [`${time} >= ago('${age}')`] : rangeSql(info)), ...filterOf(fields)]);
   const spanMs = age ? durationMs(age)! : counts ? counts.to - counts.from : Infinity;
   const by = level && { ...level, name: "level" };
   const sql = chartSql(eventsName(info), where, time, Math.max(spanMs, 10_000), by, events, counts?.hasDays ? undefined : shownZone());
   const title = `${info.name}${filterText(fields) && `: ${filterText(fields)}`}`.slice(0, 200);
-  return { title, sql, form: formFor(sql, { ...formOfAddress(info.name, { measure: ["events"], by: by ? [by.name] : [] }), title }), width: 2, display: { chart: "columns" as const } };
+  return {
+    title,
+    sql,
+    form: formFor(sql, { ...formOfAddress(info.name, { measure: ["events"], by: by ? [by.name] : [] }), title }),
+    width: 2,
+    display: { chart: "columns" as const },
+  };
 }
 
 export function Actions({ info, fields, counts }: { info: StreamInfo; fields: Field[]; counts: Counts | undefined }) {
@@ -44,16 +69,26 @@ export function Actions({ info, fields, counts }: { info: StreamInfo; fields: Fi
   const close = () => (open.value = "");
   const filter = filterOf(fields);
   const mayChange = may("admin") && !info.settings.table;
-  const [main, ...others] = ([
-    ["Alert on this", "bell", may("admin")],
-    ["Add to dashboard", "dashboard", may("save")],
-    ["Derive a stream", "streams", mayChange],
-    ["Download", "save", true],
-    ["Open in SQL", "sql", true],
-    ["Delete these events", "cross", mayChange],
-  ] satisfies [string, IconName, boolean][]).filter(([, , isAllowed]) => isAllowed);
+  const [main, ...others] = (
+    [
+      ["Alert on this", "bell", may("admin")],
+      ["Add to dashboard", "dashboard", may("save")],
+      ["Derive a stream", "streams", mayChange],
+      ["Download", "save", true],
+      ["Open in SQL", "sql", true],
+      ["Delete these events", "cross", mayChange],
+    ] satisfies [string, IconName, boolean][]
+  ).filter(([, , isAllowed]) => isAllowed);
   const button = (label: string, icon: IconName, kind: string) => (
-    <button type="button" key={label} class={kind} disabled={icon === "cross" && filter.length === 0} onClick={() => (icon === "sql" ? go(sqlPath(listSql(info, fields))) : (open.value = icon))}><Icon name={icon} /> {label}</button>
+    <button
+      type="button"
+      key={label}
+      class={kind}
+      disabled={icon === "cross" && filter.length === 0}
+      onClick={() => (icon === "sql" ? go(sqlPath(listSql(info, fields))) : (open.value = icon))}
+    >
+      <Icon name={icon} /> {label}
+    </button>
   );
   return (
     <>
@@ -64,11 +99,22 @@ export function Actions({ info, fields, counts }: { info: StreamInfo; fields: Fi
       {open.value && (
         <Later>
           {({ AddDialog, AlertDialog, Derive, Download, Erase }) =>
-            open.value === "save" ? <Download info={info} fields={fields} matching={counts?.events} close={close} />
-            : open.value === "dashboard" ? <AddDialog tile={tileOf(info, fields, counts)} zone={undefined} close={close} />
-            : open.value === "bell" ? <AlertDialog from={{ stream: info.name, words: chips().length === 0 ? words() : "", filter: allOf(filter) }} done={() => go("/alerts")} close={close} />
-            : open.value === "streams" ? <Derive info={info} fields={fields} close={close} />
-            : <Erase info={info} fields={fields} close={close} />}
+            open.value === "save" ? (
+              <Download info={info} fields={fields} matching={counts?.events} close={close} />
+            ) : open.value === "dashboard" ? (
+              <AddDialog tile={tileOf(info, fields, counts)} zone={undefined} close={close} />
+            ) : open.value === "bell" ? (
+              <AlertDialog
+                from={{ stream: info.name, words: chips().length === 0 ? words() : "", filter: allOf(filter) }}
+                done={() => go("/alerts")}
+                close={close}
+              />
+            ) : open.value === "streams" ? (
+              <Derive info={info} fields={fields} close={close} />
+            ) : (
+              <Erase info={info} fields={fields} close={close} />
+            )
+          }
         </Later>
       )}
     </>

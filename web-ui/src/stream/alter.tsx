@@ -14,7 +14,10 @@ interface Props {
   close: () => void;
 }
 
-export const retentions = [...["1d", "7d", "30d", "90d", "365d"].map((span) => [span, `for ${f.period(f.durationMs(span)!)}`] as const), ["FOREVER", "forever"] as const];
+export const retentions = [
+  ...["1d", "7d", "30d", "90d", "365d"].map((span) => [span, `for ${f.period(f.durationMs(span)!)}`] as const),
+  ["FOREVER", "forever"] as const,
+];
 
 export function RetentionDialog({ info, ...rest }: Props) {
   const field = useFields();
@@ -22,7 +25,9 @@ export function RetentionDialog({ info, ...rest }: Props) {
   const span = () => (field("retain") === "other" ? field("span") : field("retain"));
   const lost = useResource(async (signal) => {
     const isShorter = (f.durationMs(span()) ?? Infinity) < (f.durationMs(String(retain)) ?? Infinity);
-    return isShorter ? Number((await sql(`SELECT count(*) FROM ${ident(info.name)} WHERE _append_time < ago(${quote(span())})`, { signal })).rows[0]![0]) : 0;
+    return isShorter
+      ? Number((await sql(`SELECT count(*) FROM ${ident(info.name)} WHERE _append_time < ago(${quote(span())})`, { signal })).rows[0]![0])
+      : 0;
   }).data.value;
   const write = () => {
     need(/^(\d+(ms|[smhdw])|FOREVER)$/.test(span()), "Enter a duration such as 36h or 14d.");
@@ -34,21 +39,35 @@ export function RetentionDialog({ info, ...rest }: Props) {
       <div class="fields">
         <Select label="Keep events" name="retain" value={String(retain)} of={[...retentions, ["other", "for another time"]]} />
         {field("retain") === "other" && <Field label="Duration" name="span" placeholder="36h, 14d" />}
-        <Field label="Maximum size" name="max" placeholder={bytes === undefined ? "none; for example 50GB" : `stays ${f.bytes(bytes as number)}`} />
+        <Field
+          label="Maximum size"
+          name="max"
+          placeholder={bytes === undefined ? "none; for example 50GB" : `stays ${f.bytes(bytes as number)}`}
+        />
       </div>
       <p class="dim">The time counts from the arrival of an event. Beyond the maximum size, the oldest events are deleted.</p>
-      {lost ? <p role="status"><Status tone="warn">This deletes {f.full(lost, "events")} for good.</Status></p> : null}
+      {lost ? (
+        <p role="status">
+          <Status tone="warn">This deletes {f.full(lost, "events")} for good.</Status>
+        </p>
+      ) : null}
     </SqlDialog>
   );
 }
 
-const typeOf = (c: Column) => (c.format && /^(money|percent|excel)$/.test(c.format) ? `${c.declared ?? c.type} FORMAT '${c.format}'` : (c.declared ?? c.type));
+const typeOf = (c: Column) =>
+  c.format && /^(money|percent|excel)$/.test(c.format) ? `${c.declared ?? c.type} FORMAT '${c.format}'` : (c.declared ?? c.type);
 const takesFormat = (type: string) => /^(TIMESTAMP(\(6\))?|DATE|TIME)$/.test(type);
 const formatOf = (c: Column) => (takesFormat(typeOf(c)) ? (c.format ?? "") : "");
-const typeSql = (type: string, format: string, zone: string) => `${type}${format && ` FORMAT ${quote(format)}`}${zone && ` ZONE ${quote(zone)}`}`;
+const typeSql = (type: string, format: string, zone: string) =>
+  `${type}${format && ` FORMAT ${quote(format)}`}${zone && ` ZONE ${quote(zone)}`}`;
 const pathOf = (member: string) => (member.startsWith("$") ? member : `$${member.split(".").map(step).join("")}`);
 // Commas separate them, except within a quoted name.
-const furtherPaths = (field: Fields) => (field("further").match(/(?:"[^"]*"|[^,])+/g) ?? []).map((path) => path.trim()).filter(Boolean).map(pathOf);
+const furtherPaths = (field: Fields) =>
+  (field("further").match(/(?:"[^"]*"|[^,])+/g) ?? [])
+    .map((path) => path.trim())
+    .filter(Boolean)
+    .map(pathOf);
 const fromSql = (paths: string[]) => `FROM ${paths.map((path) => quote(path)).join(" OR ")}`;
 
 // A path after those that the column has can be added while flows read the column.
@@ -62,10 +81,17 @@ function pathChange(c: Column, field: Fields): string {
 
 // The server has a DEFAULT as SQL. The field has it as people write it.
 const plainDefault = (c: Column) => (c.default ?? "").replace(/^'(.*)'$/s, (_, text: string) => text.replaceAll("''", "'"));
-const defaultSql = (field: Fields) => (/^(INTEGER|REAL|DECIMAL|BOOLEAN)/.test(field("type")) && /^(-?\d+(\.\d+)?|true|false)$/i.test(field("default")) ? field("default") : quote(field("default")));
+const defaultSql = (field: Fields) =>
+  /^(INTEGER|REAL|DECIMAL|BOOLEAN)/.test(field("type")) && /^(-?\d+(\.\d+)?|true|false)$/i.test(field("default"))
+    ? field("default")
+    : quote(field("default"));
 
 function addition(field: Fields): string {
-  const clauses = [field("default") && `DEFAULT ${defaultSql(field)}`, field("check") && `CHECK (${field("check")})`, field("path") && fromSql([pathOf(field("path"))])];
+  const clauses = [
+    field("default") && `DEFAULT ${defaultSql(field)}`,
+    field("check") && `CHECK (${field("check")})`,
+    field("path") && fromSql([pathOf(field("path"))]),
+  ];
   return ["ADD COLUMN", ident(field("name")), typeSql(field("type"), field("format"), field("zone")), ...clauses.filter(Boolean)].join(" ");
 }
 
@@ -77,7 +103,9 @@ function changes(c: Column, field: Fields): string[] {
     field("default") !== plainDefault(c).trim() && (field("default") ? `SET DEFAULT ${defaultSql(field)}` : "DROP DEFAULT"),
     field("check") !== (c.check ?? "").replace(/[\r\n]/g, "").trim() && (field("check") ? `SET CHECK (${field("check")})` : "DROP CHECK"),
     c.not_null && !field("required") && "DROP NOT NULL",
-  ].filter(Boolean).map((change) => `ALTER COLUMN ${ident(c.name)} ${change}`);
+  ]
+    .filter(Boolean)
+    .map((change) => `ALTER COLUMN ${ident(c.name)} ${change}`);
   return field("name") === c.name ? altered : [...altered, `RENAME COLUMN ${ident(c.name)} TO ${ident(field("name"))}`];
 }
 
@@ -92,7 +120,13 @@ export function ColumnDialog({ info, column, ...rest }: Props & { column?: Colum
     return all.map((change) => `ALTER STREAM ${ident(info.name)} ${change}`);
   };
   return (
-    <SqlDialog title={column ? `Column ${column.name}` : "Add a column"} verb={isDropping ? "Drop the column" : "Save"} fields={field} write={write} {...rest}>
+    <SqlDialog
+      title={column ? `Column ${column.name}` : "Add a column"}
+      verb={isDropping ? "Drop the column" : "Save"}
+      fields={field}
+      write={write}
+      {...rest}
+    >
       {!isDropping && (
         <>
           <div class="fields">
@@ -100,11 +134,22 @@ export function ColumnDialog({ info, column, ...rest }: Props & { column?: Colum
             <Select label="Type" name="type" value={column && typeOf(column)} of={types} />
             <Field label="Read from" name="path" value={column?.path} placeholder="the member of this name" />
           </div>
-          {column && /^\$./.test(column.path) && <Field label="Further paths, for events without that member" name="further" value={column.further_paths?.join(", ")} placeholder="none, or $.distance, $.trip.km" />}
+          {column && /^\$./.test(column.path) && (
+            <Field
+              label="Further paths, for events without that member"
+              name="further"
+              value={column.further_paths?.join(", ")}
+              placeholder="none, or $.distance, $.trip.km"
+            />
+          )}
           {/^(TIME|DATE)/.test(field("type")) && (
             <div class="fields">
-              {takesFormat(field("type")) && <Field label="Format" name="format" value={column && formatOf(column)} placeholder="any clear one, or %d/%m/%Y" />}
-              {field("type").startsWith("TIMESTAMP") && <Field label="Time zone" name="zone" value={column?.zone} placeholder="UTC, or Europe/Berlin" />}
+              {takesFormat(field("type")) && (
+                <Field label="Format" name="format" value={column && formatOf(column)} placeholder="any clear one, or %d/%m/%Y" />
+              )}
+              {field("type").startsWith("TIMESTAMP") && (
+                <Field label="Time zone" name="zone" value={column?.zone} placeholder="UTC, or Europe/Berlin" />
+              )}
             </div>
           )}
           <div class="fields">
@@ -115,7 +160,10 @@ export function ColumnDialog({ info, column, ...rest }: Props & { column?: Colum
         </>
       )}
       {column && <Check label="Drop this column" name="drop" />}
-      <p class="dim">Events keep their bytes. {isDropping ? "You can add the column again." : "The column also reads the stored events, and is NULL where it cannot."}</p>
+      <p class="dim">
+        Events keep their bytes.{" "}
+        {isDropping ? "You can add the column again." : "The column also reads the stored events, and is NULL where it cannot."}
+      </p>
     </SqlDialog>
   );
 }

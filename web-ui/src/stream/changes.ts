@@ -43,8 +43,15 @@ function shareChange(a: number, ofA: number, b: number, ofB: number): Change | u
 // The strongest first. `isMeasure`: for each column, whether its mean is compared instead of its values.
 export function changesOf(inside: Row[], outside: Row[], isMeasure: boolean[]): Change[] {
   const measures = isMeasure.flatMap((is, i) => (is ? [i] : []));
-  const strongest = (all: (Change | undefined)[], most: number) => all.filter((c): c is Change => c !== undefined && c.score >= scoreLeast).sort((a, b) => b.score - a.score).slice(0, most);
-  const found = strongest(measures.map((m) => meanChange(inside, outside, m)), changesMost);
+  const strongest = (all: (Change | undefined)[], most: number) =>
+    all
+      .filter((c): c is Change => c !== undefined && c.score >= scoreLeast)
+      .sort((a, b) => b.score - a.score)
+      .slice(0, most);
+  const found = strongest(
+    measures.map((m) => meanChange(inside, outside, m)),
+    changesMost,
+  );
   isMeasure.forEach((is, column) => {
     if (is) return;
     const groups = new Map<string, [Row[], Row[]]>();

@@ -21,19 +21,40 @@ export function NewStream({ close }: { close: () => void }) {
     need(field("stream"), "Enter a name.");
     need(columns.length > 0, "Name at least one column.");
     const within = (durationMs(field("retain")) ?? Infinity) < 864e5 ? field("retain") : "1d"; // ids must not outlive their events
-    const clauses = [field("time") && `EVENT TIME ${ident(field("time"))}`, field("id") && `DEDUP KEY (${ident(field("id"))}) WITHIN ${within}`].filter(Boolean);
-    return [`CREATE STREAM ${ident(field("stream"))} (\n  ${[...columns.map((c) => `${ident(c.name)} ${c.type}`), ...clauses].join(",\n  ")}\n) RETAIN ${field("retain")}`];
+    const clauses = [
+      field("time") && `EVENT TIME ${ident(field("time"))}`,
+      field("id") && `DEDUP KEY (${ident(field("id"))}) WITHIN ${within}`,
+    ].filter(Boolean);
+    return [
+      `CREATE STREAM ${ident(field("stream"))} (\n  ${[...columns.map((c) => `${ident(c.name)} ${c.type}`), ...clauses].join(",\n  ")}\n) RETAIN ${field("retain")}`,
+    ];
   };
   return (
-    <SqlDialog title="New stream" verb="Create the stream" fields={field} write={write} done={() => go(streamPath(field("stream"), "send"))} close={close}>
+    <SqlDialog
+      title="New stream"
+      verb="Create the stream"
+      fields={field}
+      write={write}
+      done={() => go(streamPath(field("stream"), "send"))}
+      close={close}
+    >
       <p class="dim">Each column reads the JSON member of the same name. Events keep their other members too.</p>
       <Field label="Name" name="stream" placeholder="orders" />
       <div class="form-rows of-stream" role="group" aria-label="Columns">
-        <div aria-hidden="true"><span>Column</span><span>Type</span></div>
+        <div aria-hidden="true">
+          <span>Column</span>
+          <span>Type</span>
+        </div>
         {rows.map((c, i) => (
           <div key={i}>
             <Field isBare label={`Name of column ${i + 1}`} name={`name ${i}`} />
-            <Select isBare label={`Type of column ${i + 1}`} name={`type ${i}`} value={/^(time|timestamp|ts)$|_at$/.test(c.name) ? "TIMESTAMP" : "TEXT"} of={plainTypes} />
+            <Select
+              isBare
+              label={`Type of column ${i + 1}`}
+              name={`type ${i}`}
+              value={/^(time|timestamp|ts)$|_at$/.test(c.name) ? "TIMESTAMP" : "TEXT"}
+              of={plainTypes}
+            />
           </div>
         ))}
       </div>

@@ -13,7 +13,11 @@ import { Icon } from "../ui/icons.tsx";
 import { Chip } from "./range.tsx";
 
 const previewRows = 5;
-const ways = [["word", "the word after"], ["number", "the number after"], ["pattern", "a regular expression"]] as const;
+const ways = [
+  ["word", "the word after"],
+  ["number", "the number after"],
+  ["pattern", "a regular expression"],
+] as const;
 
 interface Output {
   name: string;
@@ -43,16 +47,23 @@ function qualified(sql: string, table: TableColumn[]): string {
 // `keys`: what the table's key can be compared with.
 function selectSql(info: StreamInfo, outputs: Output[], conditions: string[], table: TableColumn[], keys: Output[], field: Fields): string {
   const own = outputs.map(({ name, sql }) => ({ name, sql: qualified(sql, table) }));
-  const added = table.filter((c) => field(`add ${c.column}`)).map((c) => ({ name: own.some((o) => o.name === c.column) ? columnName(`${c.table}_${c.column}`) : c.column, sql: `t.${ident(c.column)}` }));
+  const added = table
+    .filter((c) => field(`add ${c.column}`))
+    .map((c) => ({
+      name: own.some((o) => o.name === c.column) ? columnName(`${c.table}_${c.column}`) : c.column,
+      sql: `t.${ident(c.column)}`,
+    }));
   const all = [...own, ...added];
   const twice = all.find((a, i) => all.slice(0, i).some((b) => a.name.toLowerCase() === b.name.toLowerCase()));
   need(!twice, `Two fields are named ${twice?.name}. Rename one, or leave it out.`);
   need(all.length > 0, "Choose at least one field.");
-  const on = table.filter((c) => c.key_position !== null).map(({ column }) => {
-    const key = keys.find(({ name }) => name === field(`key ${column}`));
-    need(key, `Choose the field that has the table's ${column}.`);
-    return `t.${ident(column)} = ${qualified(key.sql, table)}`;
-  });
+  const on = table
+    .filter((c) => c.key_position !== null)
+    .map(({ column }) => {
+      const key = keys.find(({ name }) => name === field(`key ${column}`));
+      need(key, `Choose the field that has the table's ${column}.`);
+      return `t.${ident(column)} = ${qualified(key.sql, table)}`;
+    });
   const items = all.map(({ name, sql }) => (sql === ident(name) ? sql : `${sql} AS ${ident(name)}`));
   const join = table[0] ? ` e LEFT JOIN ${ident(table[0].table)} t ON ${on.join(" AND ")}` : "";
   return `SELECT ${items.join(",\n  ")}\nFROM ${ident(info.name)}${join}${qualified(whereOf(conditions), table).replace(" ", "\n")}`;
@@ -63,7 +74,12 @@ export function Derive({ info, fields, close }: { info: StreamInfo; fields: Stre
   const typed = useSignal(words());
   const clicked = useSignal(chips());
   const extractions = useSignal<number[]>([]);
-  const tables = useResource((signal) => rows<TableColumn>(`SELECT "table", "column", key_position FROM sys.columns WHERE kind = 'table' ORDER BY "table", position`, { signal })).data.value ?? [];
+  const tables =
+    useResource((signal) =>
+      rows<TableColumn>(`SELECT "table", "column", key_position FROM sys.columns WHERE kind = 'table' ORDER BY "table", position`, {
+        signal,
+      }),
+    ).data.value ?? [];
   const table = tables.filter((c) => c.table === field("table"));
   // The event time is always kept.
   const times = info.columns.filter((c) => c.name === info.settings["event_time"] || c.name === info.settings["event_clock"]);
@@ -71,55 +87,134 @@ export function Derive({ info, fields, close }: { info: StreamInfo; fields: Stre
   // An undeclared stream does not pass its EVENT TIME on, because its events may lack it.
   const optionalTime = info.settings.undeclared && fields.find((f) => f.isIdentity && f.type === "TIMESTAMP");
   const texts = offered.filter((f) => f.kind === "text" && !f.isLevel);
-  const extracted = extractions.value.map((n) => ({ name: field(`as ${n}`), sql: extractionSql(texts.find((f) => f.name === field(`from ${n}`))?.sql ?? "NULL", field(`way ${n}`), field(`text ${n}`)) }));
+  const extracted = extractions.value.map((n) => ({
+    name: field(`as ${n}`),
+    sql: extractionSql(texts.find((f) => f.name === field(`from ${n}`))?.sql ?? "NULL", field(`way ${n}`), field(`text ${n}`)),
+  }));
   const keys = [...extracted.filter(({ name }) => name), ...offered];
   const select = () => {
-    need(extractions.value.every((n) => field(`as ${n}`) && field(`text ${n}`)), "Give each extracted field a name, and a text to look for.");
-    const kept = offered.filter((f) => field(`keep ${f.name}`)).map((f) => ({ name: f.isLevel ? "level" : f.isDeclared ? f.name : columnName(f.name), sql: f.sql }));
+    need(
+      extractions.value.every((n) => field(`as ${n}`) && field(`text ${n}`)),
+      "Give each extracted field a name, and a text to look for.",
+    );
+    const kept = offered
+      .filter((f) => field(`keep ${f.name}`))
+      .map((f) => ({ name: f.isLevel ? "level" : f.isDeclared ? f.name : columnName(f.name), sql: f.sql }));
     const search = typed.value.trim() ? [filterSql(typed.value.trim(), fields, table[0] && "e")] : [];
-    return selectSql(info, [...times.map(({ name }) => ({ name, sql: ident(name) })), ...kept, ...extracted], [...search, ...clicked.value], table, keys, field);
+    return selectSql(
+      info,
+      [...times.map(({ name }) => ({ name, sql: ident(name) })), ...kept, ...extracted],
+      [...search, ...clicked.value],
+      table,
+      keys,
+      field,
+    );
   };
   const write = () => {
     need(field("name"), "Enter a name.");
-    return [`CREATE STREAM ${ident(field("name"))} AS\n${select()}${field("timed") ? `\nEVENT TIME ${ident(times[0]!.name)}` : ""}${field("start") ? "\nFROM NOW" : ""}`];
+    return [
+      `CREATE STREAM ${ident(field("name"))} AS\n${select()}${field("timed") ? `\nEVENT TIME ${ident(times[0]!.name)}` : ""}${field("start") ? "\nFROM NOW" : ""}`,
+    ];
   };
   return (
-    <SqlDialog title={`Derive a stream from ${info.name}`} verb="Create the stream" fields={field} write={write} done={() => go(streamPath(field("name")))} close={close}>
+    <SqlDialog
+      title={`Derive a stream from ${info.name}`}
+      verb="Create the stream"
+      fields={field}
+      write={write}
+      done={() => go(streamPath(field("name")))}
+      close={close}
+    >
       <div class="fields derive">
         <Field label="Name" name="name" value={`${info.name}_derived`} />
-        <Select label="Start with" name="start" of={[["", "all stored events"], ["now", "the next event"]]} />
+        <Select
+          label="Start with"
+          name="start"
+          of={[
+            ["", "all stored events"],
+            ["now", "the next event"],
+          ]}
+        />
       </div>
       <fieldset>
         <legend>Filter</legend>
         <SearchBox info={info} fields={fields} value={typed.value} onChange={(text) => (typed.value = text)} />
-        {clicked.value.map((c) => <p key={c}><Chip text={c} what="filter" remove={() => (clicked.value = clicked.value.filter((other) => other !== c))} /></p>)}
+        {clicked.value.map((c) => (
+          <p key={c}>
+            <Chip text={c} what="filter" remove={() => (clicked.value = clicked.value.filter((other) => other !== c))} />
+          </p>
+        ))}
       </fieldset>
       <fieldset>
         <legend>Fields</legend>
-        <div class="checks">{offered.map((f) => <Check key={f.path} label={f.name} name={`keep ${f.name}`} isOn={shownOf(fields).includes(f)} />)}</div>
-        {optionalTime && <Check label={`Use ${optionalTime.name} as the event time instead of the arrival. Events without it then become dead letters.`} name="timed" />}
+        <div class="checks">
+          {offered.map((f) => (
+            <Check key={f.path} label={f.name} name={`keep ${f.name}`} isOn={shownOf(fields).includes(f)} />
+          ))}
+        </div>
+        {optionalTime && (
+          <Check
+            label={`Use ${optionalTime.name} as the event time instead of the arrival. Events without it then become dead letters.`}
+            name="timed"
+          />
+        )}
         {extractions.value.map((n) => (
           <div class="extraction" key={n}>
             <Field label="New field" name={`as ${n}`} />
             <Select label="From" name={`from ${n}`} value={texts.find((f) => f.isMessage)?.name} of={texts.map((f) => f.name)} />
             <Select label="Take" name={`way ${n}`} of={ways} />
             <Field label={field(`way ${n}`) === "pattern" ? "Expression" : "This text"} name={`text ${n}`} />
-            <button type="button" class="button quiet square" aria-label={`Remove the field ${field(`as ${n}`)}`} onClick={() => (extractions.value = extractions.value.filter((other) => other !== n))}><Icon name="cross" /></button>
+            <button
+              type="button"
+              class="button quiet square"
+              aria-label={`Remove the field ${field(`as ${n}`)}`}
+              onClick={() => (extractions.value = extractions.value.filter((other) => other !== n))}
+            >
+              <Icon name="cross" />
+            </button>
           </div>
         ))}
-        {texts.length > 0 && <p><button type="button" class="button small" onClick={() => (extractions.value = [...extractions.value, (extractions.value.at(-1) ?? 0) + 1])}><Icon name="plus" /> Extract a field</button></p>}
+        {texts.length > 0 && (
+          <p>
+            <button
+              type="button"
+              class="button small"
+              onClick={() => (extractions.value = [...extractions.value, (extractions.value.at(-1) ?? 0) + 1])}
+            >
+              <Icon name="plus" /> Extract a field
+            </button>
+          </p>
+        )}
       </fieldset>
       <fieldset>
         <legend>Lookup</legend>
-        {tables.length === 0 ? <p class="dim">Once you have a table, you can add its values to each event.</p> : (
+        {tables.length === 0 ? (
+          <p class="dim">Once you have a table, you can add its values to each event.</p>
+        ) : (
           <div class="fields">
             <Select label="Table" name="table" of={[["", "none"], ...new Set(tables.map((c) => c.table))]} />
-            {table.filter((c) => c.key_position !== null).map(({ column }) => (
-              <Select key={column} label={`Its ${column} is in`} name={`key ${column}`} value={keys.find(({ name }) => name === column)?.name} of={[["", "choose a field"], ...new Set(keys.map(({ name }) => name))]} />
-            ))}
+            {table
+              .filter((c) => c.key_position !== null)
+              .map(({ column }) => (
+                <Select
+                  key={column}
+                  label={`Its ${column} is in`}
+                  name={`key ${column}`}
+                  value={keys.find(({ name }) => name === column)?.name}
+                  of={[["", "choose a field"], ...new Set(keys.map(({ name }) => name))]}
+                />
+              ))}
           </div>
         )}
-        {table[0] && <div class="checks">{table.filter((c) => c.key_position === null).map(({ column }) => <Check key={column} label={`Add ${column}`} name={`add ${column}`} isOn />)}</div>}
+        {table[0] && (
+          <div class="checks">
+            {table
+              .filter((c) => c.key_position === null)
+              .map(({ column }) => (
+                <Check key={column} label={`Add ${column}`} name={`add ${column}`} isOn />
+              ))}
+          </div>
+        )}
       </fieldset>
       <Preview select={written(() => [select()]).statements[0] ?? ""} />
     </SqlDialog>
@@ -127,14 +222,37 @@ export function Derive({ info, fields, close }: { info: StreamInfo; fields: Stre
 }
 
 function Preview({ select }: { select: string }) {
-  const { data, failure, isCurrent } = useSettled(select, (signal) => (select ? tokens(`${select}\nLIMIT ${previewRows}`, { signal }) : undefined));
-  if (failure) return <p class="status err" role="alert">The preview failed: {failure}</p>;
+  const { data, failure, isCurrent } = useSettled(select, (signal) =>
+    select ? tokens(`${select}\nLIMIT ${previewRows}`, { signal }) : undefined,
+  );
+  if (failure)
+    return (
+      <p class="status err" role="alert">
+        The preview failed: {failure}
+      </p>
+    );
   if (!data) return null;
   return (
     <div class="derive-preview scroll-x" role="region" aria-label="Preview" aria-busy={!isCurrent} tabIndex={0}>
       <table class="table mono">
-        <thead><tr>{data.columns.map(({ name }) => <th key={name}>{name}</th>)}</tr></thead>
-        <tbody>{data.rows.map((row, i) => <tr key={i}>{row.map((token, c) => <td key={c} class={token === "null" ? "dim" : ""}>{shortText(token, 48)}</td>)}</tr>)}</tbody>
+        <thead>
+          <tr>
+            {data.columns.map(({ name }) => (
+              <th key={name}>{name}</th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {data.rows.map((row, i) => (
+            <tr key={i}>
+              {row.map((token, c) => (
+                <td key={c} class={token === "null" ? "dim" : ""}>
+                  {shortText(token, 48)}
+                </td>
+              ))}
+            </tr>
+          ))}
+        </tbody>
       </table>
       {data.rows.length === 0 && <p class="dim pad">No stored event matches the filter.</p>}
     </div>

@@ -25,7 +25,7 @@ const bytesMost = 1 << 30;
 async function* pagesOf(info: StreamInfo, fields: Field[], items: string[], warnings: Set<string>, signal: AbortSignal) {
   const parts = partsOf(info, filterOf(fields), serverNow());
   let last: Place | undefined;
-  for (let limit = rowsMost; ; ) {
+  for (let limit = rowsMost; ;) {
     const rows: string[] = [];
     const answer = new AnswerReader(rows, () => undefined);
     try {
@@ -47,24 +47,46 @@ async function* pagesOf(info: StreamInfo, fields: Field[], items: string[], warn
   }
 }
 
-export function Download({ info, fields, matching, close }: { info: StreamInfo; fields: Field[]; matching: number | undefined; close: () => void }) {
+export function Download({
+  info,
+  fields,
+  matching,
+  close,
+}: {
+  info: StreamInfo;
+  fields: Field[];
+  matching: number | undefined;
+  close: () => void;
+}) {
   const abort = useMemo(() => new AbortController(), []);
   useEffect(() => () => abort.abort(), []);
-  const state = useSignal<{ events: number; saved?: string; failure?: string; savePart?: () => void; warnings?: string[] } | undefined>(undefined);
+  const state = useSignal<{ events: number; saved?: string; failure?: string; savePart?: () => void; warnings?: string[] } | undefined>(
+    undefined,
+  );
   const run = async (format: Format) => {
     const columns = format === "csv" ? [...new Set([...shownOf(fields), ...fields.filter((c) => c.isDeclared)])] : [];
     const lineOf = ([time, , , event, isJson, ...values]: string[]) => {
       if (format === "ndjson") return `${/^(1|true)$/.test(isJson!) ? unquote(event!).replace(/[\r\n]/g, " ") : event}\n`;
       return csvLine([time!, ...values, event!]);
     };
-    const blocks = format === "csv" ? [new Blob([`\uFEFF${csvLine(["_time", ...columns.map((c) => c.name), "_value"].map((name) => JSON.stringify(name)))}`])] : [];
+    const blocks =
+      format === "csv"
+        ? [new Blob([`\uFEFF${csvLine(["_time", ...columns.map((c) => c.name), "_value"].map((name) => JSON.stringify(name)))}`])]
+        : [];
     const saveAs = (name: string) => save(new Blob(blocks, { type: format === "csv" ? "text/csv" : "application/x-ndjson" }), name);
     const warnings = new Set<string>();
     let [events, bytes] = [0, 0];
     state.value = { events };
     try {
-      for await (const page of pagesOf(info, fields, ["CAST(_value AS TEXT)", format === "csv" ? "0" : "json_valid(_value)", ...columns.map((c) => c.sql)], warnings, abort.signal)) {
-        if (bytes > bytesMost && page.length > 0) throw new Error(`the page saves at most ${f.bytes(bytesMost)}. Narrow the time range, or use weir sql`);
+      for await (const page of pagesOf(
+        info,
+        fields,
+        ["CAST(_value AS TEXT)", format === "csv" ? "0" : "json_valid(_value)", ...columns.map((c) => c.sql)],
+        warnings,
+        abort.signal,
+      )) {
+        if (bytes > bytesMost && page.length > 0)
+          throw new Error(`the page saves at most ${f.bytes(bytesMost)}. Narrow the time range, or use weir sql`);
         blocks.push(new Blob([page.map(lineOf).join("")]));
         bytes += blocks.at(-1)!.size;
         state.value = { events: (events += page.length) };
@@ -82,19 +104,49 @@ export function Download({ info, fields, matching, close }: { info: StreamInfo; 
       <div class="form">
         <p>{matching === undefined ? "All matching events" : <b>{f.full(matching, "events")}</b>} of this time range, newest first.</p>
         <div class="formats">
-          {([["csv", "For a spreadsheet: the list's columns, and the whole event in the last one."], ["ndjson", "For programs: each event as it was sent, one per line."]] as const).map(([format, about]) => (
-            <button type="button" key={format} class="button" disabled={isRunning} onClick={() => void run(format)}><b>{format.toUpperCase()}</b> <span class="dim">{about}</span></button>
+          {(
+            [
+              ["csv", "For a spreadsheet: the list's columns, and the whole event in the last one."],
+              ["ndjson", "For programs: each event as it was sent, one per line."],
+            ] as const
+          ).map(([format, about]) => (
+            <button type="button" key={format} class="button" disabled={isRunning} onClick={() => void run(format)}>
+              <b>{format.toUpperCase()}</b> <span class="dim">{about}</span>
+            </button>
           ))}
         </div>
         <div role="status" class="stack">
-          {isRunning && <p class="row"><progress aria-label="Progress" max={matching} value={matching ? now.events : undefined} /> {f.full(now.events, "events")} read</p>}
-          {now?.saved && <Status tone="ok">Saved {f.full(now.events, "events")} in {now.saved}.</Status>}
-          {now?.warnings?.map((warning) => <Status key={warning} tone="warn">{warning}</Status>)}
-          {now?.failure && <Status tone="err">Nothing was saved. The download stopped after {f.full(now.events, "events")}: {now.failure}</Status>}
+          {isRunning && (
+            <p class="row">
+              <progress aria-label="Progress" max={matching} value={matching ? now.events : undefined} /> {f.full(now.events, "events")}{" "}
+              read
+            </p>
+          )}
+          {now?.saved && (
+            <Status tone="ok">
+              Saved {f.full(now.events, "events")} in {now.saved}.
+            </Status>
+          )}
+          {now?.warnings?.map((warning) => (
+            <Status key={warning} tone="warn">
+              {warning}
+            </Status>
+          ))}
+          {now?.failure && (
+            <Status tone="err">
+              Nothing was saved. The download stopped after {f.full(now.events, "events")}: {now.failure}
+            </Status>
+          )}
         </div>
         <div class="row">
-          <button type="button" class="button" onClick={close}>{now && !isRunning ? "Done" : "Cancel"}</button>
-          {now?.savePart && now.events > 0 && <button type="button" class="button" onClick={now.savePart}>Save the incomplete file</button>}
+          <button type="button" class="button" onClick={close}>
+            {now && !isRunning ? "Done" : "Cancel"}
+          </button>
+          {now?.savePart && now.events > 0 && (
+            <button type="button" class="button" onClick={now.savePart}>
+              Save the incomplete file
+            </button>
+          )}
         </div>
       </div>
     </Dialog>

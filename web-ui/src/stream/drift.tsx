@@ -27,16 +27,21 @@ export function Drift({ stream, hasPayload }: { stream: string; hasPayload: bool
         <h2>Fields</h2>
         <span class="dim">seen in a sample of the events</span>
         <span class="spring" />
-        {hasPayload && may("admin") && !!fields.data.value?.length && <Opener label="View for BI tools">{(close) => <FieldView stream={stream} close={close} />}</Opener>}
+        {hasPayload && may("admin") && !!fields.data.value?.length && (
+          <Opener label="View for BI tools">{(close) => <FieldView stream={stream} close={close} />}</Opener>
+        )}
       </div>
-      <Shown of={fields} what="The sample" rows={2}>{(all) => (all.length === 0 ? <p class="dim pad">No event has been sampled yet.</p> : <Table all={all} />)}</Shown>
+      <Shown of={fields} what="The sample" rows={2}>
+        {(all) => (all.length === 0 ? <p class="dim pad">No event has been sampled yet.</p> : <Table all={all} />)}
+      </Shown>
     </section>
   );
 }
 
 export function Undecoded({ stream }: { stream: string }) {
   const statement = `SELECT schema_id, cause, records FROM sys.undecoded WHERE stream = ${quote(stream)} ORDER BY records DESC`;
-  const counts = useResource((s) => rows<{ schema_id: number | null; cause: string; records: number }>(statement, { signal: s }), 10_000).data.value;
+  const counts = useResource((s) => rows<{ schema_id: number | null; cause: string; records: number }>(statement, { signal: s }), 10_000)
+    .data.value;
   if (!counts?.length) return null;
   return (
     <section class="panel">
@@ -45,8 +50,22 @@ export function Undecoded({ stream }: { stream: string }) {
         <span class="dim">their columns are NULL</span>
       </div>
       <table class="table">
-        <thead><tr><th>Schema id</th><th>Cause</th><th class="right">Records</th></tr></thead>
-        <tbody>{counts.map((x) => <tr key={`${x.schema_id} ${x.cause}`}><td>{x.schema_id ?? "others"}</td><td>{x.cause.replace("_", " ")}</td><td class="right">{f.full(x.records)}</td></tr>)}</tbody>
+        <thead>
+          <tr>
+            <th>Schema id</th>
+            <th>Cause</th>
+            <th class="right">Records</th>
+          </tr>
+        </thead>
+        <tbody>
+          {counts.map((x) => (
+            <tr key={`${x.schema_id} ${x.cause}`}>
+              <td>{x.schema_id ?? "others"}</td>
+              <td>{x.cause.replace("_", " ")}</td>
+              <td class="right">{f.full(x.records)}</td>
+            </tr>
+          ))}
+        </tbody>
       </table>
     </section>
   );
@@ -60,7 +79,10 @@ function FieldView({ stream, close }: { stream: string; close: () => void }) {
   };
   return (
     <SqlDialog title="View for BI tools" verb="Create view" fields={field} write={write} done={close} close={close}>
-      <p>This plain view has a typed column for each of these fields, so PostgreSQL clients list them. It stores nothing. Replace it when the events get new fields.</p>
+      <p>
+        This plain view has a typed column for each of these fields, so PostgreSQL clients list them. It stores nothing. Replace it when the
+        events get new fields.
+      </p>
       <div class="fields">
         <TextField label="Name" name="name" value={`${stream.replace(/\W/g, "_")}_fields`} />
       </div>
@@ -76,15 +98,28 @@ function Table({ all }: { all: Field[] }) {
   return (
     <Wide name="Fields">
       <table class="table">
-        <thead><tr><th>Field</th><th>Type</th><th class="right">Present</th><th>First seen ({f.zoneName()})</th><th>Last seen</th><th>Change</th></tr></thead>
+        <thead>
+          <tr>
+            <th>Field</th>
+            <th>Type</th>
+            <th class="right">Present</th>
+            <th>First seen ({f.zoneName()})</th>
+            <th>Last seen</th>
+            <th>Change</th>
+          </tr>
+        </thead>
         <tbody>
           {all.map((x) => (
             <tr key={`${x.field} ${x.type}`}>
               <td class="mono">{x.field}</td>
               <td>{x.type}</td>
               <td class="right num">{f.percent(Number(x.share), 1)}</td>
-              <td><Time at={x.first_seen} short /></td>
-              <td><Time at={x.last_seen} short /></td>
+              <td>
+                <Time at={x.first_seen} short />
+              </td>
+              <td>
+                <Time at={x.last_seen} short />
+              </td>
               <td>{x.previous_type ? <Status tone="warn">was {x.previous_type}</Status> : isNew(x) && <Status tone="ok">new</Status>}</td>
             </tr>
           ))}

@@ -35,7 +35,9 @@ export function Erase({ info, fields, close }: { info: StreamInfo; fields: Colum
   const answer = useSignal<Reach[] | undefined>(undefined);
   const from = () => `FROM ${ident(info.name)}${whereOf([...filterOf(fields), ...(field("always") ? [] : rangeSql(info))])}`;
   const statement = () => `DELETE ${from()}${field("cascade") ? " CASCADE" : ""}`;
-  const samples = useResource((signal) => sql(`SELECT substr(_value, 1, ${charsMost}) ${from()} LIMIT ${samplesMost}`, { signal, timeoutMs }));
+  const samples = useResource((signal) =>
+    sql(`SELECT substr(_value, 1, ${charsMost}) ${from()} LIMIT ${samplesMost}`, { signal, timeoutMs }),
+  );
   const hits = useHits(info, fields);
   const explained = useResource((signal) => {
     const asked = statement();
@@ -56,25 +58,62 @@ export function Erase({ info, fields, close }: { info: StreamInfo; fields: Colum
       <Dialog title={`Deleted ${f.full(answer.value[0]?.deleted ?? 0, "events")}`} onClose={leave} class="roomy">
         <div class="form">
           <Reached all={answer.value} heading="Deleted" />
-          {answer.value.some((row) => row.kind === "node") && <p>Some nodes are not done yet. <Link to="/activity">Activity</Link> lists them until they are.</p>}
-          <div class="form-foot"><div class="row"><button type="button" class="button primary" onClick={leave}>Done</button></div></div>
+          {answer.value.some((row) => row.kind === "node") && (
+            <p>
+              Some nodes are not done yet. <Link to="/activity">Activity</Link> lists them until they are.
+            </p>
+          )}
+          <div class="form-foot">
+            <div class="row">
+              <button type="button" class="button primary" onClick={leave}>
+                Done
+              </button>
+            </div>
+          </div>
         </div>
       </Dialog>
     );
   }
   return (
-    <FormDialog title="Delete these events" verb={plan ? `Delete ${f.full(plan[0]?.deleted ?? 0, "events")}` : "Delete"} fields={field} write={() => [statement()]} isReady={plan !== undefined && field("name") === info.name} submit={run} close={() => answer.value || close()}>
+    <FormDialog
+      title="Delete these events"
+      verb={plan ? `Delete ${f.full(plan[0]?.deleted ?? 0, "events")}` : "Delete"}
+      fields={field}
+      write={() => [statement()]}
+      isReady={plan !== undefined && field("name") === info.name}
+      submit={run}
+      close={() => answer.value || close()}
+    >
       {rangeSql(info).length > 0 && <Check label="Also outside the chosen time range" name="always" />}
       <Check label="Also in the views, tables and streams that are computed from it (CASCADE)" name="cascade" />
-      {plan ? <Reached all={plan} heading="To delete" /> : <div role="status">{explained.error.value ? <Status tone="err">{explained.error.value.detail}</Status> : <span class="dim">Counting …</span>}</div>}
+      {plan ? (
+        <Reached all={plan} heading="To delete" />
+      ) : (
+        <div role="status">
+          {explained.error.value ? <Status tone="err">{explained.error.value.detail}</Status> : <span class="dim">Counting …</span>}
+        </div>
+      )}
       {plan && !samples.loading.value && !samples.error.value && !!samples.data.value?.rows.length && (
         <div>
           <p>{Number(plan[0]?.deleted) > samplesMost ? "Some of these events:" : "These events:"}</p>
-          <ul class="samples mono">{samples.data.value.rows.map(([value], i) => <li key={i}><Marked text={excerpt(String(value), hits, 200)} hits={hits} /></li>)}</ul>
+          <ul class="samples mono">
+            {samples.data.value.rows.map(([value], i) => (
+              <li key={i}>
+                <Marked text={excerpt(String(value), hits, 200)} hits={hits} />
+              </li>
+            ))}
+          </ul>
         </div>
       )}
-      {plan && explained.data.value?.warnings.map((warning) => <Status key={warning} tone="warn">{warning}</Status>)}
-      <p class="dim">Only <Link to="/manual/undo">weir archive undo</Link> can bring them back, and it needs the archive or a backup.</p>
+      {plan &&
+        explained.data.value?.warnings.map((warning) => (
+          <Status key={warning} tone="warn">
+            {warning}
+          </Status>
+        ))}
+      <p class="dim">
+        Only <Link to="/manual/undo">weir archive undo</Link> can bring them back, and it needs the archive or a backup.
+      </p>
       <Field label={`Type ${info.name} to confirm`} name="name" />
     </FormDialog>
   );
@@ -82,12 +121,22 @@ export function Erase({ info, fields, close }: { info: StreamInfo; fields: Colum
 
 const Reached = ({ all, heading }: { all: Reach[]; heading: string }) => (
   <table class="table cards">
-    <thead><tr><th>Where</th><th class="right">{heading}</th><th>Note</th></tr></thead>
+    <thead>
+      <tr>
+        <th>Where</th>
+        <th class="right">{heading}</th>
+        <th>Note</th>
+      </tr>
+    </thead>
     <tbody>
       {all.map((row, i) => (
         <tr key={i}>
-          <td>{row.relation} {row.kind !== "backup" && row.kind !== "archive" && <span class="dim">{row.kind}</span>}</td>
-          <td class="right num" data-name={heading.toLowerCase()}>{row.deleted === null ? "–" : f.full(row.deleted)}</td>
+          <td>
+            {row.relation} {row.kind !== "backup" && row.kind !== "archive" && <span class="dim">{row.kind}</span>}
+          </td>
+          <td class="right num" data-name={heading.toLowerCase()}>
+            {row.deleted === null ? "–" : f.full(row.deleted)}
+          </td>
           <td class="whole">{/not reached/i.test(row.note ?? "") ? <Status tone="warn">{row.note}</Status> : row.note}</td>
         </tr>
       ))}

@@ -30,11 +30,20 @@ async function load(path: string, most: number | undefined, abort?: AbortSignal)
   };
 }
 
-const ReadFrom = ({ stream, from }: { stream: string; from: string }) => <Link to={`${streamPath(stream)}?from=${encodeURIComponent(from)}`}>Read from here</Link>;
+const ReadFrom = ({ stream, from }: { stream: string; from: string }) => (
+  <Link to={`${streamPath(stream)}?from=${encodeURIComponent(from)}`}>Read from here</Link>
+);
 
 function TraceLink({ data }: { data: Data }) {
   const id = /^"([\da-f]{32})"$/.exec(tokenAt(typeof data === "string" ? data : new TextDecoder().decode(data), "$.trace_id") ?? "")?.[1];
-  return !id || address.value.startsWith("/traces") ? null : <div><dt>Trace</dt><dd class="mono"><Link to={`/traces/${id}`}>{id}</Link></dd></div>;
+  return !id || address.value.startsWith("/traces") ? null : (
+    <div>
+      <dt>Trace</dt>
+      <dd class="mono">
+        <Link to={`/traces/${id}`}>{id}</Link>
+      </dd>
+    </div>
+  );
 }
 
 type Header = [name: string, value: string | null, encoding?: string];
@@ -46,7 +55,8 @@ interface Envelope {
 }
 
 async function loadEnvelope(from: string, signal: AbortSignal): Promise<Envelope> {
-  const [key, keyType, headers, valueType] = (await sql(`SELECT _key, typeof(_key), CAST(_headers AS TEXT), typeof(_value) ${from}`, { signal })).rows[0] ?? [];
+  const [key, keyType, headers, valueType] =
+    (await sql(`SELECT _key, typeof(_key), CAST(_headers AS TEXT), typeof(_value) ${from}`, { signal })).rows[0] ?? [];
   return {
     key: typeof key === "string" ? ["Key", key, keyType === "blob" ? "base64" : undefined] : undefined,
     headers: parse(String(headers ?? "[]")) as Header[],
@@ -63,9 +73,23 @@ function KeyAndHeaders({ of: { key, headers }, hits, onFilter }: { of: Envelope 
     const text = value ? <Marked text={value} hits={hits} /> : <span class="dim">{value === null ? "null" : "empty"}</span>;
     return (
       <div key={i}>
-        <dt>{one === key ? name : <>Header <code>{name}</code></>}</dt>
+        <dt>
+          {one === key ? (
+            name
+          ) : (
+            <>
+              Header <code>{name}</code>
+            </>
+          )}
+        </dt>
         <dd class="mono">
-          {onFilter && isReadable ? <button type="button" class="pick" title="Only events with this value" onClick={() => onFilter(`${read} = ${quote(value)}`)}>{text}</button> : text}
+          {onFilter && isReadable ? (
+            <button type="button" class="pick" title="Only events with this value" onClick={() => onFilter(`${read} = ${quote(value)}`)}>
+              {text}
+            </button>
+          ) : (
+            text
+          )}
           {encoding && <span class="dim"> ({encoding})</span>}
         </dd>
       </div>
@@ -91,7 +115,19 @@ interface Props {
 
 // `known`: of the list, which has it already if it came live. Of a large one only the beginning is asked for all the same: to count the bytes
 // of 9 MB of text takes longer than that.
-export function EventPanel({ stream, sqlName = stream, id, known, hits, messagePath, isInList, onClose, onPick, onFilter, onAround }: Props) {
+export function EventPanel({
+  stream,
+  sqlName = stream,
+  id,
+  known,
+  hits,
+  messagePath,
+  isInList,
+  onClose,
+  onPick,
+  onFilter,
+  onAround,
+}: Props) {
   const [partition, offset] = id.split("/") as [string, string];
   const path = `/v1/streams/${encodeURIComponent(stream)}/event?partition=${partition}&offset=${offset}`;
   const from = `FROM ${ident(sqlName)} WHERE _partition = ${partition} AND _offset = ${offset}`;
@@ -107,30 +143,77 @@ export function EventPanel({ stream, sqlName = stream, id, known, hits, messageP
   useEffect(() => void (isInList || panel.current?.scrollIntoView({ block: "nearest" })), []);
   const pretty = (json: string) => {
     const members = messagePath && json.length <= charsMost ? membersOf(json) : undefined;
-    return members?.has(messagePath!) && members.size < membersMost && <LogLine members={members} messagePath={messagePath!} hits={hits} onPick={onPick} />;
+    return (
+      members?.has(messagePath!) &&
+      members.size < membersMost && <LogLine members={members} messagePath={messagePath!} hits={hits} onPick={onPick} />
+    );
   };
   return (
     <aside class={isInList ? "event unfolded" : "panel event"} ref={panel} aria-label={`Event ${partition}:${offset}`}>
       <div class="panel-head">
         <h2 class={isInList ? "offscreen" : undefined}>Event</h2>
         <span class="spring" />
-        {onAround && <button type="button" class="button small" onClick={onAround}>Lines around it</button>}
-        <CopyAs forms={() => ({ curl: curlOf(path), cli: cliOf(`stream event ${shell(stream)} ${partition}:${offset}`), sql: statement })} />
-        <button type="button" class="button quiet square" onClick={onClose} aria-label="Close the event"><Icon name="cross" /></button>
+        {onAround && (
+          <button type="button" class="button small" onClick={onAround}>
+            Lines around it
+          </button>
+        )}
+        <CopyAs
+          forms={() => ({ curl: curlOf(path), cli: cliOf(`stream event ${shell(stream)} ${partition}:${offset}`), sql: statement })}
+        />
+        <button type="button" class="button quiet square" onClick={onClose} aria-label="Close the event">
+          <Icon name="cross" />
+        </button>
       </div>
       <Shown of={found} what="The event">
         {(e) => (
           <>
-            {envelope.data.value?.isTombstone ? <p class="pad"><b>Tombstone.</b> This record has no value. In a compacted topic, it deletes its key.</p> : (
-              <Payload data={e.data} size={e.size} whole={() => load(path, undefined).then((w) => w.data)} name={`${stream}-${partition}-${offset}.json`} hits={hits} onPick={onPick} pretty={pretty} />
+            {envelope.data.value?.isTombstone ? (
+              <p class="pad">
+                <b>Tombstone.</b> This record has no value. In a compacted topic, it deletes its key.
+              </p>
+            ) : (
+              <Payload
+                data={e.data}
+                size={e.size}
+                whole={() => load(path, undefined).then((w) => w.data)}
+                name={`${stream}-${partition}-${offset}.json`}
+                hits={hits}
+                onPick={onPick}
+                pretty={pretty}
+              />
             )}
             {envelope.data.value && <KeyAndHeaders of={envelope.data.value} hits={hits} onFilter={onFilter} />}
             {envelope.error.value && <p class="pad warn-text">The key and the headers could not be read: {envelope.error.value.detail}</p>}
             <dl class="event-facts">
-              <div><dt>Arrived</dt><dd>{e.append_time ? <Time at={e.append_time} /> : <span class="dim">no longer known</span>}{!e.cursor && e.append_time && <> <ReadFrom stream={stream} from={e.append_time} /></>}</dd></div>
-              <div><dt>Partition</dt><dd>{partition}</dd></div>
-              <div><dt>Offset</dt><dd>{offset}</dd></div>
-              {e.cursor && <div><dt>Cursor</dt><dd class="mono">{e.cursor} <ReadFrom stream={stream} from={e.cursor} /></dd></div>}
+              <div>
+                <dt>Arrived</dt>
+                <dd>
+                  {e.append_time ? <Time at={e.append_time} /> : <span class="dim">no longer known</span>}
+                  {!e.cursor && e.append_time && (
+                    <>
+                      {" "}
+                      <ReadFrom stream={stream} from={e.append_time} />
+                    </>
+                  )}
+                </dd>
+              </div>
+              <div>
+                <dt>Partition</dt>
+                <dd>{partition}</dd>
+              </div>
+              <div>
+                <dt>Offset</dt>
+                <dd>{offset}</dd>
+              </div>
+              {e.cursor && (
+                <div>
+                  <dt>Cursor</dt>
+                  <dd class="mono">
+                    {e.cursor} <ReadFrom stream={stream} from={e.cursor} />
+                  </dd>
+                </div>
+              )}
               <TraceLink data={e.data} />
             </dl>
           </>

@@ -18,11 +18,17 @@ export interface Source {
 }
 
 export async function sourceOf(file: File, sheet: string, signal: AbortSignal): Promise<Source> {
-  if (file.size > bytesMost) throw new Error(`The page sends files of up to ${f.bytes(bytesMost)}. Use weir produce, which reads files of any size.`);
+  if (file.size > bytesMost)
+    throw new Error(`The page sends files of up to ${f.bytes(bytesMost)}. Use weir produce, which reads files of any size.`);
   const head = await file.slice(0, 5).text();
   const isLog = /\.(log|out)([.-][\d-]+)?$/i.test(file.name) && !/^\s*(\{|\[\s*\{)/.test(head);
-  if (!isLog && !["PAR1\x15", "PK\x03\x04"].some((mark) => head.startsWith(mark)) && !/\.(parquet|xlsx?)$/i.test(file.name)) return { rows: file, sheets: [], notes: [] };
-  const response = await ask(`/v1/unpack?sheet=${encodeURIComponent(sheet)}&log=${isLog}`, { body: file, type: "application/octet-stream", signal });
+  if (!isLog && !["PAR1\x15", "PK\x03\x04"].some((mark) => head.startsWith(mark)) && !/\.(parquet|xlsx?)$/i.test(file.name))
+    return { rows: file, sheets: [], notes: [] };
+  const response = await ask(`/v1/unpack?sheet=${encodeURIComponent(sheet)}&log=${isLog}`, {
+    body: file,
+    type: "application/octet-stream",
+    signal,
+  });
   if (!response.ok) throw await problemOf(response);
   const bytes = new Uint8Array(await response.arrayBuffer());
   const end = bytes.indexOf(10);
@@ -41,11 +47,23 @@ export function mediaType(source: Source, detected: string, header = ""): string
   return header === "" ? type : `${type}; ${header === "-1" ? "header=absent" : `header=present; title-rows=${header}`}`;
 }
 
-export async function proposalFor(stream: string, source: Source, { header = "", order = "", each = "" }: Wishes, signal: AbortSignal): Promise<Proposal> {
-  const query = new URLSearchParams({ cut: String(source.rows.size > sampleBytes), types: String(Boolean(source.types)), date_order: order, dates: "true", each });
+export async function proposalFor(
+  stream: string,
+  source: Source,
+  { header = "", order = "", each = "" }: Wishes,
+  signal: AbortSignal,
+): Promise<Proposal> {
+  const query = new URLSearchParams({
+    cut: String(source.rows.size > sampleBytes),
+    types: String(Boolean(source.types)),
+    date_order: order,
+    dates: "true",
+    each,
+  });
   const body = new Blob([source.types ? `${source.types}\n` : "", source.rows.slice(0, sampleBytes)]);
   const type = mediaType(source, header === "" ? "application/octet-stream" : "text/csv", header);
   return parse(await text(`/v1/streams/${encodeURIComponent(stream)}/proposal?${query}`, { body, type, signal })) as unknown as Proposal;
 }
 
-export const sentenceOf = (said: string | Problem) => `${(typeof said === "string" ? said : said.detail).replace(/^./, (c) => c.toUpperCase()).replace(/\.$/, "")}.`;
+export const sentenceOf = (said: string | Problem) =>
+  `${(typeof said === "string" ? said : said.detail).replace(/^./, (c) => c.toUpperCase()).replace(/\.$/, "")}.`;

@@ -42,18 +42,42 @@ function FirstRun({ first, onDone }: { first: { name: string } | undefined; onDo
       {first ? (
         <p class="waiting ok">
           <Icon name="ok" size={18} />
-          <span>The first event is stored in <Link to={streamPath(first.name)}>{first.name}</Link>.</span>
-          <button type="button" class="button small" onClick={onDone}>Continue</button>
+          <span>
+            The first event is stored in <Link to={streamPath(first.name)}>{first.name}</Link>.
+          </span>
+          <button type="button" class="button small" onClick={onDone}>
+            Continue
+          </button>
         </p>
       ) : (
-        <p class="waiting"><span class="pulse" aria-hidden="true" /> waiting for the first event</p>
+        <p class="waiting">
+          <span class="pulse" aria-hidden="true" /> waiting for the first event
+        </p>
       )}
       <h2>Or</h2>
       <ul class="first-more">
-        {may("write") && <li><Link to="/s/" class="button">Upload a file</Link> <span class="dim">sends CSV, Excel, JSON or Parquet from this browser</span></li>}
-        {may("admin") && <li><Opener label="New stream" class="">{(close) => <Later>{({ NewStream }) => <NewStream close={close} />}</Later>}</Opener> <span class="dim">declares its columns before the first event</span></li>}
-        <li><code>weir demo</code> <span class="dim">starts a second server with live traffic from a sample web shop</span></li>
-        <li><code>{cliOf("produce test events.ndjson")}</code> <span class="dim">sends a file with one JSON object per line</span></li>
+        {may("write") && (
+          <li>
+            <Link to="/s/" class="button">
+              Upload a file
+            </Link>{" "}
+            <span class="dim">sends CSV, Excel, JSON or Parquet from this browser</span>
+          </li>
+        )}
+        {may("admin") && (
+          <li>
+            <Opener label="New stream" class="">
+              {(close) => <Later>{({ NewStream }) => <NewStream close={close} />}</Later>}
+            </Opener>{" "}
+            <span class="dim">declares its columns before the first event</span>
+          </li>
+        )}
+        <li>
+          <code>weir demo</code> <span class="dim">starts a second server with live traffic from a sample web shop</span>
+        </li>
+        <li>
+          <code>{cliOf("produce test events.ndjson")}</code> <span class="dim">sends a file with one JSON object per line</span>
+        </li>
       </ul>
     </div>
   );

@@ -36,7 +36,8 @@ const silentMs = 60_000;
 const sizesMs = [1, 5, 20, 100, 500, ...[1, 2, 5, 10, 30, 60, 120, 300, 600, 1800, 3600, 7200, 21_600, 43_200].map((s) => s * 1000)];
 
 function bucketMsFor(spanMs: number) {
-  const days = [1, 2, 7, 14, 30, 90].find((n) => spanMs / (n * dayMs) <= bucketsMost) ?? Math.ceil(spanMs / bucketsMost / dayMs / 365) * 365;
+  const days =
+    [1, 2, 7, 14, 30, 90].find((n) => spanMs / (n * dayMs) <= bucketsMost) ?? Math.ceil(spanMs / bucketsMost / dayMs / 365) * 365;
   return sizesMs.find((ms) => spanMs / ms <= bucketsMost) ?? days * dayMs;
 }
 
@@ -47,8 +48,15 @@ async function count(info: StreamInfo, fields: Field[], signal: AbortSignal): Pr
   const level = fields.find((f) => f.isLevel);
   const ageMs = isNarrowed() ? undefined : durationMs(ageNow(info));
   const [since, until] = [ageMs ? serverNow() - ageMs : timeNow("from_ms"), timeNow("to_ms")];
-  const ends = await sql(unionOf(all, ({ time, from }) => `SELECT epoch_ms(min(${time})), epoch_ms(max(${time})) ${from}`), { signal });
-  const times = ends.rows.flat().filter((t) => t !== null).map(Number).sort((a, b) => a - b);
+  const ends = await sql(
+    unionOf(all, ({ time, from }) => `SELECT epoch_ms(min(${time})), epoch_ms(max(${time})) ${from}`),
+    { signal },
+  );
+  const times = ends.rows
+    .flat()
+    .filter((t) => t !== null)
+    .map(Number)
+    .sort((a, b) => a - b);
   const newest = times.at(-1);
   const hasDays = await areDays(info, eventTimeSql(info), times, signal);
   const last = until ?? (since === undefined && newest !== undefined ? newest : Math.max(serverNow(), newest ?? -Infinity));
@@ -57,7 +65,11 @@ async function count(info: StreamInfo, fields: Field[], signal: AbortSignal): Pr
   const bucketMs = Math.max(bucketMsFor(last - first), hasDays ? dayMs : 0);
   // Short buckets are the same in most zones, and are counted faster without one.
   const zone = hasDays || (bucketMs <= 3_600_000 && (wallOf(last, shownZone()) - last) % bucketMs === 0) ? "UTC" : shownZone();
-  const counting = unionOf(matching, ({ time, from }) => `SELECT bucket(${time}, '${bucketMs}ms'${zone === "UTC" ? "" : `, ${quote(zone)}`}), count(*)${level ? `, ${level.sql}` : ""} ${from} GROUP BY 1${level ? ", 3" : ""}`);
+  const counting = unionOf(
+    matching,
+    ({ time, from }) =>
+      `SELECT bucket(${time}, '${bucketMs}ms'${zone === "UTC" ? "" : `, ${quote(zone)}`}), count(*)${level ? `, ${level.sql}` : ""} ${from} GROUP BY 1${level ? ", 3" : ""}`,
+  );
   const answer = await sql(counting, { signal });
   const origin = bucketMs % (7 * dayMs) === 0 ? mondayMs : 0;
   const start = Math.floor((wallOf(first, zone) - origin) / bucketMs) * bucketMs + origin;
@@ -70,13 +82,28 @@ async function count(info: StreamInfo, fields: Field[], signal: AbortSignal): Pr
     buckets[i]! += Number(n);
     stacks.find(([other]) => other === name)![1][i]! += Number(n);
   }
-  return { from: first, to: last, zone, hasDays, start, bucketMs, buckets, stacks: stacks.filter(([, all]) => sum(all) > 0), events: sum(buckets), newest, tookMs: performance.now() - began };
+  return {
+    from: first,
+    to: last,
+    zone,
+    hasDays,
+    start,
+    bucketMs,
+    buckets,
+    stacks: stacks.filter(([, all]) => sum(all) > 0),
+    events: sum(buckets),
+    newest,
+    tookMs: performance.now() - began,
+  };
 }
 
 // Its parent gives it a new key whenever the range or the filter changes. It keeps `counts` current.
 export function Histogram({ info, fields, counts }: { info: StreamInfo; fields: Field[]; counts: Signal<Counts | undefined> }) {
   // Counting may take a twentieth of the time.
-  const found = useResource((signal) => untracked(() => count(info, fields, signal)), (c) => Math.max(5_000, 20 * (c?.tookMs ?? 0)));
+  const found = useResource(
+    (signal) => untracked(() => count(info, fields, signal)),
+    (c) => Math.max(5_000, 20 * (c?.tookMs ?? 0)),
+  );
   const [c, problem] = [found.data.value, found.error.value];
   useLayoutEffect(() => void (counts.value = c), [c]);
   const events = c?.events;
@@ -86,12 +113,39 @@ export function Histogram({ info, fields, counts }: { info: StreamInfo; fields: 
     <section class="panel histogram" aria-label="Events over time">
       <div class="panel-head">
         <h2 class="offscreen">Events over time</h2>
-        {c && <span class="dim num" data-fact="matching"><b>{full(events)}</b> {noun(events, "events")}{isFiltered && (events === 1 ? " matches" : " match")}</span>}
-        {c?.newest !== undefined && !isNarrowed() && serverNow() - c.newest >= silentMs && <Status tone="off">Newest event {serverNow() - c.newest < dayMs ? ago(c.newest, serverNow()) : `on ${c.hasDays ? wallLabel(c.newest, "day") : day(c.newest)}`}</Status>}
-        {events === 0 && (isNarrowed() || ageNow(info) !== "all") && <button type="button" class="button small" onClick={() => setAge("all")}>Search all time</button>}
-        <button type="button" class="button quiet small" aria-pressed={isComparing} title={`Compare ${isNarrowed() ? "this time range with the time around it" : "the last 10 minutes with the time before"}`} onClick={() => setQuery({ compare: isComparing ? undefined : "1" }, { replace: false })}>What changed?</button>
+        {c && (
+          <span class="dim num" data-fact="matching">
+            <b>{full(events)}</b> {noun(events, "events")}
+            {isFiltered && (events === 1 ? " matches" : " match")}
+          </span>
+        )}
+        {c?.newest !== undefined && !isNarrowed() && serverNow() - c.newest >= silentMs && (
+          <Status tone="off">
+            Newest event{" "}
+            {serverNow() - c.newest < dayMs ? ago(c.newest, serverNow()) : `on ${c.hasDays ? wallLabel(c.newest, "day") : day(c.newest)}`}
+          </Status>
+        )}
+        {events === 0 && (isNarrowed() || ageNow(info) !== "all") && (
+          <button type="button" class="button small" onClick={() => setAge("all")}>
+            Search all time
+          </button>
+        )}
+        <button
+          type="button"
+          class="button quiet small"
+          aria-pressed={isComparing}
+          title={`Compare ${isNarrowed() ? "this time range with the time around it" : "the last 10 minutes with the time before"}`}
+          onClick={() => setQuery({ compare: isComparing ? undefined : "1" }, { replace: false })}
+        >
+          What changed?
+        </button>
       </div>
-      {problem && <p class="pad warn-text wrap-text" role="alert">Counting failed: {problem.detail}{problem.code.includes("time") ? ". Choose a shorter time range." : problem.at.line && '. To find text, put it in "quotes".'}</p>}
+      {problem && (
+        <p class="pad warn-text wrap-text" role="alert">
+          Counting failed: {problem.detail}
+          {problem.code.includes("time") ? ". Choose a shorter time range." : problem.at.line && '. To find text, put it in "quotes".'}
+        </p>
+      )}
       {c ? <Bars c={c} isFiltered={isFiltered} /> : !problem && <Loading rows={2} />}
     </section>
   );
@@ -101,7 +155,15 @@ export function Histogram({ info, fields, counts }: { info: StreamInfo; fields: 
 function searchLevel(level: string) {
   const rest = words().replace(/(^|\s+)level:\S+$/i, "");
   const term = `level:${level}`;
-  setQuery({ q: words().slice(rest.length).trim() === term ? rest : `${/\sor\s/i.test(rest) && !/^\(.*\)$/.test(rest) ? `(${rest})` : rest} ${term}`.trim() }, { replace: false });
+  setQuery(
+    {
+      q:
+        words().slice(rest.length).trim() === term
+          ? rest
+          : `${/\sor\s/i.test(rest) && !/^\(.*\)$/.test(rest) ? `(${rest})` : rest} ${term}`.trim(),
+    },
+    { replace: false },
+  );
 }
 
 function Bars({ c, isFiltered }: { c: Counts; isFiltered: boolean }) {
@@ -120,7 +182,8 @@ function Bars({ c, isFiltered }: { c: Counts; isFiltered: boolean }) {
     const r = box.current!.getBoundingClientRect();
     return Math.min(Math.max(Math.floor(((e.clientX - r.left) / r.width) * n), 0), n - 1);
   };
-  const read = (i: number, j: number) => narrow(startOf(Math.min(i, j)), Math.min(startOf(Math.max(i, j) + 1) - 1, timeNow("to_ms") ?? Infinity));
+  const read = (i: number, j: number) =>
+    narrow(startOf(Math.min(i, j)), Math.min(startOf(Math.max(i, j) + 1) - 1, timeNow("to_ms") ?? Infinity));
   // A range that has an end moves by its own length. Any other first becomes the last tenth of what is shown.
   const go = (by: number) => {
     const width = c.to - c.from + 1;
@@ -146,7 +209,9 @@ function Bars({ c, isFiltered }: { c: Counts; isFiltered: boolean }) {
   return (
     <>
       <div class="axes">
-        <div class="y-axis num dim" aria-hidden="true">{high > 0 && axisLabels([top, 0], "").map((label) => <span key={label}>{label}</span>)}</div>
+        <div class="y-axis num dim" aria-hidden="true">
+          {high > 0 && axisLabels([top, 0], "").map((label) => <span key={label}>{label}</span>)}
+        </div>
         <div
           class="bars"
           ref={box}
@@ -184,25 +249,58 @@ function Bars({ c, isFiltered }: { c: Counts; isFiltered: boolean }) {
           }}
         >
           {c.buckets.map((events, i) => (
-            <i key={i} class={`${isIn(i) ? "in" : ""} ${now === i ? "at" : ""} ${events > top ? "cut" : ""}`} style={{ height: `${events === 0 ? 0 : Math.min(100, Math.max(2, (events / top) * 100))}%` }}>
-              {c.stacks.map(([level, all]) => all[i]! > 0 && <b key={level} data-level={level || (hasLevels ? "none" : "all")} style={{ flexGrow: all[i] }} />)}
+            <i
+              key={i}
+              class={`${isIn(i) ? "in" : ""} ${now === i ? "at" : ""} ${events > top ? "cut" : ""}`}
+              style={{ height: `${events === 0 ? 0 : Math.min(100, Math.max(2, (events / top) * 100))}%` }}
+            >
+              {c.stacks.map(
+                ([level, all]) =>
+                  all[i]! > 0 && <b key={level} data-level={level || (hasLevels ? "none" : "all")} style={{ flexGrow: all[i] }} />,
+              )}
             </i>
           ))}
         </div>
-        <div class="x-axis num dim" aria-hidden="true">{ticks.map(([wall, label], i) => <span key={wall} class={ticks.length > 4 && (i - firstDay) % 2 !== 0 ? "minor" : ""} style={{ "--at": `${100 * placeOf(wall)}%` }}>{label}</span>)}</div>
+        <div class="x-axis num dim" aria-hidden="true">
+          {ticks.map(([wall, label], i) => (
+            <span
+              key={wall}
+              class={ticks.length > 4 && (i - firstDay) % 2 !== 0 ? "minor" : ""}
+              style={{ "--at": `${100 * placeOf(wall)}%` }}
+            >
+              {label}
+            </span>
+          ))}
+        </div>
       </div>
       <div class="bars-foot num dim">
-        {hasLevels && c.stacks.map(([level, all]) => (
-          <button type="button" key={level} class="button quiet small" data-level={level || "none"} disabled={!level} title={level && `Search for level:${level}`} onClick={() => searchLevel(level)}>
-            <i />{level || "other"} <b>{full(now === undefined ? sum(all) : all[now])}</b>
-          </button>
-        ))}
+        {hasLevels &&
+          c.stacks.map(([level, all]) => (
+            <button
+              type="button"
+              key={level}
+              class="button quiet small"
+              data-level={level || "none"}
+              disabled={!level}
+              title={level && `Search for level:${level}`}
+              onClick={() => searchLevel(level)}
+            >
+              <i />
+              {level || "other"} <b>{full(now === undefined ? sum(all) : all[now])}</b>
+            </button>
+          ))}
         <span>
-          {now !== undefined ? say(now) : high === 0 ? "No events in this time" : [
-            `Per ${c.bucketMs < 1000 ? `${c.bucketMs} ms` : period(c.bucketMs).replace(/^1 /, "")}, ${moment(c.from)} to ${withZone(c.to).replace(c.hasDays ? /^$/ : `${day(c.from)} `, "")}`,
-            isFiltered && firstBar > 0 && `none before ${moment(startOf(firstBar))}`,
-            high > top && `the highest bar has ${full(high)}, and is cut off`,
-          ].filter(Boolean).join("; ")}
+          {now !== undefined
+            ? say(now)
+            : high === 0
+              ? "No events in this time"
+              : [
+                  `Per ${c.bucketMs < 1000 ? `${c.bucketMs} ms` : period(c.bucketMs).replace(/^1 /, "")}, ${moment(c.from)} to ${withZone(c.to).replace(c.hasDays ? /^$/ : `${day(c.from)} `, "")}`,
+                  isFiltered && firstBar > 0 && `none before ${moment(startOf(firstBar))}`,
+                  high > top && `the highest bar has ${full(high)}, and is cut off`,
+                ]
+                  .filter(Boolean)
+                  .join("; ")}
         </span>
       </div>
     </>

@@ -21,7 +21,13 @@ export function NewView({ close }: { close: () => void }) {
   const { info, fields = [] } = source.data.value ?? {};
   const hasDays = info && hasEventDays(info, fields);
   const groups = fields.filter((f) => isForFlows(f) && !f.isIdentity && f.kind !== "time");
-  const measures = [events, ...measuresOf(groups).flatMap((of): Measure[] => [{ of, how: "sum" }, { of, how: "avg" }])];
+  const measures = [
+    events,
+    ...measuresOf(groups).flatMap((of): Measure[] => [
+      { of, how: "sum" },
+      { of, how: "avg" },
+    ]),
+  ];
   const by = groups.find(({ name }) => name === field("by"));
   const write = () => {
     need(info?.name === field("stream"), (streams.error.value ?? source.error.value)?.message ?? "Reading the fields …");

@@ -27,8 +27,15 @@ interface Answer {
 function exampleOf(info: StreamInfo, { id, time }: Marks): Json {
   const root: { [name: string]: Json } = {};
   const example: Record<string, () => Json> = {
-    TEXT: () => "text", INTEGER: () => 1, REAL: () => 1.5, BOOLEAN: () => true, TIMESTAMP: () => time, JSON: () => ({}), BLOB: () => "aGVsbG8=",
-    DATE: () => time.slice(0, 10), TIME: () => time.slice(11, 19),
+    TEXT: () => "text",
+    INTEGER: () => 1,
+    REAL: () => 1.5,
+    BOOLEAN: () => true,
+    TIMESTAMP: () => time,
+    JSON: () => ({}),
+    BLOB: () => "aGVsbG8=",
+    DATE: () => time.slice(0, 10),
+    TIME: () => time.slice(11, 19),
   };
   for (const c of info.columns) {
     const steps = [...c.path.matchAll(/\.([A-Za-z_][A-Za-z0-9_]*)|\."((?:[^"\\]|\\.)*)"/g)].map((m) => m[1] ?? m[2]!);
@@ -38,11 +45,17 @@ function exampleOf(info: StreamInfo, { id, time }: Marks): Json {
     const last = steps.at(-1)!;
     const keyed = (info.settings["dedup_key"] as string[] | undefined)?.includes(c.name);
     const bound = /BETWEEN\s+(-?\d+)|>=\s*(-?\d+)/i.exec(c.check ?? "");
-    at[last] ??= keyed && c.type === "TEXT" ? id : bound && c.type === "INTEGER" ? Number(bound[1] ?? bound[2]) : (example[c.declared ?? ""] ?? example[c.type] ?? (() => null))();
+    at[last] ??=
+      keyed && c.type === "TEXT"
+        ? id
+        : bound && c.type === "INTEGER"
+          ? Number(bound[1] ?? bound[2])
+          : (example[c.declared ?? ""] ?? example[c.type] ?? (() => null))();
   }
   return info.settings.undeclared ? { event_id: id, event_type: "test", hello: "world" } : root;
 }
-const sample = (info: StreamInfo) => pretty(JSON.stringify(exampleOf(info, { id: `by-hand-${Date.now().toString(36)}`, time: new Date().toISOString() })));
+const sample = (info: StreamInfo) =>
+  pretty(JSON.stringify(exampleOf(info, { id: `by-hand-${Date.now().toString(36)}`, time: new Date().toISOString() })));
 
 export function Produce({ info, chooser }: { info: StreamInfo; chooser: ComponentChildren }) {
   const part = usePart(() => import("./programs.tsx")).data.value;
@@ -74,20 +87,30 @@ function ByHand({ info, path, chooser }: { info: StreamInfo; path: string; choos
   return (
     <section class="panel produce" aria-label="Send events">
       <div class="panel-head">
-        <label for="produce-body"><h2>Events to send</h2></label>
+        <label for="produce-body">
+          <h2>Events to send</h2>
+        </label>
         <span class="dim">a JSON object, an array, or one object a line</span>
         <span class="spring" />
-        <CopyAs forms={() => ({
-          curl: curlOf(path, { data: body.value }).replace("curl ", `curl -H ${shell(`Content-Type: ${type()}`)} `),
-          cli: `printf %s ${shell(type() === "application/json" ? body.value.replace(/\s*\n\s*/g, " ") : body.value)} | ${cliOf(`produce ${shell(info.name)} -`)}`,
-        })} />
+        <CopyAs
+          forms={() => ({
+            curl: curlOf(path, { data: body.value }).replace("curl ", `curl -H ${shell(`Content-Type: ${type()}`)} `),
+            cli: `printf %s ${shell(type() === "application/json" ? body.value.replace(/\s*\n\s*/g, " ") : body.value)} | ${cliOf(`produce ${shell(info.name)} -`)}`,
+          })}
+        />
       </div>
       <div class="pad stack">
         <textarea id="produce-body" spellcheck={false} rows={12} value={body.value} onInput={(e) => (body.value = e.currentTarget.value)} />
         <div class="row">
-          <button type="button" class="button primary" disabled={busy.value || body.value.trim() === ""} onClick={() => void send(true)}>Dry run</button>
-          <button type="button" class="button" disabled={busy.value || body.value.trim() === ""} onClick={() => void send(false)}>Send</button>
-          <button type="button" class="button quiet" onClick={() => (body.value = sample(info))}>Another example</button>
+          <button type="button" class="button primary" disabled={busy.value || body.value.trim() === ""} onClick={() => void send(true)}>
+            Dry run
+          </button>
+          <button type="button" class="button" disabled={busy.value || body.value.trim() === ""} onClick={() => void send(false)}>
+            Send
+          </button>
+          <button type="button" class="button quiet" onClick={() => (body.value = sample(info))}>
+            Another example
+          </button>
           <span class="spring" />
           {chooser}
         </div>
@@ -120,7 +143,10 @@ function Verdicts({ answer: a, stream }: { answer: Answer; stream: string }) {
     <>
       <p class="row">
         <b>{a.dry_run ? "Nothing was stored." : "Sent, and on disk."}</b>
-        <span>{a.dry_run && "Sending would give: "}accepted {f.full(a.accepted)}, duplicates {f.full(a.duplicates)}, rejected {f.full(a.rejected)}.</span>
+        <span>
+          {a.dry_run && "Sending would give: "}accepted {f.full(a.accepted)}, duplicates {f.full(a.duplicates)}, rejected{" "}
+          {f.full(a.rejected)}.
+        </span>
       </p>
       {list.length > 0 && (
         <ul class="verdicts">
@@ -128,7 +154,14 @@ function Verdicts({ answer: a, stream }: { answer: Answer; stream: string }) {
             <li key={`${v.index} ${v.outcome}`}>
               <span class="num dim">event {v.index}</span> <Status tone={tones[v.outcome]}>{v.outcome}</Status>{" "}
               {v.reason && <code>{v.reason}</code>} {v.message}
-              {v.of?.partition !== undefined && <>of <Link to={streamPath(stream, `p/${v.of.partition}/o/${v.of.offset}`)}>{v.of.partition}:{String(v.of.offset)}</Link></>}
+              {v.of?.partition !== undefined && (
+                <>
+                  of{" "}
+                  <Link to={streamPath(stream, `p/${v.of.partition}/o/${v.of.offset}`)}>
+                    {v.of.partition}:{String(v.of.offset)}
+                  </Link>
+                </>
+              )}
               {v.of?.index !== undefined && <>of event {v.of.index} above</>}
             </li>
           ))}

@@ -28,7 +28,9 @@ function source(value: Json, language: Language): string {
   if (value === true) return words.yes;
   if (value === null) return words.none;
   if (typeof value !== "object") return JSON.stringify(value);
-  return `${words.object}{${Object.entries(value).map(([name, member]) => `${JSON.stringify(name)}: ${source(member as Json, language)}`).join(", ")}}`;
+  return `${words.object}{${Object.entries(value)
+    .map(([name, member]) => `${JSON.stringify(name)}: ${source(member as Json, language)}`)
+    .join(", ")}}`;
 }
 
 export function Programs({ path, example }: { path: string; example: (marks: Marks) => Json }) {
@@ -40,16 +42,28 @@ export function Programs({ path, example }: { path: string; example: (marks: Mar
     <section class="panel programs" aria-label="Send from a program">
       <div class="panel-head">
         <h2>Send from a program</h2>
-        <Choice<Language> name="Language" of={[["js", "JavaScript"], ["python", "Python"], ["go", "Go"]]} now={language.value} set={(next) => (language.value = next)} />
+        <Choice<Language>
+          name="Language"
+          of={[
+            ["js", "JavaScript"],
+            ["python", "Python"],
+            ["go", "Go"],
+          ]}
+          now={language.value}
+          set={(next) => (language.value = next)}
+        />
         <span class="spring" />
         <Copy text={program} label="Copy the program" />
       </div>
       <div class="pad stack">
         <p class="dim">
-          It sends in batches, retries, and stores nothing twice. It needs no library, and takes an API key from <code>WEIR_API_KEY</code>. Run it with <code>{languages[language.value].run}</code>.{" "}
-          See <Link to="/manual/programs">how it works</Link>, and the <a href={`${origin}/openapi.json`}>OpenAPI description</a>.
+          It sends in batches, retries, and stores nothing twice. It needs no library, and takes an API key from <code>WEIR_API_KEY</code>.
+          Run it with <code>{languages[language.value].run}</code>. See <Link to="/manual/programs">how it works</Link>, and the{" "}
+          <a href={`${origin}/openapi.json`}>OpenAPI description</a>.
         </p>
-        <pre tabIndex={0} role="region" aria-label="The program">{program}</pre>
+        <pre tabIndex={0} role="region" aria-label="The program">
+          {program}
+        </pre>
       </div>
     </section>
   );

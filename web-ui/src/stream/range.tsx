@@ -11,8 +11,16 @@ export function RangeChoice({ info }: { info: StreamInfo }) {
   const isTyping = useSignal(false);
   return (
     <div class="row tight">
-      <Choice<Age | ""> name="Time range" keys="t" of={plainly(ages)} now={isNarrowed() ? "" : ageNow(info)} set={(age) => setAge(age as Age)} />
-      <button type="button" class="button" aria-pressed={isNarrowed()} onClick={() => (isTyping.value = true)}>From, to</button>
+      <Choice<Age | "">
+        name="Time range"
+        keys="t"
+        of={plainly(ages)}
+        now={isNarrowed() ? "" : ageNow(info)}
+        set={(age) => setAge(age as Age)}
+      />
+      <button type="button" class="button" aria-pressed={isNarrowed()} onClick={() => (isTyping.value = true)}>
+        From, to
+      </button>
       {isTyping.value && <Times onClose={() => (isTyping.value = false)} />}
     </div>
   );
@@ -22,14 +30,21 @@ export function RangeChip() {
   if (!isNarrowed()) return null;
   const [from, to] = [timeNow("from_ms"), timeNow("to_ms")];
   const withMs = (to ?? Infinity) - (from ?? -Infinity) < 10_000;
-  const show = (ms: number, other?: number) => `${other !== undefined && f.day(other) === f.day(ms) ? "" : `${f.day(ms)} `}${f.clock(ms, { withMs })}`;
+  const show = (ms: number, other?: number) =>
+    `${other !== undefined && f.day(other) === f.day(ms) ? "" : `${f.day(ms)} `}${f.clock(ms, { withMs })}`;
   const [firstZone, lastZone] = [f.zoneName(from ?? to), f.zoneName(to ?? from)]; // they differ across a change of the clocks
   const text = `${from === undefined ? "" : `from ${show(from)} `}${firstZone === lastZone ? "" : `${firstZone} `}${to === undefined ? "" : `to ${show(to, from)} `}${lastZone}`;
-  return <li><Chip text={text} what="time range" remove={() => narrow()} /></li>;
+  return (
+    <li>
+      <Chip text={text} what="time range" remove={() => narrow()} />
+    </li>
+  );
 }
 
 export const Chip = ({ text, what, remove }: { text: string; what: string; remove: () => void }) => (
-  <button type="button" class="chip mono" onClick={remove} aria-label={`Remove the ${what} ${text}`}>{text} <Icon name="cross" size={12} /></button>
+  <button type="button" class="chip mono" onClick={remove} aria-label={`Remove the ${what} ${text}`}>
+    {text} <Icon name="cross" size={12} />
+  </button>
 );
 
 // The browser's fields know no zone: they show and take the page's.
@@ -46,16 +61,39 @@ function Times({ onClose }: { onClose: () => void }) {
   const isReversed = begin !== undefined && end !== undefined && end < begin;
   return (
     <Dialog title="Time range" onClose={onClose}>
-      <form class="form" onSubmit={(e) => {
-        e.preventDefault();
-        narrow(begin, end === undefined ? undefined : end + 999);
-        onClose();
-      }}>
-        {([["From", from], ["To", to]] as const).map(([name, text]) => (
-          <label key={name}>{name} ({f.zoneName()})<input type="datetime-local" step={1} max="9999-12-30T00:00" value={text.value} onInput={(e) => (text.value = e.currentTarget.value)} /></label>
+      <form
+        class="form"
+        onSubmit={(e) => {
+          e.preventDefault();
+          narrow(begin, end === undefined ? undefined : end + 999);
+          onClose();
+        }}
+      >
+        {(
+          [
+            ["From", from],
+            ["To", to],
+          ] as const
+        ).map(([name, text]) => (
+          <label key={name}>
+            {name} ({f.zoneName()})
+            <input
+              type="datetime-local"
+              step={1}
+              max="9999-12-30T00:00"
+              value={text.value}
+              onInput={(e) => (text.value = e.currentTarget.value)}
+            />
+          </label>
         ))}
-        <p class={isReversed ? "warn-text" : "dim"}>{isReversed ? "The end is before the start." : "Leave a field empty for a range without that end."}</p>
-        <div class="row"><button type="submit" class="button primary" disabled={isReversed}>Apply</button></div>
+        <p class={isReversed ? "warn-text" : "dim"}>
+          {isReversed ? "The end is before the start." : "Leave a field empty for a range without that end."}
+        </p>
+        <div class="row">
+          <button type="submit" class="button primary" disabled={isReversed}>
+            Apply
+          </button>
+        </div>
       </form>
     </Dialog>
   );

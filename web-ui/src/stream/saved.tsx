@@ -14,14 +14,26 @@ export function SavedSearches({ stream, onSave }: { stream: string; onSave: () =
   const list = (all: SavedQuery[]) => {
     const own = all.filter((saved) => saved.display?.stream === stream);
     if (own.length === 0) return <p class="dim pad">This stream has no saved search yet.</p>;
-    return own.map((saved) => <Link key={saved.name} to={savedPath(saved)} class="menu-item">{saved.name} <code>{saved.description || new URLSearchParams(saved.display!.search).get("q")}</code></Link>);
+    return own.map((saved) => (
+      <Link key={saved.name} to={savedPath(saved)} class="menu-item">
+        {saved.name} <code>{saved.description || new URLSearchParams(saved.display!.search).get("q")}</code>
+      </Link>
+    ));
   };
   return (
     <>
-      <Shown of={useQueries()} what="The list of saved searches" rows={1}>{list}</Shown>
+      <Shown of={useQueries()} what="The list of saved searches" rows={1}>
+        {list}
+      </Shown>
       <hr />
-      {may("save") && <button type="button" class="menu-item" onClick={onSave}><Icon name="plus" /> Save this search</button>}
-      <Link to="/queries" class="menu-item"><Icon name="saved" /> All saved queries</Link>
+      {may("save") && (
+        <button type="button" class="menu-item" onClick={onSave}>
+          <Icon name="plus" /> Save this search
+        </button>
+      )}
+      <Link to="/queries" class="menu-item">
+        <Icon name="saved" /> All saved queries
+      </Link>
     </>
   );
 }
@@ -34,16 +46,35 @@ export function SaveSearch({ stream, sql, columns, close }: { stream: string; sq
   const save = async () => {
     const kept = [...query.value].filter(([key]) => ["q", "where", "range", "from_ms", "to_ms", "sort", "view"].includes(key));
     const search = String(new URLSearchParams([...kept, ...columns.map((column) => ["column", column])]));
-    await text(`/v1/queries/${encodeURIComponent(name)}`, { method: "PUT", type: "application/json", body: JSON.stringify({ sql, description: field("description"), display: { stream, search } }) });
+    await text(`/v1/queries/${encodeURIComponent(name)}`, {
+      method: "PUT",
+      type: "application/json",
+      body: JSON.stringify({ sql, description: field("description"), display: { stream, search } }),
+    });
     say(`Saved as ${name}`);
   };
   return (
-    <FormDialog title="Save this search" verb={isTaken ? "Replace it" : "Save"} fields={field} isReady={name !== "" && isTaken !== undefined} submit={save} close={close}>
+    <FormDialog
+      title="Save this search"
+      verb={isTaken ? "Replace it" : "Save"}
+      fields={field}
+      isReady={name !== "" && isTaken !== undefined}
+      submit={save}
+      close={close}
+    >
       <p>The search is saved on the server with its time range, columns and sort order, so your colleagues can open it too.</p>
       <Field label="Name" name="name" maxLength={249} />
       <Field label="Description" name="description" />
-      {isTaken && <p class="status warn" role="alert">A saved search or query named {name} exists. Saving replaces it.</p>}
-      {queries.error.value && <p class="status err" role="alert">{queries.error.value.detail}</p>}
+      {isTaken && (
+        <p class="status warn" role="alert">
+          A saved search or query named {name} exists. Saving replaces it.
+        </p>
+      )}
+      {queries.error.value && (
+        <p class="status err" role="alert">
+          {queries.error.value.detail}
+        </p>
+      )}
     </FormDialog>
   );
 }

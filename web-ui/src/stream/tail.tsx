@@ -62,12 +62,27 @@ interface Facts {
   ended: string;
   failed: boolean; // it ended for a fault, not because all was read
 }
-const nothing: Facts = { received: 0, skipped: 0, passed: 0, rate: 0, atEnd: false, pending: 0, forgotten: 0, older: "none", ended: "", failed: false };
+const nothing: Facts = {
+  received: 0,
+  skipped: 0,
+  passed: 0,
+  rate: 0,
+  atEnd: false,
+  pending: 0,
+  forgotten: 0,
+  older: "none",
+  ended: "",
+  failed: false,
+};
 
 // Of an end before the first event. Who leaves out the quotes of a text has named a column.
 function whyNothing({ ended, failed }: Facts) {
   const name = /no such column: (.+)/.exec(ended)?.[1];
-  return name ? `The stream has no column ${name}. If it is a text, put it in single quotes: '${name}'` : failed ? "Nothing was read." : "No events found in this time range.";
+  return name
+    ? `The stream has no column ${name}. If it is a text, put it in single quotes: '${name}'`
+    : failed
+      ? "Nothing was read."
+      : "No events found in this time range.";
 }
 
 interface Row {
@@ -112,40 +127,91 @@ export function Tail({ asked, isFiltered, chosen, unfolded, layout, heading, too
   ]);
 
   const f = facts.value;
-  const state = f.ended ? "ended" : f.older === "loading" && f.received === 0 ? "reading" : linkState.value !== "open" ? "connecting" : paused.value ? "paused" : f.atEnd ? "live" : "reading";
+  const state = f.ended
+    ? "ended"
+    : f.older === "loading" && f.received === 0
+      ? "reading"
+      : linkState.value !== "open"
+        ? "connecting"
+        : paused.value
+          ? "paused"
+          : f.atEnd
+            ? "live"
+            : "reading";
   const isPinned = paused.value && why.value !== pointer;
   const headingFor = (of: Field | "columns", label: string, name = "") => (
-    <button type="button" key={label} class={name} title={of === "columns" ? "Choose columns" : `Sort by ${label}, or see its top values`} aria-haspopup="dialog" aria-expanded={heading === of} onClick={(e) => onHeading(of, e.currentTarget.getBoundingClientRect().left - e.currentTarget.closest(".tail")!.getBoundingClientRect().left)}>
-      <span>{label}</span>{asked.sort?.sql && asked.sort.name === label ? <b>{asked.sort.isDescending ? "↓" : "↑"}</b> : <Icon name="down" size={12} />}
+    <button
+      type="button"
+      key={label}
+      class={name}
+      title={of === "columns" ? "Choose columns" : `Sort by ${label}, or see its top values`}
+      aria-haspopup="dialog"
+      aria-expanded={heading === of}
+      onClick={(e) =>
+        onHeading(of, e.currentTarget.getBoundingClientRect().left - e.currentTarget.closest(".tail")!.getBoundingClientRect().left)
+      }
+    >
+      <span>{label}</span>
+      {asked.sort?.sql && asked.sort.name === label ? <b>{asked.sort.isDescending ? "↓" : "↑"}</b> : <Icon name="down" size={12} />}
     </button>
   );
   return (
     <section class="panel tail" aria-label="Live events">
       <div class="panel-head">
-        {f.failed ? <button type="button" class="button small" onClick={() => tries.value++}>Try again</button> : (
+        {f.failed ? (
+          <button type="button" class="button small" onClick={() => tries.value++}>
+            Try again
+          </button>
+        ) : (
           <button type="button" class={`button small ${isPinned ? "primary" : ""}`} onClick={toggle} disabled={f.ended !== ""}>
             <Icon name={isPinned ? "play" : "pause"} /> <span>{isPinned ? "Resume" : "Pause"}</span>
           </button>
         )}
-        <span class={`status ${state === "live" || state === "reading" ? "ok" : f.failed ? "err" : state === "ended" ? "off" : "warn"}`} data-state={state} title={state === "paused" ? `Paused: ${why.value}` : undefined}>
-          <Icon name={state === "live" ? "dot" : state === "paused" ? "pause" : f.failed ? "cross" : state === "ended" ? "check" : "clock"} />
+        <span
+          class={`status ${state === "live" || state === "reading" ? "ok" : f.failed ? "err" : state === "ended" ? "off" : "warn"}`}
+          data-state={state}
+          title={state === "paused" ? `Paused: ${why.value}` : undefined}
+        >
+          <Icon
+            name={state === "live" ? "dot" : state === "paused" ? "pause" : f.failed ? "cross" : state === "ended" ? "check" : "clock"}
+          />
           {state === "live" && "live"}
           {state === "reading" && "reading"}
           {state === "paused" && (f.pending > 0 ? `paused, ${count(f.pending)} new` : "paused")}
           {state === "connecting" && "connecting"}
           {state === "ended" && f.ended}
         </span>
-        {asked.isLive && <span class="num dim wide">{f.rate < 10 ? full(Math.round(f.rate * 10) / 10) : count(Math.round(f.rate))} events/s</span>}
+        {asked.isLive && (
+          <span class="num dim wide">{f.rate < 10 ? full(Math.round(f.rate * 10) / 10) : count(Math.round(f.rate))} events/s</span>
+        )}
         <span class="spring" />
         {tools}
       </div>
       <div class="popover-anchor">{children}</div>
       <div class="tail-table scroll-x" style={tracksOf(layout)}>
         <div class={`tail-head ${layout.shown.length === 0 ? "json" : ""}`}>
-          <button type="button" class="time" title={`Show the ${asked.sort ? "newest" : "oldest"} first`} onClick={() => setSort(asked.sort ? undefined : oldestFirst)}>
-            <span>{asked.hasEventTime ? "Event time" : "Arrived"} {!layout.hasDays && zoneName()}</span>{!asked.sort?.sql && <b>{asked.sort ? "↑" : "↓"}</b>}
+          <button
+            type="button"
+            class="time"
+            title={`Show the ${asked.sort ? "newest" : "oldest"} first`}
+            onClick={() => setSort(asked.sort ? undefined : oldestFirst)}
+          >
+            <span>
+              {asked.hasEventTime ? "Event time" : "Arrived"} {!layout.hasDays && zoneName()}
+            </span>
+            {!asked.sort?.sql && <b>{asked.sort ? "↑" : "↓"}</b>}
           </button>
-          {layout.shown.length === 0 ? <><span>Partition:offset</span><span>Event</span></> : [...layout.shown.map((c) => headingFor(c, c.name, c.kind === "number" && !c.isIdentity && !c.isLevel ? "n" : "")), headingFor("columns", "other fields")]}
+          {layout.shown.length === 0 ? (
+            <>
+              <span>Partition:offset</span>
+              <span>Event</span>
+            </>
+          ) : (
+            [
+              ...layout.shown.map((c) => headingFor(c, c.name, c.kind === "number" && !c.isIdentity && !c.isLevel ? "n" : "")),
+              headingFor("columns", "other fields"),
+            ]
+          )}
         </div>
         <div class="tail-box" ref={box}>
           <div
@@ -167,23 +233,53 @@ export function Tail({ asked, isFiltered, chosen, unfolded, layout, heading, too
               e.stopPropagation();
             }}
           />
-          <div class="tail-fold" ref={fold}>{unfolded}</div>
+          <div class="tail-fold" ref={fold}>
+            {unfolded}
+          </div>
         </div>
       </div>
-      <p class="honesty num" title="Received: sent to this tab. In the list: still held by this tab. No longer in the list: the list keeps the newest, the stream has the others. Missed: deleted by RETAIN before they were read.">
-        <span data-fact="received"><b>{full(f.received)}</b> received</span>
-        <span data-fact="shown"><b>{full(f.received - f.forgotten)}</b> in the list</span>
-        <span data-fact="forgotten"><b>{full(f.forgotten)}</b> no longer in the list</span>
-        <span data-fact="skipped" class={f.skipped > 0 ? "warn-text" : ""}><b>{full(f.skipped)}</b> missed</span>
-        {f.passed > 0 && <span data-fact="passed" class="warn-text"><b>{full(f.passed)}</b> arrived while this tab was hidden (they are stored)</span>}
+      <p
+        class="honesty num"
+        title="Received: sent to this tab. In the list: still held by this tab. No longer in the list: the list keeps the newest, the stream has the others. Missed: deleted by RETAIN before they were read."
+      >
+        <span data-fact="received">
+          <b>{full(f.received)}</b> received
+        </span>
+        <span data-fact="shown">
+          <b>{full(f.received - f.forgotten)}</b> in the list
+        </span>
+        <span data-fact="forgotten">
+          <b>{full(f.forgotten)}</b> no longer in the list
+        </span>
+        <span data-fact="skipped" class={f.skipped > 0 ? "warn-text" : ""}>
+          <b>{full(f.skipped)}</b> missed
+        </span>
+        {f.passed > 0 && (
+          <span data-fact="passed" class="warn-text">
+            <b>{full(f.passed)}</b> arrived while this tab was hidden (they are stored)
+          </span>
+        )}
         <span class="spring" />
-        {f.older === "no room" || (f.older === "more" && f.forgotten > 0) ? <span>The list is full. Narrow the time range to see older events.</span> : f.older !== "none" && f.received > 0 && (
-          <button type="button" class="button small" aria-busy={f.older === "loading"} onClick={() => engine.current?.showOlder()}>Show {asked.sort ? "more" : "older"} events</button>
+        {f.older === "no room" || (f.older === "more" && f.forgotten > 0) ? (
+          <span>The list is full. Narrow the time range to see older events.</span>
+        ) : (
+          f.older !== "none" &&
+          f.received > 0 && (
+            <button type="button" class="button small" aria-busy={f.older === "loading"} onClick={() => engine.current?.showOlder()}>
+              Show {asked.sort ? "more" : "older"} events
+            </button>
+          )
         )}
       </p>
       {f.received === 0 && !chosen && (
         <p class="tail-empty dim">
-          {f.ended ? whyNothing(f) : !f.atEnd ? "Reading." : isFiltered ? "No event matches the filter in this time range. Waiting for one that does." : "Waiting for the next event."}
+          {f.ended
+            ? whyNothing(f)
+            : !f.atEnd
+              ? "Reading."
+              : isFiltered
+                ? "No event matches the filter in this time range. Waiting for one that does."
+                : "Waiting for the next event."}
         </p>
       )}
     </section>
@@ -262,7 +358,12 @@ class Engine {
   private async begin() {
     const { signal } = this.gone;
     this.f.older = "loading";
-    const end = this.ask.isLive ? await get<{ next: string }>(`/v1/streams/${encodeURIComponent(this.ask.stream)}/events?from=end&limit=1`, { raw: "value", signal }).catch(() => undefined) : undefined;
+    const end = this.ask.isLive
+      ? await get<{ next: string }>(`/v1/streams/${encodeURIComponent(this.ask.stream)}/events?from=end&limit=1`, {
+          raw: "value",
+          signal,
+        }).catch(() => undefined)
+      : undefined;
     await this.loadOlder();
     if (signal.aborted || this.f.failed) return;
     this.choose(this.chosen);
@@ -396,10 +497,13 @@ class Engine {
   }
 
   private planAdvance() {
-    this.timer ??= setTimeout(() => {
-      this.timer = undefined;
-      void this.advance();
-    }, this.advancedAt + paintEveryMs - performance.now());
+    this.timer ??= setTimeout(
+      () => {
+        this.timer = undefined;
+        void this.advance();
+      },
+      this.advancedAt + paintEveryMs - performance.now(),
+    );
   }
 
   // Shows the events that have arrived. Those that will be in sight get their computed values first, so no cell flickers.
@@ -437,7 +541,10 @@ class Engine {
     const lacking = events.filter((e) => lacksValues(e, this.columns.computed));
     if (lacking.length === 0 || performance.now() < this.computesAt) return;
     this.computesAt = Infinity;
-    this.computesAt = await computeValues(this.ask.relation, lacking, this.columns.computed, this.gone.signal).then(() => 0, () => performance.now() + retryMs);
+    this.computesAt = await computeValues(this.ask.relation, lacking, this.columns.computed, this.gone.signal).then(
+      () => 0,
+      () => performance.now() + retryMs,
+    );
     if (!this.gone.signal.aborted) this.repaint();
   }
 
@@ -445,7 +552,13 @@ class Engine {
   private onVisible(shown: boolean) {
     if (!shown) {
       this.hiddenAt = Date.now();
-    } else if (this.hiddenAt > 0 && Date.now() - this.hiddenAt > awayMs && (this.ask.from ?? "end") === "end" && this.sub && this.f.ended === "") {
+    } else if (
+      this.hiddenAt > 0 &&
+      Date.now() - this.hiddenAt > awayMs &&
+      (this.ask.from ?? "end") === "end" &&
+      this.sub &&
+      this.f.ended === ""
+    ) {
       this.sub.close();
       this.lastBeforeAway = new Map(this.last);
       this.subscribe("end");
@@ -591,7 +704,8 @@ class Engine {
       this.setHeight();
       const y = this.rowsAbove() * this.rowPx;
       this.scrollTo(Math.min(Math.max(this.box.scrollTop, y + this.foldPx - this.height), y - this.rowPx));
-      if (!isResize && this.box.getBoundingClientRect().top + y + this.foldPx - this.box.scrollTop > innerHeight) this.box.scrollIntoView({ block: "nearest" });
+      if (!isResize && this.box.getBoundingClientRect().top + y + this.foldPx - this.box.scrollTop > innerHeight)
+        this.box.scrollIntoView({ block: "nearest" });
     }
     const wanted = Math.ceil(this.box.clientHeight / this.rowPx) + 3;
     while (this.rows.length < wanted) {
@@ -629,7 +743,9 @@ class Engine {
     const top = Math.max(0, Math.floor((scrollTop - Math.min(Math.max(scrollTop - foldY, 0), this.foldPx)) / rowPx) - 1);
     const newest = this.total - 1 - top;
     // An event keeps its row while it is in sight, even if the number of rows changes.
-    const staying = new Map(rows.filter((row) => row.index > Math.max(newest - rows.length, -1) && row.index <= newest).map((row) => [row.index, row]));
+    const staying = new Map(
+      rows.filter((row) => row.index > Math.max(newest - rows.length, -1) && row.index <= newest).map((row) => [row.index, row]),
+    );
     const free = rows.filter((row) => !staying.has(row.index));
     let active = "";
     for (let index = newest; index > newest - rows.length; index--) {

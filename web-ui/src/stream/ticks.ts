@@ -2,7 +2,22 @@
 import { dayMs } from "../base/calendar.ts";
 
 export const mondayMs = 4 * dayMs; // the first Monday of 1970
-const stepsMs = [1, 2, 5, 10, 20, 50, 100, 200, 500, ...[1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10_800, 21_600, 43_200].map((s) => s * 1000), dayMs, 2 * dayMs, 7 * dayMs, 14 * dayMs];
+const stepsMs = [
+  1,
+  2,
+  5,
+  10,
+  20,
+  50,
+  100,
+  200,
+  500,
+  ...[1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10_800, 21_600, 43_200].map((s) => s * 1000),
+  dayMs,
+  2 * dayMs,
+  7 * dayMs,
+  14 * dayMs,
+];
 const ticksMost = 8;
 
 // The least round number that is at least `n`, and whose half is whole.

@@ -30,13 +30,20 @@ interface Props {
 }
 
 const total = (o: Outcome) => o.accepted + o.duplicates + o.rejected;
-const counts = (o: Outcome) => [o.duplicates > 0 && f.full(o.duplicates, "duplicates"), o.rejected > 0 && `${f.full(o.rejected)} rejected`].filter(Boolean).map((part) => `, ${part}`).join("");
+const counts = (o: Outcome) =>
+  [o.duplicates > 0 && f.full(o.duplicates, "duplicates"), o.rejected > 0 && `${f.full(o.rejected)} rejected`]
+    .filter(Boolean)
+    .map((part) => `, ${part}`)
+    .join("");
 
 function streamSql(name: string, proposal: Proposal, field: Fields): string {
   const [time, clock, id] = ["time", "clock", "id"].map((what) => proposal.columns.find((c) => c.label === field(what)));
   const lines = columnsSql(proposal, proposal.columns, field);
   const names = [time, clock].flatMap((c) => (c ? [ident(nameNow(field, c))] : [])).join(", ");
-  if (time) lines.push(`EVENT TIME ${clock ? `(${names})${field("zone") && ` ZONE ${quote(field("zone"))}`}` : names}${time.max_future ? ` MAX FUTURE ${time.max_future}` : ""}`);
+  if (time)
+    lines.push(
+      `EVENT TIME ${clock ? `(${names})${field("zone") && ` ZONE ${quote(field("zone"))}`}` : names}${time.max_future ? ` MAX FUTURE ${time.max_future}` : ""}`,
+    );
   if (id) lines.push(`DEDUP KEY (${ident(nameNow(field, id))}) WITHIN ${field("retain") === "1d" ? "1d" : "7d"}`);
   return `CREATE STREAM ${ident(name)} (\n  ${lines.join(",\n  ")}\n) PARTITIONS 1 RETAIN ${field("retain")}`;
 }
@@ -50,22 +57,35 @@ export function Upload({ file, stream, onClose, onSent }: Props) {
   const field = useFields();
   const name = useSignal(stream || streamNameOf(file.name));
   const path = () => `/v1/streams/${encodeURIComponent(name.value)}`;
-  const existing = useResource((signal) => get<StreamInfo>(path(), { signal }).catch((e: Problem) => (e.status === 404 ? "new" as const : Promise.reject(e))));
+  const existing = useResource((signal) =>
+    get<StreamInfo>(path(), { signal }).catch((e: Problem) => (e.status === 404 ? ("new" as const) : Promise.reject(e))),
+  );
   const info = existing.error.value ? undefined : existing.data.value;
   const isTable = typeof info === "object" && Boolean(info.settings.table); // RETAIN removes a table's changes, never its rows
   const isDeclaring = field("declare") !== "";
   const source = useResource((signal) => sourceOf(file, field("sheet"), signal));
-  const proposed = useResource((signal) => source.data.value && proposalFor(name.value, source.data.value, { header: field("header"), order: field("order"), each: field("each") }, signal));
+  const proposed = useResource(
+    (signal) =>
+      source.data.value &&
+      proposalFor(name.value, source.data.value, { header: field("header"), order: field("order"), each: field("each") }, signal),
+  );
   const proposal = proposed.data.value;
   const all = proposal?.columns ?? [];
   const isReading = source.loading.value || proposed.loading.value;
   const failure = source.error.value ?? proposed.error.value;
   // The server refuses a table without a header unless it is told so.
-  const type = () => mediaType(source.data.value!, proposed.data.value!.content_type, field("header") || (proposed.data.value!.table?.header === false ? "-1" : ""));
+  const type = () =>
+    mediaType(
+      source.data.value!,
+      proposed.data.value!.content_type,
+      field("header") || (proposed.data.value!.table?.header === false ? "-1" : ""),
+    );
   const events = (query: string) => `${path()}/events?${query}${field("each") && `&each=${encodeURIComponent(field("each"))}`}`;
   const dryRun = () => sendEvents<Outcome>(events("dry_run=true"), source.data.value!.rows, type());
   // A stream that is still to be declared cannot be tried yet.
-  const tried = useResource(() => (proposed.data.value && (existing.data.value || existing.error.value) && !field("declare") ? dryRun() : undefined));
+  const tried = useResource(() =>
+    proposed.data.value && (existing.data.value || existing.error.value) && !field("declare") ? dryRun() : undefined,
+  );
   const dry = isDeclaring || tried.error.value || tried.loading.value ? undefined : tried.data.value;
   const write = () => (isDeclaring && proposal && !failure ? [streamSql(name.value, proposal, field)] : []);
 
@@ -83,8 +103,16 @@ export function Upload({ file, stream, onClose, onSent }: Props) {
     }
     if (outcome instanceof Error) throw outcome;
     if (outcome.accepted > 0) warned.value = statement;
-    const advice = outcome.accepted > 0 ? "Change the columns, or send the file again to keep these rows as dead letters." : "Change the header or the columns.";
-    throw new Error([`Nothing was stored: ${f.full(outcome.rejected)} of ${f.full(total(outcome), "rows")} would be rejected. ${advice}`, ...outcome.errors.slice(0, 3).map((e) => e.message)].join("\n"));
+    const advice =
+      outcome.accepted > 0
+        ? "Change the columns, or send the file again to keep these rows as dead letters."
+        : "Change the header or the columns.";
+    throw new Error(
+      [
+        `Nothing was stored: ${f.full(outcome.rejected)} of ${f.full(total(outcome), "rows")} would be rejected. ${advice}`,
+        ...outcome.errors.slice(0, 3).map((e) => e.message),
+      ].join("\n"),
+    );
   };
   // Sending again after a lost response stores nothing twice. Plain HTTP has no crypto.randomUUID.
   const idempotencyKey = useMemo(() => crypto.getRandomValues(new Uint32Array(4)).join("-"), [name.value]);
@@ -106,55 +134,177 @@ export function Upload({ file, stream, onClose, onSent }: Props) {
   const found = proposal?.table?.header ? `row ${proposal.table.title_rows + 1}` : "there is none";
   const sheets = useMemo(() => source.data.value?.sheets ?? [], [source.data.value === undefined]); // in the order of the first response
   return (
-    <FormDialog title={`Send ${file.name}${stream && ` to ${stream}`}`} verb={dry ? `Send ${f.full(total(dry), "events")}` : "Send"} fields={field} write={write} isReady={!existing.loading.value && !isReading && !failure && (isDeclaring || Boolean(dry?.accepted))} submit={send} close={onClose}>
+    <FormDialog
+      title={`Send ${file.name}${stream && ` to ${stream}`}`}
+      verb={dry ? `Send ${f.full(total(dry), "events")}` : "Send"}
+      fields={field}
+      write={write}
+      isReady={!existing.loading.value && !isReading && !failure && (isDeclaring || Boolean(dry?.accepted))}
+      submit={send}
+      close={onClose}
+    >
       <div class="fields">
-        {!stream && <label>Stream<input type="text" spellcheck={false} defaultValue={name.value} onChange={(e) => (name.value = e.currentTarget.value.trim() || name.value)} /></label>}
+        {!stream && (
+          <label>
+            Stream
+            <input
+              type="text"
+              spellcheck={false}
+              defaultValue={name.value}
+              onChange={(e) => (name.value = e.currentTarget.value.trim() || name.value)}
+            />
+          </label>
+        )}
         {sheets.length > 1 && <Select label="Sheet" name="sheet" of={sheets.map((sheet, i) => [i === 0 ? "" : sheet, sheet] as const)} />}
-        {headers && <Select label="Header" name="header" of={[["", field("header") ? "Detect it" : `Detected: ${found}`], ...headers, ["-1", "There is none"]]} />}
-        {proposal?.envelope && <Select label="Events" name="each" value={proposal.envelope} of={[[proposal.envelope, `Each element of ${proposal.envelope.slice(2)}`], ["", "The whole file is one"]]} />}
+        {headers && (
+          <Select
+            label="Header"
+            name="header"
+            of={[["", field("header") ? "Detect it" : `Detected: ${found}`], ...headers, ["-1", "There is none"]]}
+          />
+        )}
+        {proposal?.envelope && (
+          <Select
+            label="Events"
+            name="each"
+            value={proposal.envelope}
+            of={[
+              [proposal.envelope, `Each element of ${proposal.envelope.slice(2)}`],
+              ["", "The whole file is one"],
+            ]}
+          />
+        )}
       </div>
-      {proposal && info === "new" && may("admin") && <Check label="Declare the columns of this new stream" name="declare" isOn={Boolean(proposal.table ?? source.data.value?.types ?? source.data.value?.is_log)} />}
-      {source.data.value?.notes.map((note) => <Status key={note} tone="warn">{sentenceOf(note)}</Status>)}
-      {failure ? <p class="status err" role="alert">{sentenceOf(failure)}</p> : !proposal ? <p class="dim" role="status">Reading the file …</p> : isDeclaring ? (
+      {proposal && info === "new" && may("admin") && (
+        <Check
+          label="Declare the columns of this new stream"
+          name="declare"
+          isOn={Boolean(proposal.table ?? source.data.value?.types ?? source.data.value?.is_log)}
+        />
+      )}
+      {source.data.value?.notes.map((note) => (
+        <Status key={note} tone="warn">
+          {sentenceOf(note)}
+        </Status>
+      ))}
+      {failure ? (
+        <p class="status err" role="alert">
+          {sentenceOf(failure)}
+        </p>
+      ) : !proposal ? (
+        <p class="dim" role="status">
+          Reading the file …
+        </p>
+      ) : isDeclaring ? (
         <>
           <ColumnFields proposal={proposal} all={all} field={field} />
-          {proposal.notes.map((note) => <Status key={note} tone="warn">{sentenceOf(note)}</Status>)}
+          {proposal.notes.map((note) => (
+            <Status key={note} tone="warn">
+              {sentenceOf(note)}
+            </Status>
+          ))}
           <div class="fields">
-            <Select label="Time column" name="time" value={labelOf(proposal.event_time, times)} of={[["", "None: the time of the upload"], ...times.map((c) => c.label)]} />
-            {clocks.length > 0 && <Select label="Its time of day" name="clock" value={labelOf(proposal.event_clock, clocks)} of={[["", "None: only the day"], ...clocks.map((c) => c.label)]} />}
-            {ids.length > 0 && <Select label="Id column" name="id" value={labelOf(proposal.id, ids)} of={[["", "None: keep every row"], ...ids.map((c) => c.label)]} />}
+            <Select
+              label="Time column"
+              name="time"
+              value={labelOf(proposal.event_time, times)}
+              of={[["", "None: the time of the upload"], ...times.map((c) => c.label)]}
+            />
+            {clocks.length > 0 && (
+              <Select
+                label="Its time of day"
+                name="clock"
+                value={labelOf(proposal.event_clock, clocks)}
+                of={[["", "None: only the day"], ...clocks.map((c) => c.label)]}
+              />
+            )}
+            {ids.length > 0 && (
+              <Select
+                label="Id column"
+                name="id"
+                value={labelOf(proposal.id, ids)}
+                of={[["", "None: keep every row"], ...ids.map((c) => c.label)]}
+              />
+            )}
             <Select label="Keep the rows" name="retain" value={proposal.retain} of={retentions} />
           </div>
-          {future && <Status tone="warn">{field("time")} has times in the future, so the stream gets MAX FUTURE {future}. If they are plans and not events, choose no time column.</Status>}
-          <p class="dim">{expiry(field("retain"))} {field("id") && "A row whose id was stored shortly before is dropped as a duplicate. "}All rows are checked before any is stored.</p>
+          {future && (
+            <Status tone="warn">
+              {field("time")} has times in the future, so the stream gets MAX FUTURE {future}. If they are plans and not events, choose no
+              time column.
+            </Status>
+          )}
+          <p class="dim">
+            {expiry(field("retain"))} {field("id") && "A row whose id was stored shortly before is dropped as a duplicate. "}All rows are
+            checked before any is stored.
+          </p>
         </>
       ) : (
         <div class="upload stack">
           <FirstRows all={all} />
           <Verdict dry={dry} failure={tried.error.value} />
-          {typeof info === "object" && !isTable && info.settings["retain_bytes"] !== undefined && <p>The stream deletes its oldest rows beyond {f.bytes(info.settings["retain_bytes"] as number)}.</p>}
-          {info && <p>{isTable ? "Each row replaces the table's row with the same key. The other rows stay, and rows do not expire." : expiry(info === "new" ? defaultRetain() : String(info.settings["retain"]))}</p>}
+          {typeof info === "object" && !isTable && info.settings["retain_bytes"] !== undefined && (
+            <p>The stream deletes its oldest rows beyond {f.bytes(info.settings["retain_bytes"] as number)}.</p>
+          )}
+          {info && (
+            <p>
+              {isTable
+                ? "Each row replaces the table's row with the same key. The other rows stay, and rows do not expire."
+                : expiry(info === "new" ? defaultRetain() : String(info.settings["retain"]))}
+            </p>
+          )}
         </div>
       )}
     </FormDialog>
   );
 }
 
-const FirstRows = ({ all }: { all: Candidate[] }) => all.length === 0 ? null : (
-  <Wide name="The first rows">
-    <table class="table">
-      <thead><tr>{all.map((c, i) => <th key={i}>{c.label}</th>)}</tr></thead>
-      <tbody>{Array.from({ length: Math.max(...all.map((c) => c.first_values.length)) }, (_, r) => <tr key={r}>{all.map((c, i) => <td key={i} class="mono">{c.first_values[r]}</td>)}</tr>)}</tbody>
-    </table>
-  </Wide>
-);
+const FirstRows = ({ all }: { all: Candidate[] }) =>
+  all.length === 0 ? null : (
+    <Wide name="The first rows">
+      <table class="table">
+        <thead>
+          <tr>
+            {all.map((c, i) => (
+              <th key={i}>{c.label}</th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {Array.from({ length: Math.max(...all.map((c) => c.first_values.length)) }, (_, r) => (
+            <tr key={r}>
+              {all.map((c, i) => (
+                <td key={i} class="mono">
+                  {c.first_values[r]}
+                </td>
+              ))}
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </Wide>
+  );
 
 const Verdict = ({ dry, failure }: { dry: Outcome | undefined; failure: Problem | undefined }) => (
   <div role="status" class="stack">
-    {failure ? <Status tone="err">{failure.detail}</Status> : !dry ? <span class="dim">Dry run …</span> : (
-      <Status tone={dry.rejected > 0 || dry.accepted === 0 ? "warn" : "ok"}>Dry run: {f.full(dry.accepted, "events")} would be stored{counts(dry)}.</Status>
+    {failure ? (
+      <Status tone="err">{failure.detail}</Status>
+    ) : !dry ? (
+      <span class="dim">Dry run …</span>
+    ) : (
+      <Status tone={dry.rejected > 0 || dry.accepted === 0 ? "warn" : "ok"}>
+        Dry run: {f.full(dry.accepted, "events")} would be stored{counts(dry)}.
+      </Status>
     )}
-    {dry?.errors.slice(0, 3).map((e) => <small key={e.index}>Event {f.full(e.index + 1)}: <code>{e.code}</code> {e.message}</small>)}
-    {dry?.warnings?.map((w) => <small key={w.message} class="dim">{w.code === "no_event_id" ? "These events have no id, so sending the file again stores them again." : w.message}</small>)}
+    {dry?.errors.slice(0, 3).map((e) => (
+      <small key={e.index}>
+        Event {f.full(e.index + 1)}: <code>{e.code}</code> {e.message}
+      </small>
+    ))}
+    {dry?.warnings?.map((w) => (
+      <small key={w.message} class="dim">
+        {w.code === "no_event_id" ? "These events have no id, so sending the file again stores them again." : w.message}
+      </small>
+    ))}
   </div>
 );

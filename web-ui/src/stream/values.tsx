@@ -17,7 +17,19 @@ import { Shown } from "../ui/states.tsx";
 
 const valuesMost = 8;
 
-function Popover({ title, note, left, onClose, children }: { title: string; note?: string; left: number; onClose: () => void; children: ComponentChildren }) {
+function Popover({
+  title,
+  note,
+  left,
+  onClose,
+  children,
+}: {
+  title: string;
+  note?: string;
+  left: number;
+  onClose: () => void;
+  children: ComponentChildren;
+}) {
   const box = useRef<HTMLDivElement>(null);
   useEffect(() => {
     const before = document.activeElement;
@@ -31,22 +43,42 @@ function Popover({ title, note, left, onClose, children }: { title: string; note
     };
   }, []);
   return (
-    <div class="popover" ref={box} role="dialog" aria-label={title} tabIndex={-1} style={{ "--left": `${left}px` }} onKeyDown={(e) => {
-      if (e.key !== "Escape") return;
-      e.stopPropagation();
-      onClose();
-    }}>
+    <div
+      class="popover"
+      ref={box}
+      role="dialog"
+      aria-label={title}
+      tabIndex={-1}
+      style={{ "--left": `${left}px` }}
+      onKeyDown={(e) => {
+        if (e.key !== "Escape") return;
+        e.stopPropagation();
+        onClose();
+      }}
+    >
       <div class="popover-head">
         <b class="mono">{title}</b>
         <span class="dim">{note}</span>
-        <button type="button" class="button quiet small" onClick={onClose} aria-label="Close"><Icon name="cross" /></button>
+        <button type="button" class="button quiet small" onClick={onClose} aria-label="Close">
+          <Icon name="cross" />
+        </button>
       </div>
       {children}
     </div>
   );
 }
 
-export function ColumnChoice({ fields, left, onValues, onClose }: { fields: Field[]; left: number; onValues: (field: Field) => void; onClose: () => void }) {
+export function ColumnChoice({
+  fields,
+  left,
+  onValues,
+  onClose,
+}: {
+  fields: Field[];
+  left: number;
+  onValues: (field: Field) => void;
+  onClose: () => void;
+}) {
   const shown = shownOf(fields);
   return (
     <Popover title="Columns" note="of the schema and the newest events" left={left} onClose={onClose}>
@@ -57,7 +89,15 @@ export function ColumnChoice({ fields, left, onValues, onClose }: { fields: Fiel
               <input type="checkbox" checked={shown.includes(field)} onChange={() => toggleColumn(fields, field)} />
               <span class="mono">{field.name}</span> <small class="dim">{field.type}</small>
             </label>
-            <button type="button" class="button quiet small" title="Top values" aria-label={`Top values of ${field.name}`} onClick={() => onValues(field)}><Icon name="overview" /></button>
+            <button
+              type="button"
+              class="button quiet small"
+              title="Top values"
+              aria-label={`Top values of ${field.name}`}
+              onClick={() => onValues(field)}
+            >
+              <Icon name="overview" />
+            </button>
           </div>
         ))}
       </div>
@@ -76,31 +116,53 @@ interface Props {
 
 export function TopValues({ info, fields, field, left, onCount, onClose }: Props) {
   const from = ident(eventsName(info));
-  const choices = field.isMeasure ? [] : measuresOf(fields).flatMap((of): Measure[] => [{ of, how: "avg" }, { of, how: "sum" }]);
+  const choices = field.isMeasure
+    ? []
+    : measuresOf(fields).flatMap((of): Measure[] => [
+        { of, how: "avg" },
+        { of, how: "sum" },
+      ]);
   const chosen = useSignal(0);
   const measure = choices[chosen.value];
   const found = useResource(async (signal) => {
     const third = choices[chosen.value];
     const where = whereOf([...filterOf(fields), ...rangeSql(info)]);
-    const top = await tokens(`SELECT ${field.sql}, count(*), ${third ? measureSql(third) : "NULL"}, sum(count(*)) OVER (), count(*) OVER () FROM ${from}${where} GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT ${valuesMost}`, { signal });
+    const top = await tokens(
+      `SELECT ${field.sql}, count(*), ${third ? measureSql(third) : "NULL"}, sum(count(*)) OVER (), count(*) OVER () FROM ${from}${where} GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT ${valuesMost}`,
+      { signal },
+    );
     const n = numberSql(field);
-    const range = field.isMeasure ? (await sql(`SELECT min(${n}), avg(${n}), max(${n}) FROM ${from}${where}`, { signal })).rows[0] : undefined;
+    const range = field.isMeasure
+      ? (await sql(`SELECT min(${n}), avg(${n}), max(${n}) FROM ${from}${where}`, { signal })).rows[0]
+      : undefined;
     return { rows: top.rows as [string, string, string, string, string][], range: range as f.Num[] | undefined };
   });
   const chart = async (by: Field | undefined, what: Measure) => {
     const time = timeSql(info, fields);
-    const spansOf = async (scope: string[]) => (await sql(`SELECT max(epoch_ms(${time})) - min(epoch_ms(${time})), max(epoch_ms(_append_time)) - min(epoch_ms(_append_time)), min(epoch_ms(${time})) FROM ${from}${whereOf([...filterOf(fields), ...scope])}`)).rows[0]!;
+    const spansOf = async (scope: string[]) =>
+      (
+        await sql(
+          `SELECT max(epoch_ms(${time})) - min(epoch_ms(${time})), max(epoch_ms(_append_time)) - min(epoch_ms(_append_time)), min(epoch_ms(${time})) FROM ${from}${whereOf([...filterOf(fields), ...scope])}`,
+        )
+      ).rows[0]!;
     try {
       let scope = rangeSql(info);
       const [spanInRange, arrivingMs, first] = await spansOf(scope);
       let span = spanInRange;
       // A file arrives all at once, and a range that moves with the clock would soon leave its chart empty.
       if (Number(arrivingMs) < 60_000 && /\bago\(/.test(scope.join()) && !query.value.has("range")) [span] = await spansOf((scope = []));
-      const zone = (await areDays(info, time, first === null ? [] : [Number(first), Number(first) + Number(spanInRange)])) ? undefined : shownZone();
+      const zone = (await areDays(info, time, first === null ? [] : [Number(first), Number(first) + Number(spanInRange)]))
+        ? undefined
+        : shownZone();
       const rows = found.data.value?.rows ?? [];
       // Lines for the values that are listed: a chart has room for no more.
-      const listed = by && Number(span) >= 10_000 && Number(rows[0]?.[4]) > valuesMost ? [rows.map(([token]) => conditionOf(by, token)).join(" OR ")] : [];
-      go(`${sqlPath(chartSql(eventsName(info), whereOf([...scope, ...filterOf(fields), ...listed]), time, Number(span), by, what, zone))}${zone && zone !== "UTC" ? `&zone=${encodeURIComponent(zone)}` : ""}&view=chart${what.of && what.how === "sum" && !(by && Number(span) < 10_000) ? "&chart=columns" : ""}`);
+      const listed =
+        by && Number(span) >= 10_000 && Number(rows[0]?.[4]) > valuesMost
+          ? [rows.map(([token]) => conditionOf(by, token)).join(" OR ")]
+          : [];
+      go(
+        `${sqlPath(chartSql(eventsName(info), whereOf([...scope, ...filterOf(fields), ...listed]), time, Number(span), by, what, zone))}${zone && zone !== "UTC" ? `&zone=${encodeURIComponent(zone)}` : ""}&view=chart${what.of && what.how === "sum" && !(by && Number(span) < 10_000) ? "&chart=columns" : ""}`,
+      );
     } catch (e) {
       say(`The chart failed: ${(e as Problem).detail}`);
     }
@@ -120,23 +182,53 @@ export function TopValues({ info, fields, field, left, onCount, onClose }: Props
   return (
     <Popover title={field.name} note={note} left={left} onClose={onClose}>
       <div class="row popover-tools">
-        <button type="button" class="button small" onClick={() => sortBy(field.name)}>↑ Sort ascending</button>
-        <button type="button" class="button small" onClick={() => sortBy(`-${field.name}`)}>↓ Sort descending</button>
+        <button type="button" class="button small" onClick={() => sortBy(field.name)}>
+          ↑ Sort ascending
+        </button>
+        <button type="button" class="button small" onClick={() => sortBy(`-${field.name}`)}>
+          ↓ Sort descending
+        </button>
       </div>
       <Shown of={found} what="Counting values" rows={4}>
         {({ rows, range }) => {
           const others = Number(rows[0]?.[4] ?? 0) - rows.length;
           const rest = total - rows.reduce((sum, row) => sum + Number(row[1]), 0);
-          const share = (n: number) => <td class="right num">{f.full(n)} <span class="dim part">{f.percent(n, total)}</span></td>;
+          const share = (n: number) => (
+            <td class="right num">
+              {f.full(n)} <span class="dim part">{f.percent(n, total)}</span>
+            </td>
+          );
           return (
             <>
-              {range && <dl class="spread">{["Minimum", "Mean", "Maximum"].map((name, i) => <div key={name}><dt>{name}</dt><dd class="num">{f.count(range[i])}</dd></div>)}</dl>}
+              {range && (
+                <dl class="spread">
+                  {["Minimum", "Mean", "Maximum"].map((name, i) => (
+                    <div key={name}>
+                      <dt>{name}</dt>
+                      <dd class="num">{f.count(range[i])}</dd>
+                    </div>
+                  ))}
+                </dl>
+              )}
               <table class="table top-values">
                 <thead>
                   <tr>
-                    <th>Value</th><th class="right">Events</th>
-                    {measure && <th class="right third"><select aria-label="Measure" value={chosen.value} onChange={(e) => (chosen.value = Number(e.currentTarget.value))}>{choices.map((m, i) => <option key={i} value={i}>{measureLabel(m)}</option>)}</select></th>}
-                    <th><span class="offscreen">Filter</span></th>
+                    <th>Value</th>
+                    <th class="right">Events</th>
+                    {measure && (
+                      <th class="right third">
+                        <select aria-label="Measure" value={chosen.value} onChange={(e) => (chosen.value = Number(e.currentTarget.value))}>
+                          {choices.map((m, i) => (
+                            <option key={i} value={i}>
+                              {measureLabel(m)}
+                            </option>
+                          ))}
+                        </select>
+                      </th>
+                    )}
+                    <th>
+                      <span class="offscreen">Filter</span>
+                    </th>
                   </tr>
                 </thead>
                 <tbody>
@@ -144,23 +236,74 @@ export function TopValues({ info, fields, field, left, onCount, onClose }: Props
                     const text = token === "null" ? "no value" : token === '""' ? "empty" : shortText(token);
                     return (
                       <tr key={token}>
-                        <td class={token === "null" || token === '""' ? "value dim" : "value mono"} title={text} style={{ "--share": String(Number(n) / Number(rows[0]![1])) }}>{text}</td>
+                        <td
+                          class={token === "null" || token === '""' ? "value dim" : "value mono"}
+                          title={text}
+                          style={{ "--share": String(Number(n) / Number(rows[0]![1])) }}
+                        >
+                          {text}
+                        </td>
                         {share(Number(n))}
                         {measure && <td class="right num third">{f.count(Number(value))}</td>}
                         <td class="right num">
-                          {token.length < 1000 && field.type !== "BLOB" && [true, false].map((has) => <button type="button" key={has} class="button quiet small" aria-label={`${has ? "Only" : "Without"} ${text}`} onClick={() => filter(token, has)}>{has ? "Only" : "Without"}</button>)}
+                          {token.length < 1000 &&
+                            field.type !== "BLOB" &&
+                            [true, false].map((has) => (
+                              <button
+                                type="button"
+                                key={has}
+                                class="button quiet small"
+                                aria-label={`${has ? "Only" : "Without"} ${text}`}
+                                onClick={() => filter(token, has)}
+                              >
+                                {has ? "Only" : "Without"}
+                              </button>
+                            ))}
                         </td>
                       </tr>
                     );
                   })}
-                  {others > 0 && <tr><td class="dim">{f.full(others, "others")}</td>{share(rest)}{measure && <td class="third" />}<td /></tr>}
+                  {others > 0 && (
+                    <tr>
+                      <td class="dim">{f.full(others, "others")}</td>
+                      {share(rest)}
+                      {measure && <td class="third" />}
+                      <td />
+                    </tr>
+                  )}
                 </tbody>
               </table>
               <div class="row popover-foot">
-                {!field.isMeasure && <button type="button" class="button small primary" onClick={() => void chart(split, events)}>Chart by {field.name}</button>}
-                {summed && (["sum", "avg"] as const).map((how) => <button type="button" key={how} class="button small" onClick={() => void chart(split, { of: summed, how })}>Chart {measureLabel({ of: summed, how })}</button>)}
-                {may("admin") && isForFlows(field) && <button type="button" class="button small" onClick={() => onCount(measure?.of && isForFlows(measure.of) ? measure : events)}>Count by {field.name}</button>}
-                <button type="button" class="button small quiet" onClick={() => { toggleColumn(fields, field); onClose(); }}>Hide column</button>
+                {!field.isMeasure && (
+                  <button type="button" class="button small primary" onClick={() => void chart(split, events)}>
+                    Chart by {field.name}
+                  </button>
+                )}
+                {summed &&
+                  (["sum", "avg"] as const).map((how) => (
+                    <button type="button" key={how} class="button small" onClick={() => void chart(split, { of: summed, how })}>
+                      Chart {measureLabel({ of: summed, how })}
+                    </button>
+                  ))}
+                {may("admin") && isForFlows(field) && (
+                  <button
+                    type="button"
+                    class="button small"
+                    onClick={() => onCount(measure?.of && isForFlows(measure.of) ? measure : events)}
+                  >
+                    Count by {field.name}
+                  </button>
+                )}
+                <button
+                  type="button"
+                  class="button small quiet"
+                  onClick={() => {
+                    toggleColumn(fields, field);
+                    onClose();
+                  }}
+                >
+                  Hide column
+                </button>
               </div>
             </>
           );

@@ -20,7 +20,8 @@ export const hasFailed = `${member("status")} = 'error'`;
 // A request is a span with which a service's work begins.
 const parent = `nullif(${text("parent_span_id")}, '0000000000000000')`; // some exporters send zeros for none
 export const isRequest = `${member("kind")} IN ('server', 'consumer') OR ${parent} IS NULL`;
-export const spanItems = `${text("trace_id")} AS trace, ${text("span_id")} AS id, ${service} AS service, substr(${text("event_type")}, 1, 300) AS name, ` +
+export const spanItems =
+  `${text("trace_id")} AS trace, ${text("span_id")} AS id, ${service} AS service, substr(${text("event_type")}, 1, 300) AS name, ` +
   `${text("timestamp")} AS start, ${duration} AS ms, ${hasFailed} AS failed, substr(${text("status_message")}, 1, 300) AS message`;
 
 export interface Span {

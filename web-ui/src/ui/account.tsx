@@ -35,7 +35,17 @@ export async function logOut() {
 export function Account() {
   const caller = me.value;
   if (!caller) return null;
-  return <button type="button" class="button quiet square" onClick={logOut} aria-label="Log out" title={`Log out: ${caller.user ?? caller.name}, ${caller.role}`}><Icon name="lock" /></button>;
+  return (
+    <button
+      type="button"
+      class="button quiet square"
+      onClick={logOut}
+      aria-label="Log out"
+      title={`Log out: ${caller.user ?? caller.name}, ${caller.role}`}
+    >
+      <Icon name="lock" />
+    </button>
+  );
 }
 
 // Asks without ask(): an answer that needs no key must not make the page look unlocked.
@@ -43,10 +53,13 @@ export function SingleSignOn() {
   const isOffered = useSignal(false);
   const failed = useSignal("");
   const providerLogout = useSignal("");
-  const read = async (response: Response) => parse(await response.text()) as { single_sign_on?: boolean; signed_out?: boolean; url?: string; detail?: string };
+  const read = async (response: Response) =>
+    parse(await response.text()) as { single_sign_on?: boolean; signed_out?: boolean; url?: string; detail?: string };
   const begin = async () => {
     const asked = new URLSearchParams({ base, to: path.value + location.search });
-    const answer = await fetch(`${base}/sso?${asked}`, { method: "POST" }).then(read).catch(() => undefined);
+    const answer = await fetch(`${base}/sso?${asked}`, { method: "POST" })
+      .then(read)
+      .catch(() => undefined);
     if (!answer?.url) return void (failed.value = answer?.detail ?? "the server is not responding");
     setApiKey("");
     location.assign(answer.url);
@@ -54,7 +67,8 @@ export function SingleSignOn() {
   const offer = async () => {
     const ways = await fetch(`${base}/login`).then(read);
     isOffered.value = ways.single_sign_on === true;
-    if (location.hash === "#sign-on") { // the link on the page of a failed login
+    if (location.hash === "#sign-on") {
+      // the link on the page of a failed login
       history.replaceState(history.state, "", location.pathname + location.search);
       if (isOffered.value) await begin();
     } else if (ways.signed_out) providerLogout.value = (await fetch(`${base}/sso`, { method: "DELETE" }).then(read)).url ?? "";
@@ -63,9 +77,15 @@ export function SingleSignOn() {
   if (!isOffered.value) return null;
   return (
     <>
-      <button type="button" class="button" onClick={begin}>Log in with single sign-on</button>
+      <button type="button" class="button" onClick={begin}>
+        Log in with single sign-on
+      </button>
       {providerLogout.value && <a href={providerLogout.value}>Also log out at the provider</a>}
-      {failed.value && <p class="status err" role="alert">{failed.value}</p>}
+      {failed.value && (
+        <p class="status err" role="alert">
+          {failed.value}
+        </p>
+      )}
     </>
   );
 }

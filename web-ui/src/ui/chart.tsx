@@ -56,7 +56,8 @@ function token(name: string) {
   return color;
 }
 
-const colorOf = ({ color }: Line, i: number) => (typeof color === "string" ? color : color === 0 ? "line-strong" : `s${color ?? (i % 8) + 1}`);
+const colorOf = ({ color }: Line, i: number) =>
+  typeof color === "string" ? color : color === 0 ? "line-strong" : `s${color ?? (i % 8) + 1}`;
 const faint = (color: string, share: number) => color.replace("rgb(", "rgba(").replace(")", `, ${share})`);
 
 const dashes = [[], [6, 3], [2, 3], [8, 3, 2, 3], [4, 2], [1, 2], [10, 4], [3, 3]];
@@ -67,9 +68,19 @@ const binary = Array.from({ length: 50 }, (_, i) => 2 ** i);
 const whole = Array.from({ length: 46 }, (_, i) => [1, 2, 5][i % 3]! * 10 ** Math.floor(i / 3));
 // Of time, in seconds. The library's own go from one minute to five: of four minutes on a telephone there was one tick, and
 // that behind the end.
-const timeSteps = [[1, [1, 2, 5, 10, 15, 30]], [60, [1, 2, 5, 10, 15, 30]], [3600, [1, 2, 3, 6, 12]], [86_400, [1, 2, 4, 7, 15, 30, 60, 90, 180, 365, 730, 1825, 3650, 18_250, 36_500]]] as const;
+const timeSteps = [
+  [1, [1, 2, 5, 10, 15, 30]],
+  [60, [1, 2, 5, 10, 15, 30]],
+  [3600, [1, 2, 3, 6, 12]],
+  [86_400, [1, 2, 4, 7, 15, 30, 60, 90, 180, 365, 730, 1825, 3650, 18_250, 36_500]],
+] as const;
 const stepsOf = ({ unit, lines }: Props) =>
-  /^bytes/.test(unit) ? binary : /^(entries|connections|tails)$/.test(unit) || (unit === "" && lines.every((l) => l.values.every((v) => v === null || Number.isInteger(v)))) ? whole : undefined;
+  /^bytes/.test(unit)
+    ? binary
+    : /^(entries|connections|tails)$/.test(unit) ||
+        (unit === "" && lines.every((l) => l.values.every((v) => v === null || Number.isInteger(v))))
+      ? whole
+      : undefined;
 // As wide as the longest label needs.
 function axisWidth(u: uPlot, labels: string[] | null, font: string, least: number) {
   u.ctx.save();
@@ -90,7 +101,8 @@ const timesText = (ticks: number[], step: number) => {
 // Each tick of a calendar is at a bar or a point and has its label. As many are left out as the labels need room.
 function calendarTicks(u: uPlot, props: Props, gap: number): number[] {
   const ticks: number[] = [];
-  const share = gap / (u.bbox.width / devicePixelRatio), [low, high] = [u.scales["x"]!.min!, u.scales["x"]!.max!];
+  const share = gap / (u.bbox.width / devicePixelRatio),
+    [low, high] = [u.scales["x"]!.min!, u.scales["x"]!.max!];
   for (const at of data(props)[0]) if (ticks.length === 0 || at - ticks.at(-1)! >= share * (high - low)) ticks.push(at);
   return ticks;
 }
@@ -113,7 +125,9 @@ const alone: uPlot.Series.Points.Filter = (u, series) => {
   const values = u.data[series]!;
   const found: number[] = [];
   // A zero at the start gets no dot, because that would cover the axis labels.
-  for (let i = 0; i < values.length; i++) if (values[i] != null && values[i - 1] == null && values[i + 1] == null && (i > 0 || values[i] !== 0 || values.length === 1)) found.push(i);
+  for (let i = 0; i < values.length; i++)
+    if (values[i] != null && values[i - 1] == null && values[i + 1] == null && (i > 0 || values[i] !== 0 || values.length === 1))
+      found.push(i);
   return found;
 };
 // The part of a stack that has this height, or the line that is within `near` of it.
@@ -131,13 +145,16 @@ const isFilling = ({ times, windows }: Props, i: number) => times[i]! >= (window
 const lastOf = (values: (number | null)[]) => values.findLast((v) => v !== null) ?? null;
 // What the legend says unasked: now, or the last value that is complete.
 const latestOf = (props: Props, line: Line) =>
-  line.now ? line.now() : props.windows ? line.values.findLast((_, i) => !isFilling(props, i)) ?? null : lastOf(line.values);
+  line.now ? line.now() : props.windows ? (line.values.findLast((_, i) => !isFilling(props, i)) ?? null) : lastOf(line.values);
 
-const unasked = (props: Props, line: Line) => (props.legend === "total" ? line.values.reduce<number>((sum, v) => sum + (v ?? 0), 0) : latestOf(props, line));
+const unasked = (props: Props, line: Line) =>
+  props.legend === "total" ? line.values.reduce<number>((sum, v) => sum + (v ?? 0), 0) : latestOf(props, line);
 
 // A time has its day unless the whole chart is within one day of the present.
 const when = ({ times, calendar }: Props, at: number) =>
-  calendar ? wallLabel(at, calendar.unit) : `at ${Math.abs(Date.now() - times[0]!) < 86_400_000 ? "" : `${day(at)} `}${clock(at, { withMs: false })} ${zoneName(at)}`;
+  calendar
+    ? wallLabel(at, calendar.unit)
+    : `at ${Math.abs(Date.now() - times[0]!) < 86_400_000 ? "" : `${day(at)} `}${clock(at, { withMs: false })} ${zoneName(at)}`;
 
 // Says what the legend's numbers are while nobody points at the chart.
 function legendNote(props: Props): string {
@@ -185,22 +202,36 @@ export function Chart(props: Props) {
     load().then((Plot) => {
       if (gone || !box.current) return;
       const scale = fills ? Math.max(1, parseFloat(getComputedStyle(box.current).fontSize) / 14) : 1;
-      const axis = { stroke: token("fg-3"), grid: { stroke: token("line"), width: 1 }, ticks: { show: false }, font: `${Math.round(11 * scale)}px system-ui, sans-serif` };
+      const axis = {
+        stroke: token("fg-3"),
+        grid: { stroke: token("line"), width: 1 },
+        ticks: { show: false },
+        font: `${Math.round(11 * scale)}px system-ui, sans-serif`,
+      };
       const now = latest.current;
       const colors = now.lines.map((line, i) => token(colorOf(line, i)));
       const room = () => ({ width: Math.max(box.current!.clientWidth, 120), height: Math.max(box.current!.clientHeight, 40) });
       const bars = (u: uPlot) => {
         const p = latest.current;
-        if (p.windows) drawWindows(u, { ...p.windows, times: p.times, lines: p.lines.map((l, i) => ({ values: l.values, color: colors[i]! })), isFilling: (i) => isFilling(p, i) });
+        if (p.windows)
+          drawWindows(u, {
+            ...p.windows,
+            times: p.times,
+            lines: p.lines.map((l, i) => ({ values: l.values, color: colors[i]! })),
+            isFilling: (i) => isFilling(p, i),
+          });
       };
       const tint = now.shaded && faint(token("err"), 0.14);
       const shade = (u: uPlot) => {
-        const { ctx, bbox } = u, least = 4 * devicePixelRatio;
+        const { ctx, bbox } = u,
+          least = 4 * devicePixelRatio;
         if (!tint) return;
         ctx.save();
         ctx.beginPath();
         for (const span of latest.current.shaded ?? []) {
-          const [left, right] = span.map((ms) => Math.min(Math.max(u.valToPos(ms / 1000, "x", true), bbox.left), bbox.left + bbox.width)) as [number, number];
+          const [left, right] = span.map((ms) =>
+            Math.min(Math.max(u.valToPos(ms / 1000, "x", true), bbox.left), bbox.left + bbox.width),
+          ) as [number, number];
           if (right > bbox.left) ctx.rect(right, bbox.top, -Math.max(right - left, least), bbox.height);
         }
         ctx.fillStyle = tint;
@@ -218,7 +249,13 @@ export function Chart(props: Props) {
         latest.current.zoom?.(Math.floor(u.posToVal(left, "x")) * 1000, Math.ceil(u.posToVal(left + width, "x")) * 1000);
       };
       const labelWidth = now.calendar ? (wallLabel(0, now.calendar.unit).length * 6.5 + 20) * scale : 0;
-      const byCalendar: uPlot.Axis = now.calendar ? { space: 1, splits: (u) => calendarTicks(u, latest.current, labelWidth), values: (_u, ticks) => calendarLabels(latest.current, ticks) } : {};
+      const byCalendar: uPlot.Axis = now.calendar
+        ? {
+            space: 1,
+            splits: (u) => calendarTicks(u, latest.current, labelWidth),
+            values: (_u, ticks) => calendarLabels(latest.current, ticks),
+          }
+        : {};
       const made = new Plot(
         {
           ...room(),
@@ -226,18 +263,45 @@ export function Chart(props: Props) {
           tzDate: (s) => new Date(s * 1000 + (minutesAhead(s * 1000) + new Date(s * 1000).getTimezoneOffset()) * 60_000),
           legend: { show: false },
           padding: [8 * scale, Math.max(28 * scale, labelWidth / 2 - 8), 0, 0],
-          cursor: { sync: fills ? undefined : { key: "page" }, y: false, drag: { x: now.zoom !== undefined, y: false, setScale: false, dist: 8 }, points: now.windows ? { show: false } : { size: 6 } },
+          cursor: {
+            sync: fills ? undefined : { key: "page" },
+            y: false,
+            drag: { x: now.zoom !== undefined, y: false, setScale: false, dist: 8 },
+            points: now.windows ? { show: false } : { size: 6 },
+          },
           scales: { x: { range: (_u, low, high) => xRange(latest.current, low, high) }, y: { range: yRange } },
           axes: [
-            { ...axis, grid: { ...axis.grid, show: !fills && !now.windows }, size: 26 * scale, space: 70 * scale, incrs: timeSteps.flatMap(([unit, steps]) => steps.map((n) => n * unit)), values: (_u, ticks, _axis, _space, step) => timesText(ticks, step), ...byCalendar },
-            { ...axis, size: (u, labels) => axisWidth(u, labels, axis.font, (fills ? 40 : 72) * scale), space: 34 * scale, incrs: steps, values: (_u, ticks) => axisLabels(ticks, latest.current.unit) },
+            {
+              ...axis,
+              grid: { ...axis.grid, show: !fills && !now.windows },
+              size: 26 * scale,
+              space: 70 * scale,
+              incrs: timeSteps.flatMap(([unit, steps]) => steps.map((n) => n * unit)),
+              values: (_u, ticks, _axis, _space, step) => timesText(ticks, step),
+              ...byCalendar,
+            },
+            {
+              ...axis,
+              size: (u, labels) => axisWidth(u, labels, axis.font, (fills ? 40 : 72) * scale),
+              space: 34 * scale,
+              incrs: steps,
+              values: (_u, ticks) => axisLabels(ticks, latest.current.unit),
+            },
           ],
           series: [
             {},
             ...now.lines.map((line, i): uPlot.Series =>
               now.windows
                 ? { label: line.label, paths: () => null, points: { show: false } }
-                : { label: line.label, stroke: colors[i], width: 1.5 * scale, dash: dashes[dashOf(line, i)], points: { size: 6, fill: colors[i], show: true, filter: alone }, fill: area && i === 0 ? faint(colors[0]!, 0.12) : undefined }),
+                : {
+                    label: line.label,
+                    stroke: colors[i],
+                    width: 1.5 * scale,
+                    dash: dashes[dashOf(line, i)],
+                    points: { size: 6, fill: colors[i], show: true, filter: alone },
+                    fill: area && i === 0 ? faint(colors[0]!, 0.12) : undefined,
+                  },
+            ),
           ],
           hooks: { draw: [bars, shade], setSelect: [selected], setCursor: [(u) => (at.value = u.cursor.idx ?? undefined)] },
         },
@@ -246,12 +310,15 @@ export function Chart(props: Props) {
       );
       plot.current = made;
       // A finger cannot hover, so its first tap on a point only reads the values.
-      let isTouch = false, tapped: number | undefined;
+      let isTouch = false,
+        tapped: number | undefined;
       made.over.addEventListener("pointerdown", (e) => (isTouch = e.pointerType === "touch"));
       made.over.addEventListener("click", () => {
-        const { idx, top = 0 } = made.cursor, height = made.posToVal(top, "y");
+        const { idx, top = 0 } = made.cursor,
+          height = made.posToVal(top, "y");
         if (idx == null) return;
-        if (!isTouch || tapped === idx) latest.current.pick?.(idx, lineAt(latest.current, idx, height, height - made.posToVal(top + 12, "y")));
+        if (!isTouch || tapped === idx)
+          latest.current.pick?.(idx, lineAt(latest.current, idx, height, height - made.posToVal(top + 12, "y")));
         tapped = idx;
       });
       size = new ResizeObserver(() => box.current && made.setSize(room()));
@@ -289,19 +356,36 @@ export function Chart(props: Props) {
   return (
     <figure class={`chart ${fills ? "fills" : ""}`}>
       <figcaption>
-        {!fills && <span class="chart-title" id={id}>{title}</span>}
+        {!fills && (
+          <span class="chart-title" id={id}>
+            {title}
+          </span>
+        )}
         <span class={`legend ${lines.length > 1 ? "many" : ""}`}>
-          {note && <span class="legend-note dim" style={{ visibility: index === undefined ? "" : "hidden" }}>{note}:</span>}
+          {note && (
+            <span class="legend-note dim" style={{ visibility: index === undefined ? "" : "hidden" }}>
+              {note}:
+            </span>
+          )}
           {lines.map((line, i) => (
             <span class="key" key={line.label}>
               <i class={windows ? "dash swatch" : `dash d${dashOf(line, i)}`} style={{ color: `var(--${colorOf(line, i)})` }} />
-              {(lines.length > 1 || line.isNamed) && line.label} <b><Reading of={props} line={line} index={index} /></b>
+              {(lines.length > 1 || line.isNamed) && line.label}{" "}
+              <b>
+                <Reading of={props} line={line} index={index} />
+              </b>
             </span>
           ))}
         </span>
         <span class="chart-at dim">{index !== undefined && when(props, times[index]!)}</span>
         {!fills && (
-          <button type="button" class="button quiet small" aria-pressed={asTable} onClick={() => setQuery({ table: asTable ? tables.filter((t) => t !== title) : [...tables, title] })} aria-label={`${title} as table`}>
+          <button
+            type="button"
+            class="button quiet small"
+            aria-pressed={asTable}
+            onClick={() => setQuery({ table: asTable ? tables.filter((t) => t !== title) : [...tables, title] })}
+            aria-label={`${title} as table`}
+          >
             Table
           </button>
         )}
@@ -312,21 +396,43 @@ export function Chart(props: Props) {
             <thead>
               <tr>
                 <th>{calendar ? { year: "Year", month: "Month", day: "Day", minute: "Time" }[calendar.unit] : `Time (${zoneName()})`}</th>
-                {lines.map((l) => <th class="right" key={l.label}>{l.label}</th>)}
+                {lines.map((l) => (
+                  <th class="right" key={l.label}>
+                    {l.label}
+                  </th>
+                ))}
               </tr>
             </thead>
             <tbody>
-              {times.slice(-120).map((t, i, all) => (
-                <tr key={t}>
-                  <td>{calendar ? wallLabel(t, calendar.unit) : `${day(t)} ${clock(t, { withMs: false })}`}{isFilling(props, times.length - all.length + i) && ", still filling"}</td>
-                  {lines.map((l) => <td class="right num" key={l.label}>{withUnit(l.values[times.length - all.length + i], unit)}</td>)}
-                </tr>
-              )).reverse()}
+              {times
+                .slice(-120)
+                .map((t, i, all) => (
+                  <tr key={t}>
+                    <td>
+                      {calendar ? wallLabel(t, calendar.unit) : `${day(t)} ${clock(t, { withMs: false })}`}
+                      {isFilling(props, times.length - all.length + i) && ", still filling"}
+                    </td>
+                    {lines.map((l) => (
+                      <td class="right num" key={l.label}>
+                        {withUnit(l.values[times.length - all.length + i], unit)}
+                      </td>
+                    ))}
+                  </tr>
+                ))
+                .reverse()}
             </tbody>
           </table>
         </div>
       ) : (
-        <div class={`chart-box ${props.pick ? "picks" : props.zoom ? "zooms" : ""}`} ref={box} role="img" tabIndex={0} aria-label={sentence(props)} onKeyDown={move} style={fills ? undefined : { height: `${height}px` }} />
+        <div
+          class={`chart-box ${props.pick ? "picks" : props.zoom ? "zooms" : ""}`}
+          ref={box}
+          role="img"
+          tabIndex={0}
+          aria-label={sentence(props)}
+          onKeyDown={move}
+          style={fills ? undefined : { height: `${height}px` }}
+        />
       )}
     </figure>
   );
@@ -338,4 +444,7 @@ const Reading = ({ of, line, index }: { of: Props; line: Line; index: number | u
 );
 
 // A window stands at its middle, so that the crosshair finds the one under the pointer.
-const data = ({ times, windows, lines }: Props): uPlot.AlignedData => [times.map((t, i) => (t + (windows?.ends[i] ?? t)) / 2000), ...lines.map((l) => l.values)];
+const data = ({ times, windows, lines }: Props): uPlot.AlignedData => [
+  times.map((t, i) => (t + (windows?.ends[i] ?? t)) / 2000),
+  ...lines.map((l) => l.values),
+];

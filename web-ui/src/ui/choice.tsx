@@ -5,7 +5,15 @@ import { say } from "../base/say.ts";
 export type Options<T extends string> = readonly (readonly [value: T, label: string])[];
 export const plainly = <T extends string>(all: readonly T[]): Options<T> => all.map((x) => [x, x]);
 
-export function Choice<T extends string>({ name, of, now, set, off = [], keys, class: more = "" }: {
+export function Choice<T extends string>({
+  name,
+  of,
+  now,
+  set,
+  off = [],
+  keys,
+  class: more = "",
+}: {
   name: string;
   of: Options<T>;
   now: T;
@@ -23,7 +31,9 @@ export function Choice<T extends string>({ name, of, now, set, off = [], keys, c
   return (
     <div class={`segments ${more}`} role="group" aria-label={name}>
       {of.map(([value, label]) => (
-        <button type="button" key={value} aria-pressed={now === value} disabled={off.includes(value)} onClick={() => set(value)}>{label}</button>
+        <button type="button" key={value} aria-pressed={now === value} disabled={off.includes(value)} onClick={() => set(value)}>
+          {label}
+        </button>
       ))}
     </div>
   );

@@ -67,9 +67,12 @@ export function CopyAs({ forms }: { forms: () => CopyForms }) {
     { keys: "y", about: "copy as curl", run: () => void copy(forms().curl, "Copied curl") },
     { keys: "Shift+y", about: "copy the link", run: copyLink },
   ]);
-  const item = (name: string, text: string | undefined) => text && (
-    <button type="button" class="menu-item" key={name} onClick={() => void copy(text, `Copied ${name}`)}><b>{name}</b> <code>{text}</code></button>
-  );
+  const item = (name: string, text: string | undefined) =>
+    text && (
+      <button type="button" class="menu-item" key={name} onClick={() => void copy(text, `Copied ${name}`)}>
+        <b>{name}</b> <code>{text}</code>
+      </button>
+    );
   return (
     <Dropdown label="Copy as" icon="copy" isBare>
       {() => {

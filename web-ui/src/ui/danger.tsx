@@ -4,7 +4,15 @@ import type { ComponentChildren } from "preact";
 import { Dialog } from "./dialog.tsx";
 
 // `run` may fail: then the dialog stays and says why.
-export function Danger({ title, text, name, verb, close, run, children }: {
+export function Danger({
+  title,
+  text,
+  name,
+  verb,
+  close,
+  run,
+  children,
+}: {
   title: string;
   text: string; // what will be run, or is lost
   name?: string; // to type; without one a click is enough
@@ -27,19 +35,43 @@ export function Danger({ title, text, name, verb, close, run, children }: {
   };
   return (
     <Dialog title={title} onClose={close}>
-      <form class="form" onInput={() => (failed.value = "")} onSubmit={(e) => { e.preventDefault(); if (ready) void go(); }}>
+      <form
+        class="form"
+        onInput={() => (failed.value = "")}
+        onSubmit={(e) => {
+          e.preventDefault();
+          if (ready) void go();
+        }}
+      >
         <pre>{text}</pre>
         {children}
         {name !== undefined && (
           <label>
-            <span>Type <b>{name}</b> to confirm</span>
-            <input type="text" autocomplete="off" spellcheck={false} autofocus value={typed.value} onInput={(e) => (typed.value = e.currentTarget.value)} />
+            <span>
+              Type <b>{name}</b> to confirm
+            </span>
+            <input
+              type="text"
+              autocomplete="off"
+              spellcheck={false}
+              autofocus
+              value={typed.value}
+              onInput={(e) => (typed.value = e.currentTarget.value)}
+            />
           </label>
         )}
-        {failed.value && <p class="status err" role="alert">{failed.value}</p>}
+        {failed.value && (
+          <p class="status err" role="alert">
+            {failed.value}
+          </p>
+        )}
         <div class="row">
-          <button type="submit" class="button primary" disabled={!ready}>{verb}</button>
-          <button type="button" class="button" onClick={close}>Cancel</button>
+          <button type="submit" class="button primary" disabled={!ready}>
+            {verb}
+          </button>
+          <button type="button" class="button" onClick={close}>
+            Cancel
+          </button>
         </div>
       </form>
     </Dialog>

@@ -4,7 +4,17 @@ import { useEffect, useRef } from "preact/hooks";
 import { captured } from "../base/keys.ts";
 import { Icon } from "./icons.tsx";
 
-export function Dialog({ title, onClose, children, class: name = "" }: { title: string; onClose: () => void; children: ComponentChildren; class?: string }) {
+export function Dialog({
+  title,
+  onClose,
+  children,
+  class: name = "",
+}: {
+  title: string;
+  onClose: () => void;
+  children: ComponentChildren;
+  class?: string;
+}) {
   const dialog = useRef<HTMLDialogElement>(null);
   useEffect(() => {
     const before = document.activeElement;

@@ -5,7 +5,19 @@ import { useEffect, useRef } from "preact/hooks";
 import { Icon, type IconName } from "./icons.tsx";
 
 // `isBare`: the button shows only its icon.
-export function Dropdown({ label, icon, class: more = "", isBare, children }: { label: string; icon: IconName; class?: string; isBare?: boolean; children: () => ComponentChildren }) {
+export function Dropdown({
+  label,
+  icon,
+  class: more = "",
+  isBare,
+  children,
+}: {
+  label: string;
+  icon: IconName;
+  class?: string;
+  isBare?: boolean;
+  children: () => ComponentChildren;
+}) {
   const open = useSignal(false);
   const root = useRef<HTMLDivElement>(null);
   useEffect(() => {
@@ -25,16 +37,30 @@ export function Dropdown({ label, icon, class: more = "", isBare, children }: { 
     root.current?.querySelector("button")?.focus();
   };
   return (
-    <div class={`menu ${more}`} ref={root} onKeyDown={(e) => {
-      if (e.key !== "Escape" || !open.value) return;
-      close();
-      e.stopPropagation();
-      e.preventDefault();
-    }}>
-      <button type="button" class={isBare ? "button quiet square" : "button small"} title={isBare ? label : undefined} aria-expanded={open.value} onClick={() => (open.value = !open.value)}>
+    <div
+      class={`menu ${more}`}
+      ref={root}
+      onKeyDown={(e) => {
+        if (e.key !== "Escape" || !open.value) return;
+        close();
+        e.stopPropagation();
+        e.preventDefault();
+      }}
+    >
+      <button
+        type="button"
+        class={isBare ? "button quiet square" : "button small"}
+        title={isBare ? label : undefined}
+        aria-expanded={open.value}
+        onClick={() => (open.value = !open.value)}
+      >
         <Icon name={icon} /> <span class={isBare ? "offscreen" : undefined}>{label}</span>
       </button>
-      {open.value && <div class="menu-box" onClick={close}>{children()}</div>}
+      {open.value && (
+        <div class="menu-box" onClick={close}>
+          {children()}
+        </div>
+      )}
     </div>
   );
 }

@@ -55,7 +55,17 @@ interface Props {
   children: ComponentChildren;
 }
 
-export function FormDialog({ title, verb, fields: given, write, isReady = true, submit, more = [], close, children }: Props & { submit: (field: Fields, statements: string[]) => Promise<unknown> }) {
+export function FormDialog({
+  title,
+  verb,
+  fields: given,
+  write,
+  isReady = true,
+  submit,
+  more = [],
+  close,
+  children,
+}: Props & { submit: (field: Fields, statements: string[]) => Promise<unknown> }) {
   const own = useFields();
   const fields = given ?? own;
   const form = useRef<HTMLFormElement>(null);
@@ -73,25 +83,56 @@ export function FormDialog({ title, verb, fields: given, write, isReady = true, 
     if (busy.value) return;
     busy.value = true;
     failed.value = "";
-    run().then((result) => result === staysOpen || close(), (e: Error) => (failed.value = e.message)).finally(() => (busy.value = false));
+    run()
+      .then(
+        (result) => result === staysOpen || close(),
+        (e: Error) => (failed.value = e.message),
+      )
+      .finally(() => (busy.value = false));
   };
   return (
     <Dialog title={title} onClose={close} class={write ? "roomy" : ""}>
-      <form class="form" ref={form} onInput={edit} onChange={read} onSubmit={(e) => {
-        e.preventDefault();
-        read();
-        attempt(() => submit(fields, statements));
-      }}>
+      <form
+        class="form"
+        ref={form}
+        onInput={edit}
+        onChange={read}
+        onSubmit={(e) => {
+          e.preventDefault();
+          read();
+          attempt(() => submit(fields, statements));
+        }}
+      >
         {children}
-        {script && <pre tabIndex={0} role="region" aria-label="The statement">{script}</pre>}
+        {script && (
+          <pre tabIndex={0} role="region" aria-label="The statement">
+            {script}
+          </pre>
+        )}
         <div class="form-foot">
-          {lack && <p class="dim" role="status">{lack}</p>}
-          {failed.value && <p class="status err" role="alert">{failed.value}</p>}
+          {lack && (
+            <p class="dim" role="status">
+              {lack}
+            </p>
+          )}
+          {failed.value && (
+            <p class="status err" role="alert">
+              {failed.value}
+            </p>
+          )}
           <div class="row">
-            <button type="submit" class="button primary" disabled={!isReady || lack !== undefined} aria-busy={busy.value}>{verb}</button>
-            <button type="button" class="button" onClick={close}>Cancel</button>
+            <button type="submit" class="button primary" disabled={!isReady || lack !== undefined} aria-busy={busy.value}>
+              {verb}
+            </button>
+            <button type="button" class="button" onClick={close}>
+              Cancel
+            </button>
             <span class="spring" />
-            {more.map(([label, run]) => <button type="button" class="button quiet small" key={label} onClick={() => attempt(run)}>{label}</button>)}
+            {more.map(([label, run]) => (
+              <button type="button" class="button quiet small" key={label} onClick={() => attempt(run)}>
+                {label}
+              </button>
+            ))}
             {script && <Copy text={script} label="Copy SQL" />}
           </div>
         </div>
@@ -114,11 +155,23 @@ export function SqlDialog({ done, ...rest }: Props & { write: () => string[]; do
 }
 
 // A button that opens a dialog. `name` is for screen readers, where several buttons have the same label.
-export function Opener({ label, name, class: kind = "small", children }: { label: string; name?: string; class?: string; children: (close: () => void) => ComponentChildren }) {
+export function Opener({
+  label,
+  name,
+  class: kind = "small",
+  children,
+}: {
+  label: string;
+  name?: string;
+  class?: string;
+  children: (close: () => void) => ComponentChildren;
+}) {
   const isOpen = useSignal(false);
   return (
     <>
-      <button type="button" class={`button ${kind}`} aria-label={name} onClick={() => (isOpen.value = true)}>{label}</button>
+      <button type="button" class={`button ${kind}`} aria-label={name} onClick={() => (isOpen.value = true)}>
+        {label}
+      </button>
       {isOpen.value && children(() => (isOpen.value = false))}
     </>
   );
@@ -132,11 +185,21 @@ interface Labelled {
   isBare?: boolean;
 }
 const Label = ({ label, isBare, children }: { label: string; isBare?: boolean; children: ComponentChildren }) => (
-  <label><span class={isBare ? "offscreen" : undefined}>{label}</span>{children}</label>
+  <label>
+    <span class={isBare ? "offscreen" : undefined}>{label}</span>
+    {children}
+  </label>
 );
 
-export const Field = ({ label, isBare, value = "", ...rest }: Labelled & { required?: boolean; maxLength?: number; pattern?: string; placeholder?: string; title?: string }) => (
-  <Label label={label} isBare={isBare}><input type="text" defaultValue={String(value)} autocomplete="off" spellcheck={false} {...rest} /></Label>
+export const Field = ({
+  label,
+  isBare,
+  value = "",
+  ...rest
+}: Labelled & { required?: boolean; maxLength?: number; pattern?: string; placeholder?: string; title?: string }) => (
+  <Label label={label} isBare={isBare}>
+    <input type="text" defaultValue={String(value)} autocomplete="off" spellcheck={false} {...rest} />
+  </Label>
 );
 
 export function Select({ label, isBare, name, value = "", of }: Labelled & { of: readonly (string | readonly [string, string])[] }) {
@@ -146,13 +209,24 @@ export function Select({ label, isBare, name, value = "", of }: Labelled & { of:
   if (value !== "" && !has(String(value))) options.push([String(value), String(value)]);
   return (
     <Label label={label} isBare={isBare}>
-      <select name={name} aria-label={label} value={[chosen.value, String(value)].find(has) ?? options[0]?.[0]} onInput={(e) => (chosen.value = e.currentTarget.value)}>
-        {options.map(([id, text]) => <option key={id} value={id}>{text}</option>)}
+      <select
+        name={name}
+        aria-label={label}
+        value={[chosen.value, String(value)].find(has) ?? options[0]?.[0]}
+        onInput={(e) => (chosen.value = e.currentTarget.value)}
+      >
+        {options.map(([id, text]) => (
+          <option key={id} value={id}>
+            {text}
+          </option>
+        ))}
       </select>
     </Label>
   );
 }
 
 export const Check = ({ label, fullLabel, name, isOn = false }: { label: string; fullLabel?: string; name: string; isOn?: boolean }) => (
-  <label class="check"><input type="checkbox" name={name} aria-label={fullLabel} defaultChecked={isOn} /> {label}</label>
+  <label class="check">
+    <input type="checkbox" name={name} aria-label={fullLabel} defaultChecked={isOn} /> {label}
+  </label>
 );

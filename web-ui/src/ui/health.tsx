@@ -6,16 +6,29 @@ import { Says, Time } from "./values.tsx";
 export type Health = "behind" | "incomplete" | "stopped";
 export const healthWord = (health: Health) => (health === "stopped" ? "out of date" : health);
 
-interface Fault { health: Health; since: string | null; cause: string | null; message: string | null } // a limited key gets no cause
+interface Fault {
+  health: Health;
+  since: string | null;
+  cause: string | null;
+  message: string | null;
+} // a limited key gets no cause
 
 // Shows nothing while the relation is current. `saysOwn`: the screen already tells why the relation itself has stopped.
 export function HealthNotice({ name, saysOwn = false }: { name: string; saysOwn?: boolean }) {
-  const load = (signal: AbortSignal) => rows<Fault>("SELECT health, since, cause, message FROM sys.health WHERE name = ?1 AND health <> 'current'", { params: [name], signal });
+  const load = (signal: AbortSignal) =>
+    rows<Fault>("SELECT health, since, cause, message FROM sys.health WHERE name = ?1 AND health <> 'current'", { params: [name], signal });
   const fault = useResource(load, 5_000).data.value?.[0];
   if (!fault || (saysOwn && (fault.cause ?? name) === name)) return null;
   return (
     <Says tone={fault.health === "stopped" ? "err" : "warn"} head={`These rows are ${healthWord(fault.health)}.`}>
-      {fault.message ?? (fault.since && <>That has been so since <Time at={fault.since} /></>)}{(fault.message ?? fault.since) && ". "}<Link to="/manual/health">What this means</Link>
+      {fault.message ??
+        (fault.since && (
+          <>
+            That has been so since <Time at={fault.since} />
+          </>
+        ))}
+      {(fault.message ?? fault.since) && ". "}
+      <Link to="/manual/health">What this means</Link>
     </Says>
   );
 }

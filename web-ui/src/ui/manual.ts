@@ -37,7 +37,8 @@ export function sectionsOf(pages: ManualPage[]): Section[] {
   for (const { id, title, body } of pages) {
     all.push({ title, page: title, to: `/manual/${id}`, text: title.toLowerCase() });
     for (const node of body) {
-      if (typeof node !== "string" && node[1].id) all.push({ title: plain(node), page: title, to: `/manual/${id}#${node[1].id}`, text: "" });
+      if (typeof node !== "string" && node[1].id)
+        all.push({ title: plain(node), page: title, to: `/manual/${id}#${node[1].id}`, text: "" });
       all.at(-1)!.text += ` ${plain(node).toLowerCase()}`;
     }
   }
@@ -52,5 +53,9 @@ export function search(sections: Section[], words: string[]): Section[] {
     const isTitle = words.every((w) => title.toLowerCase().includes(w));
     return times.includes(0) ? 0 : times.reduce((a, b) => a + b) + (isTitle ? 1000 : 0);
   };
-  return sections.map((s) => [rank(s), s] as const).filter(([r]) => r > 0).sort(([a], [b]) => b - a).map(([, s]) => s);
+  return sections
+    .map((s) => [rank(s), s] as const)
+    .filter(([r]) => r > 0)
+    .sort(([a], [b]) => b - a)
+    .map(([, s]) => s);
 }

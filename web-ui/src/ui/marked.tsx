@@ -8,7 +8,9 @@ export const Marked = ({ text, hits }: { text: string; hits: RegExp | undefined 
 
 // Does the same for an element that Preact does not render.
 export function setMarked(element: HTMLElement, text: string, hits: RegExp | undefined) {
-  element.replaceChildren(...partsOf(text, hits).map((part, i) => (i % 2 === 1 ? Object.assign(document.createElement("mark"), { textContent: part }) : part)));
+  element.replaceChildren(
+    ...partsOf(text, hits).map((part, i) => (i % 2 === 1 ? Object.assign(document.createElement("mark"), { textContent: part }) : part)),
+  );
 }
 
 // Shortens a text to about `most` characters. If its first hit is far from the start, it leaves out what lies between.

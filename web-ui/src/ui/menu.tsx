@@ -29,7 +29,10 @@ export function Palette() {
   const sections = useSignal<Section[]>([]);
   const list = useRef<HTMLUListElement>(null);
   useEffect(() => {
-    void loadManual().then((all) => (sections.value = sectionsOf(all)), () => undefined);
+    void loadManual().then(
+      (all) => (sections.value = sectionsOf(all)),
+      () => undefined,
+    );
     const found: Entry[] = [];
     const streams = get<{ streams: { name: string }[] }>("/v1/streams?limit=1000").then((a) => {
       for (const s of a.streams) found.push({ label: s.name, about: "stream", to: streamPath(s.name) });
@@ -44,14 +47,23 @@ export function Palette() {
   }, []);
   const shown = useRef(
     computed(() => {
-      const all = [...pages.filter((p) => p.key).map((p) => ({ label: p.title, about: p.about, to: p.path })), ...(may("write") ? [upload] : []), ...names.value];
+      const all = [
+        ...pages.filter((p) => p.key).map((p) => ({ label: p.title, about: p.about, to: p.path })),
+        ...(may("write") ? [upload] : []),
+        ...names.value,
+      ];
       const words = text.value.toLowerCase().split(/\s+/).filter(Boolean);
       const named = all.filter((e) => words.every((w) => `${e.label} ${e.about}`.toLowerCase().includes(w)));
       const explained = search(sections.value, words).map((s) => ({ label: s.title, about: `manual: ${s.page}`, to: s.to }));
       const entries = [...named, ...explained].slice(0, 50);
       // One word that names nothing is most likely a value. Otherwise the best match comes first.
       const value = text.value.trim();
-      if (value) entries.splice(named.length === 0 && words.length === 1 ? 0 : 1, 0, { label: `Find ${value}`, about: "in all events and dead letters", to: `/find?q=${encodeURIComponent(value)}` });
+      if (value)
+        entries.splice(named.length === 0 && words.length === 1 ? 0 : 1, 0, {
+          label: `Find ${value}`,
+          about: "in all events and dead letters",
+          to: `/find?q=${encodeURIComponent(value)}`,
+        });
       return entries;
     }),
   ).current;
@@ -89,7 +101,14 @@ export function Palette() {
       />
       <ul id="palette-list" class="palette-list" role="listbox" aria-label="Places" ref={list}>
         {shown.value.map((entry, i) => (
-          <li id={`palette-${i}`} key={entry.about + entry.label + entry.to} role="option" aria-selected={i === index} onPointerMove={() => (at.value = i)} onClick={() => take(entry)}>
+          <li
+            id={`palette-${i}`}
+            key={entry.about + entry.label + entry.to}
+            role="option"
+            aria-selected={i === index}
+            onPointerMove={() => (at.value = i)}
+            onClick={() => take(entry)}
+          >
             <span>{entry.label}</span>
             <span class="dim">{entry.about}</span>
           </li>
@@ -117,19 +136,37 @@ export function Help() {
       <dl class="keys">
         {[...seen].map(([keys, about]) => (
           <div key={keys}>
-            <dt>{keys.split(" ").map((k) => <kbd key={k}>{k}</kbd>)}</dt>
+            <dt>
+              {keys.split(" ").map((k) => (
+                <kbd key={k}>{k}</kbd>
+              ))}
+            </dt>
             <dd>{about}</dd>
           </div>
         ))}
       </dl>
       <label class="check">
-        <input type="checkbox" checked={letterKeys.value === "on"} onChange={(e) => (letterKeys.value = e.currentTarget.checked ? "on" : "off")} />
+        <input
+          type="checkbox"
+          checked={letterKeys.value === "on"}
+          onChange={(e) => (letterKeys.value = e.currentTarget.checked ? "on" : "off")}
+        />
         Single-letter shortcuts
       </label>
       <dl class="words">
-        {words.map(([word, about]) => <div key={word}><dt>{word}</dt><dd>{about}</dd></div>)}
+        {words.map(([word, about]) => (
+          <div key={word}>
+            <dt>{word}</dt>
+            <dd>{about}</dd>
+          </div>
+        ))}
       </dl>
-      <p class="pad dim"><Link to="/manual/" onClick={() => (helpOpen.value = false)}>The manual</Link> explains everything else. On the command line: <code>weir --help</code>.</p>
+      <p class="pad dim">
+        <Link to="/manual/" onClick={() => (helpOpen.value = false)}>
+          The manual
+        </Link>{" "}
+        explains everything else. On the command line: <code>weir --help</code>.
+      </p>
     </Dialog>
   );
 }

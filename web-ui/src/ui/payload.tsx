@@ -64,7 +64,10 @@ export function Payload({ data, size, whole, name, isJson = true, hits, onPick, 
   }, [text, isJson]);
   const shown = text === undefined ? "hex" : /^(raw|hex)$/.test(form) ? form : hasTree ? "tree" : "raw";
   const get = async (): Promise<Data> => (isPart && whole ? (had.value = await whole()) : now);
-  const then = (what: (data: Data) => unknown) => void get().then(what).catch((e: Error) => say(`It did not come: ${e.message}`));
+  const then = (what: (data: Data) => unknown) =>
+    void get()
+      .then(what)
+      .catch((e: Error) => say(`It did not come: ${e.message}`));
   const copyAll = () => then((d) => copy(typeof d === "string" ? d : (textOf(d) ?? hexDump(d)), "Copied the event"));
   const toggle = () => {
     room.current.left = unfolded.value % 2 === 0 ? openedMost : 0;
@@ -79,24 +82,62 @@ export function Payload({ data, size, whole, name, isJson = true, hits, onPick, 
   return (
     <div class="payload">
       <div class="row payload-bar">
-        <Choice name="How the bytes are shown" of={[["tree", "Pretty"], ["raw", "Raw"], ["hex", "Hex"]]} now={shown} set={(f) => setQuery({ bytes: f === "tree" ? undefined : f })} off={text === undefined ? ["tree", "raw"] : hasTree ? [] : ["tree"]} />
+        <Choice
+          name="How the bytes are shown"
+          of={[
+            ["tree", "Pretty"],
+            ["raw", "Raw"],
+            ["hex", "Hex"],
+          ]}
+          now={shown}
+          set={(f) => setQuery({ bytes: f === "tree" ? undefined : f })}
+          off={text === undefined ? ["tree", "raw"] : hasTree ? [] : ["tree"]}
+        />
         <span class="spring" />
-        <span class="dim num" title={full(size ?? raw.length, "bytes")}>{bytes(size ?? raw.length)}</span>
-        <button type="button" class="button quiet small" onClick={copyAll}><Icon name="copy" /> Copy</button>
-        <button type="button" class="button quiet small" onClick={() => then((d) => save(new Blob([d as BlobPart]), name))}><Icon name="save" /> Save</button>
+        <span class="dim num" title={full(size ?? raw.length, "bytes")}>
+          {bytes(size ?? raw.length)}
+        </span>
+        <button type="button" class="button quiet small" onClick={copyAll}>
+          <Icon name="copy" /> Copy
+        </button>
+        <button type="button" class="button quiet small" onClick={() => then((d) => save(new Blob([d as BlobPart]), name))}>
+          <Icon name="save" /> Save
+        </button>
       </div>
       {(isPart || cut) && (
         <p class="row payload-part">
-          <span class="dim">Its beginning: {bytes(Math.min(raw.length, preview))} of {bytes(size ?? raw.length)}.</span>
-          <button type="button" class="button small" onClick={() => then(() => (all.value = shown !== "tree"))}>Show all</button>
+          <span class="dim">
+            Its beginning: {bytes(Math.min(raw.length, preview))} of {bytes(size ?? raw.length)}.
+          </span>
+          <button type="button" class="button small" onClick={() => then(() => (all.value = shown !== "tree"))}>
+            Show all
+          </button>
         </p>
       )}
-      {shown === "tree" ? (!isPart && unfolded.value % 2 === 0 && pretty?.(text!)) || (
-        <div class="tree mono" role="region" aria-label="The event, member by member" tabIndex={0}>
-          <Node key={unfolded.value} text={text!} at={skipSpace(text!, 0)} end={text!.length} path="$" depth={0} isPart={isPart} room={room.current} hits={hits} onPick={onPick} />
-        </div>
+      {shown === "tree" ? (
+        (!isPart && unfolded.value % 2 === 0 && pretty?.(text!)) || (
+          <div class="tree mono" role="region" aria-label="The event, member by member" tabIndex={0}>
+            <Node
+              key={unfolded.value}
+              text={text!}
+              at={skipSpace(text!, 0)}
+              end={text!.length}
+              path="$"
+              depth={0}
+              isPart={isPart}
+              room={room.current}
+              hits={hits}
+              onPick={onPick}
+            />
+          </div>
+        )
       ) : (
-        <pre class={`bytes ${shown === "raw" && wrap.value === "on" ? "wrap" : ""}`} tabIndex={0} role="region" aria-label={shown === "raw" ? "The event as sent" : "The event in hex"}>
+        <pre
+          class={`bytes ${shown === "raw" && wrap.value === "on" ? "wrap" : ""}`}
+          tabIndex={0}
+          role="region"
+          aria-label={shown === "raw" ? "The event as sent" : "The event in hex"}
+        >
           {shown === "raw" ? (cut ? text!.slice(0, preview) : text) : hexDump(cut ? raw.subarray(0, preview) : raw)}
         </pre>
       )}
@@ -138,22 +179,42 @@ function Node({ text, at, end, path, depth, name, isPart, room, hits, onPick }: 
   const hasLines = end - at < linesMax && /(?<!\\)(\\\\)*\\(n|u000[aA])[^"]/.test(text.slice(at, end));
   const open = useSignal(isBox && (depth < 3 || (depth < 5 && hasLines) || room.left-- > 0));
   const most = useSignal(page);
-  const label = name !== undefined && <><span class="j-key">{name}</span>: </>;
+  const label = name !== undefined && (
+    <>
+      <span class="j-key">{name}</span>:{" "}
+    </>
+  );
   const indent = { paddingLeft: `${depth * 16}px` };
   const stops = isPart && end === text.length;
   if (!isBox) {
     const token = text.slice(at, end).trimEnd();
-    if (hasLines && !stops) return <div class="leaf" style={indent}>{label}<pre class="lines"><Marked text={unquote(token)} hits={hits} /></pre></div>;
+    if (hasLines && !stops)
+      return (
+        <div class="leaf" style={indent}>
+          {label}
+          <pre class="lines">
+            <Marked text={unquote(token)} hits={hits} />
+          </pre>
+        </div>
+      );
     const short = token.length > stringMax ? `${token.slice(0, stringMax)}…` : token;
     return (
       <div class="leaf" style={indent}>
         {label}
         {onPick && path && !stops && token.length < 300 ? (
-          <button type="button" class={`pick j-${kind}`} title={`only events with this ${path}`} onClick={() => onPick({ path, token })}><Marked text={short} hits={hits} /></button>
+          <button type="button" class={`pick j-${kind}`} title={`only events with this ${path}`} onClick={() => onPick({ path, token })}>
+            <Marked text={short} hits={hits} />
+          </button>
         ) : (
-          <span class={`j-${kind}`}><Marked text={short} hits={hits} /></span>
+          <span class={`j-${kind}`}>
+            <Marked text={short} hits={hits} />
+          </span>
         )}
-        {stops ? <span class="dim"> … goes on</span> : token.length > stringMax && <span class="dim"> {bytes(token.length)}; Raw shows all</span>}
+        {stops ? (
+          <span class="dim"> … goes on</span>
+        ) : (
+          token.length > stringMax && <span class="dim"> {bytes(token.length)}; Raw shows all</span>
+        )}
       </div>
     );
   }
@@ -164,7 +225,13 @@ function Node({ text, at, end, path, depth, name, isPart, room, hits, onPick }: 
   return (
     <>
       <div class="leaf" style={indent}>
-        <button type="button" class="fold" aria-expanded={open.value} onClick={() => (open.value = !open.value)} aria-label={`${open.value ? "Fold" : "Open"} ${path ?? name ?? "it"}`}>
+        <button
+          type="button"
+          class="fold"
+          aria-expanded={open.value}
+          onClick={() => (open.value = !open.value)}
+          aria-label={`${open.value ? "Fold" : "Open"} ${path ?? name ?? "it"}`}
+        >
           <Icon name={open.value ? "down" : "right"} size={12} />
         </button>
         {label}
@@ -175,14 +242,30 @@ function Node({ text, at, end, path, depth, name, isPart, room, hits, onPick }: 
       {list && (
         <>
           {list.items.map((item, i) => (
-            <Node key={i} text={text} at={item.start} end={item.end} name={item.key} depth={depth + 1} isPart={isPart} room={room} hits={hits} onPick={onPick} path={path && steps[i] && path + steps[i]} />
+            <Node
+              key={i}
+              text={text}
+              at={item.start}
+              end={item.end}
+              name={item.key}
+              depth={depth + 1}
+              isPart={isPart}
+              room={room}
+              hits={hits}
+              onPick={onPick}
+              path={path && steps[i] && path + steps[i]}
+            />
           ))}
           {list.total > list.items.length && (
             <div class="leaf" style={{ paddingLeft: `${(depth + 1) * 16}px` }}>
-              <button type="button" class="button small" onClick={() => (most.value += 10 * page)}>{count(list.total - list.items.length)} more</button>
+              <button type="button" class="button small" onClick={() => (most.value += 10 * page)}>
+                {count(list.total - list.items.length)} more
+              </button>
             </div>
           )}
-          <div class="leaf" style={indent}>{stops ? <span class="dim">…</span> : b}</div>
+          <div class="leaf" style={indent}>
+            {stops ? <span class="dim">…</span> : b}
+          </div>
         </>
       )}
     </>

@@ -11,15 +11,23 @@ export function Protection({ name, kind, isEditable }: { name: string; kind: str
   if (!found.data.value) return null;
   const isOn = found.data.value.length > 0;
   const verb = isOn ? "Unprotect" : "Protect";
-  const write = () => [`ALTER ${kind === "view" ? "MATERIALIZED VIEW" : kind.toUpperCase()} ${ident(name)} SET PROTECTED${isOn ? " OFF" : ""}`];
+  const write = () => [
+    `ALTER ${kind === "view" ? "MATERIALIZED VIEW" : kind.toUpperCase()} ${ident(name)} SET PROTECTED${isOn ? " OFF" : ""}`,
+  ];
   return (
     <>
-      {isOn && <Link to="/manual/protecting"><Status tone="ok">Protected</Status></Link>}
+      {isOn && (
+        <Link to="/manual/protecting">
+          <Status tone="ok">Protected</Status>
+        </Link>
+      )}
       {isEditable && may("admin") && (
         <Opener label={verb}>
           {(close) => (
             <SqlDialog title={`${verb} ${name}`} verb={verb} write={write} done={found.reload} close={close}>
-              <p class="dim">A protected {kind} refuses DROP, TRUNCATE, a dropped column and a shorter retention. A DELETE that selects rows still works.</p>
+              <p class="dim">
+                A protected {kind} refuses DROP, TRUNCATE, a dropped column and a shorter retention. A DELETE that selects rows still works.
+              </p>
             </SqlDialog>
           )}
         </Opener>

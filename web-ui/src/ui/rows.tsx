@@ -13,7 +13,15 @@ export interface Column<T> {
   show: (row: T) => ComponentChildren;
 }
 
-export function Rows<T>({ rows: all, columns, label, sorted, onSort, keyOf, rowPx = 40 }: {
+export function Rows<T>({
+  rows: all,
+  columns,
+  label,
+  sorted,
+  onSort,
+  keyOf,
+  rowPx = 40,
+}: {
   rows: T[]; // in any order
   columns: Column<T>[];
   label: string;
@@ -39,21 +47,54 @@ export function Rows<T>({ rows: all, columns, label, sorted, onSort, keyOf, rowP
       <div role="rowgroup" class="rows-head">
         <div role="row" class="rows-row" aria-rowindex={1}>
           {columns.map((c) => (
-            <span role="columnheader" key={c.id} class={c.class} aria-sort={sorted === c.id ? "ascending" : sorted === `-${c.id}` ? "descending" : undefined}>
+            <span
+              role="columnheader"
+              key={c.id}
+              class={c.class}
+              aria-sort={sorted === c.id ? "ascending" : sorted === `-${c.id}` ? "descending" : undefined}
+            >
               {c.sort ? (
                 <button type="button" class="sort" onClick={() => onSort(sorted === `-${c.id}` ? c.id : `-${c.id}`)}>
-                  {c.slim ? <><span class="wide">{c.name}</span><span class="slim">{c.slim}</span></> : c.name}{sorted === c.id ? " ↑" : sorted === `-${c.id}` ? " ↓" : ""}
+                  {c.slim ? (
+                    <>
+                      <span class="wide">{c.name}</span>
+                      <span class="slim">{c.slim}</span>
+                    </>
+                  ) : (
+                    c.name
+                  )}
+                  {sorted === c.id ? " ↑" : sorted === `-${c.id}` ? " ↓" : ""}
                 </button>
-              ) : c.name}
+              ) : (
+                c.name
+              )}
             </span>
           ))}
         </div>
       </div>
-      <div class="rows-box" ref={box} role="rowgroup" tabIndex={0} aria-label={label} onScroll={(e) => (top.value = e.currentTarget.scrollTop)} style={{ height: `min(${Math.max(rows.length, 1) * rowPx}px, max(70vh, 100vh - 220px))` }}>
+      <div
+        class="rows-box"
+        ref={box}
+        role="rowgroup"
+        tabIndex={0}
+        aria-label={label}
+        onScroll={(e) => (top.value = e.currentTarget.scrollTop)}
+        style={{ height: `min(${Math.max(rows.length, 1) * rowPx}px, max(70vh, 100vh - 220px))` }}
+      >
         <div class="rows-space" role="presentation" style={{ height: `${rows.length * rowPx}px` }}>
           {shown.map((row, i) => (
-            <div role="row" class="rows-row" key={keyOf(row)} aria-rowindex={first + i + 2} style={{ height: `${rowPx}px`, transform: `translateY(${(first + i) * rowPx}px)` }}>
-              {columns.map((c) => <span role="cell" key={c.id} class={c.class}>{c.show(row)}</span>)}
+            <div
+              role="row"
+              class="rows-row"
+              key={keyOf(row)}
+              aria-rowindex={first + i + 2}
+              style={{ height: `${rowPx}px`, transform: `translateY(${(first + i) * rowPx}px)` }}
+            >
+              {columns.map((c) => (
+                <span role="cell" key={c.id} class={c.class}>
+                  {c.show(row)}
+                </span>
+              ))}
             </div>
           ))}
         </div>

@@ -8,5 +8,11 @@ const all = Object.keys(spans) as Span[];
 export const spanNow = (): Span => all.find((s) => s === query.value.get("span")) ?? "1h";
 
 export const SpanChoice = () => (
-  <Choice name="Time range" keys="t" of={plainly(all)} now={spanNow()} set={(span) => setQuery({ span: span === "1h" ? undefined : span })} />
+  <Choice
+    name="Time range"
+    keys="t"
+    of={plainly(all)}
+    now={spanNow()}
+    set={(span) => setQuery({ span: span === "1h" ? undefined : span })}
+  />
 );

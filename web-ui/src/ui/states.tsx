@@ -11,7 +11,17 @@ import { Copy } from "./copy.tsx";
 import { Icon, type IconName } from "./icons.tsx";
 
 // `first`: it stands for the whole view, so its title is the view's heading.
-export function Empty({ title, icon = "dot", first = false, children }: { title: string; icon?: IconName; first?: boolean; children?: ComponentChildren }) {
+export function Empty({
+  title,
+  icon = "dot",
+  first = false,
+  children,
+}: {
+  title: string;
+  icon?: IconName;
+  first?: boolean;
+  children?: ComponentChildren;
+}) {
   return (
     <div class="state">
       <Icon name={icon} size={28} />
@@ -26,11 +36,19 @@ export const Nowhere = ({ first }: { first?: boolean }) => (
   <Empty title="There is nothing at this address" icon="search" first={first}>
     <p class="mono">{path.value}</p>
     <div class="row center">
-      <Link to="/" class="button">Overview</Link>
-      <Link to="/streams" class="button">All streams</Link>
-      <Link to="/views" class="button">All views</Link>
+      <Link to="/" class="button">
+        Overview
+      </Link>
+      <Link to="/streams" class="button">
+        All streams
+      </Link>
+      <Link to="/views" class="button">
+        All views
+      </Link>
     </div>
-    <p class="dim wide"><kbd>Ctrl K</kbd> finds anything by its name.</p>
+    <p class="dim wide">
+      <kbd>Ctrl K</kbd> finds anything by its name.
+    </p>
   </Empty>
 );
 
@@ -56,7 +74,11 @@ export function Failed({ problem, retry, what, all }: { problem: Problem; retry?
     return (
       <Empty title={me.value ? "This key may not do that" : "That may not be done here"} icon="lock">
         <p>{problem.detail}</p>
-        {me.value && <button type="button" class="button" onClick={logOut}>Use another key</button>}
+        {me.value && (
+          <button type="button" class="button" onClick={logOut}>
+            Use another key
+          </button>
+        )}
       </Empty>
     );
   }
@@ -73,8 +95,16 @@ export function Failed({ problem, retry, what, all }: { problem: Problem; retry?
         {retry && (problem.status === 0 || problem.status === 503) && ", tried again by itself"}
       </p>
       <div class="row center">
-        {retry && <button type="button" class="button" onClick={retry}>Try again</button>}
-        {all && <Link to={`/${all}`} class="button">All {all}</Link>}
+        {retry && (
+          <button type="button" class="button" onClick={retry}>
+            Try again
+          </button>
+        )}
+        {all && (
+          <Link to={`/${all}`} class="button">
+            All {all}
+          </Link>
+        )}
         <Copy text={() => [text, nodeName.value, location.href, new Date().toISOString()].join("\n")} label="Copy diagnostics" />
       </div>
     </div>
@@ -82,7 +112,19 @@ export function Failed({ problem, retry, what, all }: { problem: Problem; retry?
 }
 
 // A resource as what it is: bones, a failure, or its content; content that can no longer be refreshed stays, marked.
-export function Shown<T>({ of, what, all, children, rows }: { of: Resource<T>; what: string; all?: List; children: (data: T) => ComponentChildren; rows?: number }) {
+export function Shown<T>({
+  of,
+  what,
+  all,
+  children,
+  rows,
+}: {
+  of: Resource<T>;
+  what: string;
+  all?: List;
+  children: (data: T) => ComponentChildren;
+  rows?: number;
+}) {
   const data = of.data.value;
   const error = of.error.value;
   if (data === undefined) return error ? <Failed problem={error} retry={of.reload} what={what} all={all} /> : <Loading rows={rows} />;
@@ -114,11 +156,22 @@ export function KeyBox() {
       <p class="dim">{state.state === "locked" ? state.detail : ""}</p>
       <label>
         API key
-        <input type="password" autocomplete="off" spellcheck={false} value={key.value} onInput={(e) => (key.value = e.currentTarget.value)} />
+        <input
+          type="password"
+          autocomplete="off"
+          spellcheck={false}
+          value={key.value}
+          onInput={(e) => (key.value = e.currentTarget.value)}
+        />
       </label>
-      <button type="submit" class="button primary" disabled={key.value.trim() === ""}>Unlock</button>
+      <button type="submit" class="button primary" disabled={key.value.trim() === ""}>
+        Unlock
+      </button>
       <SingleSignOn />
-      <p class="dim">You stay logged in for 12 hours. The key is sent only to this server. Readers can see everything, writers can also send events, admins can also make changes.</p>
+      <p class="dim">
+        You stay logged in for 12 hours. The key is sent only to this server. Readers can see everything, writers can also send events,
+        admins can also make changes.
+      </p>
     </form>
   );
 }

@@ -4,7 +4,13 @@ import { useMemo, useRef } from "preact/hooks";
 
 // `rows` as `sort` has them now, or in the order that `box` shows while somebody is in it. Another `basis` (what they
 // are sorted by) is somebody's wish, and holds at once.
-export function useSteady<T>(box: RefObject<HTMLElement | null>, rows: T[], keyOf: (row: T) => string, basis: string, sort: (rows: T[]) => T[]): T[] {
+export function useSteady<T>(
+  box: RefObject<HTMLElement | null>,
+  rows: T[],
+  keyOf: (row: T) => string,
+  basis: string,
+  sort: (rows: T[]) => T[],
+): T[] {
   const before = useRef({ basis, places: new Map<string, number>() });
   return useMemo(() => {
     const { places } = before.current;

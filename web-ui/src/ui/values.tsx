@@ -11,24 +11,38 @@ export const Count = ({ of, unit = "" }: { of: f.Num; unit?: string }) => (
   </span>
 );
 export const Bytes = ({ of }: { of: f.Num }) => (
-  <span class="num" title={f.full(of, "bytes")}>{f.bytes(of)}</span>
+  <span class="num" title={f.full(of, "bytes")}>
+    {f.bytes(of)}
+  </span>
 );
 // `short`: the zone stands above, today is not named.
 export const Time = ({ at, short }: { at: string | number | null | undefined; short?: boolean }) => {
   const ms = f.millis(at);
-  return ms === undefined ? <span class="dim">–</span> : <time class="num" dateTime={new Date(ms).toISOString()} title={`${new Date(ms).toISOString()}, ${f.ago(ms)}`}>{short ? f.shortFineTime(ms, f.finerDigits(String(at))) : f.time(ms)}</time>;
+  return ms === undefined ? (
+    <span class="dim">–</span>
+  ) : (
+    <time class="num" dateTime={new Date(ms).toISOString()} title={`${new Date(ms).toISOString()}, ${f.ago(ms)}`}>
+      {short ? f.shortFineTime(ms, f.finerDigits(String(at))) : f.time(ms)}
+    </time>
+  );
 };
 
 // What a view says first, in a sentence: is all well.
 export const Says = ({ tone, head, children }: { tone: Tone; head: string; children?: ComponentChildren }) => (
   <p class={`headline ${tone}`}>
     <Icon name={tone === "ok" ? "ok" : tone === "off" ? "clock" : "warn"} size={18} />
-    <span><b>{head}</b> {children}</span>
+    <span>
+      <b>{head}</b> {children}
+    </span>
   </p>
 );
 
 // What may be wider than its place scrolls by itself, with the keys too.
-export const Wide = ({ name, children }: { name: string; children: preact.ComponentChildren }) => <div class="scroll-x" tabIndex={0} role="region" aria-label={name}>{children}</div>;
+export const Wide = ({ name, children }: { name: string; children: preact.ComponentChildren }) => (
+  <div class="scroll-x" tabIndex={0} role="region" aria-label={name}>
+    {children}
+  </div>
+);
 
 // One number of a few that a view begins with.
 export function Tile({ name, value, note, to, tone = "" }: { name: string; value: string; note: string; to?: string; tone?: string }) {
@@ -39,7 +53,13 @@ export function Tile({ name, value, note, to, tone = "" }: { name: string; value
       <div class="tile-note">{note}</div>
     </>
   );
-  return to ? <Link to={to} class={`tile ${tone}`}>{inner}</Link> : <div class={`tile ${tone}`}>{inner}</div>;
+  return to ? (
+    <Link to={to} class={`tile ${tone}`}>
+      {inner}
+    </Link>
+  ) : (
+    <div class={`tile ${tone}`}>{inner}</div>
+  );
 }
 
 export type Tone = "ok" | "warn" | "err" | "off";
@@ -53,14 +73,36 @@ export const Status = ({ tone, children }: { tone: Tone; children: ComponentChil
 // One in twenty: below that a few bad events raise no alarm, anywhere on the page.
 export const isAlarming = (dead: number, received: number) => dead > received / 20;
 export const DeadLetters = ({ of }: { of: { dead_lettered: number; received: number } }) =>
-  isAlarming(of.dead_lettered, of.received) ? <Status tone="warn"><Count of={of.dead_lettered} /></Status> : <Count of={of.dead_lettered} />;
+  isAlarming(of.dead_lettered, of.received) ? (
+    <Status tone="warn">
+      <Count of={of.dead_lettered} />
+    </Status>
+  ) : (
+    <Count of={of.dead_lettered} />
+  );
 
 // `of`: how full it is, 0 to 1.
-export function Meter({ name, value, of, note, bad }: { name: string; value: string; of?: number | undefined; note: string; bad?: boolean }) {
+export function Meter({
+  name,
+  value,
+  of,
+  note,
+  bad,
+}: {
+  name: string;
+  value: string;
+  of?: number | undefined;
+  note: string;
+  bad?: boolean;
+}) {
   return (
     <div class={`meter ${bad ? "warn" : ""}`}>
       <span>{name}</span> <b>{value}</b>
-      {of !== undefined && <div class="track" aria-hidden="true"><i style={{ width: `${Math.min(100, 100 * of)}%` }} /></div>}
+      {of !== undefined && (
+        <div class="track" aria-hidden="true">
+          <i style={{ width: `${Math.min(100, 100 * of)}%` }} />
+        </div>
+      )}
       <small>{note}</small>
     </div>
   );
@@ -68,6 +110,16 @@ export function Meter({ name, value, of, note, bad }: { name: string; value: str
 
 // A name on one line. Long names often differ at their end, so they are shortened in the middle.
 export function Name({ of }: { of: string }) {
-  if (of.length <= 16) return <span class="short"><span>{of}</span></span>;
-  return <span class="short"><span>{of.slice(0, -10)}</span><span>{of.slice(-10)}</span></span>;
+  if (of.length <= 16)
+    return (
+      <span class="short">
+        <span>{of}</span>
+      </span>
+    );
+  return (
+    <span class="short">
+      <span>{of.slice(0, -10)}</span>
+      <span>{of.slice(-10)}</span>
+    </span>
+  );
 }

@@ -11,7 +11,8 @@ export interface Windows {
 
 // The lowest and the highest point of the stacks.
 export function stackRange(lines: { values: (number | null)[] }[]): [number, number] {
-  const sums = (keep: (a: number, b: number) => number) => (lines[0]?.values ?? []).map((_, i) => lines.reduce((sum, l) => sum + keep(0, l.values[i] ?? 0), 0));
+  const sums = (keep: (a: number, b: number) => number) =>
+    (lines[0]?.values ?? []).map((_, i) => lines.reduce((sum, l) => sum + keep(0, l.values[i] ?? 0), 0));
   return [Math.min(0, ...sums(Math.min)), Math.max(0, ...sums(Math.max))];
 }
 
@@ -32,14 +33,16 @@ export function drawWindows(u: uPlot, { times, ends, lines, stacked, isFilling }
   const { ctx } = u;
   const x = (ms: number) => Math.round(u.valToPos(ms / 1000, "x", true));
   const y = (value: number) => Math.round(u.valToPos(value, "y", true));
-  const above = times.map(() => 0), below = times.map(() => 0);
+  const above = times.map(() => 0),
+    below = times.map(() => 0);
   ctx.save();
   ctx.lineWidth = 1.5 * devicePixelRatio;
   for (const { values, color } of lines) {
     ctx.fillStyle = ctx.strokeStyle = color;
     values.forEach((value, i) => {
       if (value === null) return;
-      const left = x(times[i]!), right = x(ends[i]!);
+      const left = x(times[i]!),
+        right = x(ends[i]!);
       if (!stacked) {
         const before = ends[i - 1] === times[i] ? values[i - 1] : null;
         ctx.setLineDash(isFilling(i) ? [3 * devicePixelRatio, 3 * devicePixelRatio] : []);

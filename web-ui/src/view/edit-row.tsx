@@ -29,13 +29,16 @@ export function EditRow({ table, cells, done, close }: { table: string; cells: C
   const values = useSignal(cells.map(valueOf));
   const set = (at: number, value: Value) => (values.value = values.value.map((old, i) => (i === at ? value : old)));
   const write = () => {
-    const changes = cells.flatMap((cell, i) => (values.value[i] === valueOf(cell) ? [] : [`${ident(cell.name)} = ${literal(cell.type, values.value[i]!)}`]));
+    const changes = cells.flatMap((cell, i) =>
+      values.value[i] === valueOf(cell) ? [] : [`${ident(cell.name)} = ${literal(cell.type, values.value[i]!)}`],
+    );
     need(changes.length > 0, "Change a value. The other columns keep what they have when you save.");
     const key = cells.filter((cell) => cell.isKey).map((cell) => `${ident(cell.name)} = ${keyLiteral(cell)}`);
     return [`UPDATE ${ident(table)} SET ${changes.join(", ")}\nWHERE ${key.join(" AND ")}`];
   };
   const save = async (_: unknown, [statement]: string[]) => {
-    if (Number((await sql(statement!)).rows[0]?.[0]) === 0) throw new Error("The row has been deleted in the meantime, so nothing was changed.");
+    if (Number((await sql(statement!)).rows[0]?.[0]) === 0)
+      throw new Error("The row has been deleted in the meantime, so nothing was changed.");
     say("The row is saved");
     done();
   };
@@ -44,11 +47,30 @@ export function EditRow({ table, cells, done, close }: { table: string; cells: C
       <div class="form-rows row-editor">
         {cells.map((cell, i) => (
           <div key={cell.name}>
-            <span>{cell.name} <span class="dim">{cell.isKey ? "key" : cell.type.toLowerCase()}</span></span>
-            {cell.isKey ? <span class="mono">{valueOf(cell)}</span> : (
+            <span>
+              {cell.name} <span class="dim">{cell.isKey ? "key" : cell.type.toLowerCase()}</span>
+            </span>
+            {cell.isKey ? (
+              <span class="mono">{valueOf(cell)}</span>
+            ) : (
               <>
-                <textarea rows={1} aria-label={cell.name} spellcheck={false} placeholder={values.value[i] === null ? "NULL" : ""} value={values.value[i] ?? ""} onInput={(e) => set(i, e.currentTarget.value)} />
-                <label class="check"><input type="checkbox" aria-label={`${cell.name} is NULL`} checked={values.value[i] === null} onInput={(e) => set(i, e.currentTarget.checked ? null : valueOf(cell) ?? "")} /> NULL</label>
+                <textarea
+                  rows={1}
+                  aria-label={cell.name}
+                  spellcheck={false}
+                  placeholder={values.value[i] === null ? "NULL" : ""}
+                  value={values.value[i] ?? ""}
+                  onInput={(e) => set(i, e.currentTarget.value)}
+                />
+                <label class="check">
+                  <input
+                    type="checkbox"
+                    aria-label={`${cell.name} is NULL`}
+                    checked={values.value[i] === null}
+                    onInput={(e) => set(i, e.currentTarget.checked ? null : (valueOf(cell) ?? ""))}
+                  />{" "}
+                  NULL
+                </label>
               </>
             )}
           </div>

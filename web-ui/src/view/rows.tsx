@@ -40,19 +40,29 @@ export function Rows({ s, d }: { s: Standing; d: Definition }) {
   const asked = useSignal(0);
   const lives = useSignal(0);
   const edited = useSignal<EditedCell[] | undefined>(undefined); // a copy, because the rows below the dialog stay live
-  const edit = s.view.kind === "table" && s.view.stream === name && may("write") ? (cells: EditedCell[]) => (edited.value = cells) : undefined;
+  const edit =
+    s.view.kind === "table" && s.view.stream === name && may("write") ? (cells: EditedCell[]) => (edited.value = cells) : undefined;
   const windowed = s.view.kind !== "table" && (/\bwindow_start\b/i.test(d.statement) || d.statement === "");
   const page = useResource(async (abort): Promise<Page> => {
     asked.value;
     const q = query.value;
-    const where = q.get("window") ? ` WHERE window_start = ${quote(q.get("window")!)}` : q.get("until") ? ` WHERE window_start <= ${quote(q.get("until")!)}` : "";
+    const where = q.get("window")
+      ? ` WHERE window_start = ${quote(q.get("window")!)}`
+      : q.get("until")
+        ? ` WHERE window_start <= ${quote(q.get("until")!)}`
+        : "";
     const offset = pageSize * (pageNow() - 1);
     changed.value = 0;
-    const a = await tokens(`SELECT * FROM ${ident(name)}${where}${windowed ? " ORDER BY window_start DESC" : ""} LIMIT ${pageSize + 1} OFFSET ${offset}`, { signal: abort });
+    const a = await tokens(
+      `SELECT * FROM ${ident(name)}${where}${windowed ? " ORDER BY window_start DESC" : ""} LIMIT ${pageSize + 1} OFFSET ${offset}`,
+      { signal: abort },
+    );
     return { columns: a.columns, rows: a.rows.slice(0, pageSize), more: a.rows.length > pageSize, offset };
   });
   // What is known of the view is new: it has been made anew, or the server has room again.
-  useEffect(() => { if (ended.peek()) lives.value++; }, [s]);
+  useEffect(() => {
+    if (ended.peek()) lives.value++;
+  }, [s]);
   useEffect(() => {
     const credit = 1000;
     let used = 0;
@@ -70,7 +80,11 @@ export function Rows({ s, d }: { s: Standing; d: Definition }) {
         used = 0;
       }, 1000);
     };
-    const again = () => { ended.value = ""; changed.value++; show(); };
+    const again = () => {
+      ended.value = "";
+      changed.value++;
+      show();
+    };
     const sub = listen(
       { topic: `views/${name}`, from: "end" },
       {
@@ -86,34 +100,88 @@ export function Rows({ s, d }: { s: Standing; d: Definition }) {
       },
       credit,
     );
-    const resumed = paused.subscribe((is) => { if (!is) show(); });
-    return () => { sub.close(); resumed(); clearTimeout(timer); };
+    const resumed = paused.subscribe((is) => {
+      if (!is) show();
+    });
+    return () => {
+      sub.close();
+      resumed();
+      clearTimeout(timer);
+    };
   }, [lives.value]);
   const toggle = () => (paused.value = !paused.value);
-  useKeys([{ keys: "Space", about: "pause or resume", run: toggle }, { keys: "l", about: "live", run: () => (paused.value = false) }]);
+  useKeys([
+    { keys: "Space", about: "pause or resume", run: toggle },
+    { keys: "l", about: "live", run: () => (paused.value = false) },
+  ]);
   const window = query.value.get("window");
   const at = pageNow();
   return (
     <>
-      {window ? <OneWindow key={window} s={s} start={window} /> : <Measure s={s} columns={page.data.value?.columns ?? []} d={d} tick={asked} />}
+      {window ? (
+        <OneWindow key={window} s={s} start={window} />
+      ) : (
+        <Measure s={s} columns={page.data.value?.columns ?? []} d={d} tick={asked} />
+      )}
       <section class="panel">
         <div class="panel-head">
           <h2>{window ? "Rows of this window" : windowed ? "Rows, newest windows first" : "Rows"}</h2>
           <span class="changing" role="status">
-            {ended.value ? <Status tone="err">{ended.value}</Status> : paused.value ? <Status tone="warn">paused, {f.full(changed.value, "row changes")} behind</Status> : linkState.value === "away" ? <Status tone="warn">connection lost, reconnecting</Status> : <Status tone="ok">live</Status>}
+            {ended.value ? (
+              <Status tone="err">{ended.value}</Status>
+            ) : paused.value ? (
+              <Status tone="warn">paused, {f.full(changed.value, "row changes")} behind</Status>
+            ) : linkState.value === "away" ? (
+              <Status tone="warn">connection lost, reconnecting</Status>
+            ) : (
+              <Status tone="ok">live</Status>
+            )}
           </span>
-          <span class="dim num" title="Row changes since this was opened">{f.withUnit(heard.value, "changes")}</span>
+          <span class="dim num" title="Row changes since this was opened">
+            {f.withUnit(heard.value, "changes")}
+          </span>
           <span class="spring" />
-          <button type="button" class="button small" aria-pressed={paused.value} onClick={toggle}><Icon name={paused.value ? "play" : "pause"} /> {paused.value ? "Resume" : "Pause"}</button>
+          <button type="button" class="button small" aria-pressed={paused.value} onClick={toggle}>
+            <Icon name={paused.value ? "play" : "pause"} /> {paused.value ? "Resume" : "Pause"}
+          </button>
         </div>
         <Shown of={page} what="The query">
-          {(p) => p.rows.length === 0 ? <Empty title={window ? "This window has no row" : "There is no row yet"} icon="views" /> : <RowTable p={p} d={d} name={name} linksWindows={hasFixedWindows(s.view)} edit={edit} />}
+          {(p) =>
+            p.rows.length === 0 ? (
+              <Empty title={window ? "This window has no row" : "There is no row yet"} icon="views" />
+            ) : (
+              <RowTable p={p} d={d} name={name} linksWindows={hasFixedWindows(s.view)} edit={edit} />
+            )
+          }
         </Shown>
         {page.data.value && (at > 1 || page.data.value.more) && (
           <div class="panel-head">
-            <button type="button" class="button small" disabled={at === 1} onClick={() => setQuery({ page: at === 2 ? undefined : String(at - 1), until: at === 2 ? undefined : query.value.get("until") ?? undefined })}><Icon name="left" /> Newer</button>
-            <span class="dim num">rows {f.full(page.data.value.offset + 1)} to {f.full(page.data.value.offset + page.data.value.rows.length)}</span>
-            <button type="button" class="button small" disabled={!page.data.value.more} onClick={() => setQuery({ page: String(at + 1), until: window ? undefined : query.value.get("until") ?? topOf(page.data.value!) })}>Older <Icon name="right" /></button>
+            <button
+              type="button"
+              class="button small"
+              disabled={at === 1}
+              onClick={() =>
+                setQuery({
+                  page: at === 2 ? undefined : String(at - 1),
+                  until: at === 2 ? undefined : (query.value.get("until") ?? undefined),
+                })
+              }
+            >
+              <Icon name="left" /> Newer
+            </button>
+            <span class="dim num">
+              rows {f.full(page.data.value.offset + 1)} to {f.full(page.data.value.offset + page.data.value.rows.length)}
+            </span>
+            <button
+              type="button"
+              class="button small"
+              disabled={!page.data.value.more}
+              onClick={() =>
+                setQuery({ page: String(at + 1), until: window ? undefined : (query.value.get("until") ?? topOf(page.data.value!)) })
+              }
+            >
+              Older <Icon name="right" />
+            </button>
           </div>
         )}
       </section>
@@ -138,29 +206,68 @@ function Cell({ token, type, calendar }: { token: string; type: string; calendar
 function EditButton({ p, d, row, edit }: { p: Page; d: Definition; row: string[]; edit: (cells: EditedCell[]) => void }) {
   const cells = p.columns.map((c, i) => ({ name: c.name, type: c.declared ?? c.type, isKey: isKey(d, c.name), token: row[i]! }));
   const key = cells.filter((cell) => cell.isKey).map((cell) => plain(cell.token));
-  return key.length === 0 ? null : <button type="button" class="button small quiet" aria-label={`Edit row ${key.join(", ")}`} onClick={() => edit(cells)}>Edit</button>;
+  return key.length === 0 ? null : (
+    <button type="button" class="button small quiet" aria-label={`Edit row ${key.join(", ")}`} onClick={() => edit(cells)}>
+      Edit
+    </button>
+  );
 }
 
-function RowTable({ p, d, name, linksWindows, edit }: { p: Page; d: Definition; name: string; linksWindows: boolean; edit?: (cells: EditedCell[]) => void }) {
+function RowTable({
+  p,
+  d,
+  name,
+  linksWindows,
+  edit,
+}: {
+  p: Page;
+  d: Definition;
+  name: string;
+  linksWindows: boolean;
+  edit?: (cells: EditedCell[]) => void;
+}) {
   const before = useRef<Set<string> | undefined>(undefined);
   const shown = p.rows.map((r) => r.join());
   const calendars = calendarsOf(p.columns, p.rows);
   const fresh = before.current ? shown.map((t) => !before.current!.has(t)) : [];
-  useEffect(() => { before.current = new Set(shown); }, [p]);
+  useEffect(() => {
+    before.current = new Set(shown);
+  }, [p]);
   return (
     <Wide name="Rows">
       <table class="table live-rows">
         <thead>
-          <tr>{edit && <td />}{p.columns.map((c, i) => <th key={c.name} class={isNumber(c.type) ? "right" : ""} title={c.declared ?? c.type}>{c.name}{c.type === "TIMESTAMP" && !calendars[i] && ` (${f.zoneName()})`}{isKey(d, c.name) && <span class="dim"> (key)</span>}</th>)}</tr>
+          <tr>
+            {edit && <td />}
+            {p.columns.map((c, i) => (
+              <th key={c.name} class={isNumber(c.type) ? "right" : ""} title={c.declared ?? c.type}>
+                {c.name}
+                {c.type === "TIMESTAMP" && !calendars[i] && ` (${f.zoneName()})`}
+                {isKey(d, c.name) && <span class="dim"> (key)</span>}
+              </th>
+            ))}
+          </tr>
         </thead>
         <tbody>
           {p.rows.map((row, i) => (
             <tr key={i} class={fresh[i] ? "fresh" : ""}>
-              {edit && <td class="row-action"><EditButton p={p} d={d} row={row} edit={edit} /></td>}
+              {edit && (
+                <td class="row-action">
+                  <EditButton p={p} d={d} row={row} edit={edit} />
+                </td>
+              )}
               {row.map((v, c) => {
                 const column = p.columns[c]!;
                 const inner = <Cell token={v} type={column.declared ?? column.type} calendar={calendars[c]} />;
-                return <td key={c} class={isNumber(column.type) ? "right" : ""}>{linksWindows && column.name === "window_start" && v !== "null" ? <Link to={windowPath(name, plain(v))}>{inner}</Link> : inner}</td>;
+                return (
+                  <td key={c} class={isNumber(column.type) ? "right" : ""}>
+                    {linksWindows && column.name === "window_start" && v !== "null" ? (
+                      <Link to={windowPath(name, plain(v))}>{inner}</Link>
+                    ) : (
+                      inner
+                    )}
+                  </td>
+                );
               })}
             </tr>
           ))}

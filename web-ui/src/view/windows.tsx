@@ -41,21 +41,52 @@ export function OneWindow({ s, start }: { s: Standing; start: string }) {
       <div class="panel-head">
         <h2>{known ? `Window ${span(known)}` : `Window from ${f.time(from)}`}</h2>
         <span class="spring" />
-        <button type="button" class="button small" onClick={() => setQuery({ window: undefined, page: undefined })}><Icon name="cross" /> All windows</button>
+        <button type="button" class="button small" onClick={() => setQuery({ window: undefined, page: undefined })}>
+          <Icon name="cross" /> All windows
+        </button>
       </div>
       <dl class="told">
         <dt>State</dt>
         <dd>
-          {!around ? "…" : known?.state === "open" ? <Status tone="off">open: {least === undefined ? "there is no watermark yet" : `the watermark is ${about(f.millis(known.window_end)! - least)} before its end`}</Status> : known ? <Status tone="ok">closed; late events still correct it</Status> : <Status tone="off">closed, and its state is dropped: further events are late</Status>}
+          {!around ? (
+            "…"
+          ) : known?.state === "open" ? (
+            <Status tone="off">
+              open:{" "}
+              {least === undefined
+                ? "there is no watermark yet"
+                : `the watermark is ${about(f.millis(known.window_end)! - least)} before its end`}
+            </Status>
+          ) : known ? (
+            <Status tone="ok">closed; late events still correct it</Status>
+          ) : (
+            <Status tone="off">closed, and its state is dropped: further events are late</Status>
+          )}
         </dd>
-        {known && <><dt>Groups held</dt><dd><Count of={known.groups} /></dd></>}
+        {known && (
+          <>
+            <dt>Groups held</dt>
+            <dd>
+              <Count of={known.groups} />
+            </dd>
+          </>
+        )}
         {known && (
           <>
             <dt>Its events</dt>
             <dd class="row">
-              <Link to={sqlPath(eventsOf(s, known))} class="button small"><Icon name="sql" /> Open in SQL</Link>
+              <Link to={sqlPath(eventsOf(s, known))} class="button small">
+                <Icon name="sql" /> Open in SQL
+              </Link>
               <Copy text={eventsOf(s, known)} label="Copy SQL" />
-              {s.stream?.settings.event_time && <Link to={`${streamPath(s.view.stream)}?from_ms=${Date.parse(known.window_start)}&to_ms=${Date.parse(known.window_end) - 1}`} class="button small"><Icon name="streams" /> Open in the stream</Link>}
+              {s.stream?.settings.event_time && (
+                <Link
+                  to={`${streamPath(s.view.stream)}?from_ms=${Date.parse(known.window_start)}&to_ms=${Date.parse(known.window_end) - 1}`}
+                  class="button small"
+                >
+                  <Icon name="streams" /> Open in the stream
+                </Link>
+              )}
             </dd>
           </>
         )}
@@ -84,7 +115,10 @@ function scale(shown: Win[]): (ms: number) => number {
 }
 
 function Lanes({ s, shown }: { s: Standing; shown: Win[] }) {
-  const marks = [...s.marks].sort((a, b) => (a.watermark ?? "").localeCompare(b.watermark ?? "") || a.partition - b.partition).slice(0, lanesMost).sort((a, b) => a.partition - b.partition);
+  const marks = [...s.marks]
+    .sort((a, b) => (a.watermark ?? "").localeCompare(b.watermark ?? "") || a.partition - b.partition)
+    .slice(0, lanesMost)
+    .sort((a, b) => a.partition - b.partition);
   const low = f.millis(shown[0]!.window_start)!;
   const x = scale(shown);
   const least = f.millis(s.holder?.watermark);
@@ -101,28 +135,54 @@ function Lanes({ s, shown }: { s: Standing; shown: Win[] }) {
             const [from, to] = [x(f.millis(w.window_start)!), x(f.millis(w.window_end)!)];
             const about = `window ${span(w)}, ${w.state}, ${f.withUnit(w.groups, "groups")}`;
             return (
-              <Link key={w.window_start} to={windowPath(s.view.name, w.window_start)} class={`win ${w.state}`} style={{ left: `${from}%`, width: `calc(${to - from}% - 3px)` }} aria-label={about} title={about}>
+              <Link
+                key={w.window_start}
+                to={windowPath(s.view.name, w.window_start)}
+                class={`win ${w.state}`}
+                style={{ left: `${from}%`, width: `calc(${to - from}% - 3px)` }}
+                aria-label={about}
+                title={about}
+              >
                 {f.clock(f.millis(w.window_start)!, { withMs: false, withSeconds: short })}
               </Link>
             );
           })}
         </div>
       </div>
-      {marks.map((m) => <Lane key={m.partition} m={m} x={x} low={low} holds={m === s.holder && s.marks.length > 1} line={line} />)}
+      {marks.map((m) => (
+        <Lane key={m.partition} m={m} x={x} low={low} holds={m === s.holder && s.marks.length > 1} line={line} />
+      ))}
     </div>
   );
 }
 
-function Lane({ m, x, low, holds, line }: { m: Mark; x: (ms: number) => number; low: number; holds: boolean; line: preact.ComponentChildren }) {
+function Lane({
+  m,
+  x,
+  low,
+  holds,
+  line,
+}: {
+  m: Mark;
+  x: (ms: number) => number;
+  low: number;
+  holds: boolean;
+  line: preact.ComponentChildren;
+}) {
   const at = f.millis(m.watermark);
   const seen = f.millis(m.max_event_time);
   return (
     <div class={`lane ${holds ? "hold" : ""}`}>
-      <span>partition {m.partition}{holds ? ", waited for" : m.idle ? " idle" : ""}</span>
+      <span>
+        partition {m.partition}
+        {holds ? ", waited for" : m.idle ? " idle" : ""}
+      </span>
       <div class="track">
         {line}
         {at !== undefined && at > low && <i class="done" style={{ left: "0", width: `${x(at)}%` }} />}
-        {at !== undefined && seen !== undefined && seen > at && seen > low && <i class="ahead" style={{ left: `${x(at)}%`, width: `${x(seen) - x(at)}%` }} />}
+        {at !== undefined && seen !== undefined && seen > at && seen > low && (
+          <i class="ahead" style={{ left: `${x(at)}%`, width: `${x(seen) - x(at)}%` }} />
+        )}
         {at !== undefined && at >= low && <i class="at" style={{ left: `${x(at)}%` }} />}
       </div>
     </div>
@@ -133,31 +193,56 @@ export function Windows({ s }: { s: Standing }) {
   if (s.windows.length === 0)
     return (
       <Empty title="No window is open" icon="views">
-        <p>{s.marks.length === 0 ? "The first event opens one." : "Every window with events is closed. The Rows tab shows their results."}</p>
+        <p>
+          {s.marks.length === 0 ? "The first event opens one." : "Every window with events is closed. The Rows tab shows their results."}
+        </p>
       </Empty>
     );
   const shown = s.windows.slice(0, windowsDrawn);
   return (
     <>
       <section class="panel">
-        <div class="panel-head"><h2>Open windows and the watermark</h2><span class="dim">event time, {f.zoneName()}</span></div>
+        <div class="panel-head">
+          <h2>Open windows and the watermark</h2>
+          <span class="dim">event time, {f.zoneName()}</span>
+        </div>
         <Lanes s={s} shown={shown} />
         <div class="lane-key">
-          <span><i class="open" /> open</span>
-          <span><i class="mark" /> watermark: a window closes when it has passed its end</span>
+          <span>
+            <i class="open" /> open
+          </span>
+          <span>
+            <i class="mark" /> watermark: a window closes when it has passed its end
+          </span>
         </div>
       </section>
       <div class="grid">
         <section class="panel">
-          <div class="panel-head"><h2>Open windows</h2>{s.open > s.windows.length && <span class="dim">the oldest {s.windows.length} of {openCount(s.open)}</span>}</div>
+          <div class="panel-head">
+            <h2>Open windows</h2>
+            {s.open > s.windows.length && (
+              <span class="dim">
+                the oldest {s.windows.length} of {openCount(s.open)}
+              </span>
+            )}
+          </div>
           <Wide name="Windows">
             <table class="table">
-              <thead><tr><th>Window</th><th class="right">Groups</th></tr></thead>
+              <thead>
+                <tr>
+                  <th>Window</th>
+                  <th class="right">Groups</th>
+                </tr>
+              </thead>
               <tbody>
                 {s.windows.map((w) => (
                   <tr key={w.window_start}>
-                    <td class="num"><Link to={windowPath(s.view.name, w.window_start)}>{span(w)}</Link></td>
-                    <td class="right"><Count of={w.groups} /></td>
+                    <td class="num">
+                      <Link to={windowPath(s.view.name, w.window_start)}>{span(w)}</Link>
+                    </td>
+                    <td class="right">
+                      <Count of={w.groups} />
+                    </td>
                   </tr>
                 ))}
               </tbody>
@@ -165,14 +250,25 @@ export function Windows({ s }: { s: Standing }) {
           </Wide>
         </section>
         <section class="panel">
-          <div class="panel-head"><h2>Watermark of each partition</h2></div>
+          <div class="panel-head">
+            <h2>Watermark of each partition</h2>
+          </div>
           <Wide name="Watermarks">
             <table class="table">
-              <thead><tr><th>Partition</th><th>Watermark</th><th>Highest event time</th></tr></thead>
+              <thead>
+                <tr>
+                  <th>Partition</th>
+                  <th>Watermark</th>
+                  <th>Highest event time</th>
+                </tr>
+              </thead>
               <tbody>
                 {s.marks.map((m) => (
                   <tr key={m.partition}>
-                    <td>{m.partition} {m === s.holder && s.marks.length > 1 ? <b>waited for</b> : m.idle ? <Status tone="off">idle</Status> : null}</td>
+                    <td>
+                      {m.partition}{" "}
+                      {m === s.holder && s.marks.length > 1 ? <b>waited for</b> : m.idle ? <Status tone="off">idle</Status> : null}
+                    </td>
                     <td class="num">{moment(m.watermark)}</td>
                     <td class="num">{moment(m.max_event_time)}</td>
                   </tr>
