@@ -10,6 +10,7 @@ import hashlib
 import shutil
 import subprocess
 import sys
+import threading
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -17,6 +18,7 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
 EXEMPTIONS_CLOSED = "14ec06f6"  # No line is added to exempt.txt after this commit.
+INSTALLING = threading.Lock()  # Linters that run side by side share a folder of packages.
 
 
 @functools.cache
@@ -70,12 +72,13 @@ def npm_install(folder: Path) -> str:
     """Installs what the folder's lock file names, unless that was done before."""
     stamp = folder / "node_modules" / ".installed"
     wanted = hashlib.sha256((folder / "package-lock.json").read_bytes()).hexdigest()
-    if stamp.exists() and stamp.read_text() == wanted:
-        return ""
-    failure = run("npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error", folder=folder)
-    if not failure:
-        stamp.write_text(wanted)
-    return failure
+    with INSTALLING:
+        if stamp.exists() and stamp.read_text() == wanted:
+            return ""
+        failure = run("npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error", folder=folder)
+        if not failure:
+            stamp.write_text(wanted)
+        return failure
 
 
 def flake8(files: list[str]) -> str:
@@ -97,6 +100,13 @@ def eslint(files: list[str]) -> str:
     return npm_install(HERE) or run("node", program, "--config", HERE / "eslint.config.mjs", "--max-warnings=0", *files)
 
 
+def prettier(files: list[str]) -> str:
+    """Checks the layout of the page's source. No file is exempt from this."""
+    program = "tests/tidy/node_modules/prettier/bin/prettier.cjs"
+    failure = npm_install(HERE) or run("node", program, "--check", *files)
+    return failure and f"{failure}\nTo format them: node {program} --write FILE"
+
+
 def tsc(_files: list[str]) -> str:
     """Checks the page's source as a whole. No file is exempt from this."""
     page = ROOT / "web-ui"
@@ -109,10 +119,12 @@ def main() -> int:
     for name in project_files():
         if name not in exempt:
             files.setdefault(language(name), []).append(name)
+    page = [name for name in project_files() if name.startswith("web-ui/src/")]
     work: dict[Callable[[list[str]], str], list[str]] = {
         eslint: files["node"],
         mypy: [name for name in files["python"] if not name.startswith("tests/") or "/tidy/" in name],
-        tsc: [name for name in project_files() if name.startswith("web-ui/src/") and language(name) == "node"],
+        prettier: [name for name in page if name.endswith((".ts", ".tsx", ".css"))],
+        tsc: [name for name in page if language(name) == "node"],
         flake8: files["python"],
         shellcheck: files["shell"],
     }
