@@ -25,7 +25,7 @@ usage: tests/run.sh [--deep | --release | --threads | --ci | --part NAME ...] [-
   slow          the system tests of tests/system/slow.txt
   packages      builds and tests the Debian package and the portable program
   tsan          the platform's unit tests under ThreadSanitizer
-  asan-storage  the unit tests of platform and storage under AddressSanitizer and UBSan
+  asan-storage  the unit tests of the groups below engine, under AddressSanitizer and UBSan
   asan-engine   the same for engine and replication
   asan-service  the same for service, protocol and app
   fuzz          a short, seeded run of each fuzz target
@@ -97,10 +97,14 @@ tests_of_groups() {
   done
 }
 
-usual_programs() {
-  tests_of_groups platform storage engine replication service protocol app
-  programs+=(sim_test)
+# The same for every group that is not named, so that a new group is not forgotten.
+tests_of_other_groups() {
+  local group groups=()
+  for group in $(basename -a src/*/); do [[ " $* " == *" $group "* ]] || groups+=("$group"); done
+  tests_of_groups "${groups[@]}"
 }
+
+usual_programs() { tests_of_other_groups && programs+=(sim_test); }
 
 script() { # name command...
   local name=$1
@@ -172,7 +176,7 @@ run_part() {
     tsan) sanitized_tests tsan os_test tls_test net_test obs_test ;;
     threads) sanitized_tests tsan query_test cluster_test shard_test intake_test feed_test tcp_test http_test connect_test statement_test alert_test ;;
     # Clang's build serves the tests and the fuzz targets with the same objects, under ASan and UBSan both.
-    asan-storage) tests_of_groups platform storage && sanitized_tests fuzz "${programs[@]}" ;;
+    asan-storage) tests_of_other_groups engine replication service protocol app && sanitized_tests fuzz "${programs[@]}" ;;
     asan-engine) tests_of_groups engine replication && sanitized_tests fuzz "${programs[@]}" ;;
     asan-sim) sanitized_tests fuzz sim_test ;;
     asan-service) tests_of_groups service protocol app && sanitized_tests fuzz "${programs[@]}" ;;

@@ -129,3 +129,12 @@ def test_ci_compiles_the_unit_tests_beside_the_system_tests_and_never_twice_at_o
         tree.stand_in("tests/system/run.py", f'echo "priority $(cat "$TOP/compiling")"; {PASSES}')
         code, said = tree.run("tests/run.sh")
         assert code == 0 and "priority 19" in said and not alive(tree), said
+
+
+def test_ci_finds_the_unit_tests_of_a_new_group():
+    with checkout() as tree:
+        tree.write("src/fresh/room/CMakeLists.txt", "")
+        code, said = tree.run("tests/run.sh", "--part", "unit", "--part", "asan-storage")
+        assert code == 0, said
+        assert [re.findall(r"(\w+)_test", call) for call in tree.calls("ctest")] == [
+            ["apply", "room", "base", "os", "sim"], ["room", "base", "os"]]
