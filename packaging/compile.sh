@@ -132,7 +132,7 @@ while true; do
     exit 1
   fi
   if ((jobs == 1)); then
-    echo "error: the compiler was killed with only one job running, most likely because memory ran out. It needs $job_mb MB, and $(free_mb) MB are free.
+    echo "error: the compiler was killed with only one job running, most likely because memory ran out. $(free_mb) MB are free now.
 $remedy
 The next build continues where this one stopped. Its output is in $log" >&2
     exit 1
