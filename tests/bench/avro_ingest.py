@@ -33,18 +33,31 @@ def both_encodings(i):
     return json.dumps(event, separators=(",", ":")).encode(), framed(1, body)
 
 
+def prepare(server):
+    """Creates the topic and its view, and returns a connection."""
+    wire = Wire(server.kafka)
+    assert register(server, "hits-value", SCHEMA) == 1 and wire.create("hits") == 0
+    server.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start, status, count(bytes) AS n, sum(bytes) AS bytes "
+               "FROM TUMBLE(hits, 1m) GROUP BY 1, 2")
+    return wire
+
+
+def request_of(values):
+    records = batch([(None, value) for value in values])
+    return pack("ShiA", None, -1, 30_000, one_partition("hits", pack("iB", 0, records)))
+
+
+def expect_success(wire):
+    assert wire.receive("[S[ihqq]]i")[0][0][1][0][1] == 0
+
+
 def rate(values, batches):
     with KafkaServer() as server:
-        wire = Wire(server.kafka)
-        assert register(server, "hits-value", SCHEMA) == 1 and wire.create("hits") == 0
-        server.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start, status, count(bytes) AS n, sum(bytes) AS bytes "
-                   "FROM TUMBLE(hits, 1m) GROUP BY 1, 2")
-        records = batch([(None, value) for value in values])
-        request = pack("ShiA", None, -1, 30_000, one_partition("hits", pack("iB", 0, records)))
+        wire, request = prepare(server), request_of(values)
         began = time.monotonic()
         for i in range(batches + IN_FLIGHT):
             if i >= IN_FLIGHT:
-                assert wire.receive("[S[ihqq]]i")[0][0][1][0][1] == 0
+                expect_success(wire)
             if i < batches:
                 wire.send(PRODUCE, 3, request)
         harness.wait_for(lambda: server.sql("SELECT sum(n) FROM v") == [[batches * BATCH]], "all events", 600)
