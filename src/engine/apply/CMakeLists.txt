@@ -21,7 +21,7 @@ room(apply LEVEL 5
           refresh.cc flows/refreshed.cc flows/overlong_texts.cc
           protection.cc
           flows/wide_rows.cc
-          early_misfits.cc schema_changes.cc undecoded.cc queued_drops.cc lost_offsets.cc
+          early_misfits.cc schema_changes.cc undecoded.cc queued_drops.cc lost_offsets.cc disk_space.cc
   DECODERS checkpoint.cc group_store.cc object_store.cc
   USES types base record schemas obs os log dedup store sql stream
   LIBS json)

@@ -3,6 +3,7 @@
 #include "apply/detail/dedup_ids.h"
 #include "apply/detail/rewrites.h"
 #include "apply/detail/state.h"
+#include "apply/disk_space.h"
 #include "apply/field_sampler.h"
 #include "apply/flows/build.h"
 #include "apply/protection.h"
@@ -47,6 +48,7 @@ Applier::Applier(ApplyOptions options, os::Disk& disk, Clock& clock, stream::Sta
           std::make_unique<ViewDatabase>(ViewDatabase::Options{options_.dir, options_.database, options_.disk_min_bytes,
                                                                options_.sqlite_log_bytes_max, outputs_.hold_readers},
                                          disk)),
+      disk_space_(std::make_unique<DiskSpace>(disk, options_.dir)),
       fields_(std::make_unique<FieldSampler>()),
       flows_(std::make_unique<Flows>(*this)),
       rewrites_(std::make_unique<Rewrites>(*this)),
@@ -187,17 +189,21 @@ Status Applier::look_ahead(const log::Committed& entry) {
 
 // Nothing is begun that may find no room half way: rows and checkpoints wait for it, as the doors do.
 bool Applier::has_disk_space() {
-    const auto free_bytes = disk_.free_bytes(options_.dir);
     // What changed of views is written to view.db, its log and the state store, each with pages around it.
-    disk_space_needed_ = options_.disk_min_bytes == 0 ? 0 : database_->disk_space_for_log() + 6 * dirty_bytes();
-    free_bytes_ = free_bytes ? free_bytes.value() : UINT64_MAX;
-    const bool room = free_bytes_ >= disk_space_needed_;
-    if (room != had_disk_space_) {
-        had_disk_space_ = room;
-        obs::log(room ? obs::Level::info : obs::Level::error, room ? "apply_goes_on" : "apply_waits_for_disk",
-                 {{"dir", options_.dir}, {"min_free_bytes", std::to_string(disk_space_needed_)}});
-    }
-    return room;
+    return disk_space_->look(options_.disk_min_bytes == 0 ? 0 : database_->disk_space_for_log() + 6 * dirty_bytes());
+}
+
+void Applier::make_room(LogIndex index) {
+    disk_space_->make_room(index);
+}
+
+std::uint64_t Applier::disk_space_wanted() const {
+    return disk_space_->wanted_bytes();
+}
+
+bool Applier::must_wait() {
+    if (disk_space_->gets_room_after(applied_)) return false;
+    return is_full() || (builds_ > 0 && recovered_ && (build_is_behind_ || (!disk_space_->has_room() && !paused_)));
 }
 
 Status Applier::apply_batch(const log::BatchSection& section, const log::EntryBuffer::Part* part,
@@ -500,7 +506,7 @@ Result<std::int64_t> Applier::settle(bool force) {
     const std::int64_t now_us = clock_.monotonic_us();
     const bool has_room = has_disk_space();
     unlink_due(now_us);
-    const bool makes_room = !has_room && checkpointed_ < frees_at_ && frees_at_ <= applied_;
+    const bool makes_room = disk_space_->gets_room_after(checkpointed_) && !disk_space_->gets_room_after(applied_);
     const bool room = has_room || makes_room;
     checkpoint_wanted_ = checkpoint_wanted_ || makes_room;
     // After a clean stop the tables hold everything, and reads begin on a full disk too.
@@ -581,7 +587,8 @@ bool Applier::is_quiet() const {
 void Applier::unlink_due(std::int64_t now_us) {
     for (; !unlinks_.empty(); unlinks_.pop_front()) {
         const Unlink& next = unlinks_.front();
-        if ((next.due_us > now_us && had_disk_space_) || next.after > checkpointed_ || !next.use.expired()) return;
+        if ((next.due_us > now_us && disk_space_->has_room()) || next.after > checkpointed_ || !next.use.expired())
+            return;
         // A file that is left over is removed at the next start: it is in no checkpoint.
         const Status gone = next.tree ? disk_.remove_tree(next.path) : log::remove_log_file(disk_, next.path);
         if (!gone && gone.error().code != Errc::not_found)

@@ -143,6 +143,7 @@ struct FlowStart {
     std::size_t saved_columns = 0;
 };
 
+class DiskSpace;
 class FieldSampler;
 class PastShard;
 class ViewDatabase;
@@ -228,18 +229,15 @@ class Applier {
     // The next entry had better come after another settle(): memory is full until checkpoint_done(), or until there is
     // room on the disk; or a view's build is behind what comes in, or waits for room as its entry "view live" would.
     // For neither while the log is read at a start: nobody could read before.
-    bool must_wait() {
-        if (!had_disk_space_ && applied_ < frees_at_) return false;
-        return is_full() || (builds_ > 0 && recovered_ && (build_is_behind_ || (!had_disk_space_ && !paused_)));
-    }
+    bool must_wait();
     // The entry at `index` frees disk space, once a checkpoint has it. Up to there, a lack of room stops only builds.
-    void make_room(LogIndex index) { frees_at_ = index; }
+    void make_room(LogIndex index);
     bool frees_rows() const;  // whether upkeep is freeing space in view.db, which needs some space itself
     // While nobody reads or watches, a few rows may wait for more: each row commit writes several pages.
     void defer_rows(bool may_defer) { may_defer_rows_ = may_defer; }
     bool defers_rows() const;
     // What must be free before anything more is written; 0: it is. Nobody should send more events until then.
-    std::uint64_t disk_space_wanted() const { return had_disk_space_ ? 0 : disk_space_needed_; }
+    std::uint64_t disk_space_wanted() const;
     // The last act of a node that stops, once no entry and no checkpoint comes: what readers have not been told yet.
     Status finish() { return unsettled_ ? commit_rows(false) : Status(); }
     bool checkpoint_is_current() const {
@@ -400,6 +398,7 @@ class Applier {
     stream::StateDrafts drafts_;
     Outputs outputs_;
     std::unique_ptr<ViewDatabase> database_;  // outlives the statements of `views_`
+    std::unique_ptr<DiskSpace> disk_space_;
     ApplyCounters counters_;
     ChangeNotes changes_;
     std::unique_ptr<FieldSampler> fields_;
@@ -439,9 +438,6 @@ class Applier {
     std::optional<LogIndex> leader_waits_;
     std::vector<PendingLate> late_;
     std::size_t late_bytes_ = 0;
-    bool had_disk_space_ = true;
-    std::uint64_t disk_space_needed_ = 0, free_bytes_ = 0;  // as has_disk_space() last found them
-    LogIndex frees_at_;
     bool may_defer_rows_ = false;
     std::uint64_t small_checkpoints_ = 0;  // consecutive checkpoints that only the timer had triggered
     std::uint64_t unwritten_bytes_ = 0;    // of the entries since the last row commit

@@ -2,6 +2,7 @@
 #include "apply/applier.h"
 #include "apply/detail/dedup_ids.h"
 #include "apply/detail/state.h"
+#include "apply/disk_space.h"
 #include "apply/flows/build.h"
 #include "apply/purge.h"
 #include "base/check.h"
@@ -25,7 +26,7 @@ std::uint64_t Applier::dirty_bytes_max() {
 }
 
 bool Applier::is_full() {
-    if (!checkpoint_running_ && had_disk_space_) return false;
+    if (!checkpoint_running_ && disk_space_->has_room()) return false;
     return (checkpoint_running_ ? checkpoint_bytes_ : 0) + dirty_bytes() >= dirty_bytes_max();
 }
 

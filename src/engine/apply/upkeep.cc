@@ -1,6 +1,7 @@
 #include "apply/upkeep.h"
 
 #include "apply/detail/state.h"
+#include "apply/disk_space.h"
 #include "apply/purge.h"
 #include "apply/tables.h"
 #include "obs/log.h"
@@ -37,7 +38,7 @@ Status Applier::Upkeep::step(bool has_room) {
     const std::int64_t began_us = self_.clock_.monotonic_us();
     if (self_.format() < Format::v7 || began_us < next_us_) return {};
     TRY(find_dropped());
-    const std::uint64_t free_bytes = self_.free_bytes_;
+    const std::uint64_t free_bytes = self_.disk_space_->free_bytes();
     if (is_shrinking_ && !TRY(make_log_room(free_bytes))) {
         next_us_ = began_us + upkeep_pause_us_max;
         return {};
