@@ -48,7 +48,8 @@ Applier::Applier(ApplyOptions options, os::Disk& disk, Clock& clock, stream::Sta
           std::make_unique<ViewDatabase>(ViewDatabase::Options{options_.dir, options_.database, options_.disk_min_bytes,
                                                                options_.sqlite_log_bytes_max, outputs_.hold_readers},
                                          disk)),
-      disk_space_(std::make_unique<DiskSpace>(disk, options_.dir)),
+      disk_space_(std::make_unique<DiskSpace>(
+          disk, DiskSpace::Options{options_.dir, options_.disk_min_bytes, options_.disk_reserve_bytes})),
       fields_(std::make_unique<FieldSampler>()),
       flows_(std::make_unique<Flows>(*this)),
       rewrites_(std::make_unique<Rewrites>(*this)),
@@ -149,6 +150,7 @@ Status Applier::apply(log::Committed&& committed) {
         // SQLite holds everything up to here already.
         for (auto& [id, view] : views_)
             view->discard_dirty_rows();
+        disk_space_->on_rows_written(unwritten().state_bytes);
     }
     return held_bytes_ >= flush_bytes ? flush_logs() : Status();
 }
@@ -189,8 +191,27 @@ Status Applier::look_ahead(const log::Committed& entry) {
 
 // Nothing is begun that may find no room half way: rows and checkpoints wait for it, as the doors do.
 bool Applier::has_disk_space() {
-    // What changed of views is written to view.db, its log and the state store, each with pages around it.
-    return disk_space_->look(options_.disk_min_bytes == 0 ? 0 : database_->disk_space_for_log() + 6 * dirty_bytes());
+    return disk_space_->look(unwritten());
+}
+
+Unwritten Applier::unwritten() const {
+    Unwritten all{.growth_bytes = database_->connection().growth_bytes(), .log_bytes = database_->log_bytes()};
+    for (const auto& [id, view] : views_) {
+        const std::uint64_t table_bytes = view->table ? view->table->dirty_bytes() : 0;
+        all.table_bytes += table_bytes;
+        all.state_bytes += view->dirty_bytes() - table_bytes;
+    }
+    return all;
+}
+
+void Applier::tell_owed_disk_space(const Unwritten& now) {
+    const std::uint64_t owed = disk_space_->owed_bytes(now);
+    counters_.owed_disk_bytes = owed;
+    counters_.reclaimable_disk_bytes = owed - now.growth_bytes + now.log_bytes;
+}
+
+void Applier::reclaim_disk_space() {
+    disk_space_->want_reclaim();
 }
 
 void Applier::make_room(LogIndex index) {
@@ -257,6 +278,7 @@ Status Applier::spill_views() {
     if (dirty_bytes() < most || !has_disk_space()) return {};
     counters_.spills.fetch_add(1, std::memory_order_relaxed);
     checkpoint_wanted_ = true;
+    disk_space_->on_state_taken(unwritten().state_bytes);
     if (writes_rows()) TRY(database_->begin());
     for (auto& [id, view] : views_) {
         if (!view->stateful() && view->timelines.empty()) continue;
@@ -509,6 +531,9 @@ Result<std::int64_t> Applier::settle(bool force) {
     const bool makes_room = disk_space_->gets_room_after(checkpointed_) && !disk_space_->gets_room_after(applied_);
     const bool room = has_room || makes_room;
     checkpoint_wanted_ = checkpoint_wanted_ || makes_room;
+    // Rows need less room than a checkpoint. Their commit lets SQLite's log be emptied, and lets a start end.
+    if (!room && unsettled_ && disk_space_->has_room_for_rows() && (recovered_ || applied_ >= options_.readable_from))
+        TRY(commit_rows(false));
     // After a clean stop the tables hold everything, and reads begin on a full disk too.
     const bool writes_nothing = !recovered_ && !unsettled_ && !database_->has_waiting_writes();
     if (!room) {
@@ -541,8 +566,9 @@ Result<std::int64_t> Applier::settle(bool force) {
                                        : is_quiet()   ? quiet_rows_us
                                                       : deferred_rows_us;
     const std::int64_t checkpoint_every_us = options_.checkpoint_every_us * (is_quiet() ? quiet_checkpoint_factor : 1);
-    if (unsettled_ &&
-        (force || !answers_.empty() || late_bytes_ >= late_bytes_max || now_us - last_rows_us_ >= rows_every_us)) {
+    const bool reclaims = recovered_ && disk_space_->take_reclaim_turn(now_us);
+    if (unsettled_ && (force || reclaims || !answers_.empty() || late_bytes_ >= late_bytes_max ||
+                       now_us - last_rows_us_ >= rows_every_us)) {
         const std::int64_t before_us = clock_.monotonic_us();
         TRY(commit_rows(false));
         // A slow disk gets fewer, larger commits: at most a third of the time goes to them. A machine that stood still
@@ -551,19 +577,21 @@ Result<std::int64_t> Applier::settle(bool force) {
         last_rows_us_ =
             before_us + took_us + std::clamp<std::int64_t>(took_us * 2 - options_.rows_every_us, 0, rows_pause_us_max);
     }
+    if (reclaims && database_->may_copy_log()) (void)TRY(database_->truncate_log());
     database_->resume_log_copy();  // under load, a table may keep a transaction open at all other times
     if (recovered_ && has_room && !paused_ && options_.measures_sizes) TRY(upkeep_->measure());
     TRY(ids_->begin_job());
     const bool is_purging = recovered_ && has_room && TRY(purge_->step(now_us));
     if (recovered_ && !checkpoint_running_ && (!checkpoint_is_current() || is_copy_due())) {
-        if (checkpoint_wanted_ || is_copy_due() || ids_->need_checkpoint() || database_->undo().needs_checkpoint() ||
-            dirty_bytes() >= options_.checkpoint_dirty_bytes || log_bytes_ >= options_.checkpoint_log_bytes ||
-            now_us - last_checkpoint_us_ >= checkpoint_every_us) {
+        if (checkpoint_wanted_ || reclaims || is_copy_due() || ids_->need_checkpoint() ||
+            database_->undo().needs_checkpoint() || dirty_bytes() >= options_.checkpoint_dirty_bytes ||
+            log_bytes_ >= options_.checkpoint_log_bytes || now_us - last_checkpoint_us_ >= checkpoint_every_us) {
             small_checkpoints_ = !checkpoint_wanted_ && log_bytes_ < deferred_bytes_max ? small_checkpoints_ + 1 : 0;
             TRY(begin_checkpoint());
         }
     }
     TRY(database_->let_readers_in());
+    if (reclaims) tell_owed_disk_space(unwritten());
     if (database_->holds_readers()) return 5'000;
     if (!has_room) return 100'000;
     if (is_migrating) return 0;

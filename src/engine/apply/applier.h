@@ -123,6 +123,8 @@ struct ApplyCounters {  // read by metrics
     std::atomic<std::uint64_t> rewritten_index{0}, rewritten_segments{0}, removed_records{0}, rewrites_waiting{0};
     std::atomic<std::uint64_t> id_changes_waiting{0};  // streams
     std::atomic<std::uint64_t> upkeep_slices{0};
+    // For admission: the disk space that the visible entries still need, and what reclaim_disk_space() gains at most.
+    std::atomic<std::uint64_t> owed_disk_bytes{0}, reclaimable_disk_bytes{0};
 };
 
 // Rewrites some segments (detail/rewrites.h). It must be called once, and stops early if `may_go_on` says no.
@@ -148,6 +150,7 @@ class FieldSampler;
 class PastShard;
 class ViewDatabase;
 struct Past;
+struct Unwritten;
 
 class Applier {
   public:
@@ -232,7 +235,8 @@ class Applier {
     bool must_wait();
     // The entry at `index` frees disk space, once a checkpoint has it. Up to there, a lack of room stops only builds.
     void make_room(LogIndex index);
-    bool frees_rows() const;  // whether upkeep is freeing space in view.db, which needs some space itself
+    void reclaim_disk_space();  // soon writes rows and a checkpoint, and empties SQLite's log
+    bool frees_rows() const;    // whether upkeep is freeing space in view.db, which needs some space itself
     // While nobody reads or watches, a few rows may wait for more: each row commit writes several pages.
     void defer_rows(bool may_defer) { may_defer_rows_ = may_defer; }
     bool defers_rows() const;
@@ -368,6 +372,8 @@ class Applier {
     void begin_copy(CheckpointJob& job);
     bool is_quiet() const;
     bool has_disk_space();
+    Unwritten unwritten() const;
+    void tell_owed_disk_space(const Unwritten& now);
     void touch(Stream& stream);
     StreamFacts facts_of(const Stream& stream, bool with_recent) const;
     StreamRecord record_of(const Stream& stream) const;

@@ -45,6 +45,9 @@ Status Applier::begin_checkpoint() {
     CHECK(database_->index() == applied_);  // recovery relies on view.db not being behind the checkpoint
     CHECK(held_.empty());                   // all appends are written, so the job's syncs cover them
 
+    disk_space_->on_state_taken(unwritten().state_bytes);
+    disk_space_->on_checkpoint_began();
+
     CheckpointJob job;
     job.applied = {applied_,      applied_term_, last_append_ms_, store::Database::engine_version(),
                    after_gap_ms_, leaps_,        present_.format, history_};
@@ -108,6 +111,7 @@ void Applier::checkpoint_done(CheckpointDone&& done) {
     checkpoint_running_ = false;
     checkpointed_ = done.applied.index;
     drafts_.forget_sealed();
+    disk_space_->on_checkpoint_done();
     counters_.checkpoints.fetch_add(1, std::memory_order_relaxed);
     counters_.checkpoint_index = checkpointed_.value;
     counters_.checkpoint_us.fetch_add(static_cast<std::uint64_t>(clock_.monotonic_us() - last_checkpoint_us_),
@@ -120,6 +124,7 @@ void Applier::checkpoint_done(CheckpointDone&& done) {
     purge_->checkpoint_done(done.has_rewritten_state);
     outputs_.checkpointed(done.applied.index, done.applied.term);
     database_->copy_log();
+    tell_owed_disk_space(unwritten());
     assert_indexes();
 }
 

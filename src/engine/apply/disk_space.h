@@ -1,5 +1,11 @@
-// Decides whether the disk has room for what apply has not written yet. Without room, rows and checkpoints wait, except
-// for those of an entry that frees some.
+// Compares the free space of the disk with what apply has yet to write for the entries that it has applied.
+//
+//   plenty     rows and checkpoints are written when they are due
+//   short      they are written early, and SQLite's log is emptied, so that no second copy of anything stays
+//   no room    checkpoints wait, and rows too unless they fit alone; an entry that frees space is written anyway
+//
+// Admission leaves owed_bytes() free beside its own estimate (replica/disk_budget.h). So apply runs out of room only if
+// others fill the disk, or if a flow makes much more of one request than that estimate.
 //
 // Owner: the apply thread.
 #pragma once
@@ -13,17 +19,47 @@
 
 namespace weir::apply {
 
+// What is not in its final place on the disk.
+struct Unwritten {
+    std::uint64_t table_bytes = 0;   // rows of tables that are only in memory
+    std::uint64_t state_bytes = 0;   // the state of views that is only in memory
+    std::uint64_t growth_bytes = 0;  // what view.db grows by when SQLite's log is copied into it
+    std::uint64_t log_bytes = 0;     // the size of that log
+};
+
 class DiskSpace {
   public:
+    struct Options {
+        std::string dir;
+        std::uint64_t min_bytes = 0;      // what apply leaves free; 0: there is always room
+        std::uint64_t reserve_bytes = 0;  // with less free space, the node refuses events
+    };
+
     // `disk` must outlive it.
-    DiskSpace(os::Disk& disk, std::string dir) : disk_(disk), dir_(std::move(dir)) {}
+    DiskSpace(os::Disk& disk, Options options) : disk_(disk), options_(std::move(options)) {}
 
     // Asks the disk, and returns has_room(). A disk that does not answer has room.
-    bool look(std::uint64_t needed_bytes);
-    // These three are as of the last look().
+    bool look(const Unwritten& unwritten);
+    // These are as of the last look().
     bool has_room() const { return has_room_; }
+    bool has_room_for_rows() const { return has_room_for_rows_; }
+    bool is_short() const { return is_short_; }
     std::uint64_t free_bytes() const { return free_bytes_; }
     std::uint64_t wanted_bytes() const { return has_room_ ? 0 : needed_bytes_; }
+
+    // How much more of the disk it takes, at the peak, to write all of this and the state that is on its way.
+    std::uint64_t owed_bytes(const Unwritten& unwritten) const;
+    // view.db has the rows of so much state.
+    void on_rows_written(std::uint64_t state_bytes) { state_with_rows_bytes_ = state_bytes; }
+    // So much state has left the memory for the next checkpoint.
+    void on_state_taken(std::uint64_t state_bytes);
+    void on_checkpoint_began() { storing_bytes_ = std::exchange(taken_bytes_, 0); }
+    void on_checkpoint_done() { storing_bytes_ = 0; }
+
+    // A request waits for the space that writing early gives back.
+    void want_reclaim() { is_reclaim_wanted_ = true; }
+    // Whether to write early now. It says yes ten times a second at most, because a reader can keep the space short.
+    bool take_reclaim_turn(std::int64_t now_us);
 
     // The entry at `index` frees disk space, once a checkpoint has it.
     void make_room(LogIndex index) { frees_at_ = index; }
@@ -31,10 +67,14 @@ class DiskSpace {
     bool gets_room_after(LogIndex index) const { return !has_room_ && index < frees_at_; }
 
   private:
+    std::uint64_t bytes_for_rows(const Unwritten& unwritten) const;
+
     os::Disk& disk_;
-    const std::string dir_;
-    bool has_room_ = true;
+    const Options options_;
+    bool has_room_ = true, has_room_for_rows_ = true, is_short_ = false, is_reclaim_wanted_ = false;
     std::uint64_t needed_bytes_ = 0, free_bytes_ = 0;
+    std::uint64_t state_with_rows_bytes_ = 0, taken_bytes_ = 0, storing_bytes_ = 0;
+    std::int64_t next_reclaim_us_ = 0;
     LogIndex frees_at_;
 };
 

@@ -2,6 +2,7 @@
 #include "apply/applier.h"
 #include "apply/detail/dedup_ids.h"
 #include "apply/detail/state.h"
+#include "apply/disk_space.h"
 #include "apply/flows/build.h"
 #include "apply/purge.h"
 #include "apply/registry.h"
@@ -81,6 +82,9 @@ Status Applier::recover() {
         record.engine = now;
         TRY(state_.commit({{std::string(applied_key), record.encode()}}));
     }
+    // The replay writes rows again, and SQLite's log cannot be emptied until it ends.
+    if (database_->log_bytes() > 0) (void)has_disk_space();
+    if (disk_space_->is_short()) TRY(database_->truncate_log_at_start());
     TRY(prefixed(database_->undo().roll_back(state_), options_.dir, ": "));
     TRY(flows_->overlong_texts.load(database_->connection()));
     for (const auto& [id, view] : views_) {

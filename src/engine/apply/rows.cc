@@ -2,6 +2,7 @@
 #include "apply/applier.h"
 #include "apply/detail/rewrites.h"
 #include "apply/detail/state.h"
+#include "apply/disk_space.h"
 #include "apply/field_sampler.h"
 #include "apply/flows/build.h"
 #include "apply/tables.h"
@@ -82,6 +83,9 @@ Status Applier::commit_rows(bool durable) {
     CHECK(visible() == applied_);  // what is answered below must be readable
     unsettled_ = false;
     unwritten_bytes_ = 0;
+    const Unwritten rest = unwritten();
+    disk_space_->on_rows_written(rest.state_bytes);
+    tell_owed_disk_space(rest);  // before admission hears of the commit, and drops its own estimate for these entries
     if (definitions_changed_ && recovered_) publish_definitions();
     for (auto& [index, list] : std::exchange(answers_, {})) {
         for (auto& [done, status] : list)

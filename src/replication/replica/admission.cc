@@ -22,6 +22,7 @@ constexpr std::int64_t expiry_every_us = 10'000'000;
 constexpr std::int64_t clock_look_every_us = 1'000'000;
 constexpr std::int64_t share_every_us = 500'000;
 constexpr std::int64_t disk_look_every_us = 100'000;
+constexpr std::int64_t reclaim_wait_us_max = 10'000'000;  // from a request's arrival; a long query can prevent it
 constexpr const char* another_term = "the request was sent to the leader of another term; nothing was stored";
 constexpr const char* held_detail =
     "this shard was restored from the archive and is on hold; nothing was stored: run `weir archive resume` to let it "
@@ -69,14 +70,6 @@ std::size_t own_entry_bytes_of(const IngestRequest& request) {
 
 std::size_t entry_bytes_of(const IngestRequest& request) {
     return sum_of_requests(request, own_entry_bytes_of);
-}
-
-// What it will take on the disk: the write-ahead log, its stream and each derived stream get a copy. A view's rows go
-// to three files, with pages around them.
-std::uint64_t writes_of(const IngestRequest& request, Readers readers) {
-    if (request.dry_run) return 0;
-    const std::size_t bytes = request.batch ? request.batch->reader.bytes().size() : request.body.size();
-    return bytes * (2 + readers.streams + 6 * readers.views);
 }
 
 // Those that it leaves in the index.
@@ -270,7 +263,13 @@ void Admission::on_message(AdmissionMessage&& any) {
         void operator()(message::AppliedUpTo&& m) const {
             self.applied_ = std::max(self.applied_, m.index);
             self.unapplied_.reach(m.index);
-            self.unwritten_.reach(m.index);
+            if (const std::uint64_t before = self.unwritten_.sum(); before > 0) {
+                const std::int64_t now_us = self.raw_clock_.monotonic_us();
+                self.look_at_disk(now_us);
+                self.unwritten_.reach(m.index);
+                if (const std::uint64_t bytes = before - self.unwritten_.sum(); bytes > 0)
+                    self.disk_budget_.on_applied(bytes, now_us);
+            }
             self.throttle_.on_applied(m.index, self.raw_clock_.monotonic_us());
             self.next_disk_look_us_ = 0;
         }
@@ -410,6 +409,7 @@ std::int64_t Admission::step() {
     board_->idle = !throttle_.is_delaying() && !pending_ && counts_since_us_ < 0 && requests_.empty() &&
                    controls_.empty() && next_index_.value == committed_.value + 1;
     std::int64_t wait_us = std::clamp<std::int64_t>(release_us, 1'000, counts_since_us_ >= 0 ? 200'000 : 1'000'000);
+    if (!requests_.empty()) wait_us = std::min(wait_us, disk_look_every_us);
     // What is pending goes with the next commit, and a tick after it.
     if (next_tick_ms_ != INT64_MAX && !pending_ && !board_->is_held)
         wait_us = std::clamp<std::int64_t>(std::min<std::int64_t>(next_tick_ms_ - clock_.published_ms(), 1'000) * 1000,
@@ -472,11 +472,17 @@ std::size_t Admission::ids_max() const {
     return options_.dedup_memory / table_bytes_an_id;
 }
 
-std::uint64_t Admission::writes_for(const IngestRequest& request, bool counts_views) const {
-    return sum_of_requests(request, [&](const IngestRequest& one) {
-        const Readers readers = options_.readers_of ? options_.readers_of(one.stream->id) : Readers();
-        return writes_of(one, {readers.streams, counts_views ? readers.views : 0});
-    });
+DiskCost Admission::disk_cost_of(const IngestRequest& request) const {
+    DiskCost cost;
+    const auto add = [&](const IngestRequest& one) {
+        if (one.dry_run) return;
+        cost.add(one.batch ? one.batch->reader.bytes().size() : one.body.size(),
+                 one.events ? one.events->raw.size() : 0,
+                 options_.readers_of ? options_.readers_of(one.stream->id) : Readers());
+    };
+    add(request);
+    if (request.source) std::ranges::for_each(request.source->others, add);
+    return cost;
 }
 
 // The events of a stream in one entry have one reader version.
@@ -528,15 +534,23 @@ void Admission::admit_rest_of_source(SourcePosition& source, IngestOutcome& outc
     wait_on = next_index_;
 }
 
-// Apply must have room for every entry, because the DROP that would make room comes after them. The estimate is high,
-// so a request waits until the real size of those before it is known.
+void Admission::look_at_disk(std::int64_t now_us) {
+    next_disk_look_us_ = now_us + disk_look_every_us;
+    if (options_.disk_room) disk_budget_.look(options_.disk_room(), unwritten_.sum() > 0);
+}
+
+// Estimates are mostly high. So a request is refused only when the real size of those before it is known, and when
+// apply has given back the space that it could.
 bool Admission::waits_for_disk(const IngestRequest& request, std::int64_t now_us) {
-    if (options_.disk_room && now_us >= next_disk_look_us_) {
-        next_disk_look_us_ = now_us + disk_look_every_us;
-        disk_room_ = options_.disk_room();
-    }
-    const std::uint64_t before = unwritten_.sum() + pending_writes_;
-    return before > 0 && before + writes_for(request, true) > disk_room_;
+    if (!options_.disk_room) return false;
+    const bool looks = now_us >= next_disk_look_us_;
+    if (looks) look_at_disk(now_us);
+    const DiskCost cost = disk_cost_of(request);
+    const std::uint64_t backlog = unwritten_.sum() + pending_writes_;
+    if (disk_budget_.fits(cost, backlog, now_us)) return false;
+    const bool reclaims = disk_budget_.needs_reclaim(cost, now_us) && now_us - request.arrived_us < reclaim_wait_us_max;
+    if (reclaims && looks) options_.reclaim_disk_space();
+    return reclaims || backlog > 0;
 }
 
 // What a request may write also stands for its work, because both grow with its bytes and with the flows that read it.
@@ -614,14 +628,13 @@ void Admission::admit(IngestRequest&& request) {
     if (board_->is_held) return refuse(std::move(request), {Errc::recovering, held_detail});
     if (request.key && was_answered(request)) return;
     if (request.rows_read && refuses_outdated(*state, request)) return;
-    // Views mostly write far less than they might.
-    if (const std::uint64_t copies = writes_for(request, false); copies > disk_room_)
-        return refuse(
-            std::move(request),
-            make_error(
-                Errc::disk_full, "the disk is nearly full, and these events may take ", copies / limits::mib + 1,
-                " MiB in the log and in derived streams; nothing was stored: free space, or send fewer at once"));
-    const std::uint64_t writes = writes_for(request, true);
+    const DiskCost cost = disk_cost_of(request);
+    if (const std::int64_t now_us = raw_clock_.monotonic_us(); !disk_budget_.fits(cost, 0, now_us))
+        return refuse(std::move(request),
+                      make_error(Errc::disk_full, "the disk is nearly full, and these events may take ",
+                                 disk_budget_.needed_bytes(cost, now_us) / limits::mib + 1,
+                                 " MiB in the log and in the streams, tables and views that read them; nothing was "
+                                 "stored: free space, or send fewer at once"));
     Waiter waiter{nullptr, outcome_of(options_.shard), leadership_id_};
     LogIndex wait_on;  // 0: nothing to wait for
     const std::int64_t dead_end_before = state->dead.next_offset;
@@ -638,7 +651,7 @@ void Admission::admit(IngestRequest&& request) {
 
     if (pending_) {
         pending_->bytes_max += entry_bytes;
-        pending_writes_ += writes;
+        pending_writes_ += cost.bytes;
         pending_->has_checked_rows |= request.rows_read.has_value();
     }
     const bool stored = waiter.outcome.accepted > 0 || state->dead.next_offset > dead_end_before;
@@ -648,7 +661,7 @@ void Admission::admit(IngestRequest&& request) {
         if (request.relay)
             add_control(
                 control_of(log::Relayed{request.relay->start, request.relay->number, encode_outcome(waiter.outcome)}));
-        if (stored) throttle(request, entry_bytes, writes, waiter);
+        if (stored) throttle(request, entry_bytes, cost.bytes, waiter);
         pending_->followed.waiters.push_back(std::move(waiter));
     } else if (wait_on > committed_) {
         // Only duplicates, and the first of one of them is still in flight: its fate is theirs.

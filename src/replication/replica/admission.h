@@ -21,6 +21,7 @@
 #include "log/staging.h"
 #include "record/batch.h"
 #include "replica/append_clock.h"
+#include "replica/disk_budget.h"
 #include "replica/former_ids.h"
 #include "replica/ingest.h"
 #include "replica/row_changes.h"
@@ -182,19 +183,15 @@ struct AdmissionBoard {
     std::atomic<std::int64_t> archive_expired_ms{INT64_MIN};
 };
 
-// The flows that the events of a stream reach, directly or through others.
-struct Readers {
-    std::size_t streams = 0, views = 0;  // tables count as views
-};
-
 struct AdmissionOptions {
     ShardId shard;
     std::size_t dedup_memory = 128u << 20;
     record::FingerprintKey fingerprint_key = {};
     std::uint64_t apply_lag_bytes = 1ull << 30;
     std::shared_ptr<AdmissionBoard> board = nullptr;  // null: it has its own
-    // The bytes that new events may still take on the disk. Both are null, or neither.
-    std::function<std::uint64_t()> disk_room = nullptr;
+    // See disk_budget.h. All three are null, or none.
+    std::function<DiskRoom()> disk_room = nullptr;
+    std::function<void()> reclaim_disk_space = nullptr;
     std::function<Readers(ObjectId stream)> readers_of = nullptr;
     std::int64_t archive_keep_ms = 0;
     bool expires = true;  // false: events and dedup ids stay, whatever their age
@@ -250,6 +247,7 @@ class Admission {
         std::uint64_t sum_ = 0;
     };
 
+    void look_at_disk(std::int64_t now_us);
     bool waits_for_disk(const IngestRequest& request, std::int64_t now_us);
     bool needs_new_entry(const IngestRequest& request);
     Status check_streams(const IngestRequest& request);
@@ -299,7 +297,7 @@ class Admission {
     void tick();
     void refuse(IngestRequest&& request, Error error);
     Error without_ids(StreamState& state, const Error& why, bool was_begun);
-    std::uint64_t writes_for(const IngestRequest& request, bool counts_views) const;
+    DiskCost disk_cost_of(const IngestRequest& request) const;
     std::size_t ids_max() const;  // in tables, whatever the streams: what dedup_memory has room for
     // Above: too_large. A checkpoint begins when half of ids_max() are there, so whoever waits for room gets it.
     std::size_t request_ids_max() const { return ids_max() / 2; }
@@ -340,7 +338,7 @@ class Admission {
     Backlog unwritten_;     // bytes that this node may still write for its entries
     Throttle throttle_;
     std::uint64_t pending_ids_ = 0, pending_writes_ = 0;
-    std::uint64_t disk_room_ = UINT64_MAX;
+    DiskBudget disk_budget_;
     std::int64_t next_disk_look_us_ = 0;
     std::int64_t counts_since_us_ = -1;  // since when counts wait without an entry
     std::int64_t next_expiry_us_ = 0, next_clock_look_us_ = 0;

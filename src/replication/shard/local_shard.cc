@@ -243,6 +243,7 @@ class Shard final : public LocalShard {
     void propose_compactions();
     void look_for_room(const replica::FlushJob::Item& item);
     bool makes_room() const { return frees_at_ > checkpointed().value; }
+    replica::DiskRoom disk_room() const;
     replica::Readers readers_of(ObjectId stream);
     bool wait_for_disk_space(const char* who, const std::string& why);
     bool checkpoint_waits(const Error& full) { return wait_for_disk_space("checkpoint_waits_for_disk", full.detail); }
@@ -354,10 +355,9 @@ Status Shard::open(obs::Metrics& metrics,
 
     replica::AdmissionOptions admission{options_.shard, options_.dedup_memory, options_.fingerprint_key,
                                         options_.apply_lag_bytes};
-    admission.disk_room = [this] {
-        const auto free_bytes = disk_.free_bytes(options_.data_dir);
-        if (!free_bytes || options_.disk_reserve_bytes == 0) return UINT64_MAX;
-        return free_bytes.value() - std::min(free_bytes.value(), options_.disk_reserve_bytes / 3);
+    admission.disk_room = [this] { return disk_room(); };
+    admission.reclaim_disk_space = [this] {
+        wake_apply(ApplyWork([](apply::Applier& applier) { applier.reclaim_disk_space(); }));
     };
     admission.readers_of = [this](ObjectId stream) { return readers_of(stream); };
     admission.archive_keep_ms = options_.archive_keep_ms;
@@ -594,18 +594,31 @@ void Shard::look_for_room(const replica::FlushJob::Item& item) {
     if (entry && frees_disk_space(entry.value())) frees_at_ = item.index.value;
 }
 
+replica::DiskRoom Shard::disk_room() const {
+    // Before the free space, which shrinks as apply writes what it owes.
+    const std::uint64_t owed_bytes = applier_->counters().owed_disk_bytes;
+    const std::uint64_t reclaimable_bytes = applier_->counters().reclaimable_disk_bytes;
+    const auto found = disk_.free_bytes(options_.data_dir);
+    if (!found || options_.disk_reserve_bytes == 0) return {};
+    const std::uint64_t free_bytes = found.value(), file_bytes = options_.wal.file_bytes;
+    return {.bytes = free_bytes - std::min(free_bytes, owed_bytes + options_.disk_reserve_bytes / 3),
+            .reclaimable_bytes = reclaimable_bytes,
+            .log_file_bytes = free_bytes < 3 * file_bytes ? 0 : file_bytes};  // see log/wal.cc, next_file_bytes()
+}
+
 replica::Readers Shard::readers_of(ObjectId stream) {
     if (auto present = definitions_.get(); present != readers_as_of_) {
         std::vector<apply::ViewPtr> flows = present->flows_in_order();
         std::ranges::reverse(flows);  // so the readers of a flow are counted before it is
         readers_.clear();
         for (const apply::ViewPtr& flow : flows) {
+            if (flow->kind == apply::FlowKind::table) readers_[flow->id].tables++;  // it reads its own changes
             replica::Readers own = readers_[flow->id];
-            ++(flow->kind == apply::FlowKind::stream ? own.streams : own.views);
+            ++(flow->kind == apply::FlowKind::view ? own.views : own.streams);
             for (const ObjectId source : flow->sources) {
                 replica::Readers& sum = readers_[source];
                 sum = {std::min(sum.streams + own.streams, flows.size()),
-                       std::min(sum.views + own.views, flows.size())};
+                       std::min(sum.tables + own.tables, flows.size()), std::min(sum.views + own.views, flows.size())};
             }
         }
         readers_as_of_ = std::move(present);

@@ -446,21 +446,17 @@ def test_a_disk_that_others_fill_during_a_checkpoint_does_not_end_the_node():
 
 
 def test_views_that_need_more_than_the_disk_has_wait_for_it():
-    with small_disk("420m") as point, Server(data=point) as server:
+    with small_disk("320m") as point, Server(data=point) as server:
         server.sql("CREATE STREAM t (k TEXT, a TEXT)")
-        for i in range(4):
-            server.sql(f"CREATE MATERIALIZED VIEW v{i} AS SELECT window_start, k, first(a) AS one, last(a) AS other FROM TUMBLE(t, 1h) GROUP BY window_start, k")
-        sent = 0
-        while not turned_away(server, "t"):
-            events = "\n".join('{"k":"%d","a":"%s"}' % (i, "x" * 3000) for i in range(sent, sent + 2_000))
-            status, answer = server.post("t", events)
-            assert (status, answer.get("accepted")) == (200, 2_000) or answer["code"] == "disk_full", answer
-            sent += 2_000 if status == 200 else 0
-            assert sent < 50_000
-        assert server.sql("SELECT count(*) FROM t")[0][0] > 0       # reads go on
+        server.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start, k, first(a) AS one, last(a) AS other FROM HOP(t, 20h, 1h) GROUP BY window_start, k")
+        wait_for(lambda: server.sql("SELECT state FROM sys.views") == [["live"]], "the view")
+        # Nothing has shown yet that this view makes 40 copies of an event.
+        assert server.post("t", "\n".join('{"k":"%d","a":"%s"}' % (i, "x" * 3000) for i in range(1_000)))[1]["accepted"] == 1_000
+        wait_for(lambda: server.request("GET", "/readyz")[0] == 503, "503 disk_full", 60)
+        assert server.sql("SELECT count(*) FROM sys.streams") == [[1]]       # reads go on
         subprocess.run(["mount", "-o", "remount,size=4g", point], check=True)
-        wait_for(lambda: server.sql("SELECT min(windowed) FROM sys.views")[0][0] >= sent, "what waited is done")
-        assert server.sql("SELECT count(*) FROM v3 WHERE one = other AND length(one) = 3000") == [[sent]]
+        wait_for(lambda: server.sql("SELECT count(*) FROM v WHERE one = other AND length(one) = 3000") == [[20_000]], "what waited is done", 60)
+        wait_for(lambda: server.request("GET", "/readyz")[0] == 200, "room again", 10)
         assert server.post("t", '{"event_id":"after"}')[0] == 200
 
 

@@ -356,9 +356,13 @@ TEST_CASE("a tick never joins an entry whose append time is before the one that 
 
 TEST_CASE("admission lets in only what apply has room for, derived streams counted") {
     const std::string body = R"({"id":"a"})";
-    std::uint64_t room = body.size() * 7 * 2 - 1;  // the log, the stream and five more: not quite twice
+    DiskCost cost;
+    cost.add(body.size(), 1, {.streams = 5});
+    DiskRoom room{.bytes = 2 * cost.bytes - 1};
+    int reclaims = 0;
     AdmissionOptions options;
     options.disk_room = [&room] { return room; };
+    options.reclaim_disk_space = [&reclaims] { reclaims++; };
     options.readers_of = [](ObjectId) { return Readers{.streams = 5}; };
     Bench b(a_stream(), INT64_MIN, options);
     b.send(body);
@@ -366,15 +370,22 @@ TEST_CASE("admission lets in only what apply has room for, derived streams count
     b.step_and_commit();
     CHECK(b.outcomes.size() == 1);
     REQUIRE(b.admission.has_backlog());
-    room -= body.size() * 7;
+    room.bytes -= cost.bytes;
     b.admission.on_message(message::AppliedUpTo{b.proposals.back().index});
     b.step_and_commit();
     REQUIRE(b.outcomes.size() == 2);
     REQUIRE_FALSE(b.outcomes[1].status);
     CHECK(b.outcomes[1].status.error().code == Errc::disk_full);
-    room++;
+    CHECK(reclaims == 0);
+
+    room.reclaimable_bytes = 1;
     b.clock.advance_ms(100);
     b.send(R"({"id":"b"})");
+    (void)b.admission.step();
+    CHECK(b.admission.has_backlog());
+    CHECK(reclaims == 1);
+    room = {.bytes = cost.bytes};
+    b.clock.advance_ms(100);
     b.step_and_commit();
     CHECK(b.outcomes.back().accepted == 1);
 }

@@ -42,6 +42,7 @@ Status ViewDatabase::open() {
     CHECK(connection_ == nullptr);
     const std::string path = options_.dir + "/view.db";
     TRY(cut_to_whole_pages(disk_, path));
+    file_bytes_at_start_ = size_of("/view.db");  // later, closing the file would release SQLite's locks on it
     store::DatabaseOptions database = options_.database;
     if (database.wait_for_disk_space) {
         database.wait_for_disk_space = [this] {
@@ -51,6 +52,7 @@ Status ViewDatabase::open() {
     }
     connection_ = TRY(store::Database::open(path, database));
     TRY(create_tables());
+    log_bytes_ = size_of("/view.db-wal");
     auto read = TRY(prepare("SELECT idx FROM _applied"));
     if (TRY(read->step())) index_ = index_at_start_ = LogIndex(static_cast<std::uint64_t>(read->column(0).integer));
     read.reset();
@@ -124,6 +126,7 @@ Status ViewDatabase::commit(LogIndex applied, std::int64_t append_ms, bool durab
     in_transaction_ = false;
     TRY(connection_->commit(durable));
     index_ = applied;
+    log_bytes_ = size_of("/view.db-wal");
     return {};
 }
 
@@ -184,7 +187,17 @@ Status ViewDatabase::rewrite(std::uint64_t free_bytes, Format in_force) {
 Result<bool> ViewDatabase::truncate_log() {
     CHECK(!in_transaction_);
     TRY(end_reading());
-    return connection_->checkpoint_truncate();
+    const bool is_empty = TRY(connection_->checkpoint_truncate());
+    if (is_empty) log_bytes_ = 0;
+    return is_empty;
+}
+
+// Database::growth_bytes() knows only of this process's commits.
+Status ViewDatabase::truncate_log_at_start() {
+    const auto bytes = static_cast<std::uint64_t>(TRY(connection_->integer("PRAGMA page_count")) *
+                                                  TRY(connection_->integer("PRAGMA page_size")));
+    if (has_room_to_grow(bytes - std::min(bytes, file_bytes_at_start_))) (void)TRY(truncate_log());
+    return {};
 }
 
 Status ViewDatabase::upgrade_file(Format in_force) {
@@ -199,14 +212,20 @@ Status ViewDatabase::upgrade_file(Format in_force) {
     return {};
 }
 
-std::uint64_t ViewDatabase::disk_space_for_log() const {
-    return options_.disk_min_bytes == 0 ? 0 : options_.disk_min_bytes + connection_->growth_bytes();
+std::uint64_t ViewDatabase::size_of(const char* name) const {
+    if (options_.disk_min_bytes == 0) return 0;
+    const auto file = disk_.open(options_.dir + name, os::OpenMode::read);
+    const auto size = file ? file.value()->size() : file.error();
+    return size ? size.value() : 0;
+}
+
+bool ViewDatabase::has_room_to_grow(std::uint64_t bytes) const {
+    const auto free_bytes = disk_.free_bytes(options_.dir);
+    return options_.disk_min_bytes == 0 || !free_bytes || free_bytes.value() >= options_.disk_min_bytes + bytes;
 }
 
 bool ViewDatabase::may_copy_log() const {
-    if (in_transaction_) return false;
-    const auto free_bytes = disk_.free_bytes(options_.dir);
-    return !free_bytes || free_bytes.value() >= disk_space_for_log();
+    return !in_transaction_ && has_room_to_grow(connection_->growth_bytes());
 }
 
 void ViewDatabase::copy_log() {

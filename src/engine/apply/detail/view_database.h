@@ -85,9 +85,10 @@ class ViewDatabase {
     // tries once per start and format, and only corruption is an error.
     Status upgrade_file(Format in_force);
 
-    // The free space that copying SQLite's log into the file needs. A slow reader may have let the log grow for long.
-    std::uint64_t disk_space_for_log() const;
-    bool may_copy_log() const;  // no transaction is open, and the disk has that space
+    std::uint64_t log_bytes() const { return log_bytes_; }  // of the file of SQLite's log, as of the last commit
+    // No transaction is open, and the disk has room to copy SQLite's log. A slow reader may have let it grow for long.
+    bool may_copy_log() const;
+    Status truncate_log_at_start();  // before the first write, if the disk has room for the copy
     // Copies as much of the log as readers allow. If that is not possible now, resume_log_copy() does it later.
     void copy_log();
     void resume_log_copy();
@@ -98,6 +99,8 @@ class ViewDatabase {
   private:
     Status create_tables();
     Status prepare_statements();
+    bool has_room_to_grow(std::uint64_t bytes) const;
+    std::uint64_t size_of(const char* name) const;  // 0: unknown, or disk space does not matter
 
     const Options options_;
     os::Disk& disk_;
@@ -106,6 +109,7 @@ class ViewDatabase {
     std::unique_ptr<store::Statement> put_applied_;
     std::vector<RowWrite> waiting_writes_;
     LogIndex index_at_start_, index_;
+    std::uint64_t file_bytes_at_start_ = 0, log_bytes_ = 0;
     TableUndo undo_{*this};
     bool in_transaction_ = false, is_reading_ = false;
     Format tried_format_ = Format::v3;  // by upgrade_file()

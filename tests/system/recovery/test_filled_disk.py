@@ -1,0 +1,81 @@
+"""A node that fills its own disk can apply all that it has acknowledged."""
+import json
+
+from support.disks import small_disk
+from support.harness import Server, noise, wait_for, wait_live
+
+PATIENCE = 120
+TABLE = ["CREATE TABLE t (k INTEGER PRIMARY KEY, a TEXT)"]
+STREAM = "CREATE STREAM t (k INTEGER, a TEXT)"
+
+
+def view(name, windows="TUMBLE(t, 30d)"):
+    return (f"CREATE MATERIALIZED VIEW {name} AS SELECT window_start, k, first(a) AS one, last(a) AS other "
+            f"FROM {windows} GROUP BY window_start, k")
+
+
+def send_until_refused(server, text, sizes):
+    """Sends requests of each of these numbers of rows until one is refused. Returns how many rows were accepted."""
+    sent = 0
+    for rows in sizes:
+        while True:
+            status, answer = server.post("t", "\n".join(f'{{"k":{k},"a":"{text}"}}' for k in range(sent, sent + rows)))
+            if status != 200:
+                break
+            assert answer["accepted"] == rows, answer
+            sent += rows
+        assert (status, answer["code"]) == (503, "disk_full"), answer
+    return sent
+
+
+def fills(disk, statements, text, sizes, counted, drop):
+    """`counted` names a table or view with a row for each key."""
+    def shows_all():
+        status, _, answer = server.sql_answer(f"SELECT count(DISTINCT k) FROM {counted}", timeout_ms=60_000)
+        return status == 200 and json.loads(answer)["rows"] == [[sent]]
+
+    with small_disk(disk) as point, Server(data=point) as server:
+        for statement in statements:
+            server.sql(statement)
+        for name, in server.sql("SELECT name FROM sys.views"):
+            wait_live(server, name)
+        sent = send_until_refused(server, text, sizes)
+        assert sent >= sizes[0]
+        wait_for(shows_all, "all acknowledged rows", PATIENCE)
+        server.kill()
+        server.start()
+        wait_for(shows_all, "all rows after a restart", PATIENCE)
+        server.sql(drop, timeout_ms=60_000)
+        wait_for(lambda: server.request("GET", "/readyz")[0] == 200, "a ready node", PATIENCE)
+        wait_for(lambda: server.post("other", '{"a": 1}')[0] == 200, "an accepted event", PATIENCE)
+
+
+def test_filled_disk_table_of_wide_rows_in_large_requests():
+    fills("440m", TABLE, "x" * 6000, [7000, 500], "t", "DROP TABLE t")
+
+
+def test_filled_disk_table_of_rows_that_overflow_a_page():
+    fills("260m", TABLE, noise(1100), [8000, 200], "t", "DROP TABLE t")
+
+
+def test_filled_disk_views_of_wide_rows():
+    fills("420m", [STREAM] + [view(f"v{n}") for n in range(4)], "x" * 3000, [2000, 100], "v3", "DROP STREAM t CASCADE")
+
+
+def test_filled_disk_view_that_multiplies_small_requests():
+    fills("320m", [STREAM, view("v", "HOP(t, 20d, 1d)")], "x" * 3000, [20], "v", "DROP VIEW v")
+
+
+def test_filled_disk_derived_streams_and_their_readers():
+    derived = [STREAM, "CREATE STREAM d AS SELECT k, a FROM t", "CREATE STREAM e AS SELECT k, a FROM d",
+               view("v", "TUMBLE(e, 30d)")]
+    fills("360m", derived, noise(20_000), [500, 20], "v", "DROP STREAM t CASCADE")
+
+
+def test_filled_disk_table_in_the_largest_requests():
+    fills("700m", TABLE, noise(64_000), [1040, 50], "t", "DROP TABLE t")
+
+
+def test_filled_disk_narrow_rows():
+    counted = TABLE + ["CREATE MATERIALIZED VIEW v AS SELECT k, count(*) AS n FROM t GROUP BY k"]
+    fills("260m", counted, "x", [80_000, 10_000], "v", "DROP TABLE t CASCADE")
