@@ -20,9 +20,10 @@ enum class Format : std::uint32_t {
     v4 = 4,  // version 0.3
     v5 = 5,  // version 0.4
     v6 = 6,  // version 0.5
-    v7 = 7,
+    v7 = 7,  // version 0.6
+    v8 = 8,
 };
-constexpr Format format_newest = Format::v7;
+constexpr Format format_newest = Format::v8;
 
 inline std::string format_text(Format format) {
     return concat("format ", static_cast<std::uint32_t>(format));

@@ -32,7 +32,10 @@ TEST_CASE("format: a checkpoint has the version 1 until format 3, and a newer on
     record.format = Format::v3;
     std::string bytes = record.encode();
     CHECK(bytes[version_at] == 3);
-    for (const int unknown : {0, 2, 8}) {
+    record.format = Format::v8;
+    CHECK(record.encode()[version_at] == 8);
+    CHECK(AppliedRecord::decode(record.encode()).value().format == Format::v8);
+    for (const int unknown : {0, 2, static_cast<int>(format_newest) + 1}) {
         bytes[version_at] = static_cast<char>(unknown);
         CHECK_FALSE(AppliedRecord::decode(bytes));
     }

@@ -102,7 +102,11 @@ TEST_CASE("an entry raises the format only to one that this version reads") {
     const std::string bytes = entry_of({RaiseFormat{Format::v3}});
     CHECK(std::get<RaiseFormat>(decode_entry(bytes).value().sections.at(0)).to == Format::v3);
     CHECK_FALSE(decode_entry(entry_of({RaiseFormat{Format::v2}})));
-    CHECK_FALSE(decode_entry(entry_of({RaiseFormat{static_cast<Format>(8)}})));
+    CHECK(encode_section(RaiseFormat{Format::v8}) == std::string("\x11\0\0\0\4\0\0\0\x08\0\0\0", 12));
+    const std::string eighth = entry_of({RaiseFormat{Format::v8}});
+    CHECK(std::get<RaiseFormat>(decode_entry(eighth).value().sections.at(0)).to == Format::v8);
+    const auto unknown = static_cast<Format>(static_cast<std::uint32_t>(format_newest) + 1);
+    CHECK_FALSE(decode_entry(entry_of({RaiseFormat{unknown}})));
 }
 
 TEST_CASE("a catalog object has the sections of format 2 where those can hold it") {

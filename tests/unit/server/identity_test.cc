@@ -71,7 +71,8 @@ TEST_CASE("an identity says format 3 once that is allowed, keeps it, and a newer
     CHECK(f.load().value().format == Format::v3);
     CHECK(f.load().value().directory_id == identity.directory_id);
 
-    const std::string newer = "weirhouse data directory, format 8\nsomething new\n";
+    const std::string newer =
+        concat("weirhouse data directory, format ", static_cast<std::uint32_t>(format_newest) + 1, "\nsomething new\n");
     std::array<char, 24> checksum{};
     std::snprintf(checksum.data(), checksum.size(), "crc32c %08x\n", crc32c(0, newer));
     f.put(newer + checksum.data());
