@@ -9,7 +9,8 @@ import tempfile
 from pathlib import Path
 
 from support import harness
-from support.harness import FORMAT, Server, wait_for
+from support.harness import FORMAT, Server, preloaded, wait_for
+from support.released import CLOCK_SOURCE, WITH_REFRESHED_VIEWS, gives_the_recorded_answers, recorded, unpack
 from support.three_nodes import PATIENCE, Cluster, Load
 
 HOLD = "WEIR_STORAGE_HOLD_FORMAT"
@@ -75,6 +76,19 @@ def test_format_of_a_single_node_is_raised_at_its_start_unless_it_is_held() -> N
                 subprocess.run(restore, env={**os.environ, HOLD: "true"}, check=True, capture_output=True)
                 assert directory_format(target) == wanted
         assert f"data format {FORMAT}" in doctor_says(data)
+
+
+def test_format_7_of_released_data_stays_while_it_is_held_and_is_then_raised() -> None:
+    answers = recorded("answers.json.gz", WITH_REFRESHED_VIEWS)
+    with tempfile.TemporaryDirectory(prefix="weir-test-") as data:
+        age = unpack(WITH_REFRESHED_VIEWS, "clean", data + "/d")
+        clock = {"LD_PRELOAD": preloaded(data, CLOCK_SOURCE), "WEIR_TEST_SECONDS_BACK": str(age)}
+        for hold, wanted in ("true", 7), ("false", FORMAT):
+            with Server(data, env=clock | {HOLD: hold}) as server:
+                assert server.sql("SELECT format, format_max FROM sys.nodes") == [[wanted, FORMAT]]
+                gives_the_recorded_answers(server, answers)
+                assert backup_version(server, f"{data}/backup_{hold}") == wanted
+            assert directory_format(data) == wanted and f"data format {wanted}" in doctor_says(data)
 
 
 def test_format_of_a_cluster_waits_for_a_node_that_holds_it_or_is_away() -> None:

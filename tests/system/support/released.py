@@ -14,6 +14,7 @@ WITH_FLOWS = os.path.join(harness.ROOT, "tests", "system", "released", "ab9975a"
 WITH_DELETIONS = os.path.join(harness.ROOT, "tests", "system", "released", "d9b18bf")
 WITH_ARCHIVE = os.path.join(harness.ROOT, "tests", "system", "released", "14ec06f")
 WITH_STORED_TABLES = os.path.join(harness.ROOT, "tests", "system", "released", "44fb55e")
+WITH_REFRESHED_VIEWS = os.path.join(harness.ROOT, "tests", "system", "released", "2e4600a")
 
 # Answers that a later change altered on purpose: statement -> (the rows now, why).
 CHANGED = {}
