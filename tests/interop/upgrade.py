@@ -22,13 +22,13 @@ from support import harness  # noqa: E402
 from support.archives import Vault, wait_for_state  # noqa: E402
 from support.databases import LogicalPostgres  # noqa: E402
 from support.harness import FORMAT, Server, wait_for  # noqa: E402
+from support.last_release import build_last_release  # noqa: E402
 from support.mirrors import CHANGES, Case  # noqa: E402
-from support.postgres import FLAG, connect, port_in, state  # noqa: E402
+from support.postgres import FLAG, connect, port_in  # noqa: E402
 from support.sharded import Sharded  # noqa: E402
 from support.targets import settings  # noqa: E402
 from support.three_nodes import PATIENCE, Cluster, Load, Node  # noqa: E402
 
-RELEASE = "44fb55eb"
 HOLD = "WEIR_STORAGE_HOLD_FORMAT"
 WAITS = f"needs data format {FORMAT}".encode()
 
@@ -95,9 +95,6 @@ SHARED_STATEMENTS = [
     "ALTER TABLE {}owed ALTER COLUMN amount TYPE DECIMAL(12, 4)",
     "ALTER STREAM {}paid ALTER COLUMN amount TYPE DECIMAL(12, 4)",
     "ALTER MATERIALIZED VIEW {}hourly REBUILD KEEP HISTORY",
-]
-# Only the new program knows these. They must wait for the new format.
-NEW_STATEMENTS = [
     "CREATE MATERIALIZED VIEW {}refreshed AS SELECT id FROM {}latest EXCEPT SELECT 1 REFRESH EVERY 1h",
     "ALTER MATERIALIZED VIEW {}sums ACCEPT DELETED EVENTS",
     "ALTER STREAM {}prices ACCEPT SCHEMA CHANGES",
@@ -124,6 +121,8 @@ NEW_STATEMENTS = [
     "CREATE QUERY {}hurried TIMEOUT 1s AS SELECT 1 AS n",
     """CREATE QUERY {}searched DISPLAY '{"stream":"typed","search":"q=x"}' AS SELECT 1 AS n""",
 ]
+# Only the new program knows these. They must wait for the new format.
+NEW_STATEMENTS: list[str] = []
 
 JSON_EVENTS = """\
 {"id":"a","n":1,"price":1.5,"ok":true,"note":"x","ts":"2024-05-01T10:00:00Z"}
@@ -143,18 +142,6 @@ LOOSE_EVENTS = """\
 
 class Programs:
     old = new = ""
-
-
-def build_release() -> str:
-    folder = ROOT / "build" / "released" / RELEASE
-    program = folder / "build" / "release" / "weir"
-    if not program.exists():
-        source = subprocess.run(["git", "archive", RELEASE], cwd=ROOT, stdout=subprocess.PIPE, check=True).stdout
-        folder.mkdir(parents=True, exist_ok=True)
-        subprocess.run(["tar", "-x"], input=source, cwd=folder, check=True)
-        subprocess.run(["cmake", "--preset", "release", "-DWEIR_TESTS=OFF"], cwd=folder, check=True)
-        subprocess.run(["cmake", "--build", "build/release", "--target", "weir"], cwd=folder, check=True)
-    return str(program)
 
 
 @contextmanager
@@ -347,14 +334,13 @@ def test_changes_of_rows_pass_between_an_old_and_a_new_shard() -> None:
                         (f"UPDATE @ SET n = n + m, t = 'x' FROM {pairs} AND k = 1 RETURNING -n, t", [(-15, "x")]),
                         ("BEGIN", None),
                         ("SELECT id FROM @ ORDER BY id DESC LIMIT 1 FOR UPDATE", [(2,)]),
-                        (f"DELETE FROM @ USING {pairs} AND m = 20 RETURNING id", [(2,)]),
+                        (f"DELETE FROM @ USING {pairs} AND m = 20 RETURNING id, m", [(2, 20)]),
                         ("COMMIT", None),
                         (f"DELETE FROM @ USING {pairs} CASCADE", None),
                         ("ALTER TABLE @ ALTER t SET DEFAULT 'y'", None),
                         ("SELECT * FROM @", [])):
                     done = session.execute(statement.replace("@", table))
                     assert want is None or done.fetchall() == want, statement
-                assert state(session, f"DELETE FROM {table} USING {pairs} RETURNING m") is not None
 
 
 def test_sources_of_postgres_run_on_without_a_copy_also_after_going_back() -> None:
@@ -385,21 +371,21 @@ def test_sources_of_postgres_run_on_without_a_copy_also_after_going_back() -> No
             assert new.sql(copies) == [["running", 1]] * 2, new.sql(copies)
 
 
-def test_marks_and_undo_wait_for_the_format() -> None:
+def test_the_old_program_reads_marks_and_an_undo_while_the_format_is_held() -> None:
     with Vault() as vault:
         with running(Programs.old), Server(vault.folder, env=vault.env) as old:
             wait_for_state(old, "running")
         with Server(vault.folder, env=vault.env | {HOLD: "true"}) as new:
             for statement in ("CREATE TABLE t (id INTEGER PRIMARY KEY, spare TEXT)", "ALTER TABLE t DROP COLUMN spare",
-                              "INSERT INTO t VALUES (1), (2)", "DELETE FROM t WHERE id = 1",
-                              "DELETE FROM t WHERE id = 2 KEEP HISTORY", "CREATE STREAM s (n INTEGER)",
-                              "DROP STREAM s"):
+                              "INSERT INTO t VALUES (1), (2)", "DELETE FROM t WHERE id = 1 KEEP HISTORY"):
                 new.sql(statement)
-            assert "deleted later" in vault.undo(new, "t", "--yes", code=6)[0] and new.sql("SELECT * FROM t") == []
-            assert new.post("s", "{}")[0] == 200
-            assert "--as" in vault.undo(new, "s", code=6)[0] and new.post("s", "{}")[0] == 200
+            vault.wait_for(new)
+            vault.undo(new, "t", "--yes")
+            vault.wait_for(new)
         with running(Programs.old):
             assert "is intact" in vault.run("verify")
+            with Server(vault.folder, env=vault.env) as old:
+                assert old.sql("SELECT * FROM t ORDER BY id") == [[1], [2]]
 
 
 def main() -> int:
@@ -407,7 +393,7 @@ def main() -> int:
         print(__doc__, file=sys.stderr)
         return 2
     harness.WEIR = Programs.new = os.path.abspath(sys.argv[1])
-    Programs.old = os.path.abspath(sys.argv[2]) if len(sys.argv) == 3 else build_release()
+    Programs.old = os.path.abspath(sys.argv[2]) if len(sys.argv) == 3 else build_last_release()
     return run_all([(name, test) for name, test in globals().items() if name.startswith("test_")], [])
 
 
