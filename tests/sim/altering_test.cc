@@ -1,6 +1,7 @@
 // Random changes of columns under running flows in the simulated world, with kills and power cuts.
 #include "obs/log.h"
 #include "sim/checks.h"
+#include "sim/digests.h"
 #include "sim/one_node.h"
 #include "sim/statements.h"
 #include "sql/statement.h"
@@ -56,6 +57,7 @@ class AlteringHistory {
             CHECK(rows_of(tables, view) == rows_of(tables, concat(view, "2")));
         }
         CHECK(check_replica(*node_, seed_, tables) == "");
+        digest_ = digest_of(*node_, tables);
         return node_->definitions->stream("s")->version + node_->definitions->stream("t")->version - 2;
     }
 
@@ -82,6 +84,8 @@ class AlteringHistory {
         REQUIRE(node_->definitions->view("reader") != nullptr);
         CHECK(node_->definitions->view("reader")->stream == node_->definitions->stream("b")->id);
     }
+
+    const std::string& digest() const { return digest_; }
 
   private:
     void settle() {
@@ -122,9 +126,11 @@ class AlteringHistory {
     // Both have them before anything can crash.
     void send_to_twins(const std::string& name) {
         std::string lines;
-        for (std::uint64_t left = world_.prng.below(6) + 1; left > 0; left--)
+        for (std::uint64_t left = world_.prng.below(6) + 1; left > 0; left--) {
+            const bool deletes = name == "t" && world_.prng.chance(0.15);  // before the key, with every compiler
             append_all(lines, R"({"unread":7,"k":)", world_.prng.below(5), ",\"n\":", sent_++,
-                       name == "t" && world_.prng.chance(0.15) ? ",\"_deleted\":true}\n" : "}\n");
+                       deletes ? ",\"_deleted\":true}\n" : "}\n");
+        }
         for (const char* twin : {"", "2"})
             node_->send(
                 lines, [](replica::IngestOutcome&&) {}, name + twin);
@@ -164,6 +170,7 @@ class AlteringHistory {
     World world_;
     std::unique_ptr<Node> node_;
     std::uint64_t sent_ = 0;
+    std::string digest_;
 };
 
 }  // namespace
@@ -181,6 +188,16 @@ TEST_CASE("rule: a derived row is the log's alone: columns change at random unde
 TEST_CASE("a new reader of a view that has just moved to another stream does not need the old stream") {
     obs::set_log_level(obs::Level::error);
     AlteringHistory(1).define_reader_late();
+}
+
+TEST_CASE("digests of altered columns", "[.][digests]") {
+    obs::set_log_level(obs::Level::error);
+    for (const std::uint64_t seed : chosen_seeds()) {
+        INFO("seed " << seed);
+        AlteringHistory history(seed);
+        history.run();
+        print_digest("altered columns", seed, history.digest());
+    }
 }
 
 }  // namespace weir::sim

@@ -3,6 +3,7 @@
 // indexes, and in the end each reader must equal a new view with its SELECT.
 #include "obs/log.h"
 #include "sim/checks.h"
+#include "sim/digests.h"
 #include "sim/statements.h"
 #include "sim/three_nodes.h"
 
@@ -10,7 +11,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdlib>
 #include <memory>
 #include <set>
 #include <string>
@@ -87,6 +87,8 @@ class EvolvingHistory {
         sum["new dedup keys"] += key_versions_.size() - 1;
         sum["forgotten ids"] += stored_again_;
     }
+
+    const std::string& digest() const { return digest_; }
 
   private:
     static NamedText view_named(const std::string& name, const char* select) {
@@ -267,6 +269,7 @@ class EvolvingHistory {
     std::string check() {
         const Node& first = *three_.machine(0).node();
         const std::string tables = first.applier->digest().value();
+        digest_ = digest_of(first, tables);
         for (std::size_t number = 1; number < cluster::voters_min; number++)
             if (comparable(three_.machine(number).node()->applier->digest().value()) != comparable(tables))
                 return "the tables differ at the end";
@@ -289,6 +292,7 @@ class EvolvingHistory {
     std::set<std::uint32_t> key_versions_;
     std::set<ObjectId> ids_, asked_to_keep_, kept_, with_new_column_;
     std::set<std::pair<std::string, std::uint32_t>> versions_;
+    std::string digest_;
 };
 
 }  // namespace
@@ -296,11 +300,8 @@ class EvolvingHistory {
 // More histories: WEIR_FIRST_SEED=1 WEIR_SEEDS=100 sim_test "*views are replaced*"
 TEST_CASE("three nodes: views are replaced and columns change at random, and all nodes stay equal") {
     obs::set_log_level(obs::Level::error);
-    const char* const seeds = std::getenv("WEIR_SEEDS");
-    const char* const first_seed = std::getenv("WEIR_FIRST_SEED");
-    const std::uint64_t first = first_seed == nullptr ? 3 : std::stoull(first_seed);
     Tally sum;
-    for (std::uint64_t seed = first; seed < first + (seeds == nullptr ? 4 : std::stoull(seeds)); seed++) {
+    for (const std::uint64_t seed : chosen_seeds(3, 4)) {
         EvolvingHistory history(seed);
         const ThreeNodes& three = history.run();
         INFO("seed " << seed);
@@ -313,6 +314,16 @@ TEST_CASE("three nodes: views are replaced and columns change at random, and all
                              "new dedup keys", "forgotten ids", "crashes", "tables compared"}) {
         INFO(name);
         CHECK(sum[name] >= 3);
+    }
+}
+
+TEST_CASE("digests of an evolving pipeline", "[.][digests]") {
+    obs::set_log_level(obs::Level::error);
+    for (const std::uint64_t seed : chosen_seeds()) {
+        INFO("seed " << seed);
+        EvolvingHistory history(seed);
+        CHECK(history.run().violation() == "");
+        print_digest("evolving pipeline", seed, history.digest());
     }
 }
 

@@ -5,6 +5,7 @@
 #include "obs/log.h"
 #include "record/batch.h"
 #include "sim/checks.h"
+#include "sim/digests.h"
 #include "sim/one_node.h"
 #include "sql/statement.h"
 
@@ -134,9 +135,13 @@ class FlowHistory {
         REQUIRE(is_settled);
         CHECK(stored_values(world_, node_->definitions->stream("u")->id) ==
               joined_by_hand(world_, *node_->definitions));
-        CHECK(check_replica(*node_, seed_, node_->applier->digest().value()) == "");
+        const std::string tables = node_->applier->digest().value();
+        CHECK(check_replica(*node_, seed_, tables) == "");
+        digest_ = digest_of(*node_, tables);
         return deaths_in_builds;
     }
+
+    const std::string& digest() const { return digest_; }
 
   private:
     void restart(bool power) {
@@ -211,6 +216,7 @@ class FlowHistory {
     std::unique_ptr<Node> node_;
     const char* asked_ = nullptr;
     std::uint64_t sent_ = 0;
+    std::string digest_;
 };
 
 }  // namespace
@@ -223,6 +229,16 @@ TEST_CASE("rule: a derived row is the log's alone: flows of all kinds, with cras
         deaths_in_builds += FlowHistory(seed).run();
     }
     CHECK(deaths_in_builds > 12);
+}
+
+TEST_CASE("digests of flows", "[.][digests]") {
+    obs::set_log_level(obs::Level::error);
+    for (const std::uint64_t seed : chosen_seeds()) {
+        INFO("seed " << seed);
+        FlowHistory history(seed);
+        history.run();
+        print_digest("flows", seed, history.digest());
+    }
 }
 
 }  // namespace weir::sim

@@ -2,6 +2,7 @@
 // and one under racing UPDATEs.
 #include "obs/log.h"
 #include "sim/checks.h"
+#include "sim/digests.h"
 #include "sim/one_node.h"
 #include "sim/statements.h"
 
@@ -101,7 +102,7 @@ class TableHistory {
         CHECK(increased_.size() > 10);
         CHECK(total >= increased_.size());
         CHECK(total <= increased_.size() + unanswered_);
-        CHECK(check_replica(*node_, seed_, node_->applier->digest().value()) == "");
+        compare_with_replica(node_->applier->digest().value());
         return outdated_;
     }
 
@@ -144,7 +145,7 @@ class TableHistory {
         const std::string rows = rows_in_digest(tables, id);
         for (const auto& [k, n] : rows_)
             REQUIRE(rows.find(shown(k) + shown(n)) != std::string::npos);
-        CHECK(check_replica(*node_, seed_, tables) == "");
+        compare_with_replica(tables);
         wait_for_file([](const std::string& bytes) {
             return bytes.find("secret") == std::string::npos && bytes.size() < 4 * keys * 1000;
         });
@@ -157,6 +158,8 @@ class TableHistory {
         });
         return cuts_in_work;
     }
+
+    const std::string& digest() const { return digest_; }
 
   private:
     int cut_during_slices() {
@@ -243,7 +246,12 @@ class TableHistory {
             REQUIRE(rows.find(shown(k) + shown(n)) != std::string::npos);
         for (std::uint64_t visit = 0; visit < visits_; ++visit)
             REQUIRE(seen.find(shown(visit) + shown(1)) != std::string::npos);
+        compare_with_replica(tables);
+    }
+
+    void compare_with_replica(const std::string& tables) {
         CHECK(check_replica(*node_, seed_, tables) == "");
+        digest_ = digest_of(*node_, tables);
     }
 
     // -0.0 is a value that only the state store has before the migration.
@@ -317,6 +325,7 @@ class TableHistory {
     std::set<std::pair<std::uint64_t, std::uint64_t>> increased_;  // k, and the n that an acknowledged UPDATE had read
     std::uint64_t unanswered_ = 0;
     int cuts_ = 0, outdated_ = 0;
+    std::string digest_;
 };
 
 }  // namespace
@@ -344,6 +353,21 @@ TEST_CASE("racing UPDATEs lose no increment through power cuts") {
     for (std::uint64_t seed = 1; seed <= 5; seed++) {
         INFO("seed " << seed);
         CHECK(TableHistory(seed).race_updates() > 0);
+    }
+}
+
+TEST_CASE("digests of tables", "[.][digests]") {
+    obs::set_log_level(obs::Level::error);
+    for (const std::uint64_t seed : chosen_seeds()) {
+        INFO("seed " << seed);
+        const auto print = [seed](const char* name, int (TableHistory::*run)()) {
+            TableHistory history(seed);
+            (history.*run)();
+            print_digest(name, seed, history.digest());
+        };
+        print("large table", &TableHistory::run);
+        print("columns of a table", &TableHistory::change_columns);
+        print("racing updates", &TableHistory::race_updates);
     }
 }
 

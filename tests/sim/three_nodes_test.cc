@@ -3,10 +3,10 @@
 
 #include "base/crc32c.h"
 #include "obs/log.h"
+#include "sim/digests.h"
 
 #include <catch2/catch_test_macros.hpp>
 
-#include <cstdlib>
 #include <iostream>
 #include <string>
 
@@ -14,11 +14,6 @@ namespace weir::sim {
 namespace {
 
 constexpr std::uint64_t little_log_bytes = 2'000;
-
-std::uint64_t number_from(const char* variable, std::uint64_t otherwise) {
-    const char* text = std::getenv(variable);
-    return text != nullptr ? std::stoull(text) : otherwise;
-}
 
 // Faults meet some clusters while they grow, and the others afterwards.
 void add_history(std::uint64_t seed, Tally& sum) {
@@ -103,7 +98,7 @@ TEST_CASE("three nodes: whatever fails, what was acknowledged is stored once, an
 TEST_CASE("three nodes: whatever fails, all agree on compressed batches") {
     obs::set_log_level(obs::Level::error);
     std::size_t saved_bytes = 0;
-    for (std::uint64_t seed = 1, seeds = number_from("WEIR_SEEDS", 6); seed <= seeds; seed++) {
+    for (const std::uint64_t seed : chosen_seeds(1, 6)) {
         ThreeNodes three(seed, seed % 2 == 0 ? limits::mib : little_log_bytes);
         Prng chance(seed);
         three.send_large_events();
@@ -125,7 +120,7 @@ TEST_CASE("three nodes: whatever fails, all agree on compressed batches") {
 
 TEST_CASE("five nodes: whatever fails while nodes are added and removed, nothing is lost, and the changes finish") {
     Tally sum;
-    for (std::uint64_t seed = 1, seeds = number_from("WEIR_SEEDS", 12); seed <= seeds; seed++)
+    for (const std::uint64_t seed : chosen_seeds(1, 12))
         add_history_with_changes(seed, sum);
     for (const char* name : {"crashes", "commands", "removed nodes", "leaders asked to leave"}) {
         INFO(name);
@@ -136,7 +131,7 @@ TEST_CASE("five nodes: whatever fails while nodes are added and removed, nothing
 TEST_CASE("three nodes: flipped bits, cut files and folders that are put back lose nothing") {
     obs::set_log_level(obs::Level::error);
     Tally sum;
-    for (std::uint64_t seed = 1, seeds = number_from("WEIR_SEEDS", 3); seed <= seeds; seed++) {
+    for (const std::uint64_t seed : chosen_seeds(1, 3)) {
         ThreeNodes three(seed, seed % 2 == 0 ? limits::mib : little_log_bytes);
         three.allow_damage();
         three.found(false);
@@ -195,32 +190,27 @@ TEST_CASE("three nodes: a copy survives a power cut of its sender or its receive
 // By hand, before a release, with the release build: WEIR_SEEDS=20000 sim_test "[many]"
 // One history again: WEIR_FIRST_SEED=1234 WEIR_SEEDS=1 sim_test "*many seeds"
 TEST_CASE("three nodes: many seeds", "[.][many]") {
-    const std::uint64_t first = number_from("WEIR_FIRST_SEED", 1'000), count = number_from("WEIR_SEEDS", 1'000);
     Tally sum;
-    for (std::uint64_t seed = first; seed < first + count; seed++)
+    for (const std::uint64_t seed : chosen_seeds(1'000))
         add_history(seed, sum);
     for (const auto& [name, total] : sum)
         std::cout << name << ": " << total << '\n';
 }
 
-// For a change that must alter no result: run these before and after it, and compare what they print.
 TEST_CASE("digests of one node", "[.][digests]") {
     obs::set_log_level(obs::Level::error);
-    const std::uint64_t first = number_from("WEIR_FIRST_SEED", 1), count = number_from("WEIR_SEEDS", 1'000);
-    for (std::uint64_t seed = first; seed < first + count; seed++) {
+    for (const std::uint64_t seed : chosen_seeds()) {
         const HistoryResult result =
             run_history({.seed = seed, .crash_chance = seed % 5 == 0 ? 0.0 : 0.004, .expiry = seed % 2 == 0});
         INFO("seed " << seed);
         CHECK(result.violation == "");
-        std::cout << "seed " << seed << ": " << crc32c(0, result.tables) << ", crashes " << result.crashes << '\n'
-                  << std::flush;
+        print_digest("one node", seed, concat(crc32c(0, result.tables), ", crashes ", result.crashes));
     }
 }
 
 TEST_CASE("digests of three nodes", "[.][digests]") {
     obs::set_log_level(obs::Level::error);
-    const std::uint64_t first = number_from("WEIR_FIRST_SEED", 1), count = number_from("WEIR_SEEDS", 1'000);
-    for (std::uint64_t seed = first; seed < first + count; seed++) {
+    for (const std::uint64_t seed : chosen_seeds()) {
         std::uint32_t crc = 0, digests = 0;
         ThreeNodes three(seed, little_log_bytes);
         three.comparable = [&](std::string tables) {
@@ -236,7 +226,7 @@ TEST_CASE("digests of three nodes", "[.][digests]") {
         three.finish();
         INFO("seed " << seed);
         CHECK(three.violation() == "");
-        std::cout << "seed " << seed << ": " << crc << " of " << digests << " digests" << '\n' << std::flush;
+        print_digest("three nodes", seed, concat(crc, " of ", digests, " digests"));
     }
 }
 
