@@ -3,6 +3,8 @@
 
 #include "base/clock.h"
 #include "catalog/catalog.h"
+#include "sql/stream_statements.h"
+#include "sql/view_statements.h"
 #include "support/gate.h"
 
 #include <atomic>

@@ -1,5 +1,6 @@
 room(apply LEVEL 5
-  SOURCES activity_tables.cc applier.cc definitions.cc known_ids.cc recompute.cc change_notes.cc checkpoint.cc checkpointing.cc copy.cc stored_files.cc look.cc repair.cc rewrites.cc parts.cc recovery.cc rows.cc ticks.cc view_plan.cc
+  SOURCES defining.cc stored_stream.cc claiming.cc kinds/bookkeeping.cc decoding.cc repair_jobs.cc table_key.cc
+          activity_tables.cc applier.cc definitions.cc known_ids.cc recompute.cc change_notes.cc checkpoint.cc checkpointing.cc copy.cc stored_files.cc look.cc repair.cc rewrites.cc parts.cc recovery.cc rows.cc ticks.cc view_plan.cc
           detail/dedup_ids.cc detail/view_database.cc detail/waiting_rows.cc flow_state.cc
           field_sampler.cc id_changes.cc purge.cc flows/erase.cc registry.cc stream_schemas.cc
           catalog_kind.cc claims.cc kinds/archive.cc kinds/revised.cc kinds/dashboard.cc kinds/key.cc kinds/plain_view.cc kinds/saved_query.cc group_store.cc object_json.cc object_store.cc sections.cc tables_check.cc topics.cc transaction_store.cc trial.cc

@@ -18,6 +18,7 @@
 #include "apply/copy.h"
 #include "apply/definitions.h"
 #include "apply/group_store.h"
+#include "apply/last_removal.h"
 #include "apply/object_store.h"
 #include "apply/parts.h"
 #include "apply/repair.h"
@@ -129,14 +130,6 @@ struct ApplyCounters {  // read by metrics
 
 // Rewrites some segments (detail/rewrites.h). It must be called once, and stops early if `may_go_on` says no.
 using RewriteStep = std::function<void(os::Disk&, const std::function<bool()>& may_go_on)>;
-
-// The last entry of a DELETE that took events or rows out of a stream, table or view.
-struct LastRemoval {
-    LogIndex index;                    // 0: there was none since the start
-    bool is_waiting = false;           // this node's readers still find them
-    bool has_waiting_letters = false;  // they still find deleted dead letters, which `index` does not count
-    bool operator==(const LastRemoval&) const = default;
-};
 
 // How a flow begins that an undo brings back.
 struct FlowStart {

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "apply/catalog_kind.h"
-#include "log/entry.h"
+#include "log/objects.h"
 
 #include <cstdint>
 #include <optional>

@@ -14,11 +14,12 @@
 #include "apply/definitions.h"
 #include "base/ids.h"
 #include "base/result.h"
-#include "log/entry.h"
+#include "log/objects.h"
 
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace weir::apply {
@@ -48,6 +49,9 @@ struct Claim {
     log::ObjectPut release() const;
 };
 
+Claim decode_claim(std::string_view key, const ObjectBody& body);
+const ObjectBody* body_in(const ObjectMap& objects, const std::string& kind, const std::string& name);  // null: none
+
 // Of shard 0.
 std::vector<Claim> claims_in(const ObjectMap& objects);
 // What this shard has or is creating, and so has to have claimed.
@@ -68,6 +72,7 @@ struct Companions {
 constexpr Companions companions_of(NameType type, bool is_flow = false) {
     return {true, type != NameType::view, type == NameType::view || is_flow};
 }
+Companions claimed_companions(const ObjectMap& objects, const std::string& name);
 using FindCompanions = std::function<Companions(const std::string& name)>;
 Companions companions_in(const Definitions& definitions, const std::string& name);  // also of shard 0's claims
 // Errors: invalid_argument, if the new name is that of a companion, or one of its companions' names is taken.

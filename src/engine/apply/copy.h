@@ -6,6 +6,7 @@
 // on.
 #pragma once
 
+#include "apply/copy_point.h"
 #include "base/format.h"
 #include "base/ids.h"
 #include "base/result.h"
@@ -19,13 +20,6 @@ namespace weir::apply {
 
 // An empty file in the shard's folder, while its stores hold bytes of what is gone (purge.h). A copy takes it along.
 constexpr std::string_view leftovers_file = "purge.due";
-
-struct CopyPoint {  // the last entry that a copy contains
-    LogIndex index;
-    Term term;
-    std::int64_t append_time_ms = INT64_MIN;
-    Format format = Format::v2;  // in force there
-};
 
 struct CopyOrder {
     os::Disk* disk = nullptr;  // one that does not wait for room

@@ -9,7 +9,7 @@
 #include "base/ids.h"
 #include "base/name_map.h"
 #include "base/result.h"
-#include "log/entry.h"
+#include "log/objects.h"
 #include "record/stream.h"
 
 #include <map>

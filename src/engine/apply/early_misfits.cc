@@ -1,7 +1,7 @@
 #include "apply/early_misfits.h"
 
-#include "apply/detail/state.h"
 #include "apply/schema_changes.h"
+#include "apply/stored_stream.h"
 #include "sql/column_paths.h"
 #include "sql/member_reads.h"
 #include "sql/row_plan.h"

@@ -1,16 +1,19 @@
 #include "apply/flow_plan.h"
 
 #include "apply/flows/join_plan.h"
-#include "apply/flows/row_values.h"
 #include "base/limits.h"
 #include "base/reason.h"
 #include "sql/alter_columns.h"
+#include "sql/flow_reads.h"
+#include "sql/flow_searches.h"
 #include "sql/join_interval.h"
 #include "sql/refresh.h"
 #include "sql/rewrite.h"
 #include "sql/search.h"
 #include "sql/tokens.h"
+#include "sql/view_shape.h"
 #include "store/expression.h"
+#include "stream/row_values.h"
 #include "types/type.h"
 
 #include <algorithm>
@@ -85,7 +88,7 @@ Result<FlowPlan> plan_row_view(const sql::CreateView& statement, const sql::Find
     for (const sql::RowStep& step : rows.steps)
         if (step.rollup) plan.as_table.view->bucket_part = static_cast<int>(step.rollup->part);
     for (const auto& [name, type] : shape.columns)
-        plan.view.columns.push_back({name, affinity_in_row_view(type), plan.view.columns.size()});
+        plan.view.columns.push_back({name, stream::affinity_in_row_view(type), plan.view.columns.size()});
     return plan;
 }
 

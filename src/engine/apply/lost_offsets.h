@@ -17,8 +17,6 @@ struct StreamProgress;
 constexpr const char* lost_offsets_ddl =
     "CREATE TABLE IF NOT EXISTS _lost_offsets(stream INTEGER PRIMARY KEY, has_expired INTEGER NOT NULL, has_deletions "
     "INTEGER NOT NULL)";
-// Gives a row if the offsets before the start of stream ?1 are no loss.
-constexpr const char* nothing_expired_query = "SELECT 1 FROM main._lost_offsets WHERE stream = ?1 AND NOT has_expired";
 
 // The value of StreamProgress::removed_time_ms when partitions may begin above offset 0, but no event was removed.
 constexpr std::int64_t nothing_removed_ms = INT64_MIN + 1;

@@ -1,7 +1,7 @@
 #include "apply/migration.h"
 
-#include "apply/detail/state.h"
 #include "apply/flow_plan.h"
+#include "apply/stored_stream.h"
 #include "apply/widening.h"
 #include "base/ascii.h"
 #include "base/crc32c.h"
@@ -9,6 +9,7 @@
 #include "sql/alter_columns.h"
 #include "sql/alter_view.h"
 #include "sql/definition_text.h"
+#include "sql/flow_reads.h"
 #include "sql/tokens.h"
 
 #include <algorithm>

@@ -11,7 +11,7 @@
 
 #include "apply/definitions.h"
 #include "base/result.h"
-#include "log/entry.h"
+#include "log/objects.h"
 #include "record/stream.h"
 
 #include <vector>

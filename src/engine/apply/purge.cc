@@ -3,7 +3,6 @@
 #include "apply/detail/rewrites.h"
 #include "apply/detail/state.h"
 #include "apply/flows/table_item.h"
-#include "apply/kinds/kinds.h"
 #include "apply/tables.h"
 #include "apply/upkeep.h"
 #include "base/number_text.h"
@@ -22,22 +21,6 @@ constexpr std::int64_t old_files_grace_us = 1'000'000;  // for consumers and sin
 constexpr std::int64_t purge_quiet_us = 15'000'000, purge_busy_us = 3'600'000'000;
 
 }  // namespace
-
-// The record of a DELETE, which is its last entry. add() names it by that entry's index.
-CatalogKinds deletion_kinds() {
-    return {{.name = deletion_kind_name,
-             .noun = "deletion",
-             .nouns = "deletions",
-             .since = Format::v4,
-             .members = {{.name = "key", .bytes_max = limits::kib},
-                         {.name = "relation", .bytes_max = limits::kib},
-                         {.name = "statement", .bytes_max = 4 * limits::kib},
-                         {.name = "deleted", .bytes_max = 20},
-                         {.name = "stream", .bytes_max = 20}},  // the id under which sys.changes lists it
-             .count_max = 100,
-             .bytes_max = 16 * limits::mib,
-             .is_bookkeeping = true}};
-}
 
 void Applier::Purge::recover() {
     const auto records = objects_of(self_.objects_.all(), *find_catalog_kind(deletion_kind_name));

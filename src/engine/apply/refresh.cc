@@ -1,7 +1,5 @@
 #include "apply/refresh.h"
 
-#include "apply/flows/row_values.h"
-#include "apply/kinds/kinds.h"
 #include "apply/stored_sql.h"
 #include "apply/tables.h"
 #include "base/encodings.h"
@@ -10,8 +8,10 @@
 #include "base/wire.h"
 #include "record/fingerprint.h"
 #include "sql/refresh.h"
+#include "sql/view_shape.h"
 #include "stream/operator.h"
 #include "stream/row_key.h"
+#include "stream/row_values.h"
 
 #include <algorithm>
 #include <utility>
@@ -43,18 +43,6 @@ std::string key_of_text(std::string_view text) {
 
 }  // namespace
 
-// Each view can also have a replacement. The limits are out of reach, because apply cannot refuse a state.
-CatalogKinds refresh_kinds() {
-    return {{.name = refresh_kind_name,
-             .noun = "state of a refreshed view",
-             .nouns = "states of refreshed views",
-             .since = Format::v7,
-             .members = {{.name = "state", .bytes_max = 64 * limits::kib}},
-             .count_max = 3 * limits::views_max,
-             .bytes_max = limits::gib,
-             .is_bookkeeping = true}};
-}
-
 ObjectName RefreshState::name_of(ObjectId view) {
     return {refresh_kind_name, std::to_string(view.packed())};
 }
@@ -76,7 +64,7 @@ ObjectBody RefreshState::body() const {
 
 RefreshResult::RefreshResult(const sql::CreateView& stored) {
     for (const auto& [name, type] : sql::view_shape(stored, {}).columns)
-        affinities_.emplace_back(affinity_in_row_view(type));
+        affinities_.emplace_back(stream::affinity_in_row_view(type));
     for (std::size_t part = 0; part < stored.keys.size(); ++part) {
         const auto shown = std::ranges::find(stored.items, static_cast<int>(part), &sql::ViewItem::key);
         if (shown == stored.items.end()) continue;
@@ -86,9 +74,9 @@ RefreshResult::RefreshResult(const sql::CreateView& stored) {
 }
 
 Status RefreshResult::add(std::span<const store::Value> row) {
-    std::string packed, key = key_of_columns(row, key_);
+    std::string packed, key = stream::key_of_columns(row, key_);
     for (std::size_t c = 0; c < row.size(); ++c)
-        append_row_value(packed, as_stored(row[c], affinities_[c]));
+        stream::append_row_value(packed, stream::as_stored(row[c], affinities_[c]));
     if (key_.empty()) {
         // Rows with equal hashes are numbered, so a collision loses none.
         const std::string hash = to_hex(bytes_of(le64(record::fingerprint({}, packed).hi)));
@@ -118,7 +106,7 @@ Result<std::string> RefreshResult::take_changes(store::Reader& view_db, ObjectId
         }
         old.clear();
         for (const store::Value& value : std::span(row).subspan(1))
-            append_row_value(old, value);
+            stream::append_row_value(old, value);
         if (old == now->second) rows_.erase(now);
     }));
     for (; !rows_.empty(); rows_.erase(rows_.begin())) {

@@ -1,16 +1,18 @@
 // What the leader and apply share of a refreshed view (sql/refresh.h): the state of its runs, and the difference
 // between two results, which is log::Refresh::changes.
 //
-//   changes   for each row: key | row, both with their length as u32 (flows/row_values.h). An empty row is deleted
+//   changes   for each row: key | row, both with their length as u32 (stream/row_values.h). An empty row is deleted
 #pragma once
 
 #include "apply/catalog_kind.h"
 #include "apply/definitions.h"
+#include "apply/tables.h"
 #include "base/ids.h"
 #include "base/limits.h"
 #include "base/result.h"
 #include "log/entry.h"
 #include "sql/bound_sql.h"
+#include "sql/view_statements.h"
 #include "store/reader.h"
 
 #include <cstddef>
@@ -21,8 +23,6 @@
 #include <vector>
 
 namespace weir::apply {
-
-constexpr const char* refresh_kind_name = "refresh";
 
 // A catalog object that only apply writes. Its name is the view's packed id, and its one member is JSON.
 struct RefreshState {

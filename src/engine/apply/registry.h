@@ -13,7 +13,7 @@
 #include "apply/catalog_kind.h"
 #include "base/ids.h"
 #include "base/result.h"
-#include "log/entry.h"
+#include "log/objects.h"
 #include "record/registered_schemas.h"
 #include "schemas/resolution.h"
 #include "schemas/schema.h"

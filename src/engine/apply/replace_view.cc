@@ -1,7 +1,7 @@
 #include "apply/replace_view.h"
 
-#include "apply/detail/state.h"
 #include "apply/flow_plan.h"
+#include "apply/stored_stream.h"
 #include "base/ascii.h"
 #include "base/text.h"
 #include "sql/alter_view.h"

@@ -6,7 +6,7 @@
 #include "apply/flow_plan.h"
 #include "base/format.h"
 #include "base/result.h"
-#include "log/entry.h"
+#include "log/objects.h"
 #include "sql/view_statements.h"
 
 #include <cstddef>

@@ -6,7 +6,7 @@
 #include "apply/registry.h"
 #include "base/format.h"
 #include "base/result.h"
-#include "log/entry.h"
+#include "log/objects.h"
 #include "record/schema.h"
 #include "schemas/schema.h"
 #include "schemas/type_graph.h"

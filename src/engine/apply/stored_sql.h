@@ -9,9 +9,10 @@
 
 #include "apply/catalog_kind.h"
 #include "base/result.h"
-#include "log/entry.h"
+#include "log/objects.h"
 #include "os/digest.h"
 #include "sql/bound_sql.h"
+#include "sql/joined_row.h"
 
 #include <cstdint>
 #include <functional>

@@ -147,8 +147,13 @@ constexpr std::string_view changes_suffix = " (changes)";
 // is the key, and _is_state is 1 where there is state but no row.
 constexpr std::string_view keys_suffix = " (keys)";
 
+// Gives a row if the offsets before the start of stream ?1 are no loss (apply/lost_offsets.h).
+constexpr const char* nothing_expired_query = "SELECT 1 FROM main._lost_offsets WHERE stream = ?1 AND NOT has_expired";
+
 // The catalog objects that record the last DELETE statements (purge.cc).
 constexpr const char* deletion_kind_name = "deletion";
+// Those with the state of each refreshed view (apply/refresh.h).
+constexpr const char* refresh_kind_name = "refresh";
 
 // The shard's answers (log::answers_stream), made by the first entry that brings one. WITHIN and RETAIN as there.
 constexpr const char* answers_statement =

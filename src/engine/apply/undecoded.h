@@ -4,7 +4,7 @@
 
 #include "apply/registry.h"
 #include "base/enum_names.h"
-#include "log/entry.h"
+#include "log/objects.h"
 #include "sql/stream_statements.h"
 
 #include <array>

@@ -1,9 +1,11 @@
 #include "apply/view_plan.h"
 
+#include "apply/tables.h"
 #include "base/reason.h"
 #include "record/calendar.h"
 #include "sql/alter_view.h"
 #include "sql/tokens.h"
+#include "store/database.h"
 #include "store/expression.h"
 
 #include <algorithm>
@@ -399,6 +401,19 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
     if (!statement.having.empty())
         aggregation.having_sql = TRY(row.plan(statement.having, sql::Role::condition, "HAVING"));
     return plan;
+}
+
+std::string rows_table_ddl(ObjectId id, const std::vector<ViewColumn>& columns, const std::vector<std::size_t>& key,
+                           std::string_view more_columns) {
+    const std::string table = view_table(id);
+    std::string sql =
+        concat("CREATE TABLE IF NOT EXISTS ", store::quote_name(table), rows_columns_ddl(columns, more_columns), ";");
+    if (key.empty()) return sql;
+    sql +=
+        concat(" CREATE INDEX IF NOT EXISTS ", store::quote_name(table + "_by_key"), " ON ", store::quote_name(table));
+    for (const std::size_t& column : key)
+        sql += concat(&column == key.data() ? "(c" : ", c", column);
+    return sql + ");";
 }
 
 }  // namespace weir::apply

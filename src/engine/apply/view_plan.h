@@ -1,6 +1,7 @@
 // From the text of CREATE MATERIALIZED VIEW to what the operator and the tables need.
 #pragma once
 
+#include "base/ids.h"
 #include "base/result.h"
 #include "record/stream.h"
 #include "sql/flow_expressions.h"
@@ -22,6 +23,10 @@ struct ViewColumn {
 
 // What follows the name of a table for such rows. Its affinities are part of what a value becomes.
 std::string rows_columns_ddl(const std::vector<ViewColumn>& columns, std::string_view more_columns = {});
+
+// The SQL table for the rows of a view or a table, with an index on the columns `key`.
+std::string rows_table_ddl(ObjectId id, const std::vector<ViewColumn>& columns, const std::vector<std::size_t>& key,
+                           std::string_view more_columns = {});
 
 struct ViewPlan {
     stream::AggregationPlan aggregation;

@@ -1,8 +1,9 @@
 #include "apply/widening.h"
 
-#include "apply/detail/state.h"
+#include "apply/stored_stream.h"
 #include "base/text.h"
 #include "sql/alter_columns.h"
+#include "sql/flow_reads.h"
 #include "sql/reads.h"
 #include "sql/row_plan.h"
 #include "types/type.h"

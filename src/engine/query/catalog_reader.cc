@@ -13,11 +13,13 @@
 #include "query/stream_table.h"
 #include "query/view_db.h"
 #include "sql/bound_sql.h"
+#include "sql/flow_searches.h"
 #include "sql/joined_row.h"
 #include "sql/row_plan.h"
 #include "sql/search.h"
 #include "sql/stream_statements.h"
 #include "sql/tokens.h"
+#include "sql/view_shape.h"
 #include "store/database.h"
 
 #include <algorithm>

@@ -1,6 +1,5 @@
 #include "query/events.h"
 
-#include "apply/lost_offsets.h"
 #include "apply/tables.h"
 #include "base/check.h"
 #include "base/number_text.h"

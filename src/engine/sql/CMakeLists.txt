@@ -2,7 +2,7 @@ set(sql_sources
     binder/binder.cc binder/comparisons.cc binder/conversions.cc binder/decimals.cc binder/early_rules.cc
     binder/equality.cc binder/grouping.cc binder/inference.cc binder/microseconds.cc detail/spellings.cc
     detail/gap_filling.cc detail/unnest.cc detail/foreign_tokens.cc
-    binder/plain_forms.cc binder/scope.cc binder/time_of_day.cc binder/time_zone.cc view_buckets.cc binder/typed_tree.cc flow_expressions.cc join_interval.cc reads.cc
+    binder/plain_forms.cc binder/scope.cc binder/time_of_day.cc binder/time_zone.cc view_shape.cc aggregates.cc flow_reads.cc flow_searches.cc binder/typed_tree.cc flow_expressions.cc join_interval.cc reads.cc
     alter.cc alter_columns.cc column_paths.cc masks.cc detail/cursor.cc detail/parse_alert.cc detail/parse_connector.cc detail/edits.cc detail/parse_stream.cc detail/row_change.cc detail/parse_view.cc detail/parse_window.cc detail/parse_having.cc
     detail/view_aggregates.cc detail/row_scope.cc row_plan.cc on_conflict.cc over.cc parse.cc canonical.cc
     definition_text.cc difference.cc same_definition.cc same_sql.cc

@@ -4,6 +4,7 @@
 #include "base/format.h"
 #include "base/result.h"
 #include "record/schema.h"
+#include "sql/aggregates.h"
 #include "sql/flow.h"
 #include "sql/joined_row.h"
 #include "sql/rewrite.h"
@@ -56,22 +57,6 @@ Placed slot_text(const std::vector<RowPiece>& pieces, std::size_t keys);
 // The type that a flow from SEMANTICS 4 on gives to a column with such values: a condition is stored as a BOOLEAN.
 std::string stored_type(std::string_view type);
 std::string view_column_type(const std::string& type, int semantics);
-// Of an aggregate over values of this type, as in a TableShape.
-std::string aggregate_type(AggregateKind kind, const std::string& argument, int semantics);
-// How an aggregate takes its arguments. The names are those of SQL functions; empty: none is needed.
-struct AggregateArguments {
-    std::string_view convert = {};  // gives the value that it takes
-    // Gives what min and max compare in the place of that value, and arg_min and arg_max in the place of their second
-    // argument. So text from JSON that says a number is ordered as that number.
-    std::string_view order = {};
-    bool may_be_text = false;  // it needs numbers, and an engine that does not read them from text calls weir_number
-    bool is_exact = false;     // it is a sum or an average that is computed as a DECIMAL
-};
-// The one rule for queries, views, row views and OVER. The types are those of a TableShape.
-AggregateArguments aggregate_arguments(AggregateKind kind, std::string_view value_type, std::string_view second_type,
-                                       int semantics);
-// Returns the function that gives what values of this type are sorted by. Empty: they are sorted as they are.
-std::string_view sort_function(std::string_view type, int semantics);
 // Returns the call of `function` with a bound value, or the value alone if there is no function.
 std::string call_with(std::string_view function, const std::string& sql);
 // Converts a bound value of this type for a column of another type, if only one of them is a DECIMAL or a
@@ -92,8 +77,6 @@ KeyLookUp key_look_up(const Placed& value, std::string_view value_type, std::str
 void look_up_json(KeyLookUp& look_up, std::string_view key_name, bool is_canonical);
 // Returns the function that gives what values of this type are grouped by. Empty: they are grouped as they are.
 std::string_view grouping_function(std::string_view type, int semantics);
-// Whether the aggregate is an average or a percentile, which may lie between two values.
-bool is_mean(AggregateKind kind);
 
 // Writes `payload ->> '$.name'` for each bare name that reads a member, so a column that a source gains later cannot
 // change the flow. It writes `column.name` of a JSON column the same way.

@@ -1,8 +1,8 @@
-// Which members of JSON columns a flow reads by constant paths, as in address ->> 'zip'. Implemented in reads.cc.
+// Which members of JSON columns a flow reads by constant paths, as in address ->> 'zip'. See flow_reads.cc.
 #pragma once
 
 #include "record/schema.h"
-#include "sql/reads.h"
+#include "sql/flow_reads.h"
 
 #include <string>
 #include <vector>

@@ -349,12 +349,6 @@ Status check_name(std::string_view name) {
     return {};
 }
 
-std::string_view companion_suffix(std::string_view name) {
-    for (const std::string_view suffix : {dead_letters_suffix, late_suffix})
-        if (name.size() >= suffix.size() && same_word(name.substr(name.size() - suffix.size()), suffix)) return suffix;
-    return {};
-}
-
 Status rewrite_checks(CreateStream& stream, std::size_t first, bool is_settled) {
     TableShape shape;
     stream.check_places.resize(stream.schema.columns.size());

@@ -1,11 +1,10 @@
-// What a query, an expression or a flow reads: tables, their columns, and members of those, with their places in the
+// What a query or an expression reads: tables, their columns, and members of those, with their places in the
 // text. The binder finds them, so a keyword, a type or an alias that is spelled like a column is not among them.
 #pragma once
 
 #include "base/result.h"
-#include "sql/joined_row.h"
+#include "record/stream.h"
 #include "sql/rewrite.h"
-#include "sql/view_statements.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -64,16 +63,6 @@ std::optional<ColumnRead> copied_column(std::string_view text, std::span<const N
 
 // Returns the columns of a stream, or those of the rows of a table or a view.
 TableShape source_shape(const record::Stream& source);
-// Returns what FROM and JOIN give to the expressions of a derived stream, a table, or a view that groups a stream.
-std::vector<NamedShape> flow_sources(const std::string& stream, const std::string& alias,
-                                     const std::vector<Join>& joins, const FindStream& find);
-// Returns all that a flow reads. Spans are within its single expressions. Errors: those of the parser.
-Result<std::vector<ColumnRead>> flow_reads(const FlowQuery& query, const FindStream& find);
-Result<std::vector<ColumnRead>> flow_reads(const CreateView& view, const FindStream& find);
-
-// Returns the text of each argument of an aggregate with DISTINCT. The view remembers their values.
-std::vector<std::string> distinct_arguments(const CreateView& view);
-
 // Gives each of these columns of a table another name, all at once.
 struct Renaming {
     struct Column {
@@ -90,9 +79,11 @@ struct Renaming {
 // else).
 Result<std::string> renamed_in_expression(std::string_view text, std::span<const NamedShape> sources,
                                           const Renaming& renaming);
-Result<std::string> renamed_in_query(std::string_view text, const FindShape& find, const Renaming& renaming);
-// These leave `printed` as it is.
-Result<FlowQuery> renamed_in_flow(FlowQuery query, const FindStream& find, const Renaming& renaming);
-Result<CreateView> renamed_in_flow(CreateView view, const FindStream& find, const Renaming& renaming);
+// `is_view`: the query is that of a materialized view.
+Result<std::string> renamed_in_query(std::string_view text, const FindShape& find, const Renaming& renaming,
+                                     bool is_view = false);
+// Returns the expression with the new names in the places of `reads`, and checks nothing.
+std::string with_names(std::string_view text, const std::vector<ColumnRead>& reads, const Renaming& renaming);
+Error name_is_taken();  // that conflict
 
 }  // namespace weir::sql

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/result.h"
+#include "sql/companions.h"
 
 #include <string>
 #include <string_view>
@@ -41,8 +42,5 @@ Status check_length(std::string_view canonical_text, std::string_view because);
 // A stream name, view name: [A-Za-z0-9_][A-Za-z0-9_.-]{0,248}. Names of tables that come by themselves (sys, sys.*,
 // sqlite_*, *_dead_letters, *_late) are refused too. Errors: invalid_argument, says what is wrong.
 Status check_name(std::string_view name);
-// A stream's dead letters and a view's late rows are tables whose names end in these: its companions.
-inline constexpr std::string_view dead_letters_suffix = "_dead_letters", late_suffix = "_late";
-std::string_view companion_suffix(std::string_view name);  // the one that it ends in, in any case; "": neither
 
 }  // namespace weir::sql

@@ -5,8 +5,8 @@
 #include "record/exact_number.h"
 #include "record/schema.h"
 #include "sql/places.h"
+#include "sql/semantics.h"
 #include "sql/time_bucket.h"
-#include "sql/view_statements.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -80,13 +80,9 @@ struct TableShape {
     bool operator==(const TableShape&) const = default;
 };
 
-// A stream's columns and the hidden ones behind them; a view's columns with the types that its statement tells (""
-// where an expression's type is only known row by row).
 std::string shape_type(const record::Column& column);
+// A stream's columns and the hidden ones behind them.
 TableShape stream_shape(const std::string& name, const record::Schema& schema);
-TableShape view_shape(const CreateView& view, const record::Schema& schema);
-// Whether this aggregate of lengths of time is a length of time.
-bool keeps_duration(AggregateKind kind);
 bool is_hidden_column(std::string_view name);
 // What SQLite says of an expression over events (a view's, a CHECK) that names a hidden column is "no such column":
 // from here on why there is none, and what to do. Other errors stay as they are.
@@ -134,9 +130,6 @@ using FindShape = std::function<const TableShape*(std::string_view name)>;
 // too_large. `zone`: see binder/time_zone.h; empty: UTC.
 Result<RewrittenQuery> rewrite_query(std::string_view text, const FindShape& find,
                                      std::span<const Argument> arguments = {}, std::string_view zone = {});
-
-// Returns TableShape::buckets. `find` is asked for the views that it reads. `has_event_days`: of its stream.
-std::vector<TimeBucket> view_buckets(const CreateView& view, bool has_event_days, const FindShape& find);
 
 // What an expression is used as.
 enum class Role : std::uint8_t {

@@ -3,6 +3,7 @@
 #include "base/limits.h"
 #include "base/number_text.h"
 #include "sql/alter_view.h"
+#include "sql/flow_searches.h"
 #include "sql/rows/planner.h"
 #include "sql/search.h"
 #include "sql/stream_statements.h"

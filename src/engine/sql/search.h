@@ -8,7 +8,6 @@
 
 #include "base/result.h"
 #include "record/stream.h"
-#include "sql/joined_row.h"
 #include "sql/rewrite.h"
 
 #include <cstddef>
@@ -57,15 +56,8 @@ struct ExpandedSearches {
     bool has_parameter = false;         // as the text of a search
 };
 
-// These replace each search() by its condition, which is what a flow stores. Errors: invalid_argument.
-Status write_searches(FlowQuery& query, const FindStream& find);
-Status write_searches(CreateView& view, const FindStream& find);
-Result<ExpandedSearches> write_searches(const Placed& query, const FindShape& find);
-
-// A flow that calls a function of search() sees _key, _headers and _value as three more columns of its streams. These
-// return what such a flow is planned with, and change nothing for other flows.
-FindStream with_record_columns(const FlowQuery& query, const FindStream& find);
-FindStream with_record_columns(const CreateView& view, const FindStream& find);
-record::Stream with_record_columns(const CreateView& view, record::Stream stream);
+// Replaces each search() by its condition. `is_view`: the query is that of a materialized view.
+// Errors: invalid_argument.
+Result<ExpandedSearches> write_searches(const Placed& query, const FindShape& find, bool is_view = false);
 
 }  // namespace weir::sql

@@ -21,7 +21,7 @@ struct CreateStream {
     bool if_not_exists = false;
     bool or_replace = false;  // not together with if_not_exists
     record::Schema schema;
-    std::int64_t retain_ms = 7LL * 86'400'000;
+    std::int64_t retain_ms = record::default_retain_ms;
     std::int64_t retain_bytes = -1;  // MAX, -1: none
     // Of each column: where its CHECK's text stands in the statement that was parsed; empty: it has none.
     std::vector<Places> check_places;

@@ -10,7 +10,7 @@
 #include "base/name_map.h"
 #include "base/result.h"
 #include "cluster/members.h"
-#include "log/entry.h"
+#include "log/objects.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -1,5 +1,6 @@
 #include "shard/copy.h"
 
+#include "apply/copy.h"
 #include "base/crc32c.h"
 #include "base/message.h"
 #include "record/fingerprint.h"

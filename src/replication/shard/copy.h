@@ -12,7 +12,7 @@
 // start record, then removes `complete`. Every step can be repeated after a crash.
 #pragma once
 
-#include "apply/copy.h"
+#include "apply/copy_point.h"
 #include "base/limits.h"
 #include "base/result.h"
 #include "consensus/group.h"

@@ -1,5 +1,6 @@
 #include "shard/heal.h"
 
+#include "apply/copy.h"
 #include "base/limits.h"
 #include "base/message.h"
 #include "log/segment_file.h"

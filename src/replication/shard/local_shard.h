@@ -5,7 +5,8 @@
 //                                                                            checkpoint
 #pragma once
 
-#include "apply/applier.h"
+#include "apply/definitions.h"
+#include "apply/last_removal.h"
 #include "base/clock.h"
 #include "base/format.h"
 #include "base/limits.h"

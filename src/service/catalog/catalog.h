@@ -10,18 +10,30 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "catalog/health.h"
-#include "log/entry.h"
 #include "record/stream.h"
 #include "shard/handle.h"
 #include "sql/stream_scope.h"
-#include "sql/stream_statements.h"
-#include "sql/view_statements.h"
 
 #include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
+
+namespace weir::log {
+struct Mark;
+}  // namespace weir::log
+
+// Only declared, so that a new clause does not rebuild all who use the catalog.
+namespace weir::sql {
+struct AlterStream;
+struct AlterView;
+struct CreateStream;
+struct CreateView;
+struct DropObject;
+struct FlushView;
+struct RebuildView;
+}  // namespace weir::sql
 
 namespace weir::catalog {
 
@@ -54,7 +66,7 @@ class Catalog {
     virtual shard::Handle& shard_of(const record::Stream& stream) = 0;
     virtual shard::Handle& home() = 0;  // this node's
     // The RETAIN of a new stream whose statement has none.
-    virtual std::int64_t default_retain_ms() const { return sql::CreateStream().retain_ms; }
+    virtual std::int64_t default_retain_ms() const { return record::default_retain_ms; }
 
     // Errors: already_exists, invalid_argument, conflict, not_found, timed_out, overloaded, recovering.
     virtual Result<Changed> create(const sql::CreateStream& statement) = 0;

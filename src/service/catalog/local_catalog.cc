@@ -33,6 +33,8 @@
 #include "record/time_rule.h"
 #include "sql/alter_columns.h"
 #include "sql/alter_view.h"
+#include "sql/flow_reads.h"
+#include "sql/flow_searches.h"
 #include "sql/protection.h"
 #include "sql/removal.h"
 #include "sql/row_plan.h"

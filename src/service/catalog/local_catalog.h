@@ -1,11 +1,14 @@
 // The catalog of the shard that this node holds.
 #pragma once
 
-#include "apply/applier.h"
 #include "apply/claims.h"
+#include "base/clock.h"
 #include "catalog/catalog.h"
+#include "log/entry.h"
 #include "os/progress.h"
 #include "os/snapshot.h"
+#include "sql/stream_statements.h"
+#include "sql/view_statements.h"
 
 #include <atomic>
 #include <functional>
@@ -101,7 +104,7 @@ class LocalCatalog final : public Catalog {
     Status wait_built(ObjectId id, const std::string& name);
 
     const bool undeclared_;
-    std::int64_t default_retain_ms_ = sql::CreateStream().retain_ms;
+    std::int64_t default_retain_ms_ = record::default_retain_ms;
     shard::Handle* shard_ = nullptr;
     Clock* clock_ = nullptr;  // null: the real one
     Claims claims_;           // empty: this is shard 0, or the node is alone

@@ -6,6 +6,7 @@
 #include "connect/detail/restored.h"
 #include "connect/detail/runner.h"
 #include "connect/detail/statements.h"
+#include "log/entry.h"
 #include "os/thread.h"
 
 #include <algorithm>

@@ -5,7 +5,7 @@
 
 #include "apply/catalog_kind.h"
 #include "base/result.h"
-#include "log/entry.h"
+#include "log/objects.h"
 #include "statement/context.h"
 
 #include <cstdint>

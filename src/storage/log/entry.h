@@ -56,6 +56,7 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "log/groups.h"
+#include "log/objects.h"
 #include "log/offset_range.h"
 #include "log/transactions.h"
 #include "record/fingerprint.h"
@@ -99,7 +100,6 @@ struct CountsSection {
     std::uint64_t refused = 0;
     std::uint64_t bad_times = 0;  // stored, but their time cannot be read or is too far ahead
 };
-enum class ObjectKind : std::uint8_t { stream = 1, view = 2 };
 struct CatalogPut {
     ObjectKind kind = ObjectKind::stream;
     std::string name;
@@ -109,19 +109,6 @@ struct CatalogPut {
 };
 struct CatalogDrop {
     ObjectId id;
-};
-// Who made a change, and with which statement: a row of the stream's list of changes.
-struct Author {
-    static constexpr std::size_t text_bytes_max = 4096;
-    std::string key;   // its name; "": unknown, or the server has no keys
-    std::string text;  // as it was sent, cut to text_bytes_max; "": nothing is recorded
-};
-// The definition of a flow or of stored SQL, with the new names of the columns that it reads.
-struct Restated {
-    ObjectId flow;  // null: it is stored SQL (apply/stored_sql.h), which before format 7 is only a plain view
-    std::string name;
-    std::uint64_t version = 0;  // that a derived stream or a table, or the revision that a plain view, must still have
-    std::string text;           // the flow's statement, or the plain view's query
 };
 struct DefineStream {
     ObjectId id;
@@ -188,21 +175,6 @@ struct Flush {
 struct ViewLive {
     ObjectId view;
 };
-
-// Catalog objects (apply/catalog_kind.h).
-struct ObjectPut {
-    std::string kind;
-    std::string name;
-    std::vector<std::string> body;
-    std::uint64_t claim_epoch = 0;  // as that of CatalogPut
-};
-struct ObjectDrop {
-    std::string kind;
-    std::string name;
-};
-// The only kind that format 2 has, and its members there: sql and description.
-constexpr const char* saved_query_kind_name = "query";
-constexpr std::size_t saved_query_members = 2;
 
 // The leader's clock followed a wall clock that was far ahead. What was appended before is younger than append times
 // say. One that ends in its entry's future was only seen: the leader follows it ten minutes later, a restart at once.

@@ -2,6 +2,7 @@
 
 #include "base/prng.h"
 #include "sql/statement.h"
+#include "sql/view_shape.h"
 
 #include <catch2/catch_test_macros.hpp>
 

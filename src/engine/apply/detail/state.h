@@ -13,6 +13,7 @@
 #include "apply/flows/table.h"
 #include "apply/flows/wide_rows.h"
 #include "apply/lost_offsets.h"
+#include "apply/stored_stream.h"
 #include "record/json.h"
 #include "record/overflows.h"
 #include "store/database.h"
@@ -31,15 +32,6 @@ namespace weir::apply {
 constexpr std::size_t flush_bytes = 4 * limits::mib;     // queued appends before they are written
 constexpr std::size_t late_bytes_max = 4 * limits::mib;  // late rows before a row commit is forced
 constexpr std::size_t fed_bytes_max = 4 * limits::mib;   // what a flow is fed of a batch at once
-
-// The SQL table for the rows of a view or a table, with an index on the columns `key`.
-std::string rows_table_ddl(ObjectId id, const std::vector<ViewColumn>& columns, const std::vector<std::size_t>& key,
-                           std::string_view more_columns = {});
-
-// Errors: corrupt, and those of sql::parse().
-Result<sql::CreateStream> stored_stream(const std::string& name, const std::string& statement);
-std::shared_ptr<record::Stream> stream_of(const log::DefineStream& define, const sql::CreateStream& create,
-                                          std::int64_t created_at_ms);
 
 // Makes an error one that ends the process, because other replicas and a replay would not meet it.
 template <class T>

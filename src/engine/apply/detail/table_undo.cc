@@ -1,9 +1,9 @@
 #include "apply/detail/table_undo.h"
 
 #include "apply/detail/view_database.h"
-#include "apply/flows/row_values.h"
 #include "base/check.h"
 #include "base/wire.h"
+#include "stream/row_values.h"
 
 #include <memory>
 #include <utility>
@@ -79,7 +79,7 @@ Status TableUndo::restore_rows(const std::string& table, std::string_view rows) 
     std::unique_ptr<store::Statement> put, remove;
     std::vector<store::Value> row;
     for (WireReader in(rows); !in.at_end(); row.clear()) {
-        TRY(read_row(in.bytes(), row));
+        TRY(stream::read_row(in.bytes(), row));
         if (!in.ok() || row.empty()) return malformed_undo();
         std::unique_ptr<store::Statement>& statement = row.size() == 1 ? remove : put;
         if (!statement) {

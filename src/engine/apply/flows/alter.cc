@@ -18,6 +18,7 @@
 #include "base/text.h"
 #include "sql/alter_columns.h"
 #include "sql/column_paths.h"
+#include "sql/flow_reads.h"
 #include "sql/reads.h"
 #include "sql/statement.h"
 #include "sql/tokens.h"

@@ -1,7 +1,5 @@
-// The rows and keys that the steps of a row view pass on and store. Private to the room.
-//
-//   row   for each column: store::ValueType u8 | 8 bytes of a number, or length u32 and bytes
-//   key   the values as stream/row_key.h writes them, which sort as SQL does
+// The changes that the steps of a row view pass on, and their state. stream/row_values.h has the bytes of a row.
+// Private to the room.
 #pragma once
 
 #include "base/limits.h"
@@ -9,6 +7,7 @@
 #include "record/schema.h"
 #include "sql/row_plan.h"
 #include "store/value.h"
+#include "stream/row_values.h"
 #include "stream/timeline.h"
 
 #include <cstddef>
@@ -21,7 +20,13 @@
 
 namespace weir::apply {
 
-using RowValues = std::span<const store::Value>;
+using stream::affinity_in_row_view;
+using stream::append_row_value;
+using stream::as_stored;
+using stream::key_of_columns;
+using stream::read_row;
+using stream::RowValues;
+using stream::whole_if_possible;
 
 // What becomes of the row with this key. An empty row: there is none.
 struct RowChange {
@@ -31,10 +36,6 @@ struct RowChange {
 struct KeyedRow {
     std::string key, row;
 };
-
-void append_row_value(std::string& row, const store::Value& value);
-// Appends the row's values, whose texts point into it. Errors: corrupt.
-Status read_row(std::string_view row, std::vector<store::Value>& values);
 
 // A row and its key as one value of the state.
 std::string with_key(std::string_view key, std::string_view row);
@@ -51,12 +52,6 @@ Result<StateItems> read_items(stream::Timeline& state, const std::string& key, s
 Status for_each_item(stream::Timeline& state, stream::StateDrafts& drafts, const std::string& key,
                      const std::function<Result<bool>(StateItems::value_type&)>& on_item, std::string from = {});
 
-// 2.0 as 2, so that numbers which are equal in SQL have equal keys.
-store::Value whole_if_possible(const store::Value& value);
-std::string affinity_in_row_view(const std::string& type);  // returns ViewColumn::type for a type of the binder
-// As SQLite stores it in a column of a view that has this ViewColumn::type.
-store::Value as_stored(const store::Value& value, std::string_view type);
-std::string key_of_columns(RowValues row, const std::vector<std::size_t>& columns);
 void append_order(std::string& key, RowValues row, const std::vector<sql::RowSort>& order);
 void reverse_order(std::string& key, std::size_t from);  // of its bytes from there on
 

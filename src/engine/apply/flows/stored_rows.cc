@@ -1,6 +1,5 @@
 #include "apply/flows/stored_rows.h"
 
-#include "apply/detail/state.h"
 #include "apply/detail/view_database.h"
 #include "apply/flow_plan.h"
 #include "apply/flows/row_values.h"

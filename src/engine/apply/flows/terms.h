@@ -4,13 +4,10 @@
 #include "base/limits.h"
 #include "base/result.h"
 #include "record/columns.h"
-#include "record/json_look_up.h"
-#include "record/time.h"
 #include "store/expression.h"
-#include "store/untyped.h"
 #include "stream/aggregation.h"
+#include "stream/row_values.h"
 
-#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -21,35 +18,8 @@
 
 namespace weir::apply {
 
-// Of a cell that is not NULL: `number` or `text`, whichever its column's type uses.
-inline store::Value cell_value(const record::Column& column, std::int64_t number, std::string_view text,
-                               std::string& scratch) {
-    if (column.is_untyped) return store::untyped_value(text, scratch);
-    if (column.type == record::ColumnType::blob) return store::Value::of_blob(text);
-    if (record::is_sliced(column.type)) return store::Value::of(text);
-    return column.type == record::ColumnType::real ? store::Value::of(std::bit_cast<double>(number))
-                                                   : store::Value::of(number);
-}
-
-inline store::Value cell_value(const record::Column& column, const record::ColumnBatch& batch, std::size_t c,
-                               std::size_t row, std::string& scratch) {
-    if (batch.columns[c].present[row] == 0) return store::Value::null();
-    return record::is_sliced(column.type) ? cell_value(column, 0, batch.text(c, row), scratch)
-                                          : cell_value(column, batch.columns[c].number[row], {}, scratch);
-}
-
-// As a key in a column of this type, which holds numbers. NULL: it is none.
-inline store::Value key_number(const store::Value& value, record::ColumnType type) {
-    if (value.type == store::ValueType::integer || value.type == store::ValueType::real) return value;
-    if (value.type != store::ValueType::text) return {};
-    if (type == record::ColumnType::timestamp) {
-        const auto ms = record::parse_time(value.text);
-        return ms ? store::Value::of(*ms) : store::Value();
-    }
-    const auto number = record::number_of_text(value.text);
-    if (!number) return {};
-    return number->is_integer ? store::Value::of(number->integer) : store::Value::of(number->real);
-}
+using stream::cell_value;
+using stream::key_number;
 
 class Terms {
   public:

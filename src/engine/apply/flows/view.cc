@@ -3,19 +3,6 @@
 
 namespace weir::apply {
 
-std::string rows_table_ddl(ObjectId id, const std::vector<ViewColumn>& columns, const std::vector<std::size_t>& key,
-                           std::string_view more_columns) {
-    const std::string table = view_table(id);
-    std::string sql =
-        concat("CREATE TABLE IF NOT EXISTS ", store::quote_name(table), rows_columns_ddl(columns, more_columns), ";");
-    if (key.empty()) return sql;
-    sql +=
-        concat(" CREATE INDEX IF NOT EXISTS ", store::quote_name(table + "_by_key"), " ON ", store::quote_name(table));
-    for (const std::size_t& column : key)
-        sql += concat(&column == key.data() ? "(c" : ", c", column);
-    return sql + ");";
-}
-
 std::vector<Applier::Stream*> Applier::View::sources() const {
     std::vector<Stream*> all = inputs;
     all.insert(all.end(), tables.begin(), tables.end());

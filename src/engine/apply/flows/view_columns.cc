@@ -16,6 +16,7 @@
 #include "base/crc32c.h"
 #include "sql/alter_columns.h"
 #include "sql/alter_view.h"
+#include "sql/flow_reads.h"
 #include "sql/reads.h"
 #include "store/database.h"
 #include "stream/carried_state.h"

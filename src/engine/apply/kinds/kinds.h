@@ -19,8 +19,8 @@ CatalogKinds archive_kinds();
 CatalogKinds registry_kinds();   // in apply/registry.cc
 CatalogKinds directory_kinds();  // of shards, in apply/claims.cc
 CatalogKinds undo_kinds();       // in apply/undo_step.cc
-CatalogKinds refresh_kinds();    // in apply/refresh.cc
-CatalogKinds deletion_kinds();   // in apply/purge.cc
+CatalogKinds refresh_kinds();
+CatalogKinds deletion_kinds();
 
 // How a saved query or a tile is shown: a JSON object. Errors: invalid_argument.
 Status check_display(const std::string& text);

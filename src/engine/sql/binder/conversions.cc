@@ -1,12 +1,12 @@
 // The second step of steps.h: operands get the types that their operators and functions take.
 #include "record/time.h"
+#include "sql/aggregates.h"
 #include "sql/binder/decimals.h"
 #include "sql/binder/early_rules.h"
 #include "sql/binder/equality.h"
 #include "sql/binder/inference.h"
 #include "sql/binder/microseconds.h"
 #include "sql/binder/steps.h"
-#include "sql/flow_expressions.h"
 #include "sql/tokens.h"
 #include "types/functions.h"
 

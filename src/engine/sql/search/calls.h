@@ -26,6 +26,10 @@ Result<Search> compile_search_in(const std::optional<record::SessionZone>& zone,
 Result<ExpandedSearches> expand_searches(std::string_view text, const syntax::Tree& tree,
                                          const binder::SearchCalls& calls, std::span<const Argument> arguments = {});
 
+// Replaces each search() in one expression of a flow. If that does not parse, it stays unchanged, and the planner
+// reports the error.
+Status write_searches(std::string& text, Places& places, const std::vector<NamedShape>& sources);
+
 // A field that a search in quotes names.
 struct SearchedField {
     const syntax::Expr* search = nullptr;

@@ -4,6 +4,7 @@
 #include "cluster/shard_calls.h"
 #include "http/detail/call.h"
 #include "http/detail/read_wait.h"
+#include "log/entry.h"
 #include "query/groups.h"
 #include "statement/groups.h"
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "intake/intake.h"
+#include "log/transactions.h"
 
 #include <cstdint>
 #include <functional>

@@ -3,6 +3,7 @@
 
 #include "connect/detail/model.h"
 #include "connect/detail/statements.h"
+#include "sql/stream_statements.h"
 
 #include <string>
 #include <vector>

@@ -9,6 +9,7 @@
 #include "connect/detail/dead_letter.h"
 #include "connect/source_faults.h"
 #include "intake/lines.h"
+#include "log/entry.h"
 #include "obs/log.h"
 #include "os/inbox.h"
 #include "os/thread.h"

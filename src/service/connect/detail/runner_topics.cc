@@ -4,6 +4,7 @@
 #include "catalog/registry.h"
 #include "connect/detail/runner.h"
 #include "connect/detail/topic_mirrors.h"
+#include "log/entry.h"
 #include "record/json.h"
 #include "record/registered_schemas.h"
 

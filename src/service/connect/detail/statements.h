@@ -4,6 +4,7 @@
 
 #include "connect/connectors.h"
 #include "connect/detail/channel.h"
+#include "sql/view_statements.h"
 
 #include <functional>
 #include <string>

@@ -1,5 +1,4 @@
 // Reads a stream for a sink. The journal gives the order, the segments the records.
-#include "apply/lost_offsets.h"
 #include "apply/tables.h"
 #include "base/encodings.h"
 #include "base/limits.h"

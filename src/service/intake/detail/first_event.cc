@@ -5,6 +5,7 @@
 #include "base/limits.h"
 #include "record/log_layout.h"
 #include "record/time.h"
+#include "sql/stream_statements.h"
 
 #include <algorithm>
 #include <array>

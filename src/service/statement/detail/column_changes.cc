@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "cluster/shard_calls.h"
 #include "sql/alter_columns.h"
+#include "sql/flow_reads.h"
 #include "sql/reads.h"
 #include "sql/row_plan.h"
 #include "sql/tokens.h"

@@ -6,6 +6,7 @@
 #include "base/reason.h"
 #include "base/text.h"
 #include "sql/column_paths.h"
+#include "sql/flow_reads.h"
 #include "sql/reads.h"
 #include "sql/rewrite.h"
 #include "sql/tokens.h"

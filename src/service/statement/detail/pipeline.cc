@@ -4,6 +4,7 @@
 #include "apply/plain_view.h"
 #include "apply/tables.h"
 #include "base/ascii.h"
+#include "sql/flow_searches.h"
 #include "sql/joined_row.h"
 #include "sql/same_definition.h"
 #include "sql/script.h"

@@ -1,5 +1,6 @@
 #include "statement/detail/retyping.h"
 
+#include "sql/flow_reads.h"
 #include "sql/reads.h"
 #include "sql/tokens.h"
 

@@ -1,7 +1,10 @@
-// Which columns of a materialized view have the starts of buckets (rewrite.h).
+#include "sql/view_shape.h"
+
 #include "record/time.h"
 #include "sql/binder/binder.h"
+#include "sql/flow_expressions.h"
 #include "sql/rewrite.h"
+#include "sql/row_plan.h"
 #include "syntax/parser.h"
 
 #include <cstdint>
@@ -27,6 +30,28 @@ TimeBucket bucket_of_window(const ViewWindow& window, bool is_start, bool has_ev
 }
 
 }  // namespace
+
+TableShape view_shape(const CreateView& view, const record::Schema& schema) {
+    TableShape shape;
+    shape.name = view.name;
+    if (view.is_row_view) {
+        for (const Printed& one : view.printed)
+            if (one.written.starts_with(printed_column))
+                shape.columns.emplace_back(one.written.substr(printed_column.size()), one.type);
+        return shape;
+    }
+    FlowExpressions expressions(view.semantics, view.printed);
+    const TableShape row = slot_shape(view, schema, expressions);
+    std::size_t next_aggregate = view.keys.size();
+    for (const ViewItem& item : view.items) {
+        const std::string type =
+            !item.computed.empty()
+                ? expressions.type_of(slot_text(item.computed, view.keys.size()).sql, row)
+                : row.columns[item.is_aggregate ? next_aggregate++ : static_cast<std::size_t>(item.key)].second;
+        shape.columns.emplace_back(item.name, view_column_type(type, view.semantics));
+    }
+    return shape;
+}
 
 std::vector<TimeBucket> view_buckets(const CreateView& view, bool has_event_days, const FindShape& find) {
     if (!view.refresh.zone.empty()) {

@@ -1,0 +1,22 @@
+// The calls of search() in a flow.
+#pragma once
+
+#include "base/result.h"
+#include "record/stream.h"
+#include "sql/flow.h"
+#include "sql/joined_row.h"
+#include "sql/view_statements.h"
+
+namespace weir::sql {
+
+// These replace each search() by its condition, which is what a flow stores. Errors: invalid_argument.
+Status write_searches(FlowQuery& query, const FindStream& find);
+Status write_searches(CreateView& view, const FindStream& find);
+
+// A flow that calls a function of search() sees _key, _headers and _value as three more columns of its streams. These
+// return what such a flow is planned with, and change nothing for other flows.
+FindStream with_record_columns(const FlowQuery& query, const FindStream& find);
+FindStream with_record_columns(const CreateView& view, const FindStream& find);
+record::Stream with_record_columns(const CreateView& view, record::Stream stream);
+
+}  // namespace weir::sql
