@@ -50,7 +50,7 @@ target_link_libraries(ext_json INTERFACE nlohmann_json::nlohmann_json)
 pkg_check_modules(TOMLPLUSPLUS REQUIRED tomlplusplus)
 add_library(ext_tomlplusplus INTERFACE)
 target_compile_definitions(ext_tomlplusplus INTERFACE TOML_HEADER_ONLY=1 TOML_EXCEPTIONS=0)
-# Only their headers: a connector's process loads the one that it needs (target/detail/client_library.h).
+# Only their headers: a connector's process loads the one that it needs (adapters/detail/client_library.h).
 pkg_check_modules(CLIENTS REQUIRED libpq libmongoc-1.0 rdkafka)
 add_library(ext_clients INTERFACE)
 target_include_directories(ext_clients SYSTEM INTERFACE ${CLIENTS_INCLUDE_DIRS})
@@ -94,7 +94,7 @@ target_compile_definitions(weir_flags INTERFACE WEIR_VERSION="${PROJECT_VERSION}
 string(COMPARE EQUAL "${CMAKE_BUILD_TYPE}" RelWithDebInfo is_release)
 set(cold_rooms server alert catalog statement cli pgsql sql login connection archive)
 set(hot_folders "^(produce|bench)/")
-set(catching_rooms obs target connect)
+set(catching_rooms obs adapters connect)
 
 # precompile_headers(TARGET flag ...): the target gets these flags. In the release build, it also gets the usual standard
 # headers, precompiled with the same flags. Targets with the same flags share one precompiled file.
@@ -179,7 +179,7 @@ function(room name)
     endif()
     precompile_headers(${part} ${options})
     # Without exceptions the JSON library aborts. Under another name, the linker keeps that code from those who catch.
-    if(name MATCHES "^(target|connect)$")
+    if(name MATCHES "^(adapters|connect)$")
       target_compile_definitions(${part} PRIVATE NLOHMANN_JSON_NAMESPACE_NO_VERSION=1)
     endif()
   endforeach()
@@ -268,10 +268,12 @@ enable_testing()
 # A room comes after the rooms that it uses.
 foreach(dir IN ITEMS
     platform/base platform/obs platform/os platform/tls platform/net
-    storage/record storage/syntax storage/types storage/schemas storage/parquet storage/xlsx storage/log storage/dedup storage/store
-    engine/sql engine/pgsql engine/stream engine/apply engine/query
+    formats/record formats/schemas formats/parquet formats/xlsx formats/dialect
+    language/syntax language/types language/sql language/pgsql
+    storage/log storage/dedup storage/store
+    engine/stream engine/apply engine/query
     replication/consensus replication/replica replication/shard replication/cluster
-    service/dialect service/auth service/connection service/catalog service/feed service/intake service/statement service/login service/target service/archive service/connect service/alert
+    service/auth service/connection service/catalog service/feed service/intake service/statement service/login service/adapters service/archive service/connect service/alert
     protocol/page protocol/http protocol/tcp protocol/kafka protocol/postgres
     app/server app/cli)
   add_subdirectory(src/${dir})

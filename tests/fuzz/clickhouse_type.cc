@@ -1,6 +1,6 @@
 // A line with any name of a ClickHouse type, and then any value. A value that fits has the width of its type.
 #include "require.h"
-#include "target/clickhouse/types.h"
+#include "adapters/clickhouse/types.h"
 
 #include <bit>
 #include <cstddef>
@@ -14,23 +14,23 @@ using namespace weir::fuzz;
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     const std::string_view input(reinterpret_cast<const char*>(data), size);
     const std::size_t end = input.find('\n');
-    const auto type = target::ClickHouseType::named(input.substr(0, end));
+    const auto type = adapters::ClickHouseType::named(input.substr(0, end));
     const std::string_view text = input.substr(end + 1);
     if (type.is_collection()) {
         std::string out;
-        (void)target::append_clickhouse_json(out, {&text, 1}, type);
+        (void)adapters::append_clickhouse_json(out, {&text, 1}, type);
         return 0;
     }
     std::int64_t number = 0;
     text.copy(reinterpret_cast<char*>(&number), sizeof(number));
     using store::Value;
-    using target::Type;
+    using adapters::Type;
     for (const auto& [from, value] :
          {std::pair(Type::text, Value::of(text)), std::pair(Type::integer, Value::of(number)),
           std::pair(Type::timestamp, Value::of(number)),
           std::pair(Type::real, Value::of(std::bit_cast<double>(number)))}) {
         std::string out;
-        if (target::append_clickhouse_value(out, from, value, type))
+        if (adapters::append_clickhouse_value(out, from, value, type))
             require(type.bytes == 0 || out.size() == type.bytes);
     }
     return 0;

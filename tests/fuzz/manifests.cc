@@ -1,5 +1,5 @@
 // Any bytes as a manifest or a manifest list of Iceberg. A list that is read can be written and read again.
-#include "target/files/manifests.h"
+#include "adapters/files/manifests.h"
 
 #include "require.h"
 
@@ -13,10 +13,10 @@ using namespace weir::fuzz;
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     const std::string_view input(reinterpret_cast<const char*>(data), size);
-    (void)target::decode_own_manifest(input);
-    (void)target::decode_live_files(input);
-    if (const auto list = target::decode_manifest_list(input)) {
-        const auto again = target::decode_manifest_list(target::encode_manifest_list(list.value()));
+    (void)adapters::decode_own_manifest(input);
+    (void)adapters::decode_live_files(input);
+    if (const auto list = adapters::decode_manifest_list(input)) {
+        const auto again = adapters::decode_manifest_list(adapters::encode_manifest_list(list.value()));
         require(again && again.value().size() == list.value().size());
     }
     return 0;

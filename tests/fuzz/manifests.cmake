@@ -1,1 +1,1 @@
-fuzz_target(manifests SOURCE manifests.cc USES target connection store parquet schemas os record base LIBS json)
+fuzz_target(manifests SOURCE manifests.cc USES adapters connection store parquet schemas os record base LIBS json)

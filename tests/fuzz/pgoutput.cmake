@@ -1,1 +1,1 @@
-fuzz_target(pgoutput SOURCE pgoutput.cc USES target connection store parquet schemas os record base LIBS json)
+fuzz_target(pgoutput SOURCE pgoutput.cc USES adapters connection store parquet schemas os record base LIBS json)

@@ -19,7 +19,7 @@ CHECKOUT = [re.escape(ROOT)] if ROOT.count("/") > 1 else []
 MACHINE_PATH = re.compile(r"(?<![\w.}])(" + "|".join([r"/(home|Users)/\w{2,}", "/root", *CHECKOUT]) + r")/[\w.]")
 
 # From the bottom up. A room uses only rooms of its own group and of the groups before it.
-GROUPS = ["platform", "storage", "engine", "replication", "service", "protocol", "app"]
+GROUPS = ["platform", "formats", "language", "storage", "engine", "replication", "service", "protocol", "app"]
 
 # Which rooms a third-party header belongs to, and that it stays out of other rooms and out of every room header.
 THIRD_PARTY = {
@@ -35,8 +35,8 @@ THIRD_PARTY = {
     r"xxhash\.h": {"record", "stream"},
     r"httplib\.h": {"connection"},
     r"boost/.*": {"http"},
-    r"libpq-fe\.h|mongoc/.*|hiredis/.*|librdkafka/.*": {"target"},
-    r"nlohmann/.*": {"base", "target", "connect", "alert", "apply", "intake", "http", "server", "cli"},
+    r"libpq-fe\.h|mongoc/.*|hiredis/.*|librdkafka/.*": {"adapters"},
+    r"nlohmann/.*": {"base", "adapters", "connect", "alert", "apply", "intake", "http", "server", "cli"},
     r"prometheus/.*": {"obs"},
     r"CLI/.*": {"cli"},
     r"toml\+\+/.*": {"server"},
@@ -216,26 +216,26 @@ def check_files(cmake):
 
 # The files below src/ that may cut SQL into tokens, and why a tree does not serve them.
 TOKENIZERS = {
-    "storage/syntax/tokens.cc": "is the tokenizer",
-    "storage/syntax/parser.cc": "parses queries and expressions",
-    "engine/sql/parse.cc": "parses statements",
-    "engine/sql/script.cc": "cuts scripts into statements",
-    "engine/sql/refresh.cc": "parses a refused view again, as one with REFRESH EVERY",
-    "engine/sql/detail/parse_flow.cc": "parses WINDOW, whose text takes the place of its name",
+    "language/syntax/tokens.cc": "is the tokenizer",
+    "language/syntax/parser.cc": "parses queries and expressions",
+    "language/sql/parse.cc": "parses statements",
+    "language/sql/script.cc": "cuts scripts into statements",
+    "language/sql/refresh.cc": "parses a refused view again, as one with REFRESH EVERY",
+    "language/sql/detail/parse_flow.cc": "parses WINDOW, whose text takes the place of its name",
     "engine/query/explain.cc": "parses EXPLAIN and DESCRIBE",
     "engine/query/short_reads.cc": "parses pages of views, without the cost of a tree",
-    "engine/pgsql/detail/lexer.cc": "is the tokenizer of PostgreSQL's dialect",
-    "engine/pgsql/differences.cc": "parses the query inside one of our own statements",
-    "engine/pgsql/outline.cc": "parses a change that only our own grammar has",
+    "language/pgsql/detail/lexer.cc": "is the tokenizer of PostgreSQL's dialect",
+    "language/pgsql/differences.cc": "parses the query inside one of our own statements",
+    "language/pgsql/outline.cc": "parses a change that only our own grammar has",
     "protocol/postgres/command.cc": "parses the commands of a session",
     "app/cli/test/test_file.cc": "parses the statements of `weir test`, and the comments between them",
-    "engine/sql/definition_text.cc": "lays out stored definitions",
+    "language/sql/definition_text.cc": "lays out stored definitions",
     "service/statement/detail/plain_views.cc": "puts views in front of a query that may not parse",
     "protocol/http/routes/dashboards_route.cc": "numbers the variables of a query that may not parse",
-    "engine/pgsql/detail/mistakes.cc": "explains statements that have failed",
+    "language/pgsql/detail/mistakes.cc": "explains statements that have failed",
     "app/cli/shell/sql_completion.cc": "completes half a statement",
-    "engine/sql/stream_scope.cc": "filters recorded statements, which may be cut off",
-    "engine/sql/alter_columns.cc": "must find a column in text that may not parse",
+    "language/sql/stream_scope.cc": "filters recorded statements, which may be cut off",
+    "language/sql/alter_columns.cc": "must find a column in text that may not parse",
     "engine/query/tables.cc": "must find a table in text that may not parse",
     "engine/query/where.cc": "guards the parentheses around a condition",
     "protocol/http/routes/resend_route.cc": "guards the parentheses around a condition",
@@ -249,7 +249,7 @@ def check_tokenizers():
     callers = set()
     for path in glob.glob(os.path.join(SRC, "**", "*.[ch]*"), recursive=True):
         name = os.path.relpath(path, SRC)
-        if not name.endswith((".h", ".cc")) or name in ("storage/syntax/tokens.h", "engine/sql/tokens.h"):
+        if not name.endswith((".h", ".cc")) or name in ("language/syntax/tokens.h", "language/sql/tokens.h"):
             continue
         text = read(path)
         code = strip_comments_and_strings(text) if "tokenize" in text or "next_token" in text else ""
@@ -269,7 +269,7 @@ ERROR_TEXT_READERS = {
     "app/cli/test/test_verdict.cc": "any error, for the part that a test file expects",
     "engine/query/explain.cc": "the column `detail` of SQLite's query plans",
     "engine/query/view_joins.cc": "the column `detail` of SQLite's query plans",
-    "service/target/sinks/mongo.cc": "MongoDB's messages",
+    "service/adapters/sinks/mongo.cc": "MongoDB's messages",
     "service/connect/detail/copies.cc": "any stored error, for the values that a DELETE erases",
     "service/connect/worker/job.cc": "stored refusals, whose format marks a warning only by its first word",
 }

@@ -63,7 +63,7 @@ test("completion: tables behind FROM, columns of the tables that the statement n
 });
 
 test("a name is quoted where SQL would take it for something else, as the server does it", () => {
-  const tokens = fs.readFileSync(path.join(src, "../../../src/storage/syntax/tokens.cc"), "utf8");
+  const tokens = fs.readFileSync(path.join(src, "../../../src/language/syntax/tokens.cc"), "utf8");
   const words = ["never_names", "other_reserved_words"].flatMap((list) => new RegExp(`auto ${list} = [^{]+([^}]+)`).exec(tokens)[1].match(/\w+/g));
   assert.ok(words.includes("from") && words.includes("window"));
   for (const word of [...words, "Order", "constraint", "a-b", "1a", "é", ""]) assert.equal(ident(word), `"${word}"`);

@@ -1,4 +1,4 @@
-set(cli_uses base record parquet xlsx types obs os tls net log dedup consensus store sql stream replica apply query shard catalog cluster intake auth feed connection login target archive statement connect alert http tcp kafka postgres server)
+set(cli_uses base record parquet xlsx types obs os tls net log dedup consensus store sql stream replica apply query shard catalog cluster intake auth feed connection login adapters archive statement connect alert http tcp kafka postgres server)
 
 room(cli LEVEL 11
   SOURCES exit_code.cc console.cc config_command.cc client/backup_command.cc key_command.cc client/client.cc client/pipe.cc client/rows.cc

@@ -12,10 +12,10 @@ namespace {
 
 using Ancestors = std::map<std::string, std::int64_t>;  // when the line left each
 
-Result<Ancestors> read_ancestors(target::FileStore& store, const std::string& history) {
+Result<Ancestors> read_ancestors(adapters::FileStore& store, const std::string& history) {
     const std::string folder = history + "/follows/";
     Ancestors ancestors;
-    TRY(store.list(folder, [&](const target::StoredFile& file) {
+    TRY(store.list(folder, [&](const adapters::StoredFile& file) {
         const std::string name = file.path.substr(folder.size());
         if (!name.starts_with('.')) ancestors[name] = 0;  // a folder has hidden files while it writes
         return Status();
@@ -32,7 +32,7 @@ Result<std::int64_t> last_append_ms_of(Reader& reader, const Listing& history) {
 
 }  // namespace
 
-Status put_lineage(target::FileStore& store, const std::string& history, const std::string& parent,
+Status put_lineage(adapters::FileStore& store, const std::string& history, const std::string& parent,
                    std::int64_t now_ms) {
     Ancestors ancestors = TRY(read_ancestors(store, parent));
     ancestors[parent] = now_ms;

@@ -7,7 +7,7 @@
 #include "archive/listing.h"
 #include "archive/reader.h"
 #include "base/result.h"
-#include "target/file_store.h"
+#include "adapters/file_store.h"
 
 #include <cstdint>
 #include <string>
@@ -15,7 +15,7 @@
 namespace weir::archive {
 
 // Notes that `history` begins at `now_ms` with the data of `parent`. Errors: io, corrupt, unsupported.
-Status put_lineage(target::FileStore& store, const std::string& history, const std::string& parent,
+Status put_lineage(adapters::FileStore& store, const std::string& history, const std::string& parent,
                    std::int64_t now_ms);
 
 // Returns the history that has the newest moment among `id` and its successors. Those without a base do not count.

@@ -50,14 +50,14 @@ LogIndex Listing::end() const {
     return last;
 }
 
-Result<std::vector<Listing>> list_histories(target::FileStore& store, const std::string& prefix) {
+Result<std::vector<Listing>> list_histories(adapters::FileStore& store, const std::string& prefix) {
     std::map<std::string, Listing> by_id;
-    const auto add = [&by_id](const target::StoredFile& file) {
+    const auto add = [&by_id](const adapters::StoredFile& file) {
         add_name(by_id, file.path);
         return Status();
     };
     // What cannot be listed must not look as if it were not there.
-    const auto refuse = [](const target::Obstacle& obstacle) {
+    const auto refuse = [](const adapters::Obstacle& obstacle) {
         return obstacle.path == "lost+found" ? Status() : make_error(Errc::io, obstacle.path, ": ", obstacle.why);
     };
     TRY(store.list(prefix, add, refuse));
@@ -73,12 +73,12 @@ Result<std::vector<Listing>> list_histories(target::FileStore& store, const std:
     return histories;
 }
 
-Result<Listing> list_history(target::FileStore& store, const std::string& id, std::string_view part) {
+Result<Listing> list_history(adapters::FileStore& store, const std::string& id, std::string_view part) {
     std::vector<Listing> found = TRY(list_histories(store, concat(id, '/', part)));
     return found.empty() ? Listing{id} : std::move(found.front());
 }
 
-Result<std::string> read_object(target::FileStore& store, const std::string& path) {
+Result<std::string> read_object(adapters::FileStore& store, const std::string& path) {
     const Result<std::string> object = store.get(path);
     if (object) return unseal(path, object.value());
     return object.error().code == Errc::not_found ? make_error(Errc::corrupt, path, " is missing") : object.error();
@@ -91,7 +91,7 @@ Result<LogObject> log_object_of(const LogName& name, std::string content) {
     return object;
 }
 
-Result<Base> read_base(target::FileStore& store, const std::string& history, LogIndex index) {
+Result<Base> read_base(adapters::FileStore& store, const std::string& history, LogIndex index) {
     const std::string path = base_path(history, index);
     Result<Base> base = Base::decode(TRY(read_object(store, path)));
     if (!base && base.error().code == Errc::unsupported) return base;

@@ -4,7 +4,7 @@
 #include "archive/objects.h"
 #include "base/ids.h"
 #include "base/result.h"
-#include "target/file_store.h"
+#include "adapters/file_store.h"
 
 #include <string>
 #include <string_view>
@@ -29,14 +29,14 @@ struct Listing {
 };
 
 // Lists the objects whose paths begin with `prefix`, for each history in the order of the ids. Errors: io.
-Result<std::vector<Listing>> list_histories(target::FileStore& store, const std::string& prefix);
+Result<std::vector<Listing>> list_histories(adapters::FileStore& store, const std::string& prefix);
 // Lists the objects of one history whose paths go on with `part`, such as "bases/". Errors: io.
-Result<Listing> list_history(target::FileStore& store, const std::string& id, std::string_view part);
+Result<Listing> list_history(adapters::FileStore& store, const std::string& id, std::string_view part);
 
 // Returns the content of an object. Errors: corrupt (also if it is missing), unsupported, io.
-Result<std::string> read_object(target::FileStore& store, const std::string& path);
+Result<std::string> read_object(adapters::FileStore& store, const std::string& path);
 // These check that the content is what its name says. Errors: corrupt, unsupported.
 Result<LogObject> log_object_of(const LogName& name, std::string content);
-Result<Base> read_base(target::FileStore& store, const std::string& history, LogIndex index);
+Result<Base> read_base(adapters::FileStore& store, const std::string& history, LogIndex index);
 
 }  // namespace weir::archive

@@ -22,7 +22,7 @@ std::string place_text(ShardId shard, LogIndex index, std::int64_t time_ms) {
 
 Reader::Reader(const connection::Connection& connection, const connection::OnRetry& on_retry) {
     while (stores_.size() < downloads_max)
-        stores_.push_back(target::file_store(connection, on_retry));
+        stores_.push_back(adapters::file_store(connection, on_retry));
 }
 
 Result<std::string> Reader::Objects::get(std::size_t number) {

@@ -9,7 +9,7 @@
 #include "connection/connection.h"
 #include "connection/http_client.h"
 #include "shard/copy.h"
-#include "target/file_store.h"
+#include "adapters/file_store.h"
 
 #include <cstdint>
 #include <functional>
@@ -45,7 +45,7 @@ class Reader {
     // `on_retry` is called from several threads.
     Reader(const connection::Connection& connection, const connection::OnRetry& on_retry);
 
-    target::FileStore& store() { return *stores_.front(); }
+    adapters::FileStore& store() { return *stores_.front(); }
     Result<ShardId> shard_of(const Listing& history);
     // Returns the marks of the entries after `after`.
     Result<std::vector<Mark>> marks(const Listing& history, LogIndex after);
@@ -66,7 +66,7 @@ class Reader {
                                       const std::function<Status(std::string_view stored)>& take);
 
   private:
-    std::vector<std::unique_ptr<target::FileStore>> stores_;  // one for each download
+    std::vector<std::unique_ptr<adapters::FileStore>> stores_;  // one for each download
 };
 
 }  // namespace weir::archive

@@ -21,7 +21,7 @@ std::string day_of(std::int64_t time_ms) {
 
 // Looks for the pieces whose turn it is at `now_ms`, with one request each. A piece that cannot be listed counts as
 // missing, because an error would also stop the upload of the log.
-bool has_sampled_pieces(target::FileStore& store, const std::string& history, const Base& base, std::int64_t now_ms) {
+bool has_sampled_pieces(adapters::FileStore& store, const std::string& history, const Base& base, std::int64_t now_ms) {
     std::vector<const Piece*> pieces;
     for (const std::vector<Piece>& file : base.pieces)
         for (const Piece& piece : file)
@@ -50,7 +50,7 @@ Status Writer::put_new(const std::string& path, std::string_view content) {
     if (!can_put_if_absent_) return put(path, content);
     std::string object = seal(path, content);
     const std::size_t bytes = object.size();
-    Status done = store_.put(path, std::move(object), target::FileStore::Put::if_absent);
+    Status done = store_.put(path, std::move(object), adapters::FileStore::Put::if_absent);
     if (done) uploaded_bytes_ += bytes;
     can_put_if_absent_ = done || (done.error().code != Errc::unsupported && done.error().os_errno != EPERM &&
                                   done.error().os_errno != EOPNOTSUPP);

@@ -9,7 +9,7 @@
 #include "archive/listing.h"
 #include "archive/objects.h"
 #include "os/digest.h"
-#include "target/file_store.h"
+#include "adapters/file_store.h"
 
 #include <cstdint>
 #include <map>
@@ -24,7 +24,7 @@ namespace weir::archive {
 class Writer {
   public:
     // `store` outlives this object.
-    Writer(target::FileStore& store, std::string history) : store_(store), history_(std::move(history)) {}
+    Writer(adapters::FileStore& store, std::string history) : store_(store), history_(std::move(history)) {}
 
     // Finds the end by listing the hours around `now_ms`, an append time, and earlier ones only if those are empty.
     // It also looks for two pieces of the newest base, other ones each minute. If one is missing, the end has no base.
@@ -57,7 +57,7 @@ class Writer {
     Result<BaseHead> base_head(LogIndex index);
     Result<std::set<std::string>> present_pieces();
 
-    target::FileStore& store_;
+    adapters::FileStore& store_;
     const std::string history_;
     std::uint64_t uploaded_bytes_ = 0;
     bool can_put_if_absent_ = true;

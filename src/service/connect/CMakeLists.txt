@@ -7,5 +7,5 @@ room(connect LEVEL 9
           worker/source_tables.cc worker/migration_plan.cc detail/change_keys.cc detail/source_lists.cc detail/source_readers.cc detail/renamed_columns.cc
           detail/calls.cc worker/call.cc worker/call_queue.cc worker/call_sink.cc worker/webhook_batches.cc
           detail/topic_mirrors.cc detail/runner_topics.cc worker/topic_mirror.cc worker/topic_batches.cc worker/topic_schemas.cc worker/topic_groups.cc worker/topic_comparison.cc
-  USES base record schemas obs os log dedup store syntax sql stream replica apply query shard catalog feed intake connection target auth consensus cluster statement archive
+  USES base record schemas obs os log dedup store syntax sql stream replica apply query shard catalog feed intake connection adapters auth consensus cluster statement archive
   LIBS json)

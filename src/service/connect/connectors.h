@@ -75,7 +75,7 @@ class Connectors {
     // Tries a connection from this node; blocks for up to 45 s. Returns what answered.
     // Errors: not_found (no such connection), conflict (it does not work, and why).
     Result<std::string> test(const std::string& connection);
-    // The Iceberg table of a sink of any shard, as target::load_iceberg_table() gives it. It is at most a second old,
+    // The Iceberg table of a sink of any shard, as adapters::load_iceberg_table() gives it. It is at most a second old,
     // and was read after sys.sinks had shown `written`. Blocks until `deadline_us` at most, which is monotonic.
     // Errors: not_found, corrupt, io, deadline.
     Result<std::string> load_table(const sql::ChangeConnector& sink, std::int64_t written, std::int64_t deadline_us);

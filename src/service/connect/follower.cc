@@ -17,7 +17,7 @@
 namespace weir::connect {
 namespace {
 
-using target::StoredFile;
+using adapters::StoredFile;
 
 constexpr std::string_view position_version = "follow 1";
 constexpr std::int64_t print_bytes = FileContent::look_back_bytes, print_digits = 12;

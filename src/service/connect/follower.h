@@ -14,7 +14,7 @@
 #pragma once
 
 #include "base/result.h"
-#include "target/file_store.h"
+#include "adapters/file_store.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -76,7 +76,7 @@ class Follower {
 
     // `listing`: all files of the folders, also those that are not wanted. `now_ms` is monotonic.
     // Errors: unsupported (too many files), io, those of on_problem.
-    Status look(const std::vector<target::StoredFile>& listing, std::int64_t now_ms);
+    Status look(const std::vector<adapters::StoredFile>& listing, std::int64_t now_ms);
     // Gives the next lines to `take`, older files first. The position is behind them if `take` succeeds. If it fails
     // with corrupt, that is reported and the file is left alone. False: nothing is left of what the last look saw.
     // Errors: io, the others of `take`, those of on_problem.

@@ -30,7 +30,7 @@ Result<std::string> work(const Channel& channel, const FileReaders& readers) {
     connection::Connection connection = TRY(connection::make_connection("", order.text(0)));
     connection.secret = order.text(1);
     connection.set_options(order.text(2));
-    if (order.kind == Message::Kind::test) return target::test_connection(connection);
+    if (order.kind == Message::Kind::test) return adapters::test_connection(connection);
     if (order.kind == Message::Kind::archive) return run_archive_job(channel, connection, order.text(3));
     if (order.kind == Message::Kind::describe && connection.kind == connection::Kind::kafka)
         return describe_topics(connection, order.text(3));
@@ -41,7 +41,7 @@ Result<std::string> work(const Channel& channel, const FileReaders& readers) {
     if (order.kind == Message::Kind::table) {
         connection.reader_key_id = order.text(4);
         connection.reader_secret = order.text(5);
-        return target::load_iceberg_table(connection, order.text(3));
+        return adapters::load_iceberg_table(connection, order.text(3));
     }
     Job job(channel, std::move(connection), order, definition_text);
     TRY(job.begin());

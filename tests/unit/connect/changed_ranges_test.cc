@@ -8,7 +8,7 @@
 namespace weir::connect {
 namespace {
 
-std::string spans_after(std::vector<target::KeyRange> ranges, const std::vector<std::string>& changes) {
+std::string spans_after(std::vector<adapters::KeyRange> ranges, const std::vector<std::string>& changes) {
     ChangedRanges changed(std::move(ranges));
     for (const std::string& cursor : changes)
         changed.mark(cursor);
@@ -19,7 +19,7 @@ std::string spans_after(std::vector<target::KeyRange> ranges, const std::vector<
 }
 
 TEST_CASE("a change marks the file whose range has its key, and the last range has no end") {
-    const std::vector<target::KeyRange> full{{"10", 50, 1}, {"20", 50, 1}, {"30", 50, 1}};
+    const std::vector<adapters::KeyRange> full{{"10", 50, 1}, {"20", 50, 1}, {"30", 50, 1}};
     CHECK(spans_after(full, {}).empty());
     CHECK(spans_after(full, {"", "10"}) == "(,10]");
     CHECK(spans_after(full, {"1000", "20"}) == "(10,20]");

@@ -63,9 +63,9 @@ struct FollowedLog {
     }
 
     Status look() {
-        std::vector<target::StoredFile> listing;
+        std::vector<adapters::StoredFile> listing;
         for (const auto& entry : std::filesystem::directory_iterator(dir.path())) {
-            listing.push_back(target::describe_file(entry.path()).value_or(target::StoredFile()));
+            listing.push_back(adapters::describe_file(entry.path()).value_or(adapters::StoredFile()));
             listing.back().path = entry.path().filename();
             listing.back().changed_ms = 0;  // so that the order follows from the names
         }

@@ -14,7 +14,7 @@
 namespace weir::connect {
 namespace {
 
-target::PostgresColumn their(std::int32_t number, const std::string& name, const std::string& type = "int4") {
+adapters::PostgresColumn their(std::int32_t number, const std::string& name, const std::string& type = "int4") {
     const std::map<std::string, std::uint32_t> ids{{"int8", 20}, {"int4", 23}, {"text", 25}};
     return {name, ids.at(type), -1, type, number == 1, number};
 }
@@ -29,14 +29,14 @@ struct Migrating {
         stream->name = "t";
         mirror = stream;
         state.is_filled = true;
-        for (const target::PostgresColumn& column : columns)
+        for (const adapters::PostgresColumn& column : columns)
             state.columns.push_back(
-                {column.number, column.name, column.type_id, target::mirrored_type(column), column.name});
+                {column.number, column.name, column.type_id, adapters::mirrored_type(column), column.name});
     }
 
     // Returns the clauses without quotes, or the error.
     std::string run() {
-        target::PostgresTable now;
+        adapters::PostgresTable now;
         now.name = "public.t";
         now.columns = columns;
         for (std::size_t c = 0; c < columns.size(); c++)
@@ -49,7 +49,7 @@ struct Migrating {
         return text;
     }
 
-    std::vector<target::PostgresColumn> columns{their(1, "id"), their(2, "total"), their(3, "note", "text")};
+    std::vector<adapters::PostgresColumn> columns{their(1, "id"), their(2, "total"), their(3, "note", "text")};
     record::StreamPtr mirror;
     SourceTable state;
     Format format = format_newest;

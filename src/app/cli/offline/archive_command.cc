@@ -49,7 +49,7 @@ archive::Reader patient_reader(const connection::Connection& to) {
 }
 
 Result<std::vector<archive::Listing>> find_histories(archive::Reader& reader, const ArchiveOptions& options) {
-    if (!options.history.empty()) TRY(target::check_path(options.history));
+    if (!options.history.empty()) TRY(adapters::check_path(options.history));
     std::vector<archive::Listing> histories =
         TRY(archive::list_histories(reader.store(), options.history.empty() ? "" : options.history + '/'));
     if (!histories.empty()) return histories;

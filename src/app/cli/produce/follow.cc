@@ -69,7 +69,7 @@ bool is_named_by(const std::string& pattern, const std::string& path) {
 }
 
 // All files of the folders that the patterns name. Symbolic links are followed.
-std::vector<target::StoredFile> files_beside(const std::vector<std::string>& patterns) {
+std::vector<adapters::StoredFile> files_beside(const std::vector<std::string>& patterns) {
     std::set<std::string> folders;
     for (const std::string& pattern : patterns) {
         folders.insert(pattern.substr(0, pattern.rfind('/') + 1));
@@ -78,11 +78,11 @@ std::vector<target::StoredFile> files_beside(const std::vector<std::string>& pat
             folders.insert(found.gl_pathv, found.gl_pathv + found.gl_pathc);
         ::globfree(&found);
     }
-    std::vector<target::StoredFile> files;
+    std::vector<adapters::StoredFile> files;
     for (const std::string& folder : folders) {
         std::error_code failure;
         for (std::filesystem::directory_iterator at(folder, failure), end; !failure && at != end; at.increment(failure))
-            if (auto file = target::describe_file(at->path().string())) files.push_back(std::move(*file));
+            if (auto file = adapters::describe_file(at->path().string())) files.push_back(std::move(*file));
     }
     return files;
 }
@@ -207,7 +207,7 @@ class Shipper {
     }
 
     void tell_start() const {
-        const std::vector<target::StoredFile> listing = files_beside(options_.patterns);
+        const std::vector<adapters::StoredFile> listing = files_beside(options_.patterns);
         for (const std::string& pattern : options_.patterns)
             if (std::ranges::none_of(listing, [&pattern](const auto& file) { return is_named_by(pattern, file.path); }))
                 console_.say("waiting for " + printable(pattern) + ": no such file yet, or its folder cannot be read");
@@ -401,7 +401,7 @@ std::string first_file_of(const std::vector<std::string>& patterns) {
     for (const std::string& given : patterns) {
         std::error_code failure;
         const std::string pattern = std::filesystem::absolute(given, failure).lexically_normal().string();
-        for (const target::StoredFile& file : files_beside({pattern}))
+        for (const adapters::StoredFile& file : files_beside({pattern}))
             if (file.bytes > 0 && is_named_by(pattern, file.path)) return file.path;
     }
     return {};

@@ -28,9 +28,9 @@ inline constexpr std::size_t dead_letters_max = 5'000, dead_letter_bytes_max = 1
 struct DeadLetter {
     std::int64_t time_ms = 0;  // when it was refused
     std::string error;
-    std::string origin, epoch;  // as in target::Sink
+    std::string origin, epoch;  // as in adapters::Sink
     std::int64_t passed = 0;    // the sink's position after the row
-    // As in target::Row.
+    // As in adapters::Row.
     std::int32_t partition = 0;
     std::int64_t offset = 0, event_time_ms = 0;
     bool is_deleted = false;

@@ -239,14 +239,14 @@ std::string Definition::origin() const {
     return concat(ObjectId::from_packed(relation_id).file_text(), '-', log);
 }
 
-target::FileFormat Definition::file_format() const {
-    using enum target::FileFormat;
+adapters::FileFormat Definition::file_format() const {
+    using enum adapters::FileFormat;
     if (said.format == "records") return records;
     return said.format == "iceberg" ? iceberg : said.format == "ndjson" ? ndjson : parquet;
 }
 
-target::Traits Definition::traits(connection::Kind kind) const {
-    return target::traits_of(kind, file_format(), replaces_files);
+adapters::Traits Definition::traits(connection::Kind kind) const {
+    return adapters::traits_of(kind, file_format(), replaces_files);
 }
 
 Status Definition::check_whole_results(connection::Kind kind) const {
@@ -451,8 +451,8 @@ Progress decode_progress(std::string_view text) {
     Progress progress;
     members_of_progress(progress, GetMember{json});
     members_of_slot(progress.slot, GetMember{json});
-    progress.position = target::Position::parse(member("position")).value_or(target::Position());
-    progress.start = target::Position::parse(member("start"));
+    progress.position = adapters::Position::parse(member("position")).value_or(adapters::Position());
+    progress.start = adapters::Position::parse(member("start"));
     progress.file = percent_decoded(member("file"));
     progress.version = percent_decoded(member("version"));
     return progress;

@@ -18,7 +18,7 @@
 #include "base/format.h"
 #include "catalog/catalog.h"
 #include "sql/connector_statements.h"
-#include "target/target.h"
+#include "adapters/target.h"
 
 #include <array>
 #include <cstddef>
@@ -114,9 +114,9 @@ struct Definition {
     bool has_into() const { return said.tables.empty(); }
     bool stops_at_bad_row() const { return said.stops_on_error || (has_into() && !said.continues_on_error); }
     std::string statement() const;
-    std::string origin() const;  // for target::Sink
-    target::FileFormat file_format() const;
-    target::Traits traits(connection::Kind kind) const;
+    std::string origin() const;  // for adapters::Sink
+    adapters::FileFormat file_format() const;
+    adapters::Traits traits(connection::Kind kind) const;
     // For a sink of a refreshed view. Errors: unsupported, if the target could show a mix of two results unasked.
     Status check_whole_results(connection::Kind kind) const;
 };
@@ -132,7 +132,7 @@ struct SlotPosition {
     std::uint64_t commit = 0;    // the LSN of the last commit that was begun
     std::int64_t changes = 0;    // of that commit that are stored
     std::uint32_t copied = 0;    // of a stream, or of a source that version 0.3 can run: see copied_version(); 0: none
-    std::int64_t bytes = 0, bytes_limit = 0;  // as in target::PostgresSlot
+    std::int64_t bytes = 0, bytes_limit = 0;  // as in adapters::PostgresSlot
     std::int64_t lag_ms = 0;
     std::string gap = {};  // why changes are missing. The source then holds no WAL, and waits for FROM BEGINNING
     bool operator==(const SlotPosition&) const = default;
@@ -143,7 +143,7 @@ struct MirroredColumn {
     std::int32_t number = 0;  // attnum; 0: PostgreSQL's table has no such column
     std::string name;
     std::uint32_t type_id = 0;
-    std::string type;              // as target::mirrored_type() gives it; empty: the mirror does not have it yet
+    std::string type;              // as adapters::mirrored_type() gives it; empty: the mirror does not have it yet
     std::string path;              // of the mirror's column that it fills; empty: it is left out
     std::uint32_t own_number = 0;  // of that column, from format 5 on
     bool is_dropped = false;       // and the mirror's column keeps its values
@@ -174,7 +174,7 @@ struct SourceTable {
     std::int64_t copies = 0, copied_rows = 0, estimated_rows = 0;
     std::int64_t refused = 0;  // since the last whole copy began
     // PostgreSQL's table at the last inspection.
-    std::string database = {};  // as in target::PostgresTable; empty: it is not known
+    std::string database = {};  // as in adapters::PostgresTable; empty: it is not known
     std::uint32_t id = 0;
     std::string published = {};  // changes when changes of it may have gone unpublished
     std::vector<MirroredColumn> columns = {};
@@ -250,8 +250,8 @@ struct Progress {
     std::string node;
     std::int64_t revision = 0;  // of the definition that it ran under
     std::string epoch;
-    std::optional<target::Position> start;   // of a sink's epoch
-    target::Position position;               // where a target stores the position itself, this may be a second older
+    std::optional<adapters::Position> start;   // of a sink's epoch
+    adapters::Position position;               // where a target stores the position itself, this may be a second older
     bool has_begun = false;                  // a target that stores the position has had one of this epoch
     std::int64_t until = 0;                  // above position.passed: the end of the range that is being sent
     std::vector<std::int64_t> later_bounds;  // of the further batches that a webhook has under way
@@ -276,7 +276,7 @@ struct Progress {
     std::map<std::uint32_t, std::string> column_names;
     Format named_in = Format::v2;
     // Of a stream's sink (worker/missing_events.h).
-    std::vector<target::EventPlace> batch_ends;  // the events that it looks for next
+    std::vector<adapters::EventPlace> batch_ends;  // the events that it looks for next
     std::int64_t other_rows = INT64_MIN;         // the table's rows less position.written, if they were counted
     bool has_missing = false;
     std::int64_t missing_revision = 0;  // of the last such statement that it has carried out

@@ -10,7 +10,7 @@ namespace weir::connect {
 namespace {
 
 std::string repeats_after_restore(const Definition& sink, connection::Kind kind, std::int64_t written) {
-    const target::Traits traits = sink.traits(kind);
+    const adapters::Traits traits = sink.traits(kind);
     if (sink.is_keyed && !traits.collects_files)
         return traits.can_verify() ? "It writes all rows again, and deletes those that the copy lacks"
                                    : "It sends all rows again, but no deletion of those that the copy lacks";

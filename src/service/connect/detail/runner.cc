@@ -13,7 +13,7 @@
 #include "obs/log.h"
 #include "os/inbox.h"
 #include "os/thread.h"
-#include "target/postgres_reader.h"
+#include "adapters/postgres_reader.h"
 
 #include <algorithm>
 #include <chrono>
@@ -251,7 +251,7 @@ Error Runner::serve(News& news) {
         return is_stopping_ || (definition_.is_keyed && (!view || view->id != news.relation));
     });
     const std::uint64_t run = definition_.slot.empty() ? definition_.run_base + run_.value
-                                                       : target::slot_run(current_log(shard_.logs()), run_.value);
+                                                       : adapters::slot_run(current_log(shard_.logs()), run_.value);
     Message reply{Message::Kind::run,
                   {connection_->url, connection_->secret, connection_->options(), encode_definition(definition_),
                    shard_.data_dir(), std::to_string(run), std::to_string(static_cast<int>(format))}};

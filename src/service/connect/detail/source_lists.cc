@@ -2,7 +2,7 @@
 
 #include "base/text.h"
 #include "sql/tokens.h"
-#include "target/postgres_rows.h"
+#include "adapters/postgres_rows.h"
 
 #include <algorithm>
 #include <tuple>
@@ -13,8 +13,8 @@ namespace {
 constexpr std::size_t listed_targets_max = 1000;  // as in CREATE
 
 auto same_target_as(const std::string& text) {
-    return [a = target::table_pattern(text)](const std::string& other) {
-        const target::TablePattern b = target::table_pattern(other);
+    return [a = adapters::table_pattern(text)](const std::string& other) {
+        const adapters::TablePattern b = adapters::table_pattern(other);
         return std::tie(a.schema, a.name, a.has_all) == std::tie(b.schema, b.name, b.has_all);
     };
 }
@@ -26,9 +26,9 @@ void add_target(std::vector<std::string>& list, const std::string& text) {
 }  // namespace
 
 bool covers_table(const std::vector<std::string>& list, const std::string& target) {
-    const target::TablePattern table = target::table_pattern(target);
+    const adapters::TablePattern table = adapters::table_pattern(target);
     return std::ranges::any_of(list, [&table](const std::string& text) {
-        const target::TablePattern one = target::table_pattern(text);
+        const adapters::TablePattern one = adapters::table_pattern(text);
         return (one.schema == table.schema || one.schema.empty() || table.schema.empty()) &&
                (one.has_all || (!table.has_all && one.name == table.name));
     });

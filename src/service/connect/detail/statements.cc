@@ -16,7 +16,7 @@
 #include "record/exact_number.h"
 #include "record/json.h"
 #include "sql/tokens.h"
-#include "target/file_store.h"
+#include "adapters/file_store.h"
 
 #include <algorithm>
 #include <chrono>
@@ -96,7 +96,7 @@ Status check_endpoint(const Change& said, Kind kind) {
         return invalid_connector("a sink writes the formats PARQUET, NDJSON, ICEBERG and RECORDS");
     if (said.is_source && said.from != Change::From::unsaid)
         return invalid_connector("a source of files has no FROM: it reads every file that it has not read before");
-    return target::check_path(said.target);
+    return adapters::check_path(said.target);
 }
 
 Status check_redis_clauses(Kind kind, const Definition& sink) {
@@ -169,7 +169,7 @@ Status bind_relation(const Parts& parts, const AskPostgres& ask, Kind kind, Defi
     std::vector<std::string> columns;
     std::vector<std::uint32_t> numbers;
     const std::uint64_t relation_before = definition.relation_id;
-    const bool is_iceberg = definition.file_format() == target::FileFormat::iceberg;
+    const bool is_iceberg = definition.file_format() == adapters::FileFormat::iceberg;
     const bool has_replaced_files = std::exchange(definition.replaces_files, false);
     const auto present = parts.catalog.snapshot();
     if (const auto* stream = present->streams.find(said.relation)) {
@@ -187,7 +187,7 @@ Status bind_relation(const Parts& parts, const AskPostgres& ask, Kind kind, Defi
             if (present->format >= Format::v5) numbers.push_back(column.number);
         }
     } else if (const auto* view = present->views.find(said.relation); view != nullptr && !said.is_source) {
-        if (definition.file_format() == target::FileFormat::records)
+        if (definition.file_format() == adapters::FileFormat::records)
             return invalid_connector("FORMAT RECORDS is for streams, and " + view->name + " is a view: use NDJSON");
         const sql::CreateView create = TRY(sql::stored_view(view->value->statement));
         const bool replaces_files = is_iceberg && (has_replaced_files || !check_view_for_files(create, false));
@@ -247,7 +247,7 @@ Result<Definition> new_definition(const Parts& parts, const AskPostgres& ask, co
     if (definition.makes_calls()) TRY(bind_call_clauses(parts, kind, definition));
     TRY(check_call_limits(definition, kind, definition.created_in));
     if (said.is_source || kind == Kind::webhook) return definition;
-    if (kind == Kind::postgresql) TRY(target::check_postgres_names(said.target, definition.columns));
+    if (kind == Kind::postgresql) TRY(adapters::check_postgres_names(said.target, definition.columns));
     definition.checks_target = !said.overwrites;
     for (const Definition& other : definitions_in(*parts.catalog.snapshot()->objects)) {
         if (!other.said.is_source && other.said.connection == said.connection && other.said.target == said.target &&
@@ -282,7 +282,7 @@ std::vector<std::string> warnings_of_rounding(const Parts& parts, const Definiti
     for (const record::Column& column : relation->schema.columns) {
         const record::DecimalType type{column.precision, column.scale};
         if (!column.is_exact() || type.scale != record::DecimalType::no_scale) continue;
-        const int places = is_clickhouse ? target::clickhouse_places_max : int{type.in_files().scale};
+        const int places = is_clickhouse ? adapters::clickhouse_places_max : int{type.in_files().scale};
         const int digits = is_clickhouse ? clickhouse_digits_max : int{type.in_files().precision};
         warnings.push_back(
             concat("column ", column.name, " is a DECIMAL without a scale in ", relation->name, ", and ",
@@ -298,9 +298,9 @@ std::vector<std::string> warnings_of_record_parts(const Parts& parts, const Defi
     const Change& said = definition.said;
     const record::StreamPtr stream = parts.catalog.snapshot()->stream(said.relation);
     const Result<Kind> kind = kind_of_endpoint(parts, said);
-    const target::FileFormat format = definition.file_format();
+    const adapters::FileFormat format = definition.file_format();
     if (stream == nullptr || !kind || !has_files(kind.value()) ||
-        (said.is_source ? format == target::FileFormat::records : format != target::FileFormat::ndjson))
+        (said.is_source ? format == adapters::FileFormat::records : format != adapters::FileFormat::ndjson))
         return {};
     std::string names;
     for (const record::Column& column : stream->schema.columns)
@@ -363,7 +363,7 @@ Result<catalog::Changed> request_verification(const Parts& parts, const Definiti
     if (definition.said.is_source && !definition.mirrors_topics &&
         (definition.slot.empty() || (filled != nullptr && !filled->is_table())))
         return invalid_connector("only a source that mirrors tables of PostgreSQL or topics of Kafka can be verified");
-    if (!definition.said.is_source && !target::traits_of(kind, definition.file_format()).can_verify())
+    if (!definition.said.is_source && !adapters::traits_of(kind, definition.file_format()).can_verify())
         return invalid_connector("only sinks to PostgreSQL, MongoDB, Redis, ClickHouse and Iceberg can be verified");
     if (definition.is_paused)
         return make_error(Errc::conflict, definition.noun(), ' ', definition.said.name, " is paused; resume it first");

@@ -41,7 +41,7 @@ Result<std::string> run_archive_job(const Channel& channel, const connection::Co
                                     const std::string& history) {
     std::signal(SIGTERM,
                 SIG_IGN);  // a service manager may send it to all processes, and the last upload comes after it
-    const auto store = target::file_store(connection, [&channel](const connection::Retry& retry) {
+    const auto store = adapters::file_store(connection, [&channel](const connection::Retry& retry) {
         if (!channel.send({Message::Kind::note, {"", retry.why}})) return false;
         os::Bell().wait_for(std::chrono::milliseconds(retry.pause_ms));
         return true;

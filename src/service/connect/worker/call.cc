@@ -11,7 +11,7 @@
 #include "record/json_syntax.h"
 #include "record/text_encoding.h"
 #include "record/time.h"
-#include "target/values.h"
+#include "adapters/values.h"
 
 #include <algorithm>
 #include <optional>
@@ -25,11 +25,11 @@ constexpr const char* answer_too_large = "the answer is larger than 1 MiB. Ask t
 
 // The values of one event, by the names of their columns.
 struct RequestValues {
-    const target::Relation& relation;
-    const target::Row& row;
+    const adapters::Relation& relation;
+    const adapters::Row& row;
 
     Result<std::size_t> place_of(const std::string& name) const {
-        const auto column = std::ranges::find(relation.columns, name, &target::Column::name);
+        const auto column = std::ranges::find(relation.columns, name, &adapters::Column::name);
         if (column == relation.columns.end())
             return make_error(Errc::unsupported, "the stream no longer has the column ", name,
                               " of the sink's requests. Create the sink again without it");
@@ -41,13 +41,13 @@ struct RequestValues {
         const std::size_t c = TRY(place_of(name));
         std::optional<std::string> text;
         if (row.values[c].type != store::ValueType::null)
-            target::append_plain(text.emplace(), relation.columns[c].type, row.values[c]);
+            adapters::append_plain(text.emplace(), relation.columns[c].type, row.values[c]);
         return text;
     }
 
     Status append_json(const std::string& name, std::string& out) const {
         const std::size_t c = TRY(place_of(name));
-        target::append_json(out, relation.columns[c].type, row.values[c]);
+        adapters::append_json(out, relation.columns[c].type, row.values[c]);
         return {};
     }
 };
@@ -127,8 +127,8 @@ CallOutcome outcome_of_failure(const connection::HttpResponse& response, std::st
 
 }  // namespace
 
-Result<connection::WebhookMessage> request_for(const sql::CallClauses& call, const target::Relation& relation,
-                                               const target::Row& row) {
+Result<connection::WebhookMessage> request_for(const sql::CallClauses& call, const adapters::Relation& relation,
+                                               const adapters::Row& row) {
     const RequestValues values{relation, row};
     connection::WebhookMessage request{"", TRY(body_of_request(call, values))};
     if (call.uses_get) request.method = "GET";

@@ -5,7 +5,7 @@
 #include "connect/detail/dead_letter.h"
 #include "connection/webhook.h"
 #include "sql/connector_statements.h"
-#include "target/target.h"
+#include "adapters/target.h"
 
 #include <cstdint>
 #include <string>
@@ -28,8 +28,8 @@ struct CallOutcome {
 };
 
 // Errors: unsupported (the stream has lost a column), invalid_argument (a value cannot be part of a path).
-Result<connection::WebhookMessage> request_for(const sql::CallClauses& call, const target::Relation& relation,
-                                               const target::Row& row);
+Result<connection::WebhookMessage> request_for(const sql::CallClauses& call, const adapters::Relation& relation,
+                                               const adapters::Row& row);
 
 // Blocks. `timeout_ms` also ends an answer that goes on trickling in.
 CallOutcome make_call(connection::WebhookSender& sender, const connection::WebhookMessage& request,

@@ -147,7 +147,7 @@ class CallSink {
     Status add_rows() {
         std::vector<CallEvent> batch;
         for (std::size_t at = 0; at < rows_.rows.size(); at++) {
-            const target::Row& row = rows_.rows[at];
+            const adapters::Row& row = rows_.rows[at];
             CallEvent event{letters_.letter_of(row), reader_->cursor_after(at), row.arrived_ms};
             event.letter.passed = rows_.passed[at];
             if (has_batches())
@@ -171,7 +171,7 @@ class CallSink {
         const DeadLetter& letter = next->second;
         if (letter.epoch == sink_.epoch && letter.passed > progress_.position.passed) return true;  // it is read again
         Rows one;
-        const target::Row& row = row_of(letter, one);
+        const adapters::Row& row = row_of(letter, one);
         CallEvent event{letters_.letter_of(row)};
         event.letter.passed = letter.epoch == sink_.epoch ? letter.passed : 0;
         queue_.add(is_webhook() ? webhook_.resent(std::move(event), last_resent_)
@@ -179,13 +179,13 @@ class CallSink {
         return true;
     }
 
-    const target::Row& row_of(const DeadLetter& event, Rows& one) const {
+    const adapters::Row& row_of(const DeadLetter& event, Rows& one) const {
         letters_.add_row(event, one);
         if (!event.values.empty()) one.point_rows_at_cells();
         return one.rows[0];
     }
 
-    Result<Call> call_for(const target::Row& row, CallEvent event) const {
+    Result<Call> call_for(const adapters::Row& row, CallEvent event) const {
         Result<connection::WebhookMessage> request = request_for(clauses_, sink_.relation, row);
         if (!request && request.error().code == Errc::unsupported) return request.error();
         Call call;
@@ -319,7 +319,7 @@ class CallSink {
             return false;
         }
         Rows one;
-        const target::Row& row = row_of(event.letter, one);
+        const adapters::Row& row = row_of(event.letter, one);
         const Status kept = letters_.keep(row, call.outcome.text, event.letter.passed);
         if (!kept && kept.error().code != Errc::too_large) return kept.error();
         if (!kept) {
@@ -370,12 +370,12 @@ class CallSink {
     Progress& progress_;
     const sql::CallClauses& clauses_;
     std::unique_ptr<RowReader> reader_;
-    target::Sink sink_;  // what DeadLetters needs of it
+    adapters::Sink sink_;  // what DeadLetters needs of it
     DeadLetters letters_;
     WebhookBatches webhook_;
     connection::AccessTokens tokens_;
     Rows rows_;
-    target::Position read_, reported_ = progress_.position;
+    adapters::Position read_, reported_ = progress_.position;
     std::int64_t last_resent_ = 0;
     std::int64_t split_until_ = 0;  // the position after the last batch that was split
     std::size_t allowed_bytes_ = calls_bytes_min;

@@ -18,9 +18,9 @@ constexpr std::size_t change_line_bytes_max = limits::body_bytes_max / 2;
 
 // Returns the names of the key's columns among `sent`, or none if they cannot be told. Changes can be older or newer
 // than the inspection of `table`, so its key may have other names or other columns.
-std::vector<std::string> key_names_among(const std::vector<const target::PostgresColumn*>& sent,
-                                         const target::PostgresTable& table) {
-    using target::PostgresColumn;
+std::vector<std::string> key_names_among(const std::vector<const adapters::PostgresColumn*>& sent,
+                                         const adapters::PostgresTable& table) {
+    using adapters::PostgresColumn;
     std::vector<std::string> names;
     for (const PostgresColumn* column : sent)
         if (column->is_key) names.push_back(column->name);
@@ -41,7 +41,7 @@ std::vector<std::string> key_names_among(const std::vector<const target::Postgre
 
 }  // namespace
 
-Status ChangeEvents::inspect(target::PostgresTable now) {
+Status ChangeEvents::inspect(adapters::PostgresTable now) {
     table_.source = std::move(now);
     has_fields_ = false;
     std::uint32_t& copied = table_.job.progress.slot.copied;
@@ -49,15 +49,15 @@ Status ChangeEvents::inspect(target::PostgresTable now) {
         (!table_.job.definition.said.copies_migrated.value_or(true) || TRY(is_mere_rename())))
         copied = version();
     table_.state.columns.clear();
-    for (const target::PostgresColumn& column : table_.source.columns)
+    for (const adapters::PostgresColumn& column : table_.source.columns)
         table_.state.columns.push_back({column.number, column.name, column.type_id, "", ""});
     return {};
 }
 
 // Whether only names have changed since the last copy, and no reader needs the rows under the new ones.
 Result<bool> ChangeEvents::is_mere_rename() const {
-    target::PostgresTable before = table_.source;
-    for (target::PostgresColumn& column : before.columns) {
+    adapters::PostgresTable before = table_.source;
+    for (adapters::PostgresColumn& column : before.columns) {
         const auto old = std::ranges::find(table_.state.columns, column.number, &MirroredColumn::number);
         if (old == table_.state.columns.end() || old->name == column.name) continue;
         if (!TRY(table_.job.ask({Message::Kind::keeps_member, {table_.stream->name, column.name}})).text(0).empty())
@@ -76,7 +76,7 @@ std::string ChangeEvents::warning() const {
         if (column.path.empty() || stream.schema.lenient || std::ranges::count(members, column.path[0].name) > 0)
             continue;
         const bool is_of_table =
-            std::ranges::count(table_.source.columns, column.path[0].name, &target::PostgresColumn::name) > 0;
+            std::ranges::count(table_.source.columns, column.path[0].name, &adapters::PostgresColumn::name) > 0;
         if (is_of_table)
             warnings.push_back(concat("column ", column.name,
                                       " is always NULL, because a change has the row in `after`: ",
@@ -102,7 +102,7 @@ bool ChangeEvents::needs_copy() const {
            table_.job.progress.slot.copied != version();
 }
 
-Status ChangeEvents::copy(target::PostgresReader& copier, const target::PostgresReader::Snapshot& snapshot) {
+Status ChangeEvents::copy(adapters::PostgresReader& copier, const adapters::PostgresReader::Snapshot& snapshot) {
     TRY(use_columns(table_.source.columns));
     has_fields_ = false;
     TRY(copier.begin_copy(table_.source));
@@ -110,7 +110,7 @@ Status ChangeEvents::copy(target::PostgresReader& copier, const target::Postgres
     table_.state.copied_rows = 0;
     table_.job.mark_healthy();
     TRY(parts_.store.flush(true));
-    for (target::PostgresRow row; TRY(copier.next_row(row)); table_.state.copied_rows++) {
+    for (adapters::PostgresRow row; TRY(copier.next_row(row)); table_.state.copied_rows++) {
         TRY(read(row, after_));
         TRY(write('r', nullptr, &after_, snapshot.time_ms));
         if (parts_.store.is_full(false)) TRY(parts_.store.flush(true));
@@ -122,16 +122,16 @@ Status ChangeEvents::copy(target::PostgresReader& copier, const target::Postgres
 }
 
 // From version 18 on, changes may also have the generated columns.
-Status ChangeEvents::use_columns(const std::vector<target::PostgresColumn>& columns) {
+Status ChangeEvents::use_columns(const std::vector<adapters::PostgresColumn>& columns) {
     fields_.clear();
     cell_count_ = columns.size();
-    std::vector<const target::PostgresColumn*> sent;
-    for (const target::PostgresColumn& column : columns)
+    std::vector<const adapters::PostgresColumn*> sent;
+    for (const adapters::PostgresColumn& column : columns)
         if (std::ranges::count(table_.source.generated, column.name) == 0) sent.push_back(&column);
     key_columns_ = key_names_among(sent, table_.source);
-    for (const target::PostgresColumn* column : sent) {
+    for (const adapters::PostgresColumn* column : sent) {
         Field field{static_cast<std::size_t>(column - columns.data()), "",
-                    target::PostgresType::named(TRY(parts_.reader.type_name(column->type_id))),
+                    adapters::PostgresType::named(TRY(parts_.reader.type_name(column->type_id))),
                     std::ranges::count(key_columns_, column->name) > 0};
         record::append_json_string(column->name, field.label);
         field.label += ':';
@@ -141,8 +141,8 @@ Status ChangeEvents::use_columns(const std::vector<target::PostgresColumn>& colu
     return {};
 }
 
-Status ChangeEvents::read(const target::PostgresRow& row, Members& members, bool has_only_key) const {
-    using State = target::PostgresCell::State;
+Status ChangeEvents::read(const adapters::PostgresRow& row, Members& members, bool has_only_key) const {
+    using State = adapters::PostgresCell::State;
     if (!row.empty() && row.size() != cell_count_)
         return Error{Errc::io, "PostgreSQL has sent a row that does not match its columns"};
     members.resize(fields_.size());
@@ -150,7 +150,7 @@ Status ChangeEvents::read(const target::PostgresRow& row, Members& members, bool
         const State state = row.empty() ? State::unchanged : row[fields_[f].cell].state;
         members[f].clear();
         if (state == State::text)
-            target::append_postgres_json(members[f] = fields_[f].label, fields_[f].type, row[fields_[f].cell].text);
+            adapters::append_postgres_json(members[f] = fields_[f].label, fields_[f].type, row[fields_[f].cell].text);
         else if (state == State::null && !has_only_key)
             (members[f] = fields_[f].label) += "null";
     }
@@ -165,21 +165,21 @@ std::string ChangeEvents::key_of(const Members& members) const {
     return key;
 }
 
-Status ChangeEvents::take(const target::WalMessage& change, const std::vector<target::PostgresColumn>& logged,
+Status ChangeEvents::take(const adapters::WalMessage& change, const std::vector<adapters::PostgresColumn>& logged,
                           std::int64_t commit_ms) {
-    if (change.kind == target::WalMessage::Kind::truncate) return write('t', nullptr, nullptr, commit_ms);
+    if (change.kind == adapters::WalMessage::Kind::truncate) return write('t', nullptr, nullptr, commit_ms);
     if (!has_fields_) TRY(use_columns(logged));
     TRY(read(change.before, before_, change.has_only_key));
     TRY(read(change.after, after_));
     const bool has_before = !change.before.empty(), has_after = !change.after.empty();
     // A NULL in `before` is no value, because a partition may log less than its table says.
     for (std::size_t f = 0; f < after_.size() && has_before; f++)
-        if (after_[f].empty() && change.before[fields_[f].cell].state == target::PostgresCell::State::text)
+        if (after_[f].empty() && change.before[fields_[f].cell].state == adapters::PostgresCell::State::text)
             after_[f] = before_[f];
     const bool deletes = !has_after || (has_before && key_of(before_) != key_of(after_));
     if (deletes) TRY(write('d', &before_, nullptr, commit_ms));
     if (!has_after) return {};
-    const bool updates = change.kind == target::WalMessage::Kind::update && !deletes;
+    const bool updates = change.kind == adapters::WalMessage::Kind::update && !deletes;
     return write(updates ? 'u' : 'c', updates && has_before ? &before_ : nullptr, &after_, commit_ms);
 }
 

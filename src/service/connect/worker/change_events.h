@@ -20,30 +20,30 @@ class ChangeEvents {
     // Both outlive it.
     ChangeEvents(SlotTable& table, const SlotParts& parts) : table_(table), parts_(parts) {}
 
-    Status inspect(target::PostgresTable now);
+    Status inspect(adapters::PostgresTable now);
     std::string warning() const;
     bool needs_copy() const;
     // `copier` is in that snapshot.
-    Status copy(target::PostgresReader& copier, const target::PostgresReader::Snapshot& snapshot);
+    Status copy(adapters::PostgresReader& copier, const adapters::PostgresReader::Snapshot& snapshot);
 
     void forget_logged_columns() { has_fields_ = false; }
     // `logged`: the columns of the table's last relation message.
-    Status take(const target::WalMessage& change, const std::vector<target::PostgresColumn>& logged,
+    Status take(const adapters::WalMessage& change, const std::vector<adapters::PostgresColumn>& logged,
                 std::int64_t commit_ms);
 
   private:
     struct Field {
         std::size_t cell = 0;
         std::string label;  // "name":
-        target::PostgresType type;
+        adapters::PostgresType type;
         bool is_key = false;
     };
 
     std::uint32_t version() const;
     Result<bool> is_mere_rename() const;
     bool partitions_by_key() const;
-    Status use_columns(const std::vector<target::PostgresColumn>& columns);
-    Status read(const target::PostgresRow& row, Members& members, bool has_only_key = false) const;
+    Status use_columns(const std::vector<adapters::PostgresColumn>& columns);
+    Status read(const adapters::PostgresRow& row, Members& members, bool has_only_key = false) const;
     std::string key_of(const Members& members) const;
     Status write(char op, const Members* before, const Members* after, std::int64_t time_ms);
 

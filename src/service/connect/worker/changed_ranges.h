@@ -2,7 +2,7 @@
 // file, however many rows change.
 #pragma once
 
-#include "target/target.h"
+#include "adapters/target.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -20,14 +20,14 @@ class ChangedRanges {
         bool operator==(const Span&) const = default;
     };
 
-    explicit ChangedRanges(std::vector<target::KeyRange> ranges) : ranges_(std::move(ranges)) {
+    explicit ChangedRanges(std::vector<adapters::KeyRange> ranges) : ranges_(std::move(ranges)) {
         if (ranges_.empty()) ranges_.emplace_back();
-        ranges_.back().last = target::after_all_keys;
+        ranges_.back().last = adapters::after_all_keys;
         marks_.resize(ranges_.size());
     }
 
     void mark(const std::string& cursor) {
-        const auto range = std::ranges::lower_bound(ranges_, cursor, {}, &target::KeyRange::last);
+        const auto range = std::ranges::lower_bound(ranges_, cursor, {}, &adapters::KeyRange::last);
         marks_.at(static_cast<std::size_t>(range - ranges_.begin())) = has_any_ = true;
     }
     void mark_all() { marks_.assign(marks_.size(), has_any_ = has_all_ = true); }
@@ -52,7 +52,7 @@ class ChangedRanges {
     }
 
   private:
-    std::vector<target::KeyRange> ranges_;
+    std::vector<adapters::KeyRange> ranges_;
     std::vector<bool> marks_;
     bool has_any_ = false, has_all_ = false;
 };

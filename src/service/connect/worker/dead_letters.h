@@ -8,7 +8,7 @@
 #include "connect/detail/dead_letter.h"
 #include "connect/worker/readers.h"
 #include "record/json_string.h"
-#include "target/values.h"
+#include "adapters/values.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -24,7 +24,7 @@ inline constexpr std::int64_t refused_in_a_row_max = 100;  // then the target is
 
 class DeadLetters {
   public:
-    DeadLetters(Job& job, const target::Sink& sink) : job_(job), sink_(sink) {}  // both outlive it
+    DeadLetters(Job& job, const adapters::Sink& sink) : job_(job), sink_(sink) {}  // both outlive it
     Status load() {
         // Each letter takes an entry of the log, so the numbers of earlier runs are below this run's.
         next_number_ = static_cast<std::int64_t>(job_.run);
@@ -34,10 +34,10 @@ class DeadLetters {
         return {};
     }
 
-    bool has(const target::Row& row) const { return numbers_.contains(identity_of(row)); }
+    bool has(const adapters::Row& row) const { return numbers_.contains(identity_of(row)); }
     // Takes the place of the row's earlier letter. `passed`: the position after the row.
     // Errors: too_large (there is no room, or the format in force has no dead letters), those of the channel.
-    Status keep(const target::Row& row, const std::string& error, std::int64_t passed) {
+    Status keep(const adapters::Row& row, const std::string& error, std::int64_t passed) {
         DeadLetter letter = letter_of(row);
         letter.time_ms = job_.clock.wall_ms();
         letter.error = job_.shown(error);
@@ -52,7 +52,7 @@ class DeadLetters {
     }
 
     // Their letters are no longer needed. They stay in the log until drop_settled().
-    void settle(std::span<const target::Row> rows) {
+    void settle(std::span<const adapters::Row> rows) {
         for (std::size_t at = 0; at < rows.size() && !numbers_.empty(); at++)
             if (const auto found = numbers_.find(identity_of(rows[at])); found != numbers_.end()) settle(found->second);
     }
@@ -78,13 +78,13 @@ class DeadLetters {
     const std::map<std::int64_t, DeadLetter>& by_number() const { return letters_; }
     std::int64_t next_number() const { return next_number_; }
     // Adds the letter's row, in the columns that the relation has now. Call Rows::point_rows_at_cells() afterwards.
-    target::Row& add_row(const DeadLetter& letter, Rows& out) const {
-        for (const target::Column& column : sink_.relation.columns) {
+    adapters::Row& add_row(const DeadLetter& letter, Rows& out) const {
+        for (const adapters::Column& column : sink_.relation.columns) {
             store::Value& cell = out.cells.emplace_back();
             if (const auto at = letter.values.find(column.name); at != letter.values.end())
                 cell = {at->second.type, at->second.integer, at->second.real, out.keep(at->second.text)};
         }
-        target::Row& row = out.rows.emplace_back();
+        adapters::Row& row = out.rows.emplace_back();
         row.json = out.keep(letter.json);
         if (letter.key) row.key = out.keep(*letter.key);
         row.time_ms = letter.event_time_ms;
@@ -99,7 +99,7 @@ class DeadLetters {
     }
 
     // Returns a copy of the row that owns its values.
-    DeadLetter letter_of(const target::Row& row) const {
+    DeadLetter letter_of(const adapters::Row& row) const {
         DeadLetter letter;
         letter.origin = row.origin.empty() ? sink_.origin : row.origin;
         letter.partition = row.partition;
@@ -113,18 +113,18 @@ class DeadLetters {
         if (row.values == nullptr) return letter;
         std::string json;
         for (std::size_t c = 0; c < sink_.relation.columns.size(); c++) {
-            const target::Column& column = sink_.relation.columns[c];
+            const adapters::Column& column = sink_.relation.columns[c];
             const store::Value& value = row.values[c];
             letter.values[column.name] = {value.type, value.integer, value.real, std::string(value.text)};
             record::append_json_string(column.name, json += c == 0 ? '{' : ',');
-            target::append_json(json += ':', column.type, value);
+            adapters::append_json(json += ':', column.type, value);
         }
         if (letter.json.empty() && !row.is_deleted) letter.json = json + '}';
         return letter;
     }
 
   private:
-    std::string identity_of(const target::Row& row) const {
+    std::string identity_of(const adapters::Row& row) const {
         // With KEY, a later event must end the letter, or a resend would write old over new. Events without a key stay
         // apart.
         const std::string_view key = row.key.value_or("");
@@ -135,7 +135,7 @@ class DeadLetters {
     }
 
     std::string identity_of(const DeadLetter& letter) const {
-        target::Row row;
+        adapters::Row row;
         row.key = letter.key;
         row.partition = letter.partition;
         row.offset = letter.offset;
@@ -152,7 +152,7 @@ class DeadLetters {
     }
 
     Job& job_;
-    const target::Sink& sink_;
+    const adapters::Sink& sink_;
     std::map<std::int64_t, DeadLetter> letters_;
     std::map<std::string, std::int64_t> numbers_;  // by identity
     std::vector<std::string> settled_;             // their numbers

@@ -5,8 +5,8 @@
 #include "connect/worker/job.h"
 #include "os/digest.h"
 #include "record/batch.h"
-#include "target/file_store.h"
-#include "target/record_lines.h"
+#include "adapters/file_store.h"
+#include "adapters/record_lines.h"
 
 #include <algorithm>
 #include <iterator>
@@ -20,7 +20,7 @@
 namespace weir::connect {
 namespace {
 
-using target::StoredFile;
+using adapters::StoredFile;
 
 constexpr std::size_t files_remembered_max = 100'000;
 constexpr std::size_t files_at_once = 10'000;
@@ -46,7 +46,7 @@ class FileSource {
         : job_(job),
           progress_(job.progress),
           readers_(readers),
-          store_(target::file_store(job.connection,
+          store_(adapters::file_store(job.connection,
                                     [&job](const connection::Retry& retry) { return job.pause_request(retry); })) {}
 
     Error run() {
@@ -163,7 +163,7 @@ class FileSource {
             if (unread_.contains(file.path)) still_unread.insert(file.path);
             return {};
         };
-        const auto on_obstacle = [&](const target::Obstacle& one) {
+        const auto on_obstacle = [&](const adapters::Obstacle& one) {
             if (!(one.is_folder ? may_match_below : matches_pattern)(pattern, one.path)) return Status();
             still_unread.insert(one.path);
             return note_unread(one.path, 0, one.why);
@@ -207,12 +207,12 @@ class FileSource {
 
     // Stores records of one partition. If the stream refuses them, each half is tried, down to those that it can never
     // take.
-    Status store_run(std::span<const target::RecordLine> all, std::int32_t partitions) {
+    Status store_run(std::span<const adapters::RecordLine> all, std::int32_t partitions) {
         for (std::vector parts{all}; !parts.empty();) {
-            const std::span<const target::RecordLine> run = parts.back();
+            const std::span<const adapters::RecordLine> run = parts.back();
             parts.pop_back();
             record::BatchBuilder batch;
-            for (const target::RecordLine& one : run)
+            for (const adapters::RecordLine& one : run)
                 one.add_to(batch);
             batch.finish(0, 0);
             progress_.position.passed += std::ssize(run);
@@ -231,12 +231,12 @@ class FileSource {
 
     // For FORMAT RECORDS. Passes over the first `skipped` lines. Errors: corrupt (a line is no record).
     Status store_records(std::string_view lines, std::int64_t& skipped, std::int32_t partitions) {
-        std::vector<target::RecordLine> run;
+        std::vector<adapters::RecordLine> run;
         while (!lines.empty()) {
             const std::string_view line = lines.substr(0, std::min(lines.find('\n'), lines.size() - 1) + 1);
             lines.remove_prefix(line.size());
             if (skipped-- > 0) continue;
-            std::optional<target::RecordLine> one = target::RecordLine::parse(line);
+            std::optional<adapters::RecordLine> one = adapters::RecordLine::parse(line);
             if (!run.empty() && (!one || one->partition != run[0].partition))
                 TRY(store_run(std::exchange(run, {}), partitions));
             if (!one)
@@ -263,7 +263,7 @@ class FileSource {
         progress_.version = file.version;
         std::int64_t skipped = progress_.position.passed, skipped_salvaged = salvaged, left_out = 0;
         std::string problems;
-        const bool has_records = job_.definition.file_format() == target::FileFormat::records;
+        const bool has_records = job_.definition.file_format() == adapters::FileFormat::records;
         FileInput input{
             opened.value(), file.path, has_records ? "ndjson" : job_.definition.said.format, {}, {}, {}, {}};
         if (!stream->schema.lenient && !has_records) input.columns = record::csv_columns(stream->schema);
@@ -306,7 +306,7 @@ class FileSource {
     Job& job_;
     Progress& progress_;
     const FileReaders readers_;
-    const std::unique_ptr<target::FileStore> store_;
+    const std::unique_ptr<adapters::FileStore> store_;
     os::Sha256 sha256_;
     std::map<int, std::map<std::string, std::string>> lists_;  // hashes of names and versions
     std::map<std::string, StoredFile> waiting_;                // by path

@@ -2,7 +2,7 @@
 #include "connect/follow/file_names.h"
 #include "connect/follower.h"
 #include "connect/worker/job.h"
-#include "target/file_store.h"
+#include "adapters/file_store.h"
 
 #include <set>
 #include <utility>
@@ -19,7 +19,7 @@ class FollowSource {
         : job_(job),
           pattern_(job.definition.said.target),
           readers_(readers),
-          store_(target::file_store(job.connection)) {}
+          store_(adapters::file_store(job.connection)) {}
 
     Error run() {
         if (job_.connection.kind != connection::Kind::folder)
@@ -48,14 +48,14 @@ class FollowSource {
 
   private:
     // The whole folder, because a file can be renamed to anything.
-    Result<std::vector<target::StoredFile>> list() {
-        std::vector<target::StoredFile> listing;
+    Result<std::vector<adapters::StoredFile>> list() {
+        std::vector<adapters::StoredFile> listing;
         std::set<std::string> obstacles;
-        const auto on_file = [&listing](const target::StoredFile& file) {
+        const auto on_file = [&listing](const adapters::StoredFile& file) {
             listing.push_back(file);
             return Status();
         };
-        const auto on_obstacle = [&](const target::Obstacle& one) {
+        const auto on_obstacle = [&](const adapters::Obstacle& one) {
             if (!(one.is_folder ? may_match_below : matches_pattern)(pattern_, one.path)) return Status();
             obstacles.insert(one.path);
             return obstacles_.contains(one.path) ? Status() : report(one.path, one.why);
@@ -92,7 +92,7 @@ class FollowSource {
     Job& job_;
     const std::string pattern_;
     const FileReaders readers_;
-    const std::unique_ptr<target::FileStore> store_;
+    const std::unique_ptr<adapters::FileStore> store_;
     std::set<std::string> obstacles_, notes_;  // that were reported
 };
 

@@ -11,7 +11,7 @@
 #include "connect/worker/job.h"
 #include "record/batch.h"
 #include "record/fingerprint.h"
-#include "target/topic_reader.h"
+#include "adapters/topic_reader.h"
 
 #include <algorithm>
 #include <map>
@@ -36,7 +36,7 @@ struct CopiedRecord {
 };
 using LastCopied = std::map<std::int32_t, CopiedRecord>;  // by partition
 
-std::uint64_t checksum_of_record(const target::TopicRecord& one) {
+std::uint64_t checksum_of_record(const adapters::TopicRecord& one) {
     const record::Fingerprint of_key =
         record::fingerprint({static_cast<std::uint64_t>(one.time_ms)}, one.key.value_or(""));
     return record::fingerprint({of_key.hi}, one.value.value_or("")).hi;
@@ -66,7 +66,7 @@ class KafkaSource {
     Error run() {
         if (!offsets_.empty()) last_copied_ = decode_last_copied(job_.progress.position.cursor);
         job_.progress.position.cursor = encode_last_copied(last_copied_);
-        reader_ = TRY(target::TopicReader::open(job_.connection, job_.definition.said.target));
+        reader_ = TRY(adapters::TopicReader::open(job_.connection, job_.definition.said.target));
         for (std::int64_t next_look_us = 0;;) {
             if (job_.clock.monotonic_us() >= next_look_us) {  // also notices that the brokers are gone
                 TRY(start_partitions());
@@ -87,7 +87,7 @@ class KafkaSource {
             offsets_.empty() ? said.from : From::beginning;  // a partition that is added later is read whole
         for (const std::int32_t count = TRY(reader_->count_partitions()); started_ < count; started_++) {
             const auto at = static_cast<std::size_t>(started_);
-            const target::TopicReader::Offsets there = TRY(reader_->offsets(started_));
+            const adapters::TopicReader::Offsets there = TRY(reader_->offsets(started_));
             if (at == offsets_.size())
                 offsets_.push_back(from == From::now    ? there.end
                                    : from == From::time ? TRY(reader_->offset_at(started_, said.from_ms))
@@ -117,12 +117,12 @@ class KafkaSource {
                           " FROM BEGINNING, FROM NOW or FROM 'time'");
     }
 
-    Status compare_with_copied(const target::TopicRecord& one) const {
+    Status compare_with_copied(const adapters::TopicRecord& one) const {
         const auto last = last_copied_.find(one.partition);
         return last == last_copied_.end() ? Status() : compare(last->second, one);
     }
 
-    Status compare(const CopiedRecord& known, const target::TopicRecord& one) const {
+    Status compare(const CopiedRecord& known, const adapters::TopicRecord& one) const {
         if (one.is_end || known.offset != one.offset || known.checksum == checksum_of_record(one)) return {};
         return lost_position(one.partition, concat("the record at offset ", one.offset,
                                                    " has changed, so the topic was recreated or restored"));
@@ -130,12 +130,12 @@ class KafkaSource {
 
     // A record that retention or compaction has removed proves nothing, and is no error.
     Status read_again(std::int32_t partition, const CopiedRecord& known) {
-        if (!checker_) checker_ = TRY(target::TopicReader::open(job_.connection, job_.definition.said.target));
-        const target::TopicReader::Offsets there = TRY(checker_->offsets(partition));
+        if (!checker_) checker_ = TRY(adapters::TopicReader::open(job_.connection, job_.definition.said.target));
+        const adapters::TopicReader::Offsets there = TRY(checker_->offsets(partition));
         if (known.offset >= there.end) return lost_position(partition, "the topic is shorter than it was");
         if (known.offset < there.first) return {};
         TRY(checker_->start(partition, known.offset));
-        const std::vector<target::TopicRecord> found = TRY(checker_->read(topic_check_timeout_ms, 1, 1));
+        const std::vector<adapters::TopicRecord> found = TRY(checker_->read(topic_check_timeout_ms, 1, 1));
         if (found.empty()) return make_error(Errc::io, "Kafka: a fetch from partition ", partition, " timed out");
         TRY(compare(known, found.front()));
         checker_->stop_all();
@@ -144,8 +144,8 @@ class KafkaSource {
 
     // Runs before `records` are stored. Those that arrive within a second of the last check wait for no new one, so the
     // next check may stop the source after it has stored some records of a new topic.
-    Status check_topic(std::span<const target::TopicRecord> records) {
-        const auto first = std::ranges::find(records, false, &target::TopicRecord::is_end);
+    Status check_topic(std::span<const adapters::TopicRecord> records) {
+        const auto first = std::ranges::find(records, false, &adapters::TopicRecord::is_end);
         has_unchecked_ = has_unchecked_ || first != records.end();
         if (!has_unchecked_ || job_.clock.monotonic_us() < next_check_us_) return {};
         if (checked_) TRY(read_again(checked_->first, checked_->second));
@@ -156,7 +156,7 @@ class KafkaSource {
     }
 
     Status copy_some() {
-        std::vector<target::TopicRecord> records = TRY(reader_->read(250, topic_events_max, limits::mib));
+        std::vector<adapters::TopicRecord> records = TRY(reader_->read(250, topic_events_max, limits::mib));
         if (reader_->has_lost_connection()) {  // the brokers may come back with restored data
             reader_->stop_all();
             started_ = 0;
@@ -164,8 +164,8 @@ class KafkaSource {
         }
         TRY(check_topic(records));
         std::vector<std::int64_t> next = offsets_;
-        std::map<std::int32_t, std::vector<target::TopicRecord>> by_partition;  // of the stream
-        for (target::TopicRecord& one : records) {
+        std::map<std::int32_t, std::vector<adapters::TopicRecord>> by_partition;  // of the stream
+        for (adapters::TopicRecord& one : records) {
             std::int64_t& offset = next.at(static_cast<std::size_t>(one.partition));
             if (!one.is_end && one.offset < offset) {
                 TRY(compare_with_copied(one));
@@ -184,9 +184,9 @@ class KafkaSource {
         return {};
     }
 
-    void note_last_copied(std::span<const target::TopicRecord> records) {
-        std::map<std::int32_t, const target::TopicRecord*> last;
-        for (const target::TopicRecord& one : records)
+    void note_last_copied(std::span<const adapters::TopicRecord> records) {
+        std::map<std::int32_t, const adapters::TopicRecord*> last;
+        for (const adapters::TopicRecord& one : records)
             last[one.partition] = &one;
         for (const auto& [partition, one] : last)
             last_copied_[partition] = {one->offset, checksum_of_record(*one)};
@@ -194,13 +194,13 @@ class KafkaSource {
     }
 
     // If the stream refuses the batch, each half is tried, down to the records that it can never take.
-    Status store(std::int32_t partition, std::span<const target::TopicRecord> all) {
+    Status store(std::int32_t partition, std::span<const adapters::TopicRecord> all) {
         for (std::vector parts{all}; !parts.empty();) {
-            const std::span<const target::TopicRecord> records = parts.back();
+            const std::span<const adapters::TopicRecord> records = parts.back();
             parts.pop_back();
             const std::vector<std::int64_t> before = offsets_;
             record::BatchBuilder batch;
-            for (const target::TopicRecord& one : records) {
+            for (const adapters::TopicRecord& one : records) {
                 batch.add(one.time_ms, one.key, one.value.value_or(std::string_view()), one.headers);
                 offsets_[static_cast<std::size_t>(one.partition)] = one.offset + 1;
             }
@@ -213,7 +213,7 @@ class KafkaSource {
                 parts.insert(parts.end(), {records.subspan(half), records.first(half)});
                 continue;
             }
-            const target::TopicRecord& one = records.front();
+            const adapters::TopicRecord& one = records.front();
             job_.progress.position.refused++;
             TRY(job_.refuse({0, one.partition, one.offset, std::string(one.key.value_or("")), why}));
         }
@@ -223,7 +223,7 @@ class KafkaSource {
     Job& job_;
     std::vector<std::int64_t>& offsets_;  // the next one of each partition
     LastCopied last_copied_;
-    std::unique_ptr<target::TopicReader> reader_, checker_;
+    std::unique_ptr<adapters::TopicReader> reader_, checker_;
     std::optional<std::pair<std::int32_t, CopiedRecord>> checked_;  // what the next check reads, with its partition
     bool has_unchecked_ = false;                                    // records have arrived since the last check
     std::int64_t next_check_us_ = 0;

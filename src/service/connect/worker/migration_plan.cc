@@ -17,12 +17,12 @@
 namespace weir::connect {
 namespace {
 
-using target::PostgresColumn;
+using adapters::PostgresColumn;
 
 constexpr std::string_view staging_prefix = "_weir_next_";
 constexpr std::size_t former_names_max = 8;
 
-// Whether the column holds each value of a type that target::mirrored_type() has named.
+// Whether the column holds each value of a type that adapters::mirrored_type() has named.
 bool holds_type(const record::Column& column, const std::string& type) {
     const std::string own = column.declared_type();
     if (own == type || own == "TEXT" || (own == "TIMESTAMP(6)" && type == "TIMESTAMP")) return true;
@@ -48,7 +48,7 @@ std::string missing_value_clause(const PostgresColumn& column, const std::string
     const std::string& text = *column.missing;
     if (column.type_name == "bpchar" && text.ends_with(' ')) return {};  // some sources trim it
     std::string json;
-    target::append_postgres_json(json, target::PostgresType::named(column.type_name), text);
+    adapters::append_postgres_json(json, adapters::PostgresType::named(column.type_name), text);
     const std::string inner = json.starts_with('"') ? json.substr(1, json.size() - 2) : json;
     for (const std::string& literal : {sql::quote_string(text), sql::quote_string(inner), json,
                                        text.starts_with("\\x") ? "X" + sql::quote_string(text.substr(2)) : "NULL"}) {
@@ -88,7 +88,7 @@ std::string resume_source_text(const PlannedMirror& table) {
 
 class MirrorPlanner {
   public:
-    MirrorPlanner(const PlannedMirror& table, const target::PostgresTable& now, const MigrationOptions& options)
+    MirrorPlanner(const PlannedMirror& table, const adapters::PostgresTable& now, const MigrationOptions& options)
         : table_(table), mirror_(*table.stream), now_(now), options_(options), before_(columns_before(table)) {}
 
     Result<MigrationPlan> run() {
@@ -153,7 +153,7 @@ class MirrorPlanner {
 
     void add_pair(const PostgresColumn& column) {
         Pair pair{column};
-        pair.type = target::mirrored_type(column);
+        pair.type = adapters::mirrored_type(column);
         if (const auto old = std::ranges::find(before_, column.number, &MirroredColumn::number); old != before_.end()) {
             pair.old = &*old;
             pair.own = own_of(*old);
@@ -392,7 +392,7 @@ class MirrorPlanner {
 
     const PlannedMirror& table_;
     const record::Stream& mirror_;
-    const target::PostgresTable& now_;
+    const adapters::PostgresTable& now_;
     const MigrationOptions& options_;
     const std::vector<MirroredColumn> before_;
     std::vector<Pair> pairs_;                             // one for each column of now_
@@ -427,7 +427,7 @@ std::string mirrored_name(const std::string& column) {
     return sql::is_hidden_column(column) || same_text(column, sql::deleted_column) ? "_own" + column : column;
 }
 
-Result<MigrationPlan> plan_migration(const PlannedMirror& table, const target::PostgresTable& now,
+Result<MigrationPlan> plan_migration(const PlannedMirror& table, const adapters::PostgresTable& now,
                                      const MigrationOptions& options) {
     return MirrorPlanner(table, now, options).run();
 }

@@ -59,7 +59,7 @@ struct MigrationPlan {
 };
 
 // Errors: unsupported (the mirror would not fit).
-Result<MigrationPlan> plan_migration(const PlannedMirror& table, const target::PostgresTable& now,
+Result<MigrationPlan> plan_migration(const PlannedMirror& table, const adapters::PostgresTable& now,
                                      const MigrationOptions& options);
 
 // The error of a table that stops because `need` cannot be met.

@@ -13,7 +13,7 @@
 namespace weir::connect {
 namespace {
 
-using target::PostgresColumn;
+using adapters::PostgresColumn;
 
 // Its value does not depend on the order of `parts`.
 std::uint32_t checksum_of_parts(const std::vector<std::string>& parts) {
@@ -40,7 +40,7 @@ std::uint32_t copied_version_of(const SlotTable& table) {
 
 }  // namespace
 
-std::uint32_t copied_version(const target::PostgresTable& table, bool is_mirror, const std::vector<bool>& is_read) {
+std::uint32_t copied_version(const adapters::PostgresTable& table, bool is_mirror, const std::vector<bool>& is_read) {
     std::string layout, numbers;
     for (std::size_t c = 0; c < table.columns.size(); c++) {
         const PostgresColumn& column = table.columns[c];
@@ -51,7 +51,7 @@ std::uint32_t copied_version(const target::PostgresTable& table, bool is_mirror,
     return crc32c(0, layout + (is_mirror ? table.partition_files : "") + numbers) | 1;
 }
 
-Status Mirror::inspect(target::PostgresTable now, bool is_published) {
+Status Mirror::inspect(adapters::PostgresTable now, bool is_published) {
     SourceTable& state = table_.state;
     const Job& job = table_.job;
     const bool is_first = state.columns.empty();
@@ -99,7 +99,7 @@ Status Mirror::delete_rows_for_new_key() {
 }
 
 // Needs a copy if rows may have changed without a message, and notes what it has seen.
-Status Mirror::notice_silent_changes(const target::PostgresTable& now, bool has_new_columns) {
+Status Mirror::notice_silent_changes(const adapters::PostgresTable& now, bool has_new_columns) {
     SourceTable& state = table_.state;
     std::uint32_t altered = 0;
     for (const PostgresColumn& column : now.columns)
@@ -195,18 +195,18 @@ void Mirror::leave_to_copy() {
         need_copy();
 }
 
-Status Mirror::take(const target::WalMessage& change, const std::vector<PostgresColumn>& logged,
+Status Mirror::take(const adapters::WalMessage& change, const std::vector<PostgresColumn>& logged,
                     std::uint32_t transaction) {
     const bool awaits_copy = table_.state.state == MirrorState::copying && !(copy_ && copy_->notes_changes());
     if (is_bound_ && !has_cells_) find_cells(logged);
-    const bool truncates = change.kind == target::WalMessage::Kind::truncate;
+    const bool truncates = change.kind == adapters::WalMessage::Kind::truncate;
     if (!is_bound_ || (awaits_copy && !table_.state.is_filled) ||
         (!truncates && (cells_.empty() || (awaits_copy && lacks_columns_)))) {
         leave_to_copy();
         return {};
     }
     if (truncates) return truncate();
-    for (const target::PostgresRow* row : {&change.before, &change.after})
+    for (const adapters::PostgresRow* row : {&change.before, &change.after})
         if (!row->empty() && row->size() != logged.size())
             return Error{Errc::io, "PostgreSQL has sent a row that does not match its columns"};
     Status written = write_change(change, transaction);
@@ -215,7 +215,7 @@ Status Mirror::take(const target::WalMessage& change, const std::vector<Postgres
     return {};
 }
 
-Status Mirror::write_change(const target::WalMessage& change, std::uint32_t transaction) {
+Status Mirror::write_change(const adapters::WalMessage& change, std::uint32_t transaction) {
     // A NULL in `before` is no value, because a partition may log less than its table says.
     rows_.read(change.before, cells_, before_, true);
     if (change.after.empty()) return remove(rows_.key_of(before_));
@@ -224,7 +224,7 @@ Status Mirror::write_change(const target::WalMessage& change, std::uint32_t tran
         if (after_[f].empty()) after_[f] = before_[f];
     const std::string key = rows_.key_of(after_), old_key = change.before.empty() ? key : rows_.key_of(before_);
     if (!rows_.takes_new_rows() &&
-        (change.kind != target::WalMessage::Kind::update || TRY(stored_row(old_key)).empty())) {
+        (change.kind != adapters::WalMessage::Kind::update || TRY(stored_row(old_key)).empty())) {
         rows_.skip_new_row();
         return key != old_key ? remove(old_key) : Status();
     }
@@ -233,7 +233,7 @@ Status Mirror::write_change(const target::WalMessage& change, std::uint32_t tran
     const std::size_t sent = rows_.source_columns().size();
     const auto omits = [&] { return std::ranges::any_of(std::span(after_).first(sent), &std::string::empty); };
     const bool trusts_mirror = key == old_key && table_.state.state == MirrorState::running;
-    if (change.kind == target::WalMessage::Kind::update && (rows_.has_kept_fields() || (trusts_mirror && omits()))) {
+    if (change.kind == adapters::WalMessage::Kind::update && (rows_.has_kept_fields() || (trusts_mirror && omits()))) {
         Members stored = TRY(stored_row(old_key));
         for (std::size_t f = trusts_mirror ? 0 : sent; f < stored.size(); f++)
             if (after_[f].empty()) after_[f] = std::move(stored[f]);
@@ -256,11 +256,11 @@ Result<Members> Mirror::stored_row(const std::string& key) {
 }
 
 // Returns false if the row is gone by now. If its values are newer than the change, a later change has them too.
-Result<bool> Mirror::select_omitted(const target::WalMessage& change, std::uint32_t transaction) {
+Result<bool> Mirror::select_omitted(const adapters::WalMessage& change, std::uint32_t transaction) {
     std::vector<std::string> key;
     for (const std::size_t column : table_.source.key) {
         const auto at = static_cast<std::size_t>(cells_[column]);
-        const bool is_sent = change.after[at].state == target::PostgresCell::State::text;
+        const bool is_sent = change.after[at].state == adapters::PostgresCell::State::text;
         if (!is_sent && change.before.empty())
             return make_error(Errc::unsupported, "PostgreSQL has sent a change of ", table_.source.name,
                               " without its key");
@@ -268,9 +268,9 @@ Result<bool> Mirror::select_omitted(const target::WalMessage& change, std::uint3
     }
     const std::string line = TRY(parts_.reader.read_row(table_.source, rows_.source_columns(), key, transaction));
     if (line.empty()) return false;
-    target::PostgresRow row;
+    adapters::PostgresRow row;
     std::string scratch;
-    target::parse_copy_line(line, row, scratch);
+    adapters::parse_copy_line(line, row, scratch);
     if (row.size() != rows_.source_columns().size())
         return Error{Errc::io, "PostgreSQL has sent a row that does not match its columns"};
     rows_.read(row, rows_.copied_cells(), before_);

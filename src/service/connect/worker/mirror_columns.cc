@@ -12,7 +12,7 @@
 namespace weir::connect {
 namespace {
 
-using target::PostgresColumn;
+using adapters::PostgresColumn;
 
 PlannedMirror planned_mirror(const SlotTable& table) {
     return {table.stream, table.state, table.job.definition.said.name, table.job.format, table.job.clock.wall_ms()};
@@ -62,7 +62,7 @@ Status bind_to(MirroredColumn& column, const record::Stream& mirror, const std::
 
 }  // namespace
 
-Result<bool> follow_columns(SlotTable& table, const target::PostgresTable& now, bool stages_new_columns,
+Result<bool> follow_columns(SlotTable& table, const adapters::PostgresTable& now, bool stages_new_columns,
                             const std::function<Status()>& delete_rows) {
     // Whether a plan may alter, add, retype, and add a DEFAULT.
     constexpr std::array<std::array<bool, 4>, 6> attempts{{{true, true, true, true},
@@ -118,7 +118,7 @@ Status switch_staged_columns(SlotTable& table) {
     for (std::size_t s = 0; s < table.staged.size(); s++) {
         const std::size_t c = table.staged[s].column;
         TRY(bind_to(table.state.columns[c], *table.stream, names[s]));
-        table.state.columns[c].type = target::mirrored_type(table.source.columns[c]);
+        table.state.columns[c].type = adapters::mirrored_type(table.source.columns[c]);
     }
     table.staged.clear();
     table.must_save = true;
@@ -130,7 +130,7 @@ Status check_may_remove_rows(SlotTable& table, std::string_view removal) {
     return answer.text(0).empty() ? Status() : protected_mirror_error(planned_mirror(table), answer.text(0));
 }
 
-void match_columns_by_name(SourceTable& state, const target::PostgresTable& now) {
+void match_columns_by_name(SourceTable& state, const adapters::PostgresTable& now) {
     for (MirroredColumn& column : state.columns) {
         const auto found = std::ranges::find(now.columns, column.name, &PostgresColumn::name);
         column.number = column.is_dropped || found == now.columns.end() ? 0 : found->number;

@@ -109,16 +109,16 @@ Status MirrorCopy::read_piece() {
 }
 
 Status MirrorCopy::take_piece() {
-    const target::PostgresPiece piece = std::move(piece_).value();
+    const adapters::PostgresPiece piece = std::move(piece_).value();
     piece_.reset();
     std::vector<PieceRow> compared;
-    target::PostgresRow row;
+    adapters::PostgresRow row;
     std::string scratch;
     Members members;
     for (std::string_view rest = piece.lines; !rest.empty();) {
         const std::string_view line = rest.substr(0, std::min(rest.find('\n'), rest.size() - 1) + 1);
         rest.remove_prefix(line.size());
-        target::parse_copy_line(line, row, scratch);
+        adapters::parse_copy_line(line, row, scratch);
         if (row.size() != rows_.source_columns().size())
             return Error{Errc::io, "PostgreSQL has sent a row that does not match its columns"};
         rows_.read(row, rows_.copied_cells(), members);

@@ -9,7 +9,7 @@
 #include "record/json_string.h"
 #include "sql/tokens.h"
 #include "store/expression.h"
-#include "target/values.h"
+#include "adapters/values.h"
 
 #include <algorithm>
 #include <bit>
@@ -68,8 +68,8 @@ Status MirrorRows::bind() {
         const record::Column* const own =
             column_at(*mirror_, staged == table_.staged.end() ? column.path : staged->path);
         if (own == nullptr) continue;
-        add_field(*own, column.is_dropped ? target::PostgresType()
-                                          : target::PostgresType::named(table_.source.columns[c].type_name));
+        add_field(*own, column.is_dropped ? adapters::PostgresType()
+                                          : adapters::PostgresType::named(table_.source.columns[c].type_name));
         if (column.is_dropped) continue;
         copied_cells_[c] = static_cast<int>(source_columns_.size());
         source_columns_.push_back(c);
@@ -84,37 +84,37 @@ Status MirrorRows::bind() {
     return {};
 }
 
-void MirrorRows::add_field(const record::Column& column, target::PostgresType type) {
+void MirrorRows::add_field(const record::Column& column, adapters::PostgresType type) {
     const auto index = &column - mirror_->schema.columns.data();
-    const bool is_nested = type.is_array || type.kind == target::PostgresType::Kind::json;
+    const bool is_nested = type.is_array || type.kind == adapters::PostgresType::Kind::json;
     Field field{static_cast<std::size_t>(index), "",
-                is_nested && column.type == record::ColumnType::text ? target::PostgresType() : type,
+                is_nested && column.type == record::ColumnType::text ? adapters::PostgresType() : type,
                 std::ranges::count(mirror_->primary_key, index) > 0};
     field.is_time =
-        type.kind == target::PostgresType::Kind::time && !type.is_array && !end_of_time(column, true).empty();
+        type.kind == adapters::PostgresType::Kind::time && !type.is_array && !end_of_time(column, true).empty();
     record::append_json_string(column.path[0].name, field.label);
     field.label += ':';
     fields_.push_back(std::move(field));
 }
 
-void MirrorRows::read(const target::PostgresRow& row, const Cells& cells, Members& members, bool skips_nulls) const {
-    using State = target::PostgresCell::State;
+void MirrorRows::read(const adapters::PostgresRow& row, const Cells& cells, Members& members, bool skips_nulls) const {
+    using State = adapters::PostgresCell::State;
     members.resize(fields_.size());
     for (std::size_t f = 0; f < fields_.size(); f++) {
         members[f].clear();
         if (row.empty() || f >= source_columns_.size()) continue;
         const int at = cells[source_columns_[f]];
-        target::PostgresCell cell = at < 0 ? target::PostgresCell() : row[static_cast<std::size_t>(at)];
+        adapters::PostgresCell cell = at < 0 ? adapters::PostgresCell() : row[static_cast<std::size_t>(at)];
         // The change is older than the column.
         if (const auto& missing = table_.source.columns[source_columns_[f]].missing; at < 0 && missing)
             cell = {State::text, *missing};
         if (fields_[f].trims) cell.text = cell.text.substr(0, cell.text.find_last_not_of(' ') + 1);
-        if (cell.text == "null" && fields_[f].type.kind == target::PostgresType::Kind::json)
+        if (cell.text == "null" && fields_[f].type.kind == adapters::PostgresType::Kind::json)
             table_.json_nulls.insert(table_.state.columns[source_columns_[f]].path);
         if (fields_[f].is_time && cell.text.ends_with(" BC"))  // the decoder would take that for a zone
             members[f] = fields_[f].label + R"("-infinity")";
         else if (cell.state == State::text)
-            target::append_postgres_json(members[f] = fields_[f].label, fields_[f].type, cell.text);
+            adapters::append_postgres_json(members[f] = fields_[f].label, fields_[f].type, cell.text);
         else if (cell.state == State::null && !skips_nulls)
             (members[f] = fields_[f].label) += "null";
     }
@@ -124,7 +124,7 @@ Members MirrorRows::members_of(const Values& values) const {
     Members members;
     for (const Field& field : fields_) {
         const record::Column& column = mirror_->schema.columns[field.column];
-        target::append_json(members.emplace_back(field.label),
+        adapters::append_json(members.emplace_back(field.label),
                             column_of(table_.job, column.name, record::type_name(column.written_type())).type,
                             values[field.column]);
     }

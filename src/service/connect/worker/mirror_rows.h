@@ -45,7 +45,7 @@ class MirrorRows {
     bool has_kept_fields() const { return fields_.size() > source_columns_.size(); }
     const Cells& copied_cells() const { return copied_cells_; }  // of a row that has the source_columns()
 
-    void read(const target::PostgresRow& row, const Cells& cells, Members& members, bool skips_nulls = false) const;
+    void read(const adapters::PostgresRow& row, const Cells& cells, Members& members, bool skips_nulls = false) const;
     Members members_of(const Values& values) const;
     std::string key_of(const Members& members) const;  // a JSON object
     std::string shown_key(const std::string& key) const;
@@ -76,14 +76,14 @@ class MirrorRows {
     struct Field {
         std::size_t column = 0;  // of the mirror
         std::string label;       // "path":
-        target::PostgresType type = {};
+        adapters::PostgresType type = {};
         bool is_key = false;
         bool is_time = false;  // on both sides, and no array
         bool trims = false;    // the padding of char(n)
     };
 
     Status open_mirror();
-    void add_field(const record::Column& column, target::PostgresType type);
+    void add_field(const record::Column& column, adapters::PostgresType type);
     Result<const record::Rejection*> decode(const std::string& line);
     bool replace_value(Members& members, const record::Rejection& rejection);
 

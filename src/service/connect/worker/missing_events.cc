@@ -16,15 +16,15 @@ constexpr std::int64_t look_every_us_min = 2'000'000, failed_look_rest_us = 120'
 
 }  // namespace
 
-LossWatch::LossWatch(Job& job, target::Target& target) : job_(job), progress_(job.progress), target_(target) {
+LossWatch::LossWatch(Job& job, adapters::Target& target) : job_(job), progress_(job.progress), target_(target) {
     // The table may already have a batch that the position does not count yet.
     needs_look_ = !look(progress_.other_rows == INT64_MIN && progress_.until <= progress_.position.passed);
 }
 
-void LossWatch::note_batch(const target::Row& last) {
+void LossWatch::note_batch(const adapters::Row& last) {
     needs_look_ = true;
-    std::vector<target::EventPlace>& ends = progress_.batch_ends;
-    const target::EventPlace place(last.partition, last.offset);
+    std::vector<adapters::EventPlace>& ends = progress_.batch_ends;
+    const adapters::EventPlace place(last.partition, last.offset);
     if (!target_.has_places() || std::ranges::count(ends, place) > 0) return;
     if (ends.size() >= batch_ends_max) {
         for (std::size_t at = 1; at < batch_ends_max / 2; at++)
@@ -74,13 +74,13 @@ std::string LossWatch::warning() const {
                   ". If the loss is intended: ALTER SINK ", name, " DISCARD MISSING EVENTS");
 }
 
-Result<PresentEvents> PresentEvents::read(target::Target& target) {
+Result<PresentEvents> PresentEvents::read(adapters::Target& target) {
     if (!target.has_places()) return Error{Errc::unsupported, "the table has no columns _partition and _offset"};
     PresentEvents present;
     TRY(target.scan_places([&present](std::string_view key, std::string_view /*content*/) -> Status {
         const auto offset = number_from<std::int64_t>(key.substr(key.find(':') + 1));
         if (!offset || *offset < 0) return {};  // another program's row
-        const target::EventPlace block(leading_number<std::int32_t>(key), *offset / block_offsets);
+        const adapters::EventPlace block(leading_number<std::int32_t>(key), *offset / block_offsets);
         present.blocks_[block].set(static_cast<std::size_t>(*offset % block_offsets));
         if (present.blocks_.size() <= blocks_max) return {};
         return Error{Errc::unsupported, "the table's rows span over two billion offsets"};
@@ -88,7 +88,7 @@ Result<PresentEvents> PresentEvents::read(target::Target& target) {
     return present;
 }
 
-bool PresentEvents::has(const target::Row& row) const {
+bool PresentEvents::has(const adapters::Row& row) const {
     const auto block = blocks_.find({row.partition, row.offset / block_offsets});
     return block != blocks_.end() && block->second.test(static_cast<std::size_t>(row.offset % block_offsets));
 }

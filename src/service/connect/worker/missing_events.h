@@ -6,7 +6,7 @@
 #pragma once
 
 #include "connect/worker/job.h"
-#include "target/target.h"
+#include "adapters/target.h"
 
 #include <bitset>
 #include <cstddef>
@@ -19,9 +19,9 @@ namespace weir::connect {
 class LossWatch {
   public:
     // Takes the first look. `job` and `target` outlive it.
-    LossWatch(Job& job, target::Target& target);
+    LossWatch(Job& job, adapters::Target& target);
 
-    void note_batch(const target::Row& last);
+    void note_batch(const adapters::Row& last);
     // Call it when the table has all of the job's position. It leaves a table alone that gets no events.
     void look_if_due();
     void forget();  // what is missing so far
@@ -32,7 +32,7 @@ class LossWatch {
 
     Job& job_;
     Progress& progress_;
-    target::Target& target_;
+    adapters::Target& target_;
     bool needs_look_ = false;
     std::int64_t next_look_us_ = 0;
 };
@@ -41,14 +41,14 @@ class LossWatch {
 class PresentEvents {
   public:
     // Errors: unsupported, and those of the target.
-    static Result<PresentEvents> read(target::Target& target);
-    bool has(const target::Row& row) const;
+    static Result<PresentEvents> read(adapters::Target& target);
+    bool has(const adapters::Row& row) const;
 
   private:
     static constexpr std::int64_t block_offsets = 16'384;
     static constexpr std::size_t blocks_max = 131'072;  // 256 MiB
 
-    std::map<target::EventPlace, std::bitset<block_offsets>> blocks_;
+    std::map<adapters::EventPlace, std::bitset<block_offsets>> blocks_;
 };
 
 }  // namespace weir::connect

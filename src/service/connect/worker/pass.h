@@ -3,7 +3,7 @@
 #pragma once
 
 #include "base/concat.h"
-#include "target/target.h"
+#include "adapters/target.h"
 
 #include <cstdint>
 #include <optional>
@@ -19,7 +19,7 @@ struct Pass {
     std::int64_t first_letter = 0;    // the number of its first dead letter
     std::int64_t written = 0;         // Position::written then. A target that has less was restored or emptied
     std::uint64_t shape = 0;          // a hash of the columns, and of Target::identity()
-    target::WriteNumber newest = {};  // as `written`, for a target that stores no position
+    adapters::WriteNumber newest = {};  // as `written`, for a target that stores no position
 
     std::string text() const {
         return concat(name, " @", cursor, is_swept ? " 1 " : " 0 ", first_letter, ' ', written, ' ', shape, ' ',

@@ -19,7 +19,7 @@
 namespace weir::connect {
 namespace {
 
-using target::PostgresReader;
+using adapters::PostgresReader;
 
 constexpr std::int64_t inspect_every_us = 1'000'000, step_every_us = 10'000;
 constexpr int idle_wait_ms = 250;
@@ -90,7 +90,7 @@ class SlotReader {
         } else if (end < at.lsn || (at.changes > 0 && end <= at.commit)) {
             source.stop_at_gap(concat("PostgreSQL failed over or was restored: its timeline ", server_.timeline,
                                       " lacks the WAL that the source has read on timeline ", at.timeline, " up to ",
-                                      target::lsn_text(std::max(at.lsn, at.commit))));
+                                      adapters::lsn_text(std::max(at.lsn, at.commit))));
         } else if (at.lsn > server_.wal_end) {
             source.stop_at_gap("PostgreSQL was restored: its WAL ends before the source's position");
         } else {
@@ -101,7 +101,7 @@ class SlotReader {
     }
 
     // PostgreSQL would silently start at a slot that is ahead.
-    void check_slot(SlotSource& source, const target::PostgresSlot& slot) const {
+    void check_slot(SlotSource& source, const adapters::PostgresSlot& slot) const {
         const SlotPosition& at = source.job().progress.slot;
         if (!source.holds_wal() || at.system != server_.system) return;
         const std::string the_slot = "the replication slot " + job_.definition.slot;
@@ -118,7 +118,7 @@ class SlotReader {
 
     // A source without a position keeps a sound slot. The publication must be older than the slot, whose decoding would
     // fail otherwise.
-    Status clear_broken_slot(const target::PostgresSlot& slot) {
+    Status clear_broken_slot(const adapters::PostgresSlot& slot) {
         const auto begins = [](const SlotSource& one) { return one.is_active() && !one.is_reading(); };
         const bool is_sound = slot.is_valid && slot.confirmed != 0 && listing_.publication.exists;
         if (is_sound || std::ranges::none_of(sources_, begins)) return {};
@@ -133,7 +133,7 @@ class SlotReader {
 
     // PostgreSQL sends no message when a table is created or altered.
     Status inspect() {
-        const target::PostgresSlot slot = TRY(reader_.slot());
+        const adapters::PostgresSlot slot = TRY(reader_.slot());
         listing_.publication = TRY(reader_.publication());
         for (SlotSource& source : sources_) {
             check_slot(source, slot);
@@ -248,7 +248,7 @@ class SlotReader {
     // Takes the messages that have arrived, until it is time for something else. Returns false at a commit from `until`
     // on.
     Result<bool> receive(std::uint64_t until) {
-        using Kind = target::WalMessage::Kind;
+        using Kind = adapters::WalMessage::Kind;
         const std::int64_t end_us = now_us() + step_every_us;
         for (bool is_first = true; is_in_transaction_ || now_us() < end_us; is_first = false) {
             const bool is_due = !is_in_transaction_ && (store_.has_lines() || next_step_us_ == 0 || !is_first);
@@ -274,8 +274,8 @@ class SlotReader {
         return true;
     }
 
-    Status take(const target::WalMessage& message) {
-        using Kind = target::WalMessage::Kind;
+    Status take(const adapters::WalMessage& message) {
+        using Kind = adapters::WalMessage::Kind;
         if (message.kind == Kind::other || (message.kind == Kind::keep_alive && is_in_transaction_)) return {};
         const bool is_change = !message.tables.empty() && message.kind != Kind::relation;
         if (message.kind == Kind::begin) {
@@ -323,7 +323,7 @@ class SlotReader {
     PostgresReader::Server server_;
     Listing listing_;
     Arriving arriving_;
-    target::WalMessage message_;
+    adapters::WalMessage message_;
     bool is_following_ = false, is_in_transaction_ = false, has_copies_ = false;
     std::int64_t next_inspection_us_ = 0, next_step_us_ = 0, next_flush_us_ = 0;
 };

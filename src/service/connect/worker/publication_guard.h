@@ -9,7 +9,7 @@
 #include "connect/worker/job.h"
 #include "os/bell.h"
 #include "os/thread.h"
-#include "target/postgres_reader.h"
+#include "adapters/postgres_reader.h"
 
 #include <algorithm>
 #include <atomic>
@@ -45,13 +45,13 @@ class PublicationGuard {
         const bool has_own_publication = job_.definition.said.publication.empty();
         const int backend = copy_backend_;
         if (!has_own_publication && backend == 0) return {};
-        if (!reader_) reader_ = TRY(target::PostgresReader::open(job_.connection, job_.definition.slot, "", job_.run));
+        if (!reader_) reader_ = TRY(adapters::PostgresReader::open(job_.connection, job_.definition.slot, "", job_.run));
         if (backend != 0) TRY(reader_->end_if_blocking(backend));
         return has_own_publication ? reader_->make_publication_harmless() : Status();
     }
 
     const Job& job_;
-    std::unique_ptr<target::PostgresReader> reader_;  // the thread owns it
+    std::unique_ptr<adapters::PostgresReader> reader_;  // the thread owns it
     std::atomic<bool> is_ending_{false};
     std::atomic<int> copy_backend_{0};
     os::Bell bell_;

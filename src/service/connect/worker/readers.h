@@ -2,7 +2,7 @@
 #pragma once
 
 #include "connect/worker/job.h"
-#include "target/target.h"
+#include "adapters/target.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -20,7 +20,7 @@ inline constexpr std::string_view tombstones_warning =
 
 // Rows, and the memory that they point into.
 struct Rows {
-    std::vector<target::Row> rows;
+    std::vector<adapters::Row> rows;
     std::vector<store::Value> cells;
     std::size_t bytes = 0;
     bool is_last = false;         // there are no more for now
@@ -28,7 +28,7 @@ struct Rows {
     std::string index;            // of the log, at which rows of a view were read
     // Of a stream, whose positions count gaps too.
     std::vector<std::int64_t> passed;               // Position::passed after each row
-    target::Position end;                           // its cursor and `passed` after the gaps behind the last row
+    adapters::Position end;                           // its cursor and `passed` after the gaps behind the last row
     std::map<std::int32_t, std::int64_t> gap_ends;  // by partition: the offset after its last gap
     bool may_lack_tombstones = false;               // of keys that the sink has written
 
@@ -43,14 +43,14 @@ struct Rows {
 class RowReader {
   public:
     virtual ~RowReader() = default;
-    virtual const target::Relation& relation() const = 0;
-    virtual Result<target::Position> start() = 0;  // the first row from the definition's FROM on that is still there
+    virtual const adapters::Relation& relation() const = 0;
+    virtual Result<adapters::Position> start() = 0;  // the first row from the definition's FROM on that is still there
     // Returns where to go on, given the position that the target has stored and the one that the log has. They can
     // belong to different logs after a restore.
-    virtual Result<target::Position> continuation(const target::Position& stored, const target::Position& /*logged*/) {
+    virtual Result<adapters::Position> continuation(const adapters::Position& stored, const adapters::Position& /*logged*/) {
         return stored;
     }
-    virtual Status seek(const target::Position& position) = 0;
+    virtual Status seek(const adapters::Position& position) = 0;
     // Goes on where the last call ended. Takes fewer than `rows_max` only at the end, or once it has `bytes_max`.
     // Errors: unsupported (rows were missed, or the relation is gone), recovering (its columns have changed), io.
     virtual Status read(std::size_t rows_max, std::size_t bytes_max, Rows& out) = 0;
@@ -65,7 +65,7 @@ class ViewReader : public RowReader {
     virtual Status read_changed(std::vector<std::string>& keys, std::size_t rows_max, std::size_t bytes_max,
                                 Rows& out) = 0;
     virtual void skip_to(const std::string& cursor) = 0;  // after seek(): read() goes on behind this row
-    virtual void end_at(const std::string& cursor) = 0;   // read() ends with this row, or target::after_all_keys
+    virtual void end_at(const std::string& cursor) = 0;   // read() ends with this row, or adapters::after_all_keys
     // Rows of earlier windows stay in the target although the view lacks them.
     virtual Result<std::int64_t> kept_before_ms() = 0;
     virtual bool is_refreshed() const = 0;
@@ -75,10 +75,10 @@ class ViewReader : public RowReader {
 };
 
 // `job` outlives them.
-Result<std::unique_ptr<RowReader>> open_stream_reader(Job& job, const target::Traits& traits);
-Result<std::unique_ptr<ViewReader>> open_view_reader(Job& job, const target::Traits& traits);
+Result<std::unique_ptr<RowReader>> open_stream_reader(Job& job, const adapters::Traits& traits);
+Result<std::unique_ptr<ViewReader>> open_view_reader(Job& job, const adapters::Traits& traits);
 
 // A column of the sink's relation. `sql_type` as SQL writes it; any other is text.
-target::Column column_of(const Job& job, const std::string& name, std::string_view sql_type);
+adapters::Column column_of(const Job& job, const std::string& name, std::string_view sql_type);
 
 }  // namespace weir::connect

@@ -17,7 +17,7 @@
 #include "record/exact_number.h"
 #include "record/subtypes.h"
 #include "sql/tokens.h"
-#include "target/column_names.h"
+#include "adapters/column_names.h"
 
 #include <algorithm>
 #include <array>
@@ -32,7 +32,7 @@
 namespace weir::connect {
 namespace {
 
-using target::Position;
+using adapters::Position;
 
 constexpr std::int64_t idle_wait_ms_min = 250, idle_wait_ms_max = 4'000;
 constexpr std::size_t batch_copies = 4;  // as rows, as columns, and in the target's request
@@ -114,7 +114,7 @@ class SinkRun {
                  .timeout_s = definition.said.call.timeout_s(),
                  .on_retry = [this](const connection::Retry& retry) { return pause_request(retry); }};
         sink_.relation_name = definition.said.relation;
-        target_ = target::make_target(sink_);
+        target_ = adapters::make_target(sink_);
         const std::optional<Position> stored = TRY(target_->begin());
         // A position that was restored with the table brings its events back.
         if (traits_.stores_position && (!stored || stored->passed < progress_.position.passed))
@@ -129,7 +129,7 @@ class SinkRun {
         if (traits_.can_verify()) {
             progress_.has_begun = true;
             note_added_columns();
-            for (const target::Column& column : sink_.relation.columns)
+            for (const adapters::Column& column : sink_.relation.columns)
                 if (!column.new_type.empty()) progress_.types[column.name] = column.new_type;
             TRY(job_.save_progress());
         }
@@ -151,7 +151,7 @@ class SinkRun {
     // Notes from where on the target's events have each new column, for the verifier.
     void note_added_columns() {
         std::map<std::string, std::int64_t> before = std::exchange(progress_.added_columns, {});
-        for (const target::Column& column : sink_.relation.columns) {
+        for (const adapters::Column& column : sink_.relation.columns) {
             if (column.is_new && !job_.definition.is_keyed)
                 progress_.added_columns.insert(*before.try_emplace(column.name, position_.passed).first);
         }
@@ -170,9 +170,9 @@ class SinkRun {
         if (!has_names || target_->follows_names()) return {};
         std::vector<std::string> names;
         names.reserve(sink_.relation.columns.size());
-        for (const target::Column& column : sink_.relation.columns)
+        for (const adapters::Column& column : sink_.relation.columns)
             names.push_back(column.name);
-        return target::old_names_warning(target::name_choices(sink_.relation), names);
+        return adapters::old_names_warning(adapters::name_choices(sink_.relation), names);
     }
 
     void show_warning() {
@@ -241,7 +241,7 @@ class SinkRun {
     // Those that no row has taken with it.
     Status pass_gaps() {
         if (rows_.end.passed <= position_.passed) return {};
-        target::Batch batch{{}, "", position_};
+        adapters::Batch batch{{}, "", position_};
         batch.after.cursor = rows_.end.cursor;
         batch.after.passed = rows_.end.passed;
         TRY(target_->write(batch));
@@ -318,7 +318,7 @@ class SinkRun {
             if (rows_.end.passed == passed) break;
             if (losses_ && !rows_.rows.empty() && present.has(rows_.rows.back()))
                 losses_->note_batch(rows_.rows.back());
-            std::erase_if(rows_.rows, [&](const target::Row& row) { return present.has(row) || letters_.has(row); });
+            std::erase_if(rows_.rows, [&](const adapters::Row& row) { return present.has(row) || letters_.has(row); });
             TRY(write());
             if (target_->is_full() || target_->held_bytes() > allowed_bytes_ / 2)
                 TRY(target_->commit(missing_id(), position_));
@@ -350,7 +350,7 @@ class SinkRun {
     }
 
     // After a crash, the whole batch would have another id than the parts of it that the target has.
-    Status log_part(const target::Batch& batch) {
+    Status log_part(const adapters::Batch& batch) {
         if (!traits_.deduplicates || job_.definition.is_keyed || is_sending_missing_) return {};
         progress_.position = position_;
         return log_range(resent_.empty() ? batch.after.passed : progress_.until);
@@ -411,7 +411,7 @@ class SinkRun {
 
     std::uint64_t shape() const {
         std::string text = target_->identity();
-        for (const target::Column& column : sink_.relation.columns) {
+        for (const adapters::Column& column : sink_.relation.columns) {
             text += concat('\n', static_cast<int>(column.type), column.name, ' ', column.number);
             if (column.subtype != record::Subtype::none)
                 text +=
@@ -602,7 +602,7 @@ class SinkRun {
         if (letters_.by_number().empty()) return {};
         while (!keys.empty()) {
             TRY(view.read_changed(keys, traits_.rows_max, batch_bytes_min, rows_));
-            std::erase_if(rows_.rows, [](const target::Row& row) { return !row.is_deleted; });
+            std::erase_if(rows_.rows, [](const adapters::Row& row) { return !row.is_deleted; });
             letters_.settle(rows_.rows);
         }
         return {};
@@ -618,7 +618,7 @@ class SinkRun {
         const std::int64_t first_renewed = letters_.next_number();
         for (const ChangedRanges::Span& span : changed.to_write(traits_.rows_max, TRY(file_bytes())))
             TRY(write_span(view, span));
-        view.end_at(target::after_all_keys);
+        view.end_at(adapters::after_all_keys);
         rows_ = {};
         TRY(job_.hold(0));
         TRY(target_->commit("", position_));
@@ -647,7 +647,7 @@ class SinkRun {
             TRY(view.read(traits_.rows_max / parts, bytes_max / parts, rows_));
             if (!rows_.is_last && parts == 1) continue;
             const std::size_t count = rows_.rows.size();
-            const target::KeyRange range{count == 0 ? after : view.cursor_after(count - 1), count, rows_.bytes};
+            const adapters::KeyRange range{count == 0 ? after : view.cursor_after(count - 1), count, rows_.bytes};
             const std::int64_t written = position_.written;
             TRY(write());
             if (!TRY(target_->replace_range(after, rows_.is_last ? span.until : range.last, range)))
@@ -667,7 +667,7 @@ class SinkRun {
                 ranges.emplace_back(next, next + 1);
             }
             const auto [first, end] = ranges.back();
-            const target::Batch batch = batch_of(first, end);
+            const adapters::Batch batch = batch_of(first, end);
             TRY(drop_outdated_letters(batch.rows));
             TRY(log_part(batch));
             Status written = target_->write(batch);
@@ -704,7 +704,7 @@ class SinkRun {
 
     // With KEY, a letter goes before a later event of its key is written. If it went afterwards, a crash could leave
     // it, and a resend would write old over new.
-    Status drop_outdated_letters(std::span<const target::Row> rows) {
+    Status drop_outdated_letters(std::span<const adapters::Row> rows) {
         if (job_.definition.said.key.empty() || !resent_.empty()) return {};
         letters_.settle(rows);
         return letters_.drop_settled();
@@ -718,13 +718,13 @@ class SinkRun {
         return is_refusal(code) || (is_told_to_skip() && (code == Errc::io || code == Errc::unauthorised));
     }
 
-    bool is_curable(const target::Row& row, Errc code) const {
+    bool is_curable(const adapters::Row& row, Errc code) const {
         if (code != Errc::not_found || is_told_to_skip() || letters_.has(row)) return false;
         return job_.clock.wall_ms() < std::max(row.arrived_ms + curable_ms, started_ms_ + curable_after_start_ms);
     }
 
     // "": the row may become a dead letter without a SKIP.
-    std::string reason_to_wait(const target::Row& row, Errc code) const {
+    std::string reason_to_wait(const adapters::Row& row, Errc code) const {
         if (is_refusal(code) && letters_.has(row)) return {};
         if (!is_bad_data(code)) return "the target may be at fault";
         if (job_.definition.said.stops_on_error) return "it has ON ERROR STOP";
@@ -733,8 +733,8 @@ class SinkRun {
     }
 
     // Makes the batch's one row a dead letter, and moves past it.
-    Status skip(target::Batch batch, const Error& refusal) {
-        const target::Row& row = batch.rows.front();
+    Status skip(adapters::Batch batch, const Error& refusal) {
+        const adapters::Row& row = batch.rows.front();
         const std::string reason = reason_to_wait(row, refusal.code);
         if (!reason.empty() && !is_told_to_skip())
             return wait_before(row, refusal,
@@ -763,7 +763,7 @@ class SinkRun {
     }
 
     // Ends the run. The rows before this one are in the target, and the next run begins with it.
-    Error wait_before(const target::Row& row, const Error& refusal, const std::string& reason) {
+    Error wait_before(const adapters::Row& row, const Error& refusal, const std::string& reason) {
         const bool is_repeating = progress_.until > progress_.position.passed;
         if (traits_.collects_files && position_.passed > progress_.position.passed && !is_repeating) TRY(commit());
         TRY(save_position());
@@ -773,8 +773,8 @@ class SinkRun {
         return {Errc::io, concat(cut_utf8(refusal.detail, 500), ". The sink waits at ", place, ", because ", reason)};
     }
 
-    target::Batch batch_of(std::size_t first, std::size_t end) {
-        target::Batch batch{
+    adapters::Batch batch_of(std::size_t first, std::size_t end) {
+        adapters::Batch batch{
             std::span(rows_.rows).subspan(first, end - first), "", position_, pass_.name, is_snapshot_, rows_.index};
         batch.after.written += std::ssize(batch.rows);
         if (is_sending_missing_) {
@@ -804,10 +804,10 @@ class SinkRun {
     Job& job_;
     std::int64_t idle_ms_ = 0;  // asked to wait since the last row
     Progress& progress_;
-    const target::Traits traits_;
+    const adapters::Traits traits_;
     std::unique_ptr<RowReader> reader_;
-    target::Sink sink_;
-    std::unique_ptr<target::Target> target_;
+    adapters::Sink sink_;
+    std::unique_ptr<adapters::Target> target_;
     DeadLetters letters_;
     Verifier verifier_;
     std::optional<LossWatch> losses_;
@@ -853,9 +853,9 @@ void Rows::clear() {
     blocks_.front().clear();
 }
 
-target::Column column_of(const Job& job, const std::string& name, std::string_view sql_type) {
-    using enum target::Type;
-    constexpr auto types = std::to_array<std::pair<std::string_view, target::Type>>({{"INTEGER", integer},
+adapters::Column column_of(const Job& job, const std::string& name, std::string_view sql_type) {
+    using enum adapters::Type;
+    constexpr auto types = std::to_array<std::pair<std::string_view, adapters::Type>>({{"INTEGER", integer},
                                                                                      {"INTERVAL", integer},
                                                                                      {"REAL", real},
                                                                                      {"BOOLEAN", boolean},
@@ -863,7 +863,7 @@ target::Column column_of(const Job& job, const std::string& name, std::string_vi
                                                                                      {"JSON", json},
                                                                                      {"BLOB", blob}});
     const auto known = std::ranges::find(types, sql_type, [](const auto& one) { return one.first; });
-    target::Column column{name, known == types.end() ? text : known->second,
+    adapters::Column column{name, known == types.end() ? text : known->second,
                           std::ranges::count(job.definition.columns, name) == 0};
     if (const auto digits = record::DecimalType::named(sql_type)) {
         column.type = real;

@@ -2,7 +2,7 @@
 //
 // A sink keeps the name under which it first had each column, and finds the column by its number. So its KEY, its dead
 // letters and what it has noted of types need to know nothing of RENAME COLUMN. Only a target that renames its own
-// columns looks at target::Column::new_name.
+// columns looks at adapters::Column::new_name.
 #pragma once
 
 #include "base/ascii.h"
@@ -10,7 +10,7 @@
 #include "record/stream.h"
 #include "sql/alter_columns.h"
 #include "sql/row_plan.h"
-#include "target/target.h"
+#include "adapters/target.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -46,14 +46,14 @@ inline std::map<std::uint32_t, std::string> known_column_names(const Job& job, c
 }
 
 // Whether the column was added after the sink was created. It may have the name of one that was dropped.
-inline bool is_added_column(const Definition& sink, const target::Column& column) {
+inline bool is_added_column(const Definition& sink, const adapters::Column& column) {
     const auto first = static_cast<std::size_t>(std::ranges::find(sink.columns, column.name) - sink.columns.begin());
     if (first == sink.columns.size()) return true;
     return first < sink.numbers.size() && sink.numbers[first] != 0 && sink.numbers[first] != column.number;
 }
 
 // Gives the relation's columns, which are the first ones of `stream`, the sink's names.
-inline void use_sink_names(Job& job, const record::Stream& stream, std::span<target::Column> columns) {
+inline void use_sink_names(Job& job, const record::Stream& stream, std::span<adapters::Column> columns) {
     std::map<std::uint32_t, std::string> known, names;
     if (job.format >= Format::v5) known = known_column_names(job, stream);
     for (std::size_t c = 0; c < columns.size(); c++)
@@ -72,7 +72,7 @@ inline void use_sink_names(Job& job, const record::Stream& stream, std::span<tar
         const auto has_it = [&name](const auto& other) { return same_text(other.second, name); };
         while (!names.contains(own.number) && std::ranges::any_of(names, has_it))
             name += concat('_', own.number);
-        target::Column& column = columns[c];
+        adapters::Column& column = columns[c];
         column.name = names.try_emplace(own.number, std::move(name)).first->second;
         column.number = own.number;
         column.is_new = is_added_column(job.definition, column);
@@ -88,8 +88,8 @@ using DeclaredTypes = std::vector<std::pair<std::string, std::string>>;
 // A target's column may round the values of another type, so somebody has to look, unless the target can follow
 // it. RESUME raises the revision. Of a view only wider types count, because OR REPLACE may give it any.
 // Errors: unsupported.
-inline Status check_column_types(Job& job, const target::Traits& traits, const DeclaredTypes& declared, bool is_view,
-                                 std::span<target::Column> columns) {
+inline Status check_column_types(Job& job, const adapters::Traits& traits, const DeclaredTypes& declared, bool is_view,
+                                 std::span<adapters::Column> columns) {
     Progress& progress = job.progress;
     const bool is_resumed = progress.types_revision != job.definition.revision;
     const bool retypes = traits.retypes_keyed && job.definition.is_keyed && job.format >= Format::v6;
@@ -122,8 +122,8 @@ inline Status check_column_types(Job& job, const target::Traits& traits, const D
     return {};  // the sink saves its progress; a verification, which also reads, must not
 }
 
-inline Status check_column_types(Job& job, const target::Traits& traits, const record::Stream& stream,
-                                 std::span<target::Column> columns) {
+inline Status check_column_types(Job& job, const adapters::Traits& traits, const record::Stream& stream,
+                                 std::span<adapters::Column> columns) {
     DeclaredTypes declared;
     for (const record::Column& column : stream.schema.columns)
         declared.emplace_back(column.name, column.declared_type());

@@ -18,8 +18,8 @@
 namespace weir::connect {
 namespace {
 
-using target::ListedTable;
-using target::WalMessage;
+using adapters::ListedTable;
+using adapters::WalMessage;
 
 // A table's error is shown only if it lasts, because a migration's lock is nothing to alert about.
 constexpr std::int64_t quiet_failure_us = 2'000'000, retry_table_us = 250'000, retry_snapshot_us = 2'000'000;
@@ -32,7 +32,7 @@ bool is_idle(const SourceTable& table) {
 }
 
 // A commit is sent a moment before other sessions see it, and much earlier if it waits for a standby.
-Result<bool> becomes_visible(target::PostgresReader& reader, std::uint32_t transaction) {
+Result<bool> becomes_visible(adapters::PostgresReader& reader, std::uint32_t transaction) {
     constexpr std::chrono::milliseconds pause_max{512};
     for (std::chrono::milliseconds pause{1}; !TRY(reader.have_ended(std::to_string(transaction))); pause *= 2) {
         if (pause > pause_max) return false;
@@ -46,7 +46,7 @@ Result<bool> becomes_visible(target::PostgresReader& reader, std::uint32_t trans
 void SoughtTables::add(const SourceTable& table) {
     ids.push_back(table.id);
     for (const std::string& name : table.later_targets)
-        patterns.push_back(target::table_pattern(name));
+        patterns.push_back(adapters::table_pattern(name));
 }
 
 void SlotSource::add_sought_tables(SoughtTables& sought) const {
@@ -145,7 +145,7 @@ const ListedTable* SlotSource::locate(Table& table, const std::vector<ListedTabl
     std::vector<std::string>& later = state.later_targets;
     if (state.target.empty()) return nullptr;
     for (std::size_t renames = 0; renames <= later.size(); renames++) {
-        target::TablePattern name = target::table_pattern(renames > 0 ? later[renames - 1] : state.target);
+        adapters::TablePattern name = adapters::table_pattern(renames > 0 ? later[renames - 1] : state.target);
         if (renames == 0 && job_.definition.has_into()) name = patterns_of(job_.definition.said)[0];
         const auto found = std::ranges::find_if(listed, [&name](const ListedTable& one) { return one.matches(name); });
         // A migration may leave a view under the old name, for the application's older instances.
@@ -178,7 +178,7 @@ bool SlotSource::is_wanted(const SourceTable& state, const ListedTable* listed) 
     const sql::ChangeConnector& said = job_.definition.said;
     if (job_.definition.has_into() || state.target.empty()) return true;
     const auto excepts = [&](const std::string& text) {
-        if (listed != nullptr && state.later_targets.empty()) return listed->matches(target::table_pattern(text));
+        if (listed != nullptr && state.later_targets.empty()) return listed->matches(adapters::table_pattern(text));
         return covers_table({text}, state.target) || covers_table({text}, state.current_target());
     };
     return (covers_table(said.tables, state.target) || covers_table(said.tables, state.current_target())) &&
@@ -335,11 +335,11 @@ Status SlotSource::watch_idle_table(Table& table, const ListedTable* listed, con
 
 Status SlotSource::follow_table(Table& table, const ListedTable& listed, const Listing& listing) {
     SourceTable& state = table.at.state;
-    Result<target::PostgresTable> described = parts_.reader.describe(listed);
+    Result<adapters::PostgresTable> described = parts_.reader.describe(listed);
     // Before its first inspection in this run, nothing would notice the changes that the table misses.
     if (!described && state.relation_id != 0 && !by_id_.contains(state.id))
         return Error{Errc::io, described.error().detail};
-    const target::PostgresTable now = TRY(std::move(described));
+    const adapters::PostgresTable now = TRY(std::move(described));
     if (state.relation_id == 0 && !TRY(open_mirror(table, listed, now))) return {};
     const bool is_replaced = state.id != 0 && state.id != now.id;
     const std::string published = published_as(table, listed.published, listing);
@@ -389,7 +389,7 @@ Status SlotSource::follow_table(Table& table, const ListedTable& listed, const L
 }
 
 // Returns false if the table is skipped.
-Result<bool> SlotSource::open_mirror(Table& table, const ListedTable& listed, const target::PostgresTable& now) {
+Result<bool> SlotSource::open_mirror(Table& table, const ListedTable& listed, const adapters::PostgresTable& now) {
     SourceTable& state = table.at.state;
     const FoundTable found = found_table(job_.definition.said, listed, now, true);
     std::string why = found.error;
@@ -424,7 +424,7 @@ Result<bool> SlotSource::open_mirror(Table& table, const ListedTable& listed, co
 }
 
 // Returns the table's new entry in the publication.
-Result<std::string> SlotSource::publish(const ListedTable& listed, const target::PostgresTable& now,
+Result<std::string> SlotSource::publish(const ListedTable& listed, const adapters::PostgresTable& now,
                                         const Listing& listing) {
     const sql::ChangeConnector& said = job_.definition.said;
     if (!said.publication.empty())
@@ -444,14 +444,14 @@ Result<std::string> SlotSource::publish(const ListedTable& listed, const target:
 }
 
 Result<std::optional<ListedTable>> SlotSource::list_again(const std::string& target) {
-    const target::TablePattern pattern = target::table_pattern(target);
+    const adapters::TablePattern pattern = adapters::table_pattern(target);
     for (ListedTable& listed : TRY(parts_.reader.list({pattern})))
         if (listed.matches(pattern)) return std::optional(std::move(listed));
     return std::optional<ListedTable>();
 }
 
 void SlotSource::set_warning(Table& table) const {
-    const target::PostgresTable& source = table.at.source;
+    const adapters::PostgresTable& source = table.at.source;
     std::vector<std::string> warnings{table.events ? table.events->warning() : warning_of_columns(table.at)};
     for (const std::string& name : source.generated)
         warnings.push_back("column " + name + " is left out, because it is generated. Compute it in a view");
@@ -486,7 +486,7 @@ Status SlotSource::take_relation(const WalMessage& message, std::uint32_t transa
     if (skips_transaction_ || table.mirror->has_columns(message.columns)) return {};
     // An inspection that misses a DROP COLUMN takes these changes for older ones, and fills the wrong columns.
     if (!TRY(becomes_visible(parts_.reader, transaction))) table.mirror->need_copy();
-    SoughtTables sought{{target::table_pattern(table.at.state.target)}, {}};
+    SoughtTables sought{{adapters::table_pattern(table.at.state.target)}, {}};
     sought.add(table.at.state);
     const std::vector<ListedTable> listed = TRY(parts_.reader.list(sought.patterns, sought.ids));
     const Status inspected = inspect_table(table, locate(table, listed), listing);
@@ -545,13 +545,13 @@ Status SlotSource::note_open_transactions() {
     return parts_.store.flush(true);
 }
 
-Status SlotSource::take_snapshot(const std::function<Status(target::PostgresReader& copier)>& on_connected,
+Status SlotSource::take_snapshot(const std::function<Status(adapters::PostgresReader& copier)>& on_connected,
                                  const std::function<Status(std::uint64_t until)>& catch_up) {
     Table& table = tables_.front();
     if (job_.clock.monotonic_us() < table.retry_us) return {};
     Status followed;
     const auto copy = [&]() -> Status {
-        const auto copier = TRY(target::PostgresReader::open(job_.connection, job_.definition.slot,
+        const auto copier = TRY(adapters::PostgresReader::open(job_.connection, job_.definition.slot,
                                                              job_.definition.said.publication, job_.run));
         TRY(copier->connect_replication());
         TRY(on_connected(*copier));

@@ -22,15 +22,15 @@ namespace weir::connect {
 
 // What an inspection has read for all sources of the slot.
 struct Listing {
-    target::PostgresPublication publication;
-    std::vector<target::ListedTable> tables;
+    adapters::PostgresPublication publication;
+    std::vector<adapters::ListedTable> tables;
     std::map<std::string, std::string> stopped_flows;  // of the shard: why, by name
     std::size_t free_places = 0;                       // for new tables
 };
 
 // What an inspection asks PostgreSQL for.
 struct SoughtTables {
-    std::vector<target::TablePattern> patterns;
+    std::vector<adapters::TablePattern> patterns;
     std::vector<std::uint32_t> ids;
     void add(const SourceTable& table);  // which may have been renamed
 };
@@ -41,7 +41,7 @@ struct Arriving {
     std::int64_t commit_ms = 0;
     std::int64_t changes = 0;  // so far, of any table
     // The columns of each table's last relation message.
-    std::unordered_map<std::uint32_t, std::vector<target::PostgresColumn>> columns;
+    std::unordered_map<std::uint32_t, std::vector<adapters::PostgresColumn>> columns;
 };
 
 class SlotSource {
@@ -67,9 +67,9 @@ class SlotSource {
     Status inspect(Listing& listing);
 
     // Of a begin, a commit or a keep-alive.
-    void move_position(const target::WalMessage& message);
-    Status take_relation(const target::WalMessage& message, std::uint32_t transaction, const Listing& listing);
-    Status take_change(const target::WalMessage& message, const Arriving& arriving);
+    void move_position(const adapters::WalMessage& message);
+    Status take_relation(const adapters::WalMessage& message, std::uint32_t transaction, const Listing& listing);
+    Status take_change(const adapters::WalMessage& message, const Arriving& arriving);
 
     // Takes a step of each copy and verification. At most `turns` more may begin. Returns whether any got further.
     Result<bool> step_copies(std::size_t& turns);
@@ -79,7 +79,7 @@ class SlotSource {
     // A stream's copy, or its start FROM NOW. `catch_up` stores this source's commits before an LSN.
     bool needs_snapshot() const;
     Status note_open_transactions();  // before a slot is created, which waits for them
-    Status take_snapshot(const std::function<Status(target::PostgresReader& copier)>& on_connected,
+    Status take_snapshot(const std::function<Status(adapters::PostgresReader& copier)>& on_connected,
                          const std::function<Status(std::uint64_t until)>& catch_up);
 
   private:
@@ -93,22 +93,22 @@ class SlotSource {
     };
 
     Status answer_verification();
-    void add_new_tables(Listing& listing, const std::vector<const target::ListedTable*>& matching);
-    Status inspect_table(Table& table, const target::ListedTable* listed, const Listing& listing);
-    const target::ListedTable* locate(Table& table, const std::vector<target::ListedTable>& listed);
-    bool may_follow(const SourceTable& state, const target::ListedTable& renamed) const;
+    void add_new_tables(Listing& listing, const std::vector<const adapters::ListedTable*>& matching);
+    Status inspect_table(Table& table, const adapters::ListedTable* listed, const Listing& listing);
+    const adapters::ListedTable* locate(Table& table, const std::vector<adapters::ListedTable>& listed);
+    bool may_follow(const SourceTable& state, const adapters::ListedTable& renamed) const;
     Status miss_table(Table& table);
-    bool is_wanted(const SourceTable& state, const target::ListedTable* listed) const;
+    bool is_wanted(const SourceTable& state, const adapters::ListedTable* listed) const;
     void forget(Table& table);
-    bool resumes(Table& table, const target::ListedTable* listed) const;
+    bool resumes(Table& table, const adapters::ListedTable* listed) const;
     Result<bool> find_relation(Table& table);
-    Status watch_idle_table(Table& table, const target::ListedTable* listed, const Listing& listing);
-    Status follow_table(Table& table, const target::ListedTable& listed, const Listing& listing);
-    Result<bool> open_mirror(Table& table, const target::ListedTable& listed, const target::PostgresTable& now);
-    Result<std::string> publish(const target::ListedTable& listed, const target::PostgresTable& now,
+    Status watch_idle_table(Table& table, const adapters::ListedTable* listed, const Listing& listing);
+    Status follow_table(Table& table, const adapters::ListedTable& listed, const Listing& listing);
+    Result<bool> open_mirror(Table& table, const adapters::ListedTable& listed, const adapters::PostgresTable& now);
+    Result<std::string> publish(const adapters::ListedTable& listed, const adapters::PostgresTable& now,
                                 const Listing& listing);
     std::string published_as(const Table& table, const std::string& entry, const Listing& listing) const;
-    Result<std::optional<target::ListedTable>> list_again(const std::string& target);
+    Result<std::optional<adapters::ListedTable>> list_again(const std::string& target);
     void set_warning(Table& table) const;
     void set_idle(Table& table, MirrorState state, const std::string& why);
     Status absorb(Table& table, const Status& outcome);

@@ -6,7 +6,7 @@
 #pragma once
 
 #include "connect/worker/job.h"
-#include "target/postgres_reader.h"
+#include "adapters/postgres_reader.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -33,7 +33,7 @@ struct SlotTable {
     SourceTable state = {};
     bool must_save = false;             // no later position may be stored without this state
     record::StreamPtr stream = {};      // the mirror, or the stream that gets the changes
-    target::PostgresTable source = {};  // as of the last inspection
+    adapters::PostgresTable source = {};  // as of the last inspection
     std::vector<StagedColumn> staged = {};
     std::set<std::string> json_nulls = {};  // paths of the columns in which this run has read a JSON null
 

@@ -21,7 +21,7 @@
 #include "record/subtypes.h"
 #include "record/time.h"
 #include "record/time_math.h"
-#include "target/values.h"
+#include "adapters/values.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -66,7 +66,7 @@ class ExactValues {
         if (!columns_.empty()) decoder_.decode_stored(as_json_, event, tokens_);
     }
 
-    // Replaces the cells of the rows that were added by text, as target::Column says.
+    // Replaces the cells of the rows that were added by text, as adapters::Column says.
     void finish(Rows& rows) const {
         for (std::size_t c = 0; c < schema_.columns.size(); c++) {
             const record::Column& column = schema_.columns[c];
@@ -105,7 +105,7 @@ class ExactValues {
 
 class StreamReader final : public RowReader {
   public:
-    StreamReader(Job& job, const target::Traits& traits)
+    StreamReader(Job& job, const adapters::Traits& traits)
         : job_(job), traits_(traits), reads_columns_(traits.reads_columns), reads_events_(traits.reads_events) {}
 
     Status open() {
@@ -113,7 +113,7 @@ class StreamReader final : public RowReader {
         events_ = TRY(query::EventReader::open(*job_.disk, job_.shard_dir));
         const record::Schema& schema = stream_->schema;
         for (const record::Column& column : schema.columns) {
-            target::Column& added = relation_.columns.emplace_back(
+            adapters::Column& added = relation_.columns.emplace_back(
                 column_of(job_, column.name,
                           column.is_held() ? column.declared_type() : std::string(record::type_name(column.type))));
             if (!column.is_held()) {
@@ -126,7 +126,7 @@ class StreamReader final : public RowReader {
         }
         use_sink_names(job_, *stream_, relation_.columns);
         for (const std::string& name : job_.definition.said.key) {
-            const auto column = std::ranges::find(relation_.columns, name, &target::Column::name);
+            const auto column = std::ranges::find(relation_.columns, name, &adapters::Column::name);
             if (column == relation_.columns.end())
                 return make_error(Errc::unsupported, "the stream no longer has the column ", name,
                                   " of the sink's KEY");
@@ -141,9 +141,9 @@ class StreamReader final : public RowReader {
         return {};
     }
 
-    const target::Relation& relation() const override { return relation_; }
+    const adapters::Relation& relation() const override { return relation_; }
 
-    Result<target::Position> start() override {
+    Result<adapters::Position> start() override {
         using From = sql::ChangeConnector::From;
         const Definition& definition = job_.definition;
         EventQuery first = next_;
@@ -167,11 +167,11 @@ class StreamReader final : public RowReader {
         }
         Cursor cursor = plan.page.next;
         if (!plan.batches.empty()) cursor = {cursor.shard, plan.batches[0].index, plan.batches[0].ordinal, cursor.log};
-        return target::Position{cursor.text(), TRY(count_before(cursor))};
+        return adapters::Position{cursor.text(), TRY(count_before(cursor))};
     }
 
     // A target that was ahead of the restored moment has all events that the two logs share.
-    Result<target::Position> continuation(const target::Position& stored, const target::Position& logged) override {
+    Result<adapters::Position> continuation(const adapters::Position& stored, const adapters::Position& logged) override {
         const Definition& definition = job_.definition;
         Cursor cursor = TRY(Cursor::parse(stored.cursor));
         if (cursor.log == definition.log) return stored;
@@ -183,13 +183,13 @@ class StreamReader final : public RowReader {
         first.limit = 1;
         // The count would hide events that have expired since. From the logged position, the read reports them.
         if (TRY(events_->plan(first)).page.skipped.any()) return logged;
-        target::Position position = stored;
+        adapters::Position position = stored;
         position.cursor = cursor.text();
         position.passed = TRY(count_before(cursor));
         return position;
     }
 
-    Status seek(const target::Position& position) override {
+    Status seek(const adapters::Position& position) override {
         next_.cursor = TRY(Cursor::parse(position.cursor));
         next_.cursor.log = job_.definition.log;
         next_.at = {};
@@ -225,7 +225,7 @@ class StreamReader final : public RowReader {
         if (reads_columns_) add_cells(out);
         for (std::size_t at = 0; reads_columns_ && !relation_.key.empty() && at < out.rows.size(); at++) {
             text_.clear();
-            target::append_json_object(text_, relation_, relation_.key, out.rows[at].values);
+            adapters::append_json_object(text_, relation_, relation_.key, out.rows[at].values);
             out.rows[at].key = out.keep(text_);
             // A tombstone without a key deletes nothing. The target refuses it, as it does any event without one.
             for (const std::size_t c : relation_.key)
@@ -362,7 +362,7 @@ class StreamReader final : public RowReader {
     }
 
     void add_row(const record::Record& event, PartitionNo partition, Rows& out) {
-        target::Row& row = out.rows.emplace_back();
+        adapters::Row& row = out.rows.emplace_back();
         row.partition = partition;
         row.offset = event.offset;
         row.time_ms = event.timestamp_ms;
@@ -397,7 +397,7 @@ class StreamReader final : public RowReader {
     }
 
     // A Kafka client may have sent any bytes.
-    std::string_view as_json(const target::Row& row, std::string_view value, Rows& out) {
+    std::string_view as_json(const adapters::Row& row, std::string_view value, Rows& out) {
         const record::Schema& schema = stream_->schema;
         if (schema.registered && record::has_schema_id(value) &&
             schema.registered->to_json(value, row.partition, row.offset, text_)) {
@@ -439,10 +439,10 @@ class StreamReader final : public RowReader {
     }
 
     Job& job_;
-    const target::Traits traits_;
+    const adapters::Traits traits_;
     const bool reads_columns_, reads_events_;
     record::StreamPtr stream_;
-    target::Relation relation_;
+    adapters::Relation relation_;
     std::unique_ptr<query::EventReader> events_;
     EventQuery next_;
     std::int64_t passed_ = 0;  // offsets before next_
@@ -460,7 +460,7 @@ class StreamReader final : public RowReader {
 
 }  // namespace
 
-Result<std::unique_ptr<RowReader>> open_stream_reader(Job& job, const target::Traits& traits) {
+Result<std::unique_ptr<RowReader>> open_stream_reader(Job& job, const adapters::Traits& traits) {
     auto reader = std::make_unique<StreamReader>(job, traits);
     TRY(reader->open());
     return std::unique_ptr<RowReader>(std::move(reader));

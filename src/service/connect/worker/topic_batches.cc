@@ -53,7 +53,7 @@ Status TopicBatches::skip_to(TopicCopy& copy, std::int32_t partition, std::int64
     return {};
 }
 
-Status TopicBatches::add(TopicCopy& copy, const target::TopicRecord& one) {
+Status TopicBatches::add(TopicCopy& copy, const adapters::TopicRecord& one) {
     const Place place{&copy, one.partition};
     if (one.offset < next_of(place)) return {};
     TRY(skip_to(copy, one.partition, one.offset));

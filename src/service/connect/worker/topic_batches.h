@@ -5,7 +5,7 @@
 
 #include "connect/worker/job.h"
 #include "connect/worker/topic_mirror.h"
-#include "target/topic_reader.h"
+#include "adapters/topic_reader.h"
 
 #include <cstdint>
 #include <map>
@@ -22,7 +22,7 @@ class TopicBatches {
     // `copy` must stay until store().
     void begin_at(TopicCopy& copy, std::int32_t partition, std::int64_t offset);  // of one that has had no batch
     Status skip_to(TopicCopy& copy, std::int32_t partition, std::int64_t offset);
-    Status add(TopicCopy& copy, const target::TopicRecord& one);
+    Status add(TopicCopy& copy, const adapters::TopicRecord& one);
     Status store();  // in one entry
 
   private:

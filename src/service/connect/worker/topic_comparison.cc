@@ -10,7 +10,7 @@ namespace {
 constexpr std::size_t compared_partitions_max = 32, listed_records_max = 20;
 constexpr std::int64_t comparison_patience_us = 30'000'000;
 
-Result<bool> is_same_record(const record::Record& own, const target::TopicRecord& theirs) {
+Result<bool> is_same_record(const record::Record& own, const adapters::TopicRecord& theirs) {
     const auto is_same_header = [](const record::Header& a, const record::Header& b) {
         return a.key == b.key && a.value == b.value && (a.value.data() == nullptr) == (b.value.data() == nullptr);
     };
@@ -33,7 +33,7 @@ Status TopicComparison::start(Range range) {
     if (range.from >= range.to) return {};
     auto own = TRY(query::PartitionRecords::open(*job_.disk, stored.dir, stored.bound,
                                                  {.from_offset = range.from, .block_bytes = 64 * limits::kib}));
-    if (!reader_) reader_ = TRY(target::TopicReader::open(job_.connection, ""));
+    if (!reader_) reader_ = TRY(adapters::TopicReader::open(job_.connection, ""));
     TRY(reader_->start(range.topic, range.partition, range.from));
     readings_.emplace(std::pair(range.topic, range.partition),
                       Reading{range, std::move(own), stream->schema.needs_keys()});
@@ -53,7 +53,7 @@ void TopicComparison::note(const Reading& reading, std::int64_t offset, const ch
         found.differences.push_back(concat(what, ' ', reading.left.topic, ", ", place));
 }
 
-Status TopicComparison::compare(Reading& reading, const target::TopicRecord& theirs) {
+Status TopicComparison::compare(Reading& reading, const adapters::TopicRecord& theirs) {
     Range& left = reading.left;
     if (theirs.offset < left.from && !theirs.is_end) return {};
     const std::int64_t until = theirs.is_end ? left.to : std::min(theirs.offset, left.to);
@@ -80,11 +80,11 @@ Result<bool> TopicComparison::step() {
     for (; !waiting_.empty() && readings_.size() < compared_partitions_max; waiting_.pop_back())
         TRY(job_.in_snapshot([this] { return start(waiting_.back()); }));
     if (readings_.empty()) return true;
-    const std::vector<target::TopicRecord> records = TRY(reader_->read(5, 20'000, 4 * limits::mib));
+    const std::vector<adapters::TopicRecord> records = TRY(reader_->read(5, 20'000, 4 * limits::mib));
     if (!records.empty()) heard_us_ = job_.clock.monotonic_us();
     if (job_.clock.monotonic_us() - heard_us_ > comparison_patience_us)
         return make_error(Errc::io, "Kafka: a fetch from ", readings_.begin()->first.first, " timed out");
-    for (const target::TopicRecord& theirs : records) {
+    for (const adapters::TopicRecord& theirs : records) {
         const auto reading = readings_.find({std::string(theirs.topic), theirs.partition});
         if (reading == readings_.end()) continue;
         TRY(compare(reading->second, theirs));

@@ -5,7 +5,7 @@
 
 #include "connect/worker/job.h"
 #include "query/partition_reads.h"
-#include "target/topic_reader.h"
+#include "adapters/topic_reader.h"
 
 #include <cstdint>
 #include <map>
@@ -37,12 +37,12 @@ class TopicComparison {
         bool is_compacted = false;
     };
     Status start(Range range);
-    Status compare(Reading& reading, const target::TopicRecord& theirs);
+    Status compare(Reading& reading, const adapters::TopicRecord& theirs);
     void note(const Reading& reading, std::int64_t offset, const char* what, std::int64_t& count);
 
     Job& job_;
     std::vector<Range> waiting_;
-    std::unique_ptr<target::TopicReader> reader_;
+    std::unique_ptr<adapters::TopicReader> reader_;
     std::map<std::pair<std::string, std::int32_t>, Reading> readings_;
     std::int64_t heard_us_ = job_.clock.monotonic_us();
 };

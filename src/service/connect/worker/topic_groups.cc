@@ -58,7 +58,7 @@ Result<MovingGroup> TopicGroups::copy_position(const std::string& group, const L
     if (!positions) return MovingGroup{group, GroupState::waiting, "a transaction in Kafka is about to move it"};
     log::GroupCommit commit{group};
     bool has_changed = false;
-    for (const target::PartitionOffset& there : *positions) {
+    for (const adapters::PartitionOffset& there : *positions) {
         const auto known = copies_.find(there.topic);
         if (known == copies_.end() ? !wants_topic(job_.definition.said, there.topic)
                                    : known->second.topic.stream_id == 0)

@@ -7,7 +7,7 @@
 
 #include "connect/worker/job.h"
 #include "connect/worker/topic_mirror.h"
-#include "target/kafka_cluster.h"
+#include "adapters/kafka_cluster.h"
 
 #include <cstdint>
 #include <map>
@@ -18,7 +18,7 @@ namespace weir::connect {
 class TopicGroups {
   public:
     // The arguments must outlive this object.
-    TopicGroups(Job& job, target::KafkaCluster& cluster, const TopicCopies& copies)
+    TopicGroups(Job& job, adapters::KafkaCluster& cluster, const TopicCopies& copies)
         : job_(job), cluster_(cluster), copies_(copies) {}
 
     Status begin();
@@ -34,7 +34,7 @@ class TopicGroups {
     Status begin_round();
 
     Job& job_;
-    target::KafkaCluster& cluster_;
+    adapters::KafkaCluster& cluster_;
     const TopicCopies& copies_;
     std::map<std::string, MovingGroup> groups_;
     std::map<std::string, bool> due_;  // the rest of this round, as KafkaCluster::groups() has them

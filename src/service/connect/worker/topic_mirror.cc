@@ -21,14 +21,14 @@
 namespace weir::connect {
 namespace {
 
-using target::KafkaCluster;
+using adapters::KafkaCluster;
 
 constexpr std::int64_t topics_every_us = 2'000'000, requests_every_us = 100'000, recheck_every_us = 10'000'000;
 constexpr std::int64_t promotion_quiet_us = 1'000'000;  // a topic that grows within this time still has producers
 constexpr std::int64_t rechecked_offsets = 100;
 
 // Keeps the configs that differ from our defaults. The default retention is a setting, so that config is always kept.
-void take_topic_settings(const target::TopicSettings& settings, MirroredTopic& topic) {
+void take_topic_settings(const adapters::TopicSettings& settings, MirroredTopic& topic) {
     if (!settings.error.empty()) topic.error = "its settings cannot be read: " + settings.error;
     const std::vector<sql::TopicConfig> known = sql::topic_configs(record::Stream());
     for (const auto* values : {&settings.own, &settings.defaults}) {
@@ -71,7 +71,7 @@ std::int64_t lag_of_copy(const TopicCopy& copy) {
 
 class TopicMirror {
   public:
-    TopicMirror(Job& job, KafkaCluster& cluster, target::TopicReader& reader)
+    TopicMirror(Job& job, KafkaCluster& cluster, adapters::TopicReader& reader)
         : job_(job), cluster_(cluster), reader_(reader) {}
 
     Error run() {
@@ -269,11 +269,11 @@ class TopicMirror {
     }
 
     Status copy_some() {
-        const std::vector<target::TopicRecord> records =
+        const std::vector<adapters::TopicRecord> records =
             TRY(reader_.read(comparison_ ? 0 : 100, 20'000, 4 * limits::mib));
         TRY(schemas_.import_for(records));
         auto copy = copies_.end();
-        for (const target::TopicRecord& one : records) {
+        for (const adapters::TopicRecord& one : records) {
             if (copy == copies_.end() || copy->first != one.topic) copy = copies_.find(one.topic);
             if (copy == copies_.end() || !copy->second.is_read() ||
                 one.partition >= std::ssize(copy->second.partitions))
@@ -453,7 +453,7 @@ class TopicMirror {
 
     Job& job_;
     KafkaCluster& cluster_;
-    target::TopicReader& reader_;
+    adapters::TopicReader& reader_;
     TopicCopies copies_;
     TopicBatches batches_{job_};
     TopicSchemas schemas_{job_};
@@ -468,7 +468,7 @@ class TopicMirror {
 
 Error run_topic_mirror(Job& job) {
     const auto cluster = TRY(KafkaCluster::open(job.connection));
-    const auto reader = TRY(target::TopicReader::open(job.connection, ""));
+    const auto reader = TRY(adapters::TopicReader::open(job.connection, ""));
     os::keep_freed_memory(512 * limits::mib);  // up to 32 MiB, or each read would fault its buffers in again
     Error why = TopicMirror(job, *cluster, *reader).run();
     TRY(job.await_topics());  // the server cannot hear why the run has ended before it has sent that reply

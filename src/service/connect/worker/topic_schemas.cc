@@ -112,11 +112,11 @@ Status TopicSchemas::import(const std::string& prefix) {
     return {};
 }
 
-Status TopicSchemas::import_for(std::span<const target::TopicRecord> records) {
+Status TopicSchemas::import_for(std::span<const adapters::TopicRecord> records) {
     if (job_.connection.registry.empty()) return {};
     if (used_.size() > used_ids_max) used_.clear();
     std::set<std::string> prefixes;
-    for (const target::TopicRecord& one : records) {
+    for (const adapters::TopicRecord& one : records) {
         for (const std::string_view bytes : {one.key.value_or(""), one.value.value_or("")}) {
             if (!record::has_schema_id(bytes)) continue;
             const std::int64_t id = record::schema_id_of(bytes);

@@ -6,7 +6,7 @@
 
 #include "base/json.h"
 #include "connect/worker/job.h"
-#include "target/topic_reader.h"
+#include "adapters/topic_reader.h"
 
 #include <cstdint>
 #include <functional>
@@ -26,7 +26,7 @@ class TopicSchemas {
 
     Status import(const std::string& prefix = {});  // what has changed in the subjects that begin with it
     // A schema decodes only the records that are stored after it, so this must come before they are.
-    Status import_for(std::span<const target::TopicRecord> records);
+    Status import_for(std::span<const adapters::TopicRecord> records);
 
   private:
     using VersionName = std::pair<std::string, std::int64_t>;

@@ -18,14 +18,14 @@ constexpr std::size_t verified_rows_max = 10'000, verified_bytes_max = 1 << 20; 
 
 class VerifyRun {
   public:
-    VerifyRun(Job& job, const target::Sink& sink, target::Target& target)
+    VerifyRun(Job& job, const adapters::Sink& sink, adapters::Target& target)
         : job_(job),
           sink_(sink),
           target_(target),
           traits_(job.definition.traits(sink.connection.kind)),
           comparison_(job.shard_dir) {}
 
-    Status run(const target::Position& end, Message& changed, Verification& out) {
+    Status run(const adapters::Position& end, Message& changed, Verification& out) {
         const bool has_files = traits_.collects_files || traits_.replaces_files;  // they can have a key twice
         rules_.has_unique_keys = !has_files && (job_.definition.is_keyed || !sink_.relation.key.empty());
         TRY(job_.definition.is_keyed ? compare_view(end, changed) : compare_stream(end));
@@ -35,10 +35,10 @@ class VerifyRun {
   private:
     using Side = Comparison::Side;
 
-    Status compare_stream(const target::Position& end) {
+    Status compare_stream(const adapters::Position& end) {
         const auto reader = TRY(open_stream_reader(job_, traits_));
         TRY(check_columns(*reader));
-        const target::Position start = TRY(reader->start());
+        const adapters::Position start = TRY(reader->start());
         TRY(reader->seek(start));
         const std::int64_t trimmed = sink_.max_length > 0 ? end.passed - sink_.max_length : 0;
         bool has_gaps = false;
@@ -46,20 +46,20 @@ class VerifyRun {
             reader->stop_at(next_stop(passed, end.passed));
             TRY(reader->read(verified_rows_max, verified_bytes_max, rows_));
             if (rows_.end.passed == passed) break;
-            for (const target::Row& row : rows_.rows)
+            for (const adapters::Row& row : rows_.rows)
                 first_offsets_.try_emplace(row.partition, row.offset);
             for (const auto& [partition, offset] : rows_.gap_ends)
                 first_offsets_[partition] = offset;
             has_gaps = has_gaps || !rows_.gap_ends.empty();
             const auto skipped =
                 static_cast<std::size_t>(std::ranges::upper_bound(rows_.passed, trimmed) - rows_.passed.begin());
-            const auto kept = std::span<const target::Row>(rows_.rows).subspan(skipped);
+            const auto kept = std::span<const adapters::Row>(rows_.rows).subspan(skipped);
             const bool has_key = !sink_.relation.key.empty();
-            std::vector<target::Row> last =
-                has_key ? target::last_of_each_key(kept) : std::vector(kept.begin(), kept.end());
-            std::vector<target::Row> deleted;
-            std::ranges::copy_if(last, std::back_inserter(deleted), &target::Row::is_deleted);
-            std::erase_if(last, [](const target::Row& row) { return row.is_deleted; });
+            std::vector<adapters::Row> last =
+                has_key ? adapters::last_of_each_key(kept) : std::vector(kept.begin(), kept.end());
+            std::vector<adapters::Row> deleted;
+            std::ranges::copy_if(last, std::back_inserter(deleted), &adapters::Row::is_deleted);
+            std::erase_if(last, [](const adapters::Row& row) { return row.is_deleted; });
             TRY(expect(deleted, Side::deleted, 0));
             TRY(expect(last, Side::relation, has_key ? 0 : rows_.arrived_ms));
             TRY(expect_earlier_forms(last, passed));
@@ -82,9 +82,9 @@ class VerifyRun {
 
     // The rows from `passed` on may have been written before the sink had its newest columns. Version 0.3 did not note
     // when it got one, so such a row may also have them.
-    Status expect_earlier_forms(std::span<const target::Row> rows, std::int64_t passed) {
+    Status expect_earlier_forms(std::span<const adapters::Row> rows, std::int64_t passed) {
         if (!traits_.reads_columns) return {};
-        const std::vector<target::Column>& columns = sink_.relation.columns;
+        const std::vector<adapters::Column>& columns = sink_.relation.columns;
         const std::map<std::string, std::int64_t>& added = job_.progress.added_columns;
         std::set<std::pair<std::int64_t, std::size_t>, std::greater<>> newest_first;
         for (std::size_t c = 0; c < columns.size(); c++) {
@@ -93,10 +93,10 @@ class VerifyRun {
         }
         if (newest_first.empty()) return {};
         std::vector<store::Value> cells;
-        for (const target::Row& row : rows)
+        for (const adapters::Row& row : rows)
             cells.insert(cells.end(), row.values, row.values + columns.size());
         for (const auto& [since, c] : newest_first) {
-            std::vector<target::Row> forms;
+            std::vector<adapters::Row> forms;
             for (std::size_t r = 0; r < rows.size(); r++) {
                 store::Value* const values = cells.data() + r * columns.size();
                 if (std::exchange(values[c], {}).type != store::ValueType::null)
@@ -112,10 +112,10 @@ class VerifyRun {
         const auto partition = leading_number<std::int32_t>(key);
         const auto offset = leading_number<std::int64_t>(key.substr(key.find(':') + 1));
         const auto first = first_offsets_.find(partition);
-        return key == target::place_of(partition, offset) && (first == first_offsets_.end() || offset < first->second);
+        return key == adapters::place_of(partition, offset) && (first == first_offsets_.end() || offset < first->second);
     }
 
-    Status compare_view(const target::Position& end, Message& changed) {
+    Status compare_view(const adapters::Position& end, Message& changed) {
         const auto view = TRY(open_view_reader(job_, traits_));
         TRY(check_columns(*view));
         TRY(view->seek(TRY(view->start())));
@@ -149,12 +149,12 @@ class VerifyRun {
     }
 
     // A row that the target refuses is missing there.
-    Status expect(std::span<const target::Row> rows, Side side, std::int64_t time_ms) {
+    Status expect(std::span<const adapters::Row> rows, Side side, std::int64_t time_ms) {
         const auto add = [&](std::string_view key, std::string_view content) {
             return comparison_.add(side, key, content, time_ms);
         };
         for (std::vector parts{rows}; !parts.empty();) {
-            const std::span<const target::Row> part = parts.back();
+            const std::span<const adapters::Row> part = parts.back();
             parts.pop_back();
             const Status described = part.empty() ? Status() : target_.describe(part, add);
             if (described) continue;
@@ -162,7 +162,7 @@ class VerifyRun {
             if (part.size() > 1)
                 parts.insert(parts.end(), {part.subspan(part.size() / 2), part.first(part.size() / 2)});
             else if (sink_.relation.key.empty())
-                TRY(add(target::place_of(part[0].partition, part[0].offset), ""));
+                TRY(add(adapters::place_of(part[0].partition, part[0].offset), ""));
             else
                 TRY(add(part[0].key.value_or(""), ""));
         }
@@ -176,9 +176,9 @@ class VerifyRun {
     }
 
     Job& job_;
-    const target::Sink& sink_;
-    target::Target& target_;
-    const target::Traits traits_;
+    const adapters::Sink& sink_;
+    adapters::Target& target_;
+    const adapters::Traits traits_;
     Comparison comparison_;
     Comparison::Rules rules_;
     Rows rows_;
@@ -201,7 +201,7 @@ Result<bool> Verifier::is_asked() {
     return false;
 }
 
-Result<Message> Verifier::verify(const target::Sink& sink, target::Target& target, const target::Position& position) {
+Result<Message> Verifier::verify(const adapters::Sink& sink, adapters::Target& target, const adapters::Position& position) {
     Verification begun;
     begun.number = answered_ = asked_;
     begun.time_ms = job_.clock.wall_ms();

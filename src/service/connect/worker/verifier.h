@@ -15,7 +15,7 @@ class Verifier {
     Result<bool> is_asked();
     // After is_asked(). The target has everything up to `position`, and every change of a view that the run was told
     // of. Saves the outcome, also a failure. Returns what Job::wait() has said meanwhile.
-    Result<Message> verify(const target::Sink& sink, target::Target& target, const target::Position& position);
+    Result<Message> verify(const adapters::Sink& sink, adapters::Target& target, const adapters::Position& position);
 
   private:
     Job& job_;

@@ -19,7 +19,7 @@
 #include "store/database.h"
 #include "stream/aggregation.h"
 #include "stream/row_key.h"
-#include "target/values.h"
+#include "adapters/values.h"
 
 #include <algorithm>
 #include <deque>
@@ -57,7 +57,7 @@ record::Stream numbered_columns(const sql::CreateView& view) {
 
 class ShardViewReader final : public ViewReader {
   public:
-    ShardViewReader(Job& job, const target::Traits& traits)
+    ShardViewReader(Job& job, const adapters::Traits& traits)
         : job_(job),
           traits_(traits),
           is_keyed_(!traits.collects_files),
@@ -68,7 +68,7 @@ class ShardViewReader final : public ViewReader {
         rows_ = TRY(query::ViewRows::open(*job_.disk, job_.shard_dir));
         shape_ = TRY(rows_->shape(job_.definition.said.relation));
         const std::vector<std::string> uuids = TRY(job_.in_snapshot([this] { return job_.uuid_columns(); }));
-        relation_.kind = is_keyed_ ? target::Relation::Kind::keyed : target::Relation::Kind::windows;
+        relation_.kind = is_keyed_ ? adapters::Relation::Kind::keyed : adapters::Relation::Kind::windows;
         for (const query::QueryColumn& column : shape_.columns) {
             relation_.columns.push_back(column_of(job_, column.name, column.type));
             if (std::ranges::count(uuids, column.name) > 0) relation_.columns.back().subtype = record::Subtype::uuid;
@@ -79,9 +79,9 @@ class ShardViewReader final : public ViewReader {
         return sample_types();
     }
 
-    const target::Relation& relation() const override { return relation_; }
+    const adapters::Relation& relation() const override { return relation_; }
 
-    Result<target::Position> start() override {
+    Result<adapters::Position> start() override {
         using From = sql::ChangeConnector::From;
         const sql::ChangeConnector& said = job_.definition.said;
         std::optional<std::int64_t> first_ms;
@@ -95,10 +95,10 @@ class ShardViewReader final : public ViewReader {
         }
         std::string first = first_ms ? key_before(*first_ms) : "";
         if (job_.progress.start) first = from_hex(job_.progress.start->cursor).value_or("");
-        return target::Position{to_hex(std::max(first, TRY(last_removed_key())))};
+        return adapters::Position{to_hex(std::max(first, TRY(last_removed_key())))};
     }
 
-    Status seek(const target::Position& position) override {
+    Status seek(const adapters::Position& position) override {
         after_ = from_hex(position.cursor).value_or("");
         first_ = after_;
         return {};
@@ -138,10 +138,10 @@ class ShardViewReader final : public ViewReader {
                                   [&taken](const std::string& key) { return taken.contains(key); }),
                    keys.end());
         TRY(end_rows(index, out));
-        if (!has_keep_ || std::ranges::none_of(out.rows, &target::Row::is_deleted)) return {};
+        if (!has_keep_ || std::ranges::none_of(out.rows, &adapters::Row::is_deleted)) return {};
         const std::int64_t before_ms = TRY(kept_before_ms());
         std::erase_if(out.rows,
-                      [before_ms](const target::Row& row) { return row.is_deleted && row.time_ms < before_ms; });
+                      [before_ms](const adapters::Row& row) { return row.is_deleted && row.time_ms < before_ms; });
         return {};
     }
 
@@ -277,7 +277,7 @@ class ShardViewReader final : public ViewReader {
         const auto is_known = [&](std::size_t c) { return are_numbers.contains(relation_.columns[c].name); };
         if (!std::ranges::all_of(untyped, is_known)) TRY(sample_numbers(untyped));
         for (const std::size_t c : untyped)
-            if (are_numbers[relation_.columns[c].name]) relation_.columns[c].type = target::Type::number;
+            if (are_numbers[relation_.columns[c].name]) relation_.columns[c].type = adapters::Type::number;
         return {};
     }
 
@@ -296,7 +296,7 @@ class ShardViewReader final : public ViewReader {
         for (const std::size_t c : columns) {
             const auto has = [&](store::ValueType type) {
                 return std::ranges::any_of(sample.rows,
-                                           [&](const target::Row& row) { return row.values[c].type == type; });
+                                           [&](const adapters::Row& row) { return row.values[c].type == type; });
             };
             using enum store::ValueType;
             job_.progress.are_numbers.try_emplace(relation_.columns[c].name,
@@ -335,7 +335,7 @@ class ShardViewReader final : public ViewReader {
         out.cells.resize(first + relation_.columns.size());
         Value* const cells = out.cells.data() + first;
         if (values != nullptr) std::copy_n(values->begin(), std::min(values->size(), relation_.columns.size()), cells);
-        target::Row& row = out.rows.emplace_back();
+        adapters::Row& row = out.rows.emplace_back();
         row.arrived_ms = out.arrived_ms;
         has_bad_key_ |= !read_key(key);
         if (bucket_part_ && *bucket_part_ < group_.size()) {
@@ -374,18 +374,18 @@ class ShardViewReader final : public ViewReader {
 
     const std::string& object_of(const std::vector<std::size_t>& columns, const Value* cells) {
         json_.clear();
-        target::append_json_object(json_, relation_, columns, cells);
+        adapters::append_json_object(json_, relation_, columns, cells);
         return json_;
     }
 
     Job& job_;
-    const target::Traits traits_;
+    const adapters::Traits traits_;
     const bool is_keyed_, reads_columns_, replaces_files_;
     std::unique_ptr<query::ViewRows> rows_;
     std::unique_ptr<HeldResult> held_;
     query::ViewShape shape_;
     record::StreamPtr table_;  // null: it is a view
-    target::Relation relation_;
+    adapters::Relation relation_;
     std::vector<std::size_t> all_columns_;
     bool has_windows_ = false, has_keep_ = false, has_bad_key_ = false, is_refreshed_ = false;
     std::optional<std::size_t> bucket_part_;  // of a rollup's key; it is to KEEP what a window's start is
@@ -401,7 +401,7 @@ class ShardViewReader final : public ViewReader {
 
 }  // namespace
 
-Result<std::unique_ptr<ViewReader>> open_view_reader(Job& job, const target::Traits& traits) {
+Result<std::unique_ptr<ViewReader>> open_view_reader(Job& job, const adapters::Traits& traits) {
     auto reader = std::make_unique<ShardViewReader>(job, traits);
     TRY(reader->open());
     return std::unique_ptr<ViewReader>(std::move(reader));

@@ -11,7 +11,7 @@ WebhookBatches::WebhookBatches(Job& job)
 }
 
 Status WebhookBatches::read(RowReader& reader, std::int64_t from, Rows& out) const {
-    const target::Traits traits = job_.definition.traits(job_.connection.kind);
+    const adapters::Traits traits = job_.definition.traits(job_.connection.kind);
     const auto logged = bounds_.upper_bound(from);
     if (logged == bounds_.end()) return reader.read(traits.rows_max, traits.bytes_max, out);
     reader.stop_at(*logged);

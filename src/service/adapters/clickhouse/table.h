@@ -1,0 +1,48 @@
+// A sink's table in ClickHouse. Opening it creates it if it is missing, follows the relation's changes, and finds the
+// column that gets each value.
+//
+// The comment of a table that the sink has created has the sink's id, and then the note of column_names.h.
+#pragma once
+
+#include "base/result.h"
+#include "adapters/clickhouse/client.h"
+#include "adapters/clickhouse/types.h"
+#include "adapters/target.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace weir::adapters {
+
+// A column of the table that the sink fills.
+struct ClickHouseField {
+    enum class Source : std::uint8_t { column, time, partition, offset, key, version, deleted };
+
+    std::string name;
+    ClickHouseType type;
+    Source source = Source::column;
+    std::size_t column = 0;  // of the relation
+    bool has_default = false;
+    bool is_in_key = false;  // the table is sorted or partitioned by it
+    std::string blank = {};  // the bytes that stand under a NULL; for a collection, JSON
+};
+
+struct ClickHouseTable {
+    // Errors: unsupported (somebody has to change the table), io.
+    static Result<ClickHouseTable> open(const Sink& sink, ClickHouseClient& client);
+
+    // Null: the table lacks it.
+    const ClickHouseField* field_of(ClickHouseField::Source source, std::size_t column = 0) const;
+
+    std::string name;  // quoted, with its database
+    std::string uuid;
+    bool is_own = false;
+    bool keeps_rows = false;  // its engine neither merges rows nor passes them on
+    bool has_ttl = false;
+    std::vector<ClickHouseField> fields;
+    std::vector<std::string> warnings;
+};
+
+}  // namespace weir::adapters

@@ -1,0 +1,21 @@
+// A row's values in the types of a Parquet file's fields, which an existing Iceberg table dictates. Pure functions.
+#pragma once
+
+#include "parquet/format.h"
+#include "store/value.h"
+#include "adapters/target.h"
+
+#include <optional>
+#include <string>
+
+namespace weir::adapters {
+
+// Whether a column that a new table would give the type `own` can fill a field of the type `other`.
+bool can_fill(parquet::Type own, parquet::Type other);
+
+// Returns the integer, real or bytes that the field stores, or nothing if the value does not fit. The bytes may be in
+// `scratch`. A decimal is rounded to its scale, and a date takes the day of a time in UTC.
+std::optional<store::Value> stored_value(const Column& from, const store::Value& value, const parquet::Field& to,
+                                         std::string& scratch);
+
+}  // namespace weir::adapters

@@ -1,0 +1,274 @@
+// An S3 bucket as a file store, with requests signed by AWS Signature Version 4.
+#include "base/ascii.h"
+#include "base/encodings.h"
+#include "base/limits.h"
+#include "base/number_text.h"
+#include "connection/http_client.h"
+#include "os/clock.h"
+#include "os/digest.h"
+#include "os/md5.h"
+#include "adapters/file_store.h"
+#include "adapters/files/descriptor.h"
+#include "adapters/files/s3_keys.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <cstdlib>
+#include <cstring>
+#include <fcntl.h>
+#include <optional>
+#include <sys/statvfs.h>
+#include <system_error>
+#include <utility>
+
+namespace weir::adapters {
+namespace {
+
+// Of a listing's page, or a file that is read into memory. An object of the archive can have the largest entry.
+constexpr std::size_t s3_read_bytes_max = limits::entry_bytes_max + 16 * limits::mib;
+constexpr std::uint64_t scratch_reserve_bytes = 1ull << 30;  // a download leaves this much of the disk to the log
+
+// The text of the first such element, with its entities as they are.
+std::string_view xml_text(std::string_view xml, const std::string& name) {
+    const std::size_t open = xml.find('<' + name + '>');
+    if (open == std::string_view::npos) return {};
+    xml.remove_prefix(open + name.size() + 2);
+    return xml.substr(0, xml.find("</" + name + '>'));
+}
+
+// Of "amp" or "#x9". nullopt: it is none, or no ASCII, which servers do not escape.
+std::optional<char> xml_entity(std::string_view name) {
+    constexpr auto named = std::to_array<std::pair<std::string_view, char>>(
+        {{"amp", '&'}, {"lt", '<'}, {"gt", '>'}, {"quot", '"'}, {"apos", '\''}});
+    for (const auto& [known, character] : named)
+        if (name == known) return character;
+    if (!name.starts_with('#')) return std::nullopt;
+    const bool is_hex = name.starts_with("#x");
+    std::int8_t code = 0;
+    const char* const end = name.data() + name.size();
+    const auto read = std::from_chars(name.data() + (is_hex ? 2 : 1), end, code, is_hex ? 16 : 10);
+    return read.ec == std::errc() && read.ptr == end ? std::optional(static_cast<char>(code)) : std::nullopt;
+}
+
+// XML cannot hold every key, so listings are asked to encode them as forms do. Not every server does.
+std::string listed_key(std::string_view item, bool is_encoded) {
+    std::string key = xml_value(item, "Key");
+    if (!is_encoded) return key;
+    std::ranges::replace(key, '+', ' ');
+    return percent_decoded(key);
+}
+
+// The code `overloaded` stands for an error that passes although its status does not say so.
+Errc s3_error_code(const connection::HttpResponse& response, bool is_if_absent, Errc refused) {
+    const int status = response.status;
+    const std::string code = xml_value(response.body, "Code");
+    if (code == "RequestTimeout" || code == "ConditionalRequestConflict" || code == "OperationAborted")
+        return Errc::overloaded;
+    const bool names_condition = lower_ascii(response.body).find("if-none-match") != std::string::npos;
+    if (is_if_absent && (status == 501 || (status == 400 && (code == "NotImplemented" || names_condition))))
+        return Errc::unsupported;
+    if (status == 412) return is_if_absent ? Errc::already_exists : Errc::not_found;
+    if (status == 404 && code != "NoSuchBucket") return Errc::not_found;
+    return status == 400 || status == 403 ? refused : Errc::io;
+}
+
+bool has_bucket_in_host(const AwsSettings& settings) {
+    return settings.s3_endpoint().empty() &&
+           settings.bucket().parts.hosts.find('.') == std::string::npos;  // a dot would not fit the certificate
+}
+
+std::string s3_origin(const AwsSettings& settings) {
+    if (std::string endpoint = settings.s3_endpoint(); !endpoint.empty()) return endpoint;
+    return concat("https://", has_bucket_in_host(settings) ? settings.bucket().parts.hosts + '.' : "", "s3.",
+                  settings.region(), ".amazonaws.com");
+}
+
+class S3Store final : public FileStore {
+  public:
+    S3Store(const AwsSettings& settings, const connection::OnRetry& on_retry,
+            std::function<Result<S3Keys>()> given_keys = {})
+        : bucket_(settings.bucket().parts.hosts),
+          prefix_(percent_decoded(settings.bucket().parts.path)),
+          region_(settings.region()),
+          origin_(s3_origin(settings)),
+          kms_key_id_(settings.bucket().kms_key_id),
+          key_source_(settings, on_retry),
+          given_keys_(std::move(given_keys)),
+          client_(origin_, settings.bucket().ca_file, {settings.bucket().uses_environment, on_retry}) {
+        if (!prefix_.ends_with('/')) prefix_ += '/';
+        prefix_.erase(0, 1);
+        bucket_path_ = has_bucket_in_host(settings) ? "" : '/' + percent_encoded(bucket_);
+    }
+
+    Status put(const std::string& path, std::string bytes, Put mode) override {
+        connection::HttpRequest request{
+            "PUT", target_of(path), {{"content-type", "application/octet-stream"}}, std::move(bytes)};
+        // A bucket with Object Lock takes no file without a checksum. This is the one that all stores know.
+        if (const std::string sum = os::md5(request.body); !sum.empty())
+            request.headers["content-md5"] = to_base64(sum);
+        if (mode == Put::if_absent) request.headers["if-none-match"] = "*";
+        if (!kms_key_id_.empty()) {
+            request.headers["x-amz-server-side-encryption"] = "aws:kms";
+            request.headers["x-amz-server-side-encryption-aws-kms-key-id"] = kms_key_id_;
+        }
+        return send(std::move(request), path);
+    }
+
+    Result<std::string> get(const std::string& path) override { return fetch(target_of(path), path); }
+
+    Status remove(const std::string& path) override {
+        Status removed = send({"DELETE", target_of(path)}, path);
+        return !removed && removed.error().code == Errc::not_found ? Status() : removed;
+    }
+
+    Status list(const std::string& prefix, const std::function<Status(const StoredFile&)>& on_file,
+                const std::function<Status(const Obstacle&)>& /*on_obstacle*/) override {
+        std::string token;
+        do {  // the parameters stand in the order that the signature needs
+            const std::string query = (token.empty() ? "" : "continuation-token=" + percent_encoded(token) + '&') +
+                                      "encoding-type=url&list-type=2&prefix=" + percent_encoded(prefix_ + prefix);
+            const std::string page = TRY(fetch(bucket_path_ + "/?" + query, prefix));
+            if (xml_text(page, "IsTruncated").empty())
+                return make_error(Errc::io, origin_, " does not answer as S3 does");
+            const bool is_encoded = xml_text(page, "EncodingType") == "url";
+            for (std::size_t at = page.find("<Contents>"); at != std::string::npos;
+                 at = page.find("<Contents>", at + 1)) {
+                const std::string_view item = xml_text(std::string_view(page).substr(at), "Contents");
+                const std::string key = listed_key(item, is_encoded);
+                if (!key.starts_with(prefix_) || key.ends_with('/')) continue;
+                const auto bytes = leading_number<std::int64_t>(xml_value(item, "Size"));
+                TRY(on_file({key.substr(prefix_.size()), xml_value(item, "ETag"), bytes}));
+            }
+            token = xml_text(page, "IsTruncated") == "true" ? xml_value(page, "NextContinuationToken") : "";
+        } while (!token.empty());
+        return {};
+    }
+
+    Result<int> open(const StoredFile& file, const std::string& scratch_dir) override {
+        struct statvfs disk {};
+        if (::statvfs(scratch_dir.c_str(), &disk) == 0 &&
+            disk.f_bavail * disk.f_frsize < static_cast<std::uint64_t>(file.bytes) + scratch_reserve_bytes)
+            return make_error(Errc::io, "the data directory's disk has no room to download ", file.path);
+        std::string name = scratch_dir + "/download-XXXXXX";
+        Descriptor copy(::mkostemp(name.data(), O_CLOEXEC));
+        const auto failure = [&] {
+            return make_error(Errc::io, "cannot write to ", scratch_dir, ": ", std::strerror(errno));
+        };
+        if (copy.get() < 0) return failure();
+        ::unlink(name.c_str());
+        connection::HttpRequest request{"GET", target_of(file.path)};
+        if (!file.version.empty()) request.headers["if-match"] = file.version;
+        request.on_body = [&](std::string_view bytes) { return copy.write(bytes) ? Status() : failure(); };
+        request.on_attempt = [&](const connection::HttpHeaders&) {
+            return ::ftruncate(copy.get(), 0) == 0 && ::lseek(copy.get(), 0, SEEK_SET) == 0 ? Status() : failure();
+        };
+        TRY(send(std::move(request), file.path, Errc::forbidden));
+        ::lseek(copy.get(), 0, SEEK_SET);
+        return copy.release();
+    }
+
+    std::string uri(const std::string& path) const override { return concat("s3://", bucket_, '/', prefix_, path); }
+
+  private:
+    std::string target_of(const std::string& path) const {
+        return bucket_path_ + '/' + percent_encoded(prefix_ + path, "/");
+    }
+
+    Result<std::string> fetch(const std::string& target, const std::string& path) {
+        std::string body;
+        connection::HttpRequest request{"GET", target};
+        request.on_body = [&](std::string_view bytes) {
+            body += bytes;
+            return body.size() <= s3_read_bytes_max ? Status() : make_error(Errc::io, uri(path), " is too large");
+        };
+        request.on_attempt = [&body](const connection::HttpHeaders&) {
+            body.clear();
+            return Status();
+        };
+        TRY(send(std::move(request), path));
+        return body;
+    }
+
+    // `refused`: the code for 400 and 403, as for an object that is archived or is encrypted with another key.
+    Status send(connection::HttpRequest request, const std::string& path, Errc refused = Errc::io) {
+        const SignedRequest covered{
+            origin_, request.method, request.target, os::hex_of(sha256_.of(request.body)), region_, "s3"};
+        const bool is_if_absent = request.headers.contains("if-none-match");
+        S3Keys keys;
+        request.on_attempt = [&, reset = std::move(request.on_attempt)](connection::HttpHeaders& headers) -> Status {
+            keys = TRY(given_keys_ ? given_keys_() : key_source_.keys(os::RealClock().wall_ms()));
+            sign_request(covered, keys, headers);
+            return reset ? reset(headers) : Status();
+        };
+        const auto explain = [&](const connection::HttpResponse& response) {
+            const std::string code = xml_value(response.body, "Code");
+            return Error{s3_error_code(response, is_if_absent, refused),
+                         concat("S3: ", covered.method, ' ', uri(path), ": ", response.status, ' ', code, ": ",
+                                keys.without_secrets(xml_value(response.body, "Message")), advice_on(response))};
+        };
+        request.explain = explain;
+        const connection::HttpResponse response = TRY(client_.send(std::move(request)));
+        if (response.is_success()) return {};
+        Error failure = explain(response);
+        if (failure.code == Errc::overloaded) failure.code = Errc::io;
+        return failure;
+    }
+
+    std::string advice_on(const connection::HttpResponse& response) const {
+        if (xml_value(response.body, "Code") == "InvalidObjectState") return ". It is archived: restore it";
+        const auto header = response.headers.find("x-amz-bucket-region");
+        const std::string region =
+            header != response.headers.end() ? header->second : xml_value(response.body, "Region");
+        if (region.empty() || region == region_ || !is_word_with(region, "-_")) return {};
+        return concat(". The bucket is in ", region, ", not in ", region_, ": put region=", region, " into the url");
+    }
+
+    const std::string bucket_;
+    std::string prefix_;       // "", or ends with a slash
+    std::string bucket_path_;  // "": the bucket is part of the host name
+    const std::string region_, origin_, kms_key_id_;
+    S3KeySource key_source_;
+    const std::function<Result<S3Keys>()> given_keys_;
+    connection::HttpClient client_;
+    os::Sha256 sha256_;
+};
+
+}  // namespace
+
+std::string xml_value(std::string_view xml, const std::string& name) {
+    std::string out;
+    for (std::string_view text = xml_text(xml, name); !text.empty();) {
+        const std::size_t end = text.front() == '&' ? text.find(';') : std::string_view::npos;
+        const auto entity = end == std::string_view::npos ? std::nullopt : xml_entity(text.substr(1, end - 1));
+        out += entity.value_or(text.front());
+        text.remove_prefix(entity ? end + 1 : 1);
+    }
+    return out;
+}
+
+std::unique_ptr<FileStore> s3_store(const connection::Connection& connection, const connection::OnRetry& on_retry) {
+    return std::make_unique<S3Store>(AwsSettings(connection), on_retry);
+}
+
+std::unique_ptr<FileStore> s3_store_with_keys(const connection::Connection& connection,
+                                              const connection::OnRetry& on_retry,
+                                              std::function<Result<S3Keys>()> keys) {
+    return std::make_unique<S3Store>(AwsSettings(connection), on_retry, std::move(keys));
+}
+
+std::map<std::string, std::string> s3_reader_settings(const connection::Connection& connection) {
+    const AwsSettings aws(connection);
+    const std::string region = aws.region();
+    std::map<std::string, std::string> settings{{"s3.region", region},
+                                                {"client.region", region},
+                                                {"s3.path-style-access", has_bucket_in_host(aws) ? "false" : "true"}};
+    // ClickHouse appends the bucket to the endpoint as it is.
+    if (!aws.s3_endpoint().empty()) settings["s3.endpoint"] = s3_origin(aws) + '/';
+    if (!connection.reader_key_id.empty())
+        settings.insert(
+            {{"s3.access-key-id", connection.reader_key_id}, {"s3.secret-access-key", connection.reader_secret}});
+    return settings;
+}
+
+}  // namespace weir::adapters

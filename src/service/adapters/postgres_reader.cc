@@ -1,0 +1,318 @@
+#include "adapters/postgres_reader.h"
+
+#include "base/encodings.h"
+#include "base/number_text.h"
+#include "base/text.h"
+#include "base/wire.h"
+#include "adapters/detail/postgres_client.h"
+#include "adapters/sinks/sinks.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <numeric>
+#include <utility>
+
+namespace weir::adapters {
+namespace {
+
+// With row_security off, a policy makes the copy fail. Otherwise it would hide rows whose changes still arrive.
+constexpr const char* reader_settings =
+    "SET DateStyle = ISO; SET TimeZone = UTC; SET IntervalStyle = iso_8601; SET bytea_output = hex; "
+    "SET extra_float_digits = 3; SET row_security = off; SET statement_timeout = 0; SET jit = off; "
+    "SET standard_conforming_strings = on; SET idle_in_transaction_session_timeout = 0; SET application_name = ";
+
+constexpr int failover_slots_since = 170'000;
+constexpr int polls_max = 100;  // for something that takes a moment
+
+// Older versions lack some of these columns and settings.
+constexpr const char* select_slot = R"sql(
+SELECT to_jsonb(s) ->> 'wal_status' IS DISTINCT FROM 'lost' AND to_jsonb(s) ->> 'invalidation_reason' IS NULL,
+  confirmed_flush_lsn, pg_current_wal_lsn() - restart_lsn,
+  (SELECT min(setting::bigint * CASE name WHEN 'max_wal_size' THEN 1048576 ELSE 524288 END) FROM pg_settings
+   WHERE name IN ('max_wal_size', 'max_slot_wal_keep_size') AND setting <> '-1')
+FROM pg_replication_slots s WHERE slot_name = $1)sql";
+
+// With synchronous_commit off, a commit is visible before it is flushed. An id gives this statement a commit of its
+// own, so that PostgreSQL soon flushes all before it.
+constexpr const char* select_wal_mark = R"sql(
+SELECT lsn, CASE WHEN lsn > pg_current_wal_flush_lsn() THEN txid_current() END FROM pg_current_wal_insert_lsn() lsn)sql";
+
+constexpr const char* end_blocking_backend = R"sql(
+SELECT pg_terminate_backend($1) WHERE EXISTS (
+  SELECT FROM pg_locks WHERE NOT granted AND locktype = 'relation' AND $1 = ANY (pg_blocking_pids(pid))))sql";
+
+std::string column_list(const PostgresTable& table, const std::vector<std::size_t>& columns) {
+    std::string names;
+    for (const std::size_t c : columns)
+        names += (names.empty() ? "" : ", ") + in_sql_quotes(table.columns[c].name, '"');
+    return names;
+}
+
+std::string select_columns(const PostgresTable& table, const std::vector<std::size_t>& columns) {
+    return concat("SELECT ", column_list(table, columns), table.is_partitioned ? " FROM " : " FROM ONLY ", table.name);
+}
+
+std::string key_condition(const PostgresTable& table, const char* comparison, const std::vector<std::string>& key) {
+    std::string values;
+    for (const std::string& value : key)
+        values += (values.empty() ? "" : ", ") + in_sql_quotes(value, '\'');
+    return concat('(', column_list(table, table.key), ") ", comparison, " (", values, ')');
+}
+
+}  // namespace
+
+PostgresReader::PostgresReader(connection::Connection connection, std::string slot, const std::string& publication,
+                               std::uint64_t run)
+    : connection_(std::move(connection)),
+      slot_(std::move(slot)),
+      publication_(publication.empty() ? slot_ : publication),
+      application_(concat("weir ", slot_.substr(slot_.rfind('_') + 1), ' ', to_hex(bytes_of(beu64(run))))) {}
+
+PostgresReader::~PostgresReader() = default;
+
+Result<std::unique_ptr<PostgresReader>> PostgresReader::open(const connection::Connection& connection, std::string slot,
+                                                             const std::string& publication, std::uint64_t run) {
+    std::unique_ptr<PostgresReader> reader(new PostgresReader(connection, std::move(slot), publication, run));
+    reader->sql_ = TRY(reader->connect(false));
+    reader->version_ = leading_number<int>(TRY(reader->sql_->run("SHOW server_version_num"))[0]);
+    return reader;
+}
+
+Result<std::unique_ptr<PostgresClient>> PostgresReader::connect(bool replicates) const {
+    auto client = std::make_unique<PostgresClient>();
+    TRY(client->connect(connection_, replicates));
+    // Other sessions queue behind one that waits for a lock. A new slot only waits for transactions to end, and must.
+    TRY(client->run_script(concat(reader_settings, in_sql_quotes(application_, '\''),
+                                  "; SET lock_timeout = ", replicates ? "0" : "'100ms'")));
+    return client;
+}
+
+// Ends the transaction. If that works, only the statement has failed.
+Error PostgresReader::statement_error(Error failure) {
+    failure.code = sql_->run_script("ROLLBACK") ? Errc::overloaded : Errc::io;
+    return failure;
+}
+
+Result<PostgresReader::Texts> PostgresReader::try_script(const std::string& statements) {
+    Result<Texts> cells = sql_->run_script(statements);
+    if (!cells) return statement_error(cells.error());
+    return cells;
+}
+
+Result<PostgresSlot> PostgresReader::slot() {
+    const auto found = TRY(sql_->run(select_slot, {slot_}));
+    if (found.empty()) return PostgresSlot();
+    return PostgresSlot{true, found[0] == "t", lsn_of_text(found[1]), leading_number<std::int64_t>(found[2]),
+                        leading_number<std::int64_t>(found[3])};
+}
+
+Status PostgresReader::end_earlier_runs() {
+    // A name ends with 5 hex digits for the log, and 11 for the run's index.
+    const auto others = TRY(sql_->run(
+        "SELECT pid FROM pg_replication_slots JOIN pg_stat_activity ON pid = active_pid WHERE slot_name = $2 AND "
+        "left(application_name, -16) = left($1, -16) AND left(application_name, -11) <> left($1, -11)",
+        {application_, slot_}));
+    if (!others.empty())
+        return make_error(Errc::conflict,
+                          "the server that this one was restored from, or another copy of it, is reading "
+                          "the replication slot ",
+                          slot_, " (PostgreSQL's process ", others[0], "). Stop it first");
+    const std::string earlier =
+        " FROM pg_stat_activity WHERE left(application_name, -11) = left($1, -11) AND "
+        "application_name COLLATE \"C\" < $1";
+    // Their slot is free only when they have ended.
+    for (int tries = 0; tries < polls_max; tries++) {
+        if (TRY(sql_->run("SELECT pg_terminate_backend(pid), pg_sleep(0.05)" + earlier, {application_})).empty())
+            return {};
+    }
+    return Error{Errc::conflict, "PostgreSQL has not closed an earlier connection of this source yet"};
+}
+
+Status PostgresReader::drop_slot() {
+    return sql_->execute("SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = $1",
+                         {slot_});
+}
+
+Status PostgresReader::drop_publication() {
+    return sql_->execute("DROP PUBLICATION IF EXISTS " + slot_);
+}
+
+Result<int> PostgresReader::backend() {
+    return leading_number<int>(TRY(sql_->run("SELECT pg_backend_pid()"))[0]);
+}
+
+Status PostgresReader::end_if_blocking(int backend) {
+    return sql_->execute(end_blocking_backend, {std::to_string(backend)});
+}
+
+Result<std::uint64_t> PostgresReader::wal_mark() {
+    return lsn_of_text(TRY(sql_->run(select_wal_mark))[0]);
+}
+
+Result<bool> PostgresReader::have_ended(const std::string& writers) {
+    if (writers.empty()) return true;
+    return TRY(sql_->run("SELECT 1 FROM pg_locks WHERE mode = 'ExclusiveLock' AND transactionid = ANY ($1::xid[])",
+                         {'{' + writers + '}'}))
+        .empty();
+}
+
+// Leaves out the rows beyond `bytes_max`, and commits. `is_last` says that it has left out none.
+Result<PostgresPiece> PostgresReader::copy_lines(const std::string& query, std::size_t bytes_max) {
+    TRY(sql_->execute(concat("COPY (", query, ") TO STDOUT")));
+    PostgresPiece piece;
+    piece.is_last = true;
+    while (const auto line = TRY(sql_->receive(-1))) {
+        piece.is_last = piece.lines.size() < bytes_max;
+        if (!piece.is_last) continue;
+        piece.lines += *line;
+        piece.rows++;
+    }
+    piece.lsn = lsn_of_text(TRY(sql_->run_script("COMMIT; SELECT pg_current_wal_flush_lsn()"))[0]);
+    return piece;
+}
+
+Result<PostgresPiece> PostgresReader::read_piece(const PostgresTable& table, const PieceRequest& request) {
+    const auto read = [&]() -> Result<PostgresPiece> {
+        TRY(lock_version(table));
+        // A partition's own rights may not allow reading it by its name.
+        Texts bounds;
+        for (const std::string& partition : request.partitions)
+            bounds.push_back(TRY(sql_->run("SELECT coalesce(pg_get_partition_constraintdef($1::oid), 'true')",
+                                           {partition.substr(0, partition.find(' '))}))[0]);
+        return copy_lines(concat(select_columns(table, request.columns), " WHERE (",
+                                 bounds.empty() ? "true" : join_with(bounds, " OR "), ") AND ",
+                                 request.after.empty() ? "true" : key_condition(table, ">", request.after),
+                                 " ORDER BY ", column_list(table, table.key), " LIMIT ", request.rows_max),
+                          request.bytes_max);
+    };
+    Result<PostgresPiece> piece = read();
+    if (!piece) return statement_error(piece.error());
+    piece.value().is_last &= piece.value().rows < request.rows_max;
+    return piece;
+}
+
+Result<std::string> PostgresReader::read_row(const PostgresTable& table, const std::vector<std::size_t>& columns,
+                                             const std::vector<std::string>& key, std::uint32_t transaction) {
+    // A commit is sent a moment before other sessions see it, and much earlier if it waits for a standby.
+    for (int tries = 0; !TRY(have_ended(std::to_string(transaction))); tries++) {
+        if (tries == polls_max) return Error{Errc::overloaded, "a commit waits for a standby"};
+        TRY(sql_->execute("SELECT pg_sleep(0.002)"));
+    }
+    const Status locked = lock_version(table);
+    const Result<PostgresPiece> row =
+        locked ? copy_lines(select_columns(table, columns) + " WHERE " + key_condition(table, "=", key), 1)
+               : locked.error();
+    if (!row) return statement_error(row.error());
+    return row.value().lines;
+}
+
+Result<PostgresReader::Server> PostgresReader::connect_replication() {
+    const std::string level = TRY(sql_->run("SHOW wal_level"))[0];
+    if (level != "logical")
+        return make_error(Errc::forbidden, "PostgreSQL's wal_level is ", level,
+                          ": set it to logical, and restart PostgreSQL");
+    if (TRY(sql_->run("SELECT pg_is_in_recovery()"))[0] == "t")
+        return Error{Errc::forbidden, "this PostgreSQL is a standby: connect to its primary"};
+    auto client = connect(true);
+    if (!client && TRY(sql_->run("SELECT rolsuper OR rolreplication FROM pg_roles WHERE rolname = user"))[0] != "t")
+        return Error{Errc::forbidden, "the user may not replicate: ALTER ROLE ... REPLICATION"};
+    replication_ = TRY(std::move(client));
+    const auto found = TRY(replication_->run_script("IDENTIFY_SYSTEM"));
+    if (found.size() < 3) return Error{Errc::io, "PostgreSQL has not identified itself"};
+    const Texts ids = TRY(sql_->run("SELECT oid FROM pg_database WHERE datname = current_database()"));
+    database_ = concat(found[0], ' ', ids[0]);
+    return Server{found[0], leading_number<std::uint32_t>(found[1]), lsn_of_text(found[2])};
+}
+
+Result<std::uint64_t> PostgresReader::end_of_timeline(const Server& server, std::uint32_t timeline) {
+    if (server.timeline < timeline) return std::uint64_t{0};
+    const auto file = TRY(replication_->run_script(concat("TIMELINE_HISTORY ", server.timeline)));
+    if (file.size() < 2) return Error{Errc::io, "PostgreSQL has not sent the history of its timeline"};
+    return timeline_end(file[1], timeline);
+}
+
+// `temporary` empty: it creates the source's slot.
+Result<PostgresReader::Texts> PostgresReader::run_create_slot(const std::string& temporary, bool exports) {
+    const bool fails_over = version_ >= failover_slots_since && temporary.empty();
+    const char* const options = fails_over
+                                    ? (exports ? "(SNAPSHOT 'export', FAILOVER)" : "(SNAPSHOT 'nothing', FAILOVER)")
+                                : exports ? "EXPORT_SNAPSHOT"
+                                          : "NOEXPORT_SNAPSHOT";
+    return replication_->run_script(concat("CREATE_REPLICATION_SLOT ",
+                                           temporary.empty() ? slot_ : temporary + " TEMPORARY", " LOGICAL pgoutput ",
+                                           options));
+}
+
+Status PostgresReader::create_slot() {
+    TRY(run_create_slot("", false));
+    return {};
+}
+
+Result<PostgresReader::Snapshot> PostgresReader::take_snapshot(const PostgresTable& table, bool keeps_slot) {
+    const auto before = TRY(sql_->run("SELECT floor(extract(epoch FROM now()) * 1000)::bigint - 1"));
+    std::string temporary = keeps_slot ? application_ : "";
+    std::ranges::replace(temporary, ' ', '_');
+    const Texts made = TRY(run_create_slot(temporary, true));
+    if (made.size() < 3) return Error{Errc::io, "PostgreSQL has not exported a snapshot"};
+    TRY(sql_->run_script(concat("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET TRANSACTION SNAPSHOT ",
+                                in_sql_quotes(made[2], '\''), "; SELECT FROM ", table.name, " LIMIT 0")));
+    if (keeps_slot) TRY(replication_->run_script("DROP_REPLICATION_SLOT " + temporary));
+    TRY(check_files(table));  // that SELECT keeps later migrations out
+    return Snapshot{lsn_of_text(made[1]), leading_number<std::int64_t>(before[0])};
+}
+
+Status PostgresReader::begin_copy(const PostgresTable& table) {
+    std::vector<std::size_t> all(table.columns.size());
+    std::iota(all.begin(), all.end(), 0);
+    return sql_->execute(concat("COPY (", select_columns(table, all), ") TO STDOUT"));
+}
+
+Result<bool> PostgresReader::next_row(PostgresRow& row) {
+    const auto line = TRY(sql_->receive(-1));
+    if (line) parse_copy_line(*line, row, scratch_);
+    return line.has_value();
+}
+
+Status PostgresReader::begin_changes(std::uint64_t lsn) {
+    const char* const wait = "SELECT pg_sleep(0.02) FROM pg_replication_slots WHERE slot_name = $1 AND active";
+    for (int tries = 0; tries < polls_max; tries++)
+        if (TRY(sql_->run(wait, {slot_})).empty()) break;
+    if (!replication_) replication_ = TRY(connect(true));
+    TRY(replication_->run_script(concat("START_REPLICATION SLOT ", slot_, " LOGICAL ", lsn_text(lsn),
+                                        " (proto_version '1', publication_names ",
+                                        in_sql_quotes(in_sql_quotes(publication_, '"'), '\''), ')')));
+    return {};
+}
+
+Result<bool> PostgresReader::next_message(int timeout_ms, WalMessage& message) {
+    const auto bytes = TRY(replication_->receive(timeout_ms));
+    if (!bytes) return Error{Errc::io, "PostgreSQL has ended the replication"};
+    if (!bytes->empty()) TRY(parse_wal_message(*bytes, message));
+    return !bytes->empty();
+}
+
+std::int64_t PostgresReader::silent_ms() const {
+    return replication_->silent_ms();
+}
+
+Status PostgresReader::confirm(std::uint64_t lsn, bool wants_reply) {
+    replication_->send(wal_confirmation(lsn, wants_reply));
+    return replication_->flush();
+}
+
+void PostgresReader::end_changes() {
+    replication_.reset();
+}
+
+Result<std::string> test_postgres_uses(const connection::Connection& connection) {
+    const Result<std::string> of_sinks = test_postgres(connection);
+    if (!of_sinks && of_sinks.error().code != Errc::forbidden) return of_sinks.error();
+    const auto reader = PostgresReader::open(connection, "test", "", 0);
+    const auto of_sources = reader ? reader.value()->connect_replication() : reader.error();
+    const std::string more = of_sources ? "" : "; sources cannot use it: " + of_sources.error().detail;
+    if (of_sinks) return of_sinks.value() + more;
+    if (of_sources) return "only for sources; sinks cannot use it: " + of_sinks.error().detail;
+    return Error{Errc::forbidden, of_sinks.error().detail + more};
+}
+
+}  // namespace weir::adapters

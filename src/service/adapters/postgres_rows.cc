@@ -1,0 +1,265 @@
+#include "adapters/postgres_rows.h"
+
+#include "base/encodings.h"
+#include "base/wire.h"
+#include "record/json_string.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <cstdio>
+#include <cstring>
+#include <utility>
+
+namespace weir::adapters {
+namespace {
+
+constexpr std::int64_t postgres_epoch_ms = 946'684'800'000;  // the year 2000
+
+void append_scalar_json(std::string& out, PostgresType::Kind kind, std::string_view text) {
+    using Is = PostgresType::Kind;
+    // Not NaN, infinity or BC, and nothing that needs an escape.
+    const auto is_plain = [text] {
+        return !text.empty() && text.back() >= '0' && text.back() <= '9' &&
+               std::ranges::none_of(text, [](char c) { return c < ' ' || c == '"' || c == '\\'; });
+    };
+    if ((kind == Is::integer || kind == Is::number) && is_plain()) {
+        out += text;
+    } else if (kind == Is::boolean) {
+        out += text == "t" ? "true" : "false";
+    } else if (kind == Is::json) {
+        for (const char c : text)
+            out += c == '\n' || c == '\r' ? ' ' : c;
+    } else if (kind == Is::bytes && text.starts_with("\\x")) {
+        append_base64(out += '"', from_hex(text.substr(2)).value_or(""));
+        out += '"';
+    } else if (kind == Is::time && is_plain() && text.find(' ') == 10) {
+        const std::string_view time = text.substr(11);
+        out.append("\"").append(text.substr(0, 10)).append("T").append(time.substr(0, time.find('+'))).append("Z\"");
+    } else {
+        record::append_json_string(text, out);
+    }
+}
+
+// {1,NULL,"a b"} becomes [1,null,"a b"].
+void append_array_json(std::string& out, PostgresType::Kind kind, std::string_view text) {
+    std::string element;
+    for (std::size_t at = 0; at < text.size();) {
+        const char c = text[at];
+        if (c == '{' || c == '}' || c == ',') {
+            out += c == '{' ? '[' : c == '}' ? ']' : ',';
+            at++;
+        } else if (c == '"') {
+            element.clear();
+            for (at++; at + 1 < text.size() && text[at] != '"'; at++)
+                element += text[text[at] == '\\' ? ++at : at];
+            at++;
+            append_scalar_json(out, kind, element);
+        } else {
+            const std::string_view word = text.substr(at, text.find_first_of(",}", at) - at);
+            at += word.size();
+            if (word == "NULL")
+                out += "null";
+            else
+                append_scalar_json(out, kind, word);
+        }
+    }
+}
+
+// As WireReader, in network byte order.
+class WalReader : public WireReader {
+  public:
+    using WireReader::WireReader;
+
+    template <class Wire>
+    Wire next() {
+        Wire value;
+        const std::string_view raw = take(sizeof value);
+        if (!raw.empty()) std::memcpy(&value, raw.data(), sizeof value);
+        return value;
+    }
+    std::int64_t time_ms() { return next<be64>() / 1000 + postgres_epoch_ms; }
+    std::string name() {
+        std::string text;
+        for (std::uint8_t c = u8(); c != 0; c = u8())
+            text += static_cast<char>(c);
+        return text;
+    }
+    bool row(PostgresRow& cells) {
+        using enum PostgresCell::State;
+        for (int count = next<be16>(); count > 0; count--) {
+            const std::uint8_t form = u8();
+            if (form != 't' && form != 'n' && form != 'u') return false;
+            cells.push_back(form == 't' ? PostgresCell{text, take(next<beu32>())}
+                                        : PostgresCell{form == 'n' ? null : unchanged});
+        }
+        return true;
+    }
+};
+
+bool read_wal_change(WalReader& in, WalMessage& message) {
+    message.tables.push_back(in.next<beu32>());
+    std::uint8_t part = in.u8();
+    message.has_only_key = part == 'K';
+    if (message.kind != WalMessage::Kind::insert && (part == 'K' || part == 'O')) {
+        if (!in.row(message.before)) return false;
+        if (message.kind == WalMessage::Kind::remove) return true;
+        part = in.u8();
+    }
+    return message.kind != WalMessage::Kind::remove && part == 'N' && in.row(message.after);
+}
+
+bool read_wal_output(WalReader& in, WalMessage& message) {
+    using Is = WalMessage::Kind;
+    const std::uint8_t type = in.u8();
+    if (type == 'B') {
+        message.kind = Is::begin;
+        message.lsn = in.next<beu64>();
+        message.commit_ms = in.time_ms();
+        message.transaction = in.next<beu32>();
+    } else if (type == 'C') {
+        message.kind = Is::commit;
+        in.take(9);  // flags; where its record starts
+        message.lsn = in.next<beu64>();
+    } else if (type == 'R') {
+        message.kind = Is::relation;
+        message.tables.push_back(in.next<beu32>());
+        in.name(), in.name(), in.u8();  // schema, name, replica identity
+        for (int count = in.next<be16>(); count > 0 && in.ok(); count--) {
+            const bool is_key = (in.u8() & 1) != 0;
+            message.columns.push_back({in.name(), in.next<beu32>(), in.next<be32>(), "", is_key});
+        }
+    } else if (type == 'T') {
+        message.kind = Is::truncate;
+        std::uint32_t count = in.next<beu32>();
+        for (in.u8(); count > 0 && in.ok(); count--)
+            message.tables.push_back(in.next<beu32>());
+    } else if (type == 'I' || type == 'U' || type == 'D') {
+        message.kind = type == 'I' ? Is::insert : type == 'U' ? Is::update : Is::remove;
+        return read_wal_change(in, message);
+    } else {
+        return type == 'Y' || type == 'O';  // the name of a type, or of an origin
+    }
+    return true;
+}
+
+}  // namespace
+
+TablePattern table_pattern(std::string_view target) {
+    TablePattern pattern;
+    bool is_quoted = false, has_schema = false;
+    for (std::size_t at = 0; at < target.size(); at++) {
+        if (is_quoted && target.substr(at, 2) == "\"\"")
+            pattern.name += target[++at];
+        else if (target[at] == '"')
+            is_quoted = !is_quoted;
+        else if (target[at] == '.' && !is_quoted && !std::exchange(has_schema, true))
+            pattern.schema = std::exchange(pattern.name, {});
+        else
+            pattern.name += target[at];
+    }
+    pattern.has_all = has_schema && pattern.name == "*" && target.ends_with('*');
+    return pattern;
+}
+
+std::string table_target(std::string_view schema, std::string_view name) {
+    const auto part = [](std::string_view text) {
+        return text.find_first_of(".\"*") == std::string_view::npos ? std::string(text) : in_sql_quotes(text, '"');
+    };
+    return part(schema) + '.' + part(name);
+}
+
+std::string mirrored_type(const PostgresColumn& column) {
+    const std::string& name = column.type_name;
+    if (name.starts_with('_')) return column.is_key ? "TEXT" : "JSON";
+    if (name == "numeric") {
+        const std::int32_t digits = column.modifier - 4, precision = digits >> 16, scale = digits & 0xffff;
+        const bool is_declared = digits > 0 && precision <= 38 && scale <= precision;
+        if (column.is_key && is_declared && scale == 0 && precision <= 18) return "INTEGER";
+        return is_declared ? concat("DECIMAL(", precision, ", ", scale, ')') : "DECIMAL";
+    }
+    if (name == "timestamp" || name == "timestamptz")
+        return column.modifier >= 0 && column.modifier <= 3 ? "TIMESTAMP" : "TIMESTAMP(6)";
+    if (name == "date" || name == "time") return name == "date" ? "DATE" : "TIME";
+    constexpr std::array of_kinds{"TEXT", "INTEGER", "REAL", "BOOLEAN", "TIMESTAMP", "JSON", "BLOB", "TEXT"};
+    const PostgresType::Kind kind = PostgresType::named(name).kind;
+    return column.is_key && kind == PostgresType::Kind::json ? "TEXT" : of_kinds.at(static_cast<std::size_t>(kind));
+}
+
+void append_postgres_json(std::string& out, PostgresType type, std::string_view text) {
+    if (!type.is_array) return append_scalar_json(out, type.kind, text);
+    if (text.starts_with('[')) text.remove_prefix(text.find('=') + 1);  // its bounds
+    if (text.starts_with('{')) return append_array_json(out, type.kind, text);
+    record::append_json_string(text, out);
+}
+
+void parse_copy_line(std::string_view line, PostgresRow& row, std::string& scratch) {
+    constexpr std::string_view letters = "bfnrtv", controls = "\b\f\n\r\t\v";
+    if (line.ends_with('\n')) line.remove_suffix(1);
+    row.clear();
+    scratch.clear();
+    scratch.reserve(line.size());  // so that it does not move
+    for (std::size_t from = 0; from <= line.size();) {
+        std::string_view cell = line.substr(from, line.find('\t', from) - from);
+        from += cell.size() + 1;
+        if (cell == "\\N") {
+            row.emplace_back();
+            continue;
+        }
+        if (cell.find('\\') != std::string_view::npos) {
+            const std::size_t first = scratch.size();
+            for (std::size_t at = 0; at < cell.size(); at++) {
+                const bool is_escaped = cell[at] == '\\' && at + 1 < cell.size();
+                const std::size_t letter = is_escaped ? letters.find(cell[++at]) : std::string_view::npos;
+                scratch += letter == std::string_view::npos ? cell[at] : controls[letter];
+            }
+            cell = std::string_view(scratch).substr(first);
+        }
+        row.push_back({PostgresCell::State::text, cell});
+    }
+}
+
+Status parse_wal_message(std::string_view bytes, WalMessage& message) {
+    message.kind = WalMessage::Kind::other;
+    message.tables.clear(), message.columns.clear(), message.before.clear(), message.after.clear();
+    WalReader in(bytes);
+    const std::uint8_t type = in.u8();
+    message.lsn = in.next<beu64>();
+    if (type == 'w') in.take(8);  // the end of the WAL
+    message.sent_ms = in.time_ms();
+    message.wants_reply = type == 'k' && in.u8() != 0;
+    if (type == 'k') message.kind = WalMessage::Kind::keep_alive;
+    if ((type == 'k' || (type == 'w' && read_wal_output(in, message))) && in.ok()) return {};
+    return Error{Errc::invalid_argument, "PostgreSQL has sent a replication message that cannot be read"};
+}
+
+std::string wal_confirmation(std::uint64_t lsn, bool wants_reply) {
+    std::string message = "r";
+    for (const std::uint64_t field : {lsn, lsn, lsn, std::uint64_t{0}})  // written, flushed, applied; no clock
+        message += bytes_of(beu64(field));
+    return message + static_cast<char>(wants_reply);
+}
+
+std::string lsn_text(std::uint64_t lsn) {
+    std::array<char, 20> text{};
+    std::snprintf(text.data(), text.size(), "%X/%X", static_cast<unsigned>(lsn >> 32), static_cast<unsigned>(lsn));
+    return text.data();
+}
+
+std::uint64_t lsn_of_text(std::string_view text) {
+    const std::size_t slash = text.find('/');
+    if (slash == std::string_view::npos) return 0;
+    std::uint32_t high = 0, low = 0;
+    std::from_chars(text.data(), text.data() + slash, high, 16);
+    std::from_chars(text.data() + slash + 1, text.data() + text.size(), low, 16);
+    return std::uint64_t{high} << 32 | low;
+}
+
+// Each line has a timeline, its end and a reason, with tabs between them.
+std::uint64_t timeline_end(std::string_view history, std::uint32_t timeline) {
+    const std::string lines = concat('\n', history), start = concat('\n', timeline, '\t');
+    const std::size_t at = lines.find(start);
+    return at == std::string::npos ? 0 : lsn_of_text(std::string_view(lines).substr(at + start.size()));
+}
+
+}  // namespace weir::adapters

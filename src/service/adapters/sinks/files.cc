@@ -1,0 +1,106 @@
+// Files of Parquet, NDJSON or whole records in folders by day: TARGET/day=2026-01-31/ID.parquet. The id names a range
+// of rows that was logged first, so a retry, or a run that wakes up late, only writes the same files again.
+#include "os/clock.h"
+#include "record/time.h"
+#include "adapters/file_store.h"
+#include "adapters/files/data_file.h"
+#include "adapters/record_lines.h"
+#include "adapters/sinks/sinks.h"
+
+#include <map>
+#include <utility>
+
+namespace weir::adapters {
+namespace {
+
+class FilesTarget final : public Target {
+  public:
+    explicit FilesTarget(const Sink& sink)
+        : sink_(sink), store_(file_store(sink.connection, sink.on_retry)), files_(sink, fields_of(sink)) {}
+
+    Status write(const Batch& batch) override { return files_.add(batch.rows); }
+    std::size_t held_bytes() const override { return files_.held_bytes(); }
+    bool is_full() const override { return files_.is_full(); }
+
+    Status commit(const std::string& id, const Position& /*after*/) override {
+        const std::string name = id + (sink_.format == FileFormat::ndjson ? ".ndjson" : ".parquet");
+        for (DataFile& file : files_.take())
+            TRY(store_->put(sink_.target + '/' + file.folder + '/' + name, std::move(file.bytes)));
+        return {};
+    }
+
+  private:
+    const Sink& sink_;
+    const std::unique_ptr<FileStore> store_;
+    DataFiles files_;
+};
+
+// A source reads files in the order of their paths, and a tombstone must follow the record that it deletes. So the
+// folder is the day of the arrival, and a name begins with the position, which rises through all sinks of a stream.
+class RecordsTarget final : public Target {
+  public:
+    explicit RecordsTarget(const Sink& sink) : sink_(sink), store_(file_store(sink.connection, sink.on_retry)) {}
+
+    Status write(const Batch& batch) override {
+        for (const Row& row : batch.rows) {
+            std::string& lines = days_[row.arrived_ms / day_ms][row.partition];
+            const std::size_t before = lines.size();
+            TRY(append_record_line(lines, row));
+            bytes_ += lines.size() - before;
+        }
+        return {};
+    }
+    std::size_t held_bytes() const override { return bytes_; }
+    bool is_full() const override { return bytes_ >= file_bytes_max; }
+
+    Status commit(const std::string& id, const Position& after) override {
+        const std::string passed = std::to_string(after.passed);
+        const std::string name = concat(std::string(position_digits - passed.size(), '0'), passed, '-', id, ".ndjson");
+        bytes_ = 0;
+        for (auto& [day, partitions] : std::exchange(days_, {})) {
+            std::string file;
+            for (auto& [partition, lines] : partitions)
+                file += std::exchange(lines, {});
+            const std::string folder = "/day=" + record::format_rfc3339(day * day_ms).substr(0, 10);
+            TRY(store_->put(concat(sink_.target, folder, '/', name), std::move(file)));
+        }
+        return {};
+    }
+
+  private:
+    static constexpr std::int64_t day_ms = 86'400'000;
+    static constexpr std::size_t file_bytes_max = 128'000'000, position_digits = 20;
+
+    const Sink& sink_;
+    const std::unique_ptr<FileStore> store_;
+    // By day and partition, because a source needs one log entry for each run of a partition.
+    std::map<std::int64_t, std::map<std::int32_t, std::string>> days_;
+    std::size_t bytes_ = 0;
+};
+
+}  // namespace
+
+std::unique_ptr<Target> files_target(const Sink& sink) {
+    if (sink.format == FileFormat::records) return std::make_unique<RecordsTarget>(sink);
+    return std::make_unique<FilesTarget>(sink);
+}
+
+Result<std::string> test_files(const connection::Connection& connection) {
+    const auto store = file_store(connection);
+    const std::string name = concat(".weir-test-", os::random_u64());
+    TRY(store->list(name, [](const StoredFile&) { return Status(); }));
+    if (const Status written = store->put(name, "test"); !written)
+        return "files can be listed, but not written, so only sources work (" + written.error().detail + ')';
+    const Status again = store->put(name, "test", FileStore::Put::if_absent);
+    const Status removed = store->remove(name);
+    std::string found = removed ? "files can be listed, written and removed"
+                                : "files can be listed and written, but not removed, which Iceberg needs (" +
+                                      removed.error().detail + ')';
+    if (again) return found + "; Iceberg is not safe here, because the server ignores If-None-Match";
+    if (again.error().code == Errc::already_exists) return found;
+    return concat(found, "; Iceberg is not safe here, because ",
+                  connection.kind == connection::Kind::s3 ? "the server refuses If-None-Match" : "links cannot be made",
+                  " (", again.error().detail, ')');
+}
+
+}  // namespace weir::adapters

@@ -1,0 +1,58 @@
+// The rows of a view or table to a webhook: a POST of a JSON array for each batch, or of each row by itself. A stream's
+// events go through the queue of calls instead (connect/worker/call_sink.cc).
+#include "connection/webhook.h"
+
+#include "os/clock.h"
+#include "adapters/sinks/sinks.h"
+
+namespace weir::adapters {
+namespace {
+
+class WebhookTarget final : public Target {
+  public:
+    explicit WebhookTarget(const Sink& sink) : sink_(sink), sender_(sink.connection, sink.on_retry, sink.timeout_s) {}
+
+    Status write(const Batch& batch) override {
+        if (batch.rows.empty()) return {};
+        connection::WebhookMessage message{batch.id, "["};
+        for (const Row& row : batch.rows)
+            append_all(message.body, "{\"key\":", row.key.value_or(""), ",\"row\":", row.is_deleted ? "null" : row.json,
+                       "},");
+        message.body.back() = ']';
+        if (!sink_.connection.batches) message.body = message.body.substr(1, message.body.size() - 2);
+        message.headers = {{"weir-sink", sink_.name}, {"weir-index", batch.index}, {"weir-pass", batch.pass}};
+        return sender_.send_rows(message);
+    }
+
+    // Only the receiver knows which rows it has.
+    Status sweep(const std::string& pass, std::int64_t kept_before_ms) override {
+        connection::WebhookMessage message{concat(sink_.epoch, '-', pass, "-end"), "[]"};
+        message.headers = {{"weir-sink", sink_.name}, {"weir-pass", pass}, {"weir-pass-complete", "true"}};
+        if (kept_before_ms != INT64_MIN) message.headers["weir-kept-before"] = std::to_string(kept_before_ms);
+        const Status sent = sender_.send(message);
+        const bool is_refused =
+            !sent && (sent.error().code == Errc::invalid_argument || sent.error().code == Errc::too_large);
+        return is_refused ? Status() : sent;  // a receiver that takes no empty batch does not sweep
+    }
+
+  private:
+    const Sink& sink_;
+    connection::WebhookSender sender_;
+};
+
+}  // namespace
+
+std::unique_ptr<Target> webhook_target(const Sink& sink) {
+    return std::make_unique<WebhookTarget>(sink);
+}
+
+Result<std::string> test_webhook(const connection::Connection& connection) {
+    const std::string id = concat("test-", os::random_u64());
+    const Status sent = connection::WebhookSender(connection).send({id, "[]"});
+    if (!sent && sent.error().code == Errc::invalid_argument && !connection.batches)
+        return "the receiver answers, but takes no empty batch (" + sent.error().detail + ')';
+    TRY(Status(sent));
+    return std::string("the receiver accepted an empty batch");
+}
+
+}  // namespace weir::adapters
