@@ -92,7 +92,7 @@ target_compile_definitions(weir_flags INTERFACE WEIR_VERSION="${PROJECT_VERSION}
 # What makes the release build shorter. Events and rows do not pass through the cold rooms, but for their hot folders, so -O1
 # does for them. Few rooms catch a library's exceptions; the others compile in a sixth less without.
 string(COMPARE EQUAL "${CMAKE_BUILD_TYPE}" RelWithDebInfo is_release)
-set(cold_rooms server alert catalog statement cli pgsql sql login connection archive)
+set(cold_rooms server alert catalog statement cli pgsql binder sql pushdown login connection archive)
 set(hot_folders "^(produce|bench)/")
 set(catching_rooms obs adapters connect)
 
@@ -269,9 +269,9 @@ enable_testing()
 foreach(dir IN ITEMS
     platform/base platform/obs platform/os platform/tls platform/net
     formats/record formats/schemas formats/parquet formats/xlsx formats/dialect
-    language/syntax language/types language/sql language/pgsql
+    language/syntax language/types language/binder language/sql language/pushdown language/pgsql
     storage/log storage/dedup storage/store
-    engine/stream engine/apply engine/query
+    engine/stream engine/definitions engine/planner engine/durable engine/flow engine/doctor engine/apply engine/query
     replication/consensus replication/replica replication/shard replication/cluster
     service/auth service/connection service/catalog service/feed service/intake service/statement service/login service/adapters service/archive service/connect service/alert
     protocol/page protocol/http protocol/tcp protocol/kafka protocol/postgres

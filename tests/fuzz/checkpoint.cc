@@ -1,9 +1,9 @@
 // Any bytes as what a checkpoint remembers: a record is read or is corrupt, and what was read says the same when it is
 // written again. The first byte picks the record.
-#include "apply/checkpoint.h"
+#include "durable/checkpoint.h"
 
-#include "apply/group_store.h"
-#include "apply/object_store.h"
+#include "durable/group_store.h"
+#include "durable/object_store.h"
 
 #include <cstdint>
 #include <cstdlib>

@@ -1,1 +1,1 @@
-fuzz_target(checkpoint SOURCE checkpoint.cc USES store apply stream dedup log os record base)
+fuzz_target(checkpoint SOURCE checkpoint.cc USES store stream dedup log os record base definitions durable)

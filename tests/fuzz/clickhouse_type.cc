@@ -1,6 +1,6 @@
 // A line with any name of a ClickHouse type, and then any value. A value that fits has the width of its type.
-#include "require.h"
 #include "adapters/clickhouse/types.h"
+#include "require.h"
 
 #include <bit>
 #include <cstddef>
@@ -23,8 +23,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     }
     std::int64_t number = 0;
     text.copy(reinterpret_cast<char*>(&number), sizeof(number));
-    using store::Value;
     using adapters::Type;
+    using store::Value;
     for (const auto& [from, value] :
          {std::pair(Type::text, Value::of(text)), std::pair(Type::integer, Value::of(number)),
           std::pair(Type::timestamp, Value::of(number)),

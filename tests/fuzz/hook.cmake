@@ -1,1 +1,1 @@
-fuzz_target(hook SOURCE hook.cc USES intake auth sql obs os record base)
+fuzz_target(hook SOURCE hook.cc USES intake auth obs os record base)

@@ -1,1 +1,1 @@
-fuzz_target(kafka_request SOURCE kafka_request.cc USES catalog cluster feed obs tls shard apply replica store kafka intake auth sql log record os obs base)
+fuzz_target(kafka_request SOURCE kafka_request.cc USES catalog cluster feed obs tls shard replica store kafka intake auth log record os obs base)

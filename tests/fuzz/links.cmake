@@ -1,1 +1,1 @@
-fuzz_target(links SOURCE links.cc USES cluster shard apply consensus log record os base)
+fuzz_target(links SOURCE links.cc USES cluster shard consensus log record os base definitions)

@@ -1,8 +1,8 @@
 // Any text as a statement that may run in the server's own process. What passes has nothing but names, comparisons and
 // literals; its text with the literals back in their places passes again, and comes to the same.
+#include "binder/tokens.h"
 #include "query/short_reads.h"
 #include "require.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 #include <cstdint>

@@ -1,1 +1,1 @@
-fuzz_target(page_statement SOURCE page_statement.cc USES query store sql os record base)
+fuzz_target(page_statement SOURCE page_statement.cc USES query store sql os record base binder)

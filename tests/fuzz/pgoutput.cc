@@ -1,7 +1,7 @@
 // Any bytes as a message of PostgreSQL's logical replication and as a line of COPY. Each value stays on its line of
 // JSON.
-#include "require.h"
 #include "adapters/postgres_rows.h"
+#include "require.h"
 
 #include <cstddef>
 #include <cstdint>

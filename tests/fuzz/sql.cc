@@ -1,10 +1,10 @@
 // Any text as a statement, a script and a query. What parses must parse again from its canonical text, to the same
 // canonical text; a position must lie within the text.
-#include "sql/pushdown.h"
-#include "sql/rewrite.h"
-#include "sql/search.h"
+#include "binder/rewrite.h"
+#include "binder/search.h"
+#include "binder/tokens.h"
+#include "pushdown/pushdown.h"
 #include "sql/statement.h"
-#include "sql/tokens.h"
 
 #include <cstddef>
 #include <cstdint>

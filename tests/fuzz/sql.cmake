@@ -1,1 +1,1 @@
-fuzz_target(sql SOURCE sql.cc USES sql record base)
+fuzz_target(sql SOURCE sql.cc USES sql record base binder pushdown)

@@ -1,1 +1,1 @@
-fuzz_target(sql_request SOURCE sql_request.cc USES http statement auth intake cluster catalog shard query apply replica store sql log os obs record base)
+fuzz_target(sql_request SOURCE sql_request.cc USES http statement auth intake cluster catalog shard query replica store sql log os obs record base binder definitions)

@@ -1,7 +1,7 @@
 #include "sim/checks.h"
 
-#include "apply/tables.h"
 #include "dedup/known_ids.h"
+#include "definitions/tables.h"
 #include "record/batch.h"
 #include "support/entry_buffer.h"
 #include "support/memory_store.h"

@@ -1,6 +1,6 @@
 // DELETE, compaction and damaged segments together, on three nodes that also meet the faults of sim/faults.cc.
-#include "apply/stored_files.h"
-#include "apply/tables.h"
+#include "definitions/tables.h"
+#include "durable/stored_files.h"
 #include "obs/log.h"
 #include "record/batch.h"
 #include "sim/three_nodes.h"

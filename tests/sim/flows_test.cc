@@ -1,8 +1,8 @@
 // Derived streams, a table, a join of streams and sessions in the simulated world, with power cuts while they are
 // being built.
-#include "apply/flow_plan.h"
-#include "apply/tables.h"
+#include "definitions/tables.h"
 #include "obs/log.h"
+#include "planner/flow_plan.h"
 #include "record/batch.h"
 #include "sim/checks.h"
 #include "sim/digests.h"

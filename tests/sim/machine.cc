@@ -1,6 +1,6 @@
 #include "sim/machine.h"
 
-#include "apply/stored_files.h"
+#include "durable/stored_files.h"
 #include "shard/heal.h"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 // One node, driven by hand without power cuts, where a rule needs the whole way from admission to the checkpoint.
-#include "apply/tables.h"
 #include "base/limits.h"
 #include "dedup/index.h"
+#include "definitions/tables.h"
 #include "obs/log.h"
 #include "sim/one_node.h"
 #include "unit/dedup/ids.h"

@@ -1,7 +1,7 @@
 #include "sim/one_node.h"
 
-#include "apply/tables.h"
 #include "dedup/run.h"
+#include "definitions/tables.h"
 #include "record/json.h"
 #include "shard/stream_facts.h"
 #include "store/expression.h"

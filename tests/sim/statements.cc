@@ -1,9 +1,9 @@
 #include "sim/statements.h"
 
-#include "apply/flow_plan.h"
-#include "apply/restate.h"
-#include "apply/tables.h"
-#include "apply/view_inputs.h"
+#include "definitions/tables.h"
+#include "planner/flow_plan.h"
+#include "planner/restate.h"
+#include "planner/view_inputs.h"
 #include "sql/alter_columns.h"
 #include "sql/alter_view.h"
 #include "sql/settle_stream.h"

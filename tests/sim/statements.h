@@ -1,8 +1,8 @@
 // Takes the catalog's part in a simulation: turns a statement into the first entry that the catalog would propose.
 #pragma once
 
-#include "apply/definitions.h"
 #include "base/result.h"
+#include "definitions/definitions.h"
 #include "log/entry.h"
 
 #include <string>

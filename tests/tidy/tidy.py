@@ -36,7 +36,7 @@ THIRD_PARTY = {
     r"httplib\.h": {"connection"},
     r"boost/.*": {"http"},
     r"libpq-fe\.h|mongoc/.*|hiredis/.*|librdkafka/.*": {"adapters"},
-    r"nlohmann/.*": {"base", "adapters", "connect", "alert", "apply", "intake", "http", "server", "cli"},
+    r"nlohmann/.*": {"base", "adapters", "connect", "alert", "definitions", "planner", "intake", "http", "server", "cli"},
     r"prometheus/.*": {"obs"},
     r"CLI/.*": {"cli"},
     r"toml\+\+/.*": {"server"},
@@ -218,10 +218,10 @@ def check_files(cmake):
 TOKENIZERS = {
     "language/syntax/tokens.cc": "is the tokenizer",
     "language/syntax/parser.cc": "parses queries and expressions",
-    "language/sql/parse.cc": "parses statements",
+    "language/sql/parse/parse.cc": "parses statements",
     "language/sql/script.cc": "cuts scripts into statements",
     "language/sql/refresh.cc": "parses a refused view again, as one with REFRESH EVERY",
-    "language/sql/detail/parse_flow.cc": "parses WINDOW, whose text takes the place of its name",
+    "language/sql/parse/parse_flow.cc": "parses WINDOW, whose text takes the place of its name",
     "engine/query/explain.cc": "parses EXPLAIN and DESCRIBE",
     "engine/query/short_reads.cc": "parses pages of views, without the cost of a tree",
     "language/pgsql/detail/lexer.cc": "is the tokenizer of PostgreSQL's dialect",
@@ -249,7 +249,7 @@ def check_tokenizers():
     callers = set()
     for path in glob.glob(os.path.join(SRC, "**", "*.[ch]*"), recursive=True):
         name = os.path.relpath(path, SRC)
-        if not name.endswith((".h", ".cc")) or name in ("language/syntax/tokens.h", "language/sql/tokens.h"):
+        if not name.endswith((".h", ".cc")) or name in ("language/syntax/tokens.h", "language/binder/tokens.h"):
             continue
         text = read(path)
         code = strip_comments_and_strings(text) if "tokenize" in text or "next_token" in text else ""

@@ -1,6 +1,8 @@
-set(cli_uses base record parquet xlsx types obs os tls net log dedup consensus store sql stream replica apply query shard catalog cluster intake auth feed connection login adapters archive statement connect alert http tcp kafka postgres server)
+set(cli_uses base obs os tls net record parquet xlsx types binder sql log dedup store stream definitions planner durable doctor apply query
+       consensus replica shard cluster auth connection catalog feed intake statement login adapters archive connect alert http tcp kafka
+       postgres server)
 
-room(cli LEVEL 11
+room(cli LEVEL 14
   SOURCES exit_code.cc console.cc config_command.cc client/backup_command.cc key_command.cc client/client.cc client/pipe.cc client/rows.cc
           client/raw_json.cc shell/sql_command.cc shell/sql_completion.cc shell/statement_history.cc shell/line_editor.cc shell/sql_shell.cc produce/access_log.cc
           produce/event_lines.cc produce/json_events.cc produce/event_format.cc produce/event_input.cc produce/stream_columns.cc produce/produce.cc client/query_command.cc client/schema_command.cc client/resend_command.cc

@@ -1,8 +1,8 @@
 #include "server/cluster_member.h"
 
-#include "apply/undo_step.h"
 #include "cluster/founding.h"
 #include "cluster/roster.h"
+#include "definitions/undo_step.h"
 #include "http/server.h"
 #include "log/entry.h"
 #include "obs/log.h"

@@ -1,8 +1,8 @@
 #include "server/health_table.h"
 
-#include "apply/undecoded.h"
-#include "apply/undo_step.h"
 #include "catalog/health.h"
+#include "definitions/undo_step.h"
+#include "planner/undecoded.h"
 
 #include <optional>
 #include <string>

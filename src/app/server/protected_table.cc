@@ -1,7 +1,7 @@
 #include "server/protected_table.h"
 
-#include "apply/protection.h"
-#include "sql/tokens.h"
+#include "binder/tokens.h"
+#include "planner/protection.h"
 
 namespace weir::server {
 

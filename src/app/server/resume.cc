@@ -1,10 +1,10 @@
 #include "server/resume.h"
 
-#include "apply/archive_objects.h"
+#include "binder/tokens.h"
+#include "definitions/archive_objects.h"
 #include "login/stored.h"
 #include "obs/log.h"
 #include "record/time.h"
-#include "sql/tokens.h"
 #include "statement/execute.h"
 
 #include <chrono>

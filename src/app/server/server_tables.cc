@@ -1,10 +1,10 @@
 #include "server/server_tables.h"
 
-#include "apply/archive_objects.h"
-#include "apply/tables.h"
 #include "base/json.h"
 #include "base/number_text.h"
 #include "base/text.h"
+#include "definitions/archive_objects.h"
+#include "definitions/tables.h"
 #include "login/stored.h"
 #include "query/stored_tables.h"
 

@@ -1,10 +1,10 @@
 // System tables whose rows only this process knows: settings, nodes, metrics. query/ sends them to its workers.
 #pragma once
 
-#include "apply/catalog_kind.h"
 #include "auth/hook.h"
 #include "base/clock.h"
 #include "cluster/state.h"
+#include "definitions/catalog_kind.h"
 #include "obs/history.h"
 #include "obs/metrics.h"
 #include "query/pool.h"

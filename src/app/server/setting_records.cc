@@ -5,6 +5,7 @@
 #include "base/limits.h"
 #include "base/number_text.h"
 #include "base/text.h"
+#include "binder/tokens.h"
 #include "login/oidc.h"
 #include "os/address.h"
 #include "record/json.h"
@@ -13,7 +14,6 @@
 #include "server/root_key.h"
 #include "server/settings.h"
 #include "server/settings_parts.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 #include <array>

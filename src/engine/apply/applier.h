@@ -6,35 +6,35 @@
 // and segments are written again, silently; rows are written from S on. Between calls, checkpointed <= visible <=
 // applied.
 //
-// ViewDatabase (detail/view_database.h) owns that transaction, and DedupIds (detail/dedup_ids.h) the upkeep of ids.
+// ViewDatabase (durable/view_database.h) owns that transaction, and DedupIds (ids/dedup_ids.h) the upkeep of ids.
 //
 // A state machine without threads: apply() and settle() by the apply thread, run_checkpoint() elsewhere,
 // checkpoint_done() here. Owner: the apply thread.
 #pragma once
 
-#include "apply/change_notes.h"
-#include "apply/checkpoint.h"
-#include "apply/claims.h"
-#include "apply/copy.h"
-#include "apply/definitions.h"
-#include "apply/group_store.h"
-#include "apply/last_removal.h"
-#include "apply/object_store.h"
-#include "apply/parts.h"
-#include "apply/repair.h"
-#include "apply/transaction_store.h"
-#include "apply/view_plan.h"
 #include "base/clock.h"
 #include "base/ids.h"
 #include "base/limits.h"
 #include "base/result.h"
 #include "dedup/index.h"
+#include "definitions/claims.h"
+#include "definitions/definitions.h"
+#include "definitions/last_removal.h"
+#include "durable/change_notes.h"
+#include "durable/checkpoint.h"
+#include "durable/copy.h"
+#include "durable/group_store.h"
+#include "durable/object_store.h"
+#include "durable/parts.h"
+#include "durable/repair.h"
+#include "durable/transaction_store.h"
 #include "log/committed.h"
 #include "log/entry.h"
 #include "log/producers.h"
 #include "os/disk.h"
 #include "os/free_memory.h"
 #include "os/snapshot.h"
+#include "planner/view_plan.h"
 #include "record/stream.h"
 #include "store/database.h"
 #include "stream/state_drafts.h"
@@ -128,7 +128,7 @@ struct ApplyCounters {  // read by metrics
     std::atomic<std::uint64_t> owed_disk_bytes{0}, reclaimable_disk_bytes{0};
 };
 
-// Rewrites some segments (detail/rewrites.h). It must be called once, and stops early if `may_go_on` says no.
+// Rewrites some segments (erasing/rewrites.h). It must be called once, and stops early if `may_go_on` says no.
 using RewriteStep = std::function<void(os::Disk&, const std::function<bool()>& may_go_on)>;
 
 // How a flow begins that an undo brings back.

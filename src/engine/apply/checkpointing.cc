@@ -1,10 +1,10 @@
 // The applier's side of a checkpoint: what it hands to run_checkpoint() (checkpoint.cc), and what it takes back.
 #include "apply/applier.h"
-#include "apply/detail/dedup_ids.h"
 #include "apply/detail/state.h"
 #include "apply/disk_space.h"
+#include "apply/erasing/purge.h"
 #include "apply/flows/build.h"
-#include "apply/purge.h"
+#include "apply/ids/dedup_ids.h"
 #include "base/check.h"
 
 #include <functional>

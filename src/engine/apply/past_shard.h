@@ -11,7 +11,7 @@
 #pragma once
 
 #include "apply/applier.h"
-#include "apply/undo_step.h"
+#include "definitions/undo_step.h"
 #include "record/batch.h"
 
 #include <cstdint>

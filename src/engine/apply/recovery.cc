@@ -1,13 +1,13 @@
 // Opening a shard at its checkpoint, before the log after it is replayed.
 #include "apply/applier.h"
-#include "apply/detail/dedup_ids.h"
 #include "apply/detail/state.h"
 #include "apply/disk_space.h"
+#include "apply/erasing/purge.h"
 #include "apply/flows/build.h"
-#include "apply/purge.h"
-#include "apply/registry.h"
-#include "apply/tables.h"
+#include "apply/ids/dedup_ids.h"
 #include "dedup/run.h"
+#include "definitions/registry.h"
+#include "definitions/tables.h"
 #include "obs/log.h"
 #include "sql/stream_statements.h"
 

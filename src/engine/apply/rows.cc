@@ -1,14 +1,14 @@
 // The row commit: one SQLite transaction with view rows, late rows, log ends, counters and the applied index.
 #include "apply/applier.h"
-#include "apply/detail/rewrites.h"
 #include "apply/detail/state.h"
 #include "apply/disk_space.h"
-#include "apply/field_sampler.h"
+#include "apply/erasing/rewrites.h"
+#include "apply/erasing/upkeep.h"
 #include "apply/flows/build.h"
-#include "apply/tables.h"
-#include "apply/upkeep.h"
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "definitions/tables.h"
+#include "durable/field_sampler.h"
 #include "os/thread.h"
 #include "record/overflows.h"
 

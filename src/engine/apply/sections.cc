@@ -1,19 +1,19 @@
 // Applies the sections of one entry, in their order. One std::visit does it, so a section that has no operator here
 // does not compile.
-#include "apply/activity_tables.h"
 #include "apply/applier.h"
-#include "apply/detail/dedup_ids.h"
-#include "apply/detail/rewrites.h"
 #include "apply/detail/state.h"
-#include "apply/detail/undo.h"
-#include "apply/early_misfits.h"
+#include "apply/erasing/purge.h"
+#include "apply/erasing/rewrites.h"
 #include "apply/flows/flows.h"
-#include "apply/protection.h"
-#include "apply/purge.h"
-#include "apply/registry.h"
-#include "apply/resent.h"
-#include "apply/tables.h"
+#include "apply/ids/dedup_ids.h"
+#include "apply/undo/undo.h"
 #include "base/limits.h"
+#include "definitions/registry.h"
+#include "definitions/resent.h"
+#include "definitions/tables.h"
+#include "durable/activity_tables.h"
+#include "planner/early_misfits.h"
+#include "planner/protection.h"
 
 #include <algorithm>
 #include <utility>

@@ -6,4 +6,4 @@ room(query LEVEL 6
   scan/source_rows.cc scan/window_calls.cc scan/window_sort.cc scan/windows.cc
   scan/derived_values.cc
   DECODERS events.cc short_reads.cc wire.cc
-  USES base record syntax types parquet schemas obs os log dedup store sql apply)
+  USES base obs os record schemas parquet syntax types binder sql pushdown log dedup store definitions)

@@ -1,6 +1,6 @@
 #include "query/answers.h"
 
-#include "apply/tables.h"
+#include "definitions/tables.h"
 #include "log/entry.h"
 #include "query/partition_reads.h"
 #include "query/view_db.h"

@@ -1,8 +1,8 @@
 #include "query/bindings.h"
 
-#include "apply/stored_sql.h"
 #include "base/reason.h"
-#include "sql/tokens.h"
+#include "binder/tokens.h"
+#include "definitions/stored_sql.h"
 
 #include <utility>
 #include <vector>

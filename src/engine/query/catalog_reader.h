@@ -3,19 +3,19 @@
 // thread.
 #pragma once
 
-#include "apply/flow_state.h"
 #include "base/ids.h"
 #include "base/limits.h"
 #include "base/result.h"
+#include "binder/rewrite.h"
+#include "definitions/flow_state.h"
 #include "os/disk.h"
 #include "os/task_pool.h"
+#include "pushdown/pushdown.h"
 #include "query/pool.h"
 #include "query/stream_table.h"
 #include "record/fingerprint.h"
 #include "record/stream.h"
 #include "sql/joined_row.h"
-#include "sql/pushdown.h"
-#include "sql/rewrite.h"
 #include "sql/view_statements.h"
 #include "store/reader.h"
 

@@ -1,15 +1,15 @@
 // The rows of sys.columns: the columns of each stream, table and view that the query's key may read.
 #include "base/ascii.h"
 #include "base/crc32c.h"
+#include "binder/exact_types.h"
+#include "binder/rewrite.h"
+#include "binder/tokens.h"
 #include "query/catalog_reader.h"
 #include "query/explain.h"
 #include "query/stored_tables.h"
 #include "query/view_db.h"
 #include "sql/alter_view.h"
 #include "sql/definition_text.h"
-#include "sql/exact_types.h"
-#include "sql/rewrite.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 #include <map>

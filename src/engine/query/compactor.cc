@@ -1,8 +1,8 @@
 #include "query/compactor.h"
 
-#include "apply/tables.h"
 #include "base/limits.h"
 #include "base/wire.h"
+#include "definitions/tables.h"
 #include "log/segment_file.h"
 #include "obs/log.h"
 #include "os/bell.h"

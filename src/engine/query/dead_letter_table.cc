@@ -1,6 +1,6 @@
 // The table {stream}_dead_letters (stream_table.h).
-#include "apply/tables.h"
 #include "base/limits.h"
+#include "definitions/tables.h"
 #include "query/partition_reads.h"
 #include "query/scan_range.h"
 #include "query/stream_table.h"

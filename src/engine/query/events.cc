@@ -1,8 +1,8 @@
 #include "query/events.h"
 
-#include "apply/tables.h"
 #include "base/check.h"
 #include "base/number_text.h"
+#include "definitions/tables.h"
 #include "log/partition.h"
 #include "query/append_times.h"
 #include "query/log_snapshot.h"
@@ -27,7 +27,7 @@ constexpr std::uint32_t plan_events_max = 65'536;  // of one plan
 constexpr std::uint32_t records_max = 65'536;      // journal records of one page: entries may hold no event at all
 
 struct PageSnapshot : LogSnapshot {
-    bool has_expired = false;  // the stream has lost its oldest events (apply/lost_offsets.h)
+    bool has_expired = false;  // the stream has lost its oldest events (durable/lost_offsets.h)
 };
 
 // One page or plan, in one snapshot.

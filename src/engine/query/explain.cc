@@ -1,9 +1,9 @@
 #include "query/explain.h"
 
+#include "binder/rewrite.h"
+#include "binder/tokens.h"
 #include "query/row_source.h"
 #include "query/view_db.h"
-#include "sql/rewrite.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 #include <functional>

@@ -1,12 +1,12 @@
 // EXPLAIN VIEW: what a view, a derived stream or a table stands at and why, from the tables that apply writes
-// (apply/tables.h).
+// (definitions/tables.h).
+#include "binder/tokens.h"
 #include "query/catalog_reader.h"
 #include "query/explain.h"
 #include "query/view_db.h"
 #include "record/time.h"
 #include "sql/row_plan.h"
 #include "sql/stream_statements.h"
-#include "sql/tokens.h"
 #include "sql/view_statements.h"
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 #include "query/groups.h"
 
-#include "apply/tables.h"
+#include "definitions/tables.h"
 #include "query/append_times.h"
 #include "query/log_snapshot.h"
 #include "query/partition_reads.h"

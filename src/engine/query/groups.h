@@ -1,4 +1,4 @@
-// Consumer groups as view.db has them (apply/group_store.h), and how far each is behind.
+// Consumer groups as view.db has them (durable/group_store.h), and how far each is behind.
 // All of these run inside of the reader's snapshot. Errors: corrupt, io.
 #pragma once
 

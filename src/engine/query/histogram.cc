@@ -1,7 +1,7 @@
 #include "query/histogram.h"
 
-#include "apply/tables.h"
 #include "base/check.h"
+#include "definitions/tables.h"
 #include "query/log_snapshot.h"
 #include "query/partition_reads.h"
 #include "query/view_db.h"

@@ -1,7 +1,7 @@
 #include "query/id_look_up.h"
 
-#include "apply/tables.h"
 #include "base/limits.h"
+#include "definitions/tables.h"
 #include "query/explain.h"
 #include "query/partition_reads.h"
 #include "record/batch.h"

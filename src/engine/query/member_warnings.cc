@@ -1,10 +1,10 @@
 // A bare name that is no column reads a member, so a slip of the pen gives NULLs. The sample behind sys.fields tells
 // which names to doubt. Each node has its own sample, so nothing but a warning may depend on it.
 #include "base/text.h"
+#include "binder/tokens.h"
 #include "query/catalog_reader.h"
 #include "query/sampled_fields.h"
 #include "query/view_db.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 #include <string>

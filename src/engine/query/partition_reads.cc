@@ -1,7 +1,7 @@
 #include "query/partition_reads.h"
 
-#include "apply/tables.h"
 #include "base/limits.h"
+#include "definitions/tables.h"
 #include "query/view_db.h"
 #include "record/batch.h"
 

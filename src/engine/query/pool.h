@@ -7,11 +7,11 @@
 
 #include "base/ids.h"
 #include "base/result.h"
+#include "binder/time_bucket.h"
 #include "query/query_log.h"
 #include "query/tables.h"
 #include "record/fingerprint.h"
 #include "sql/stream_scope.h"
-#include "sql/time_bucket.h"
 #include "store/value.h"
 
 #include <cstdint>
@@ -37,7 +37,7 @@ struct QueryRequest {
     std::string leader = {};        // what system tables show as a stream's leader
     bool is_admin = false;          // of all streams: it may read sys.audit
     // Another shard can read these two from format 6 on.
-    std::string time_zone = {};  // of the query (sql/binder/time_zone.h); empty: UTC
+    std::string time_zone = {};  // of the query (binder/typing/time_zone.h); empty: UTC
     bool wants_buckets = false;  // in the result's columns
     // Another shard can read this from format 7 on.
     std::int64_t series_rows_max = 0;  // see store::ReadLimits

@@ -4,8 +4,8 @@
 
 #include "base/result.h"
 #include "os/task_pool.h"
+#include "pushdown/pushdown.h"
 #include "query/stream_table.h"
-#include "sql/pushdown.h"
 #include "store/reader.h"
 #include "store/table_source.h"
 

@@ -2,10 +2,10 @@
 
 #include "base/ascii.h"
 #include "base/text.h"
+#include "binder/search.h"
 #include "query/view_db.h"
 #include "record/event_fields.h"
 #include "record/path.h"
-#include "sql/search.h"
 
 #include <algorithm>
 #include <utility>

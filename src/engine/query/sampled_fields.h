@@ -1,4 +1,4 @@
-// The fields that a stream's sample has (apply/field_sampler.h), under the names that a search gives them. Each node
+// The fields that a stream's sample has (durable/field_sampler.h), under the names that a search gives them. Each node
 // has its own sample, so only warnings and suggestions may depend on it.
 #pragma once
 

@@ -1,6 +1,8 @@
 #include "query/short_reads.h"
 
 #include "base/number_text.h"
+#include "binder/rewrite.h"
+#include "binder/tokens.h"
 #include "query/bindings.h"
 #include "query/catalog_reader.h"
 #include "query/row_source.h"
@@ -8,8 +10,6 @@
 #include "query/view_db.h"
 #include "query/wire.h"
 #include "record/time.h"
-#include "sql/rewrite.h"
-#include "sql/tokens.h"
 #include "store/reader.h"
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 #include "query/spill_budget.h"
 
-#include "sql/tokens.h"
+#include "binder/tokens.h"
 
 namespace weir::query {
 

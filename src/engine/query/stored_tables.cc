@@ -1,14 +1,14 @@
 #include "query/stored_tables.h"
 
-#include "apply/catalog_kind.h"
-#include "apply/stored_sql.h"
-#include "apply/tables.h"
-#include "apply/undo_step.h"
+#include "binder/tokens.h"
+#include "definitions/catalog_kind.h"
+#include "definitions/stored_sql.h"
+#include "definitions/tables.h"
+#include "definitions/undo_step.h"
 #include "query/groups.h"
 #include "query/row_source.h"
 #include "query/transactions.h"
 #include "query/view_db.h"
-#include "sql/tokens.h"
 #include "types/functions.h"
 
 #include <utility>

@@ -1,9 +1,9 @@
 #include "query/stream_table.h"
 
-#include "apply/tables.h"
 #include "base/check.h"
 #include "base/encodings.h"
 #include "base/limits.h"
+#include "definitions/tables.h"
 #include "query/append_times.h"
 #include "query/column_value.h"
 #include "query/id_look_up.h"

@@ -1,6 +1,6 @@
 #include "query/tables.h"
 
-#include "sql/tokens.h"
+#include "binder/tokens.h"
 
 #include <algorithm>
 #include <string>

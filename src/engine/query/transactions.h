@@ -1,4 +1,4 @@
-// Kafka's transactions as view.db has them (apply/transaction_store.h). All of these run inside of the reader's
+// Kafka's transactions as view.db has them (durable/transaction_store.h). All of these run inside of the reader's
 // snapshot. Errors: corrupt, io.
 #pragma once
 

@@ -1,11 +1,11 @@
-// How this room reads view.db (apply/tables.h). What gets a reader runs inside of its snapshot. Errors: corrupt, io.
-// Private to query/.
+// How this room reads view.db (definitions/tables.h). What gets a reader runs inside of its snapshot. Errors: corrupt,
+// io. Private to query/.
 #pragma once
 
-#include "apply/registry.h"
-#include "apply/tables.h"
 #include "base/ids.h"
 #include "base/result.h"
+#include "definitions/registry.h"
+#include "definitions/tables.h"
 #include "log/journal.h"
 #include "log/partition.h"
 #include "query/tables.h"

@@ -2,7 +2,7 @@
 // are: it would read the inner view once for each row of the outer table. So where its plan says so, the view's rows
 // come from a source, which keeps them by the joined columns (store/detail/kept_rows.h). All others stay SQLite's own,
 // with their index and its order.
-#include "apply/tables.h"
+#include "definitions/tables.h"
 #include "query/catalog_reader.h"
 #include "query/view_db.h"
 #include "store/database.h"

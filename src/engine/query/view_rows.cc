@@ -1,7 +1,7 @@
 #include "query/view_rows.h"
 
-#include "apply/flow_state.h"
-#include "apply/tables.h"
+#include "definitions/flow_state.h"
+#include "definitions/tables.h"
 #include "query/catalog_reader.h"
 #include "query/shown_values.h"
 #include "query/view_db.h"

@@ -1,9 +1,9 @@
 #include "query/where.h"
 
-#include "apply/tables.h"
 #include "base/limits.h"
+#include "binder/tokens.h"
+#include "definitions/tables.h"
 #include "log/offset_range.h"
-#include "sql/tokens.h"
 #include "syntax/parser.h"
 
 #include <algorithm>

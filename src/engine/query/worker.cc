@@ -5,6 +5,8 @@
 #include "base/number_text.h"
 #include "base/reason.h"
 #include "base/sanitizer.h"
+#include "binder/exact_types.h"
+#include "binder/rewrite.h"
 #include "os/clock.h"
 #include "os/confine.h"
 #include "os/heap.h"
@@ -24,8 +26,6 @@
 #include "query/view_db.h"
 #include "query/wire.h"
 #include "record/json_syntax.h"
-#include "sql/exact_types.h"
-#include "sql/rewrite.h"
 #include "store/reader.h"
 #include "store/spill.h"
 

@@ -199,7 +199,7 @@ struct Schema {
     int event_clock = -1;
     std::shared_ptr<const TimeRule> event_zone = {};  // null: UTC
     bool trusts_clocks = true;                        // false: no event moves a watermark beyond its time of arrival
-    // Only in the plan of a flow that searches (sql/search.h): where the columns of record_column_names begin.
+    // Only in the plan of a flow that searches (binder/search.h): where the columns of record_column_names begin.
     std::size_t first_record_column = SIZE_MAX;
 
     // Returns the TIMESTAMP column whose value is the event time, or -1. A column that has only its day is not one.

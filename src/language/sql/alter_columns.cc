@@ -11,12 +11,12 @@
 
 #include "base/reason.h"
 #include "base/text.h"
+#include "binder/reads.h"
 #include "record/exact_number.h"
 #include "record/now_default.h"
 #include "record/time_rule.h"
 #include "sql/column_paths.h"
-#include "sql/detail/parsers.h"
-#include "sql/reads.h"
+#include "sql/parse/parsers.h"
 #include "syntax/parser.h"
 
 #include <algorithm>

@@ -3,9 +3,9 @@
 
 #include "base/format.h"
 #include "base/result.h"
+#include "binder/reads.h"
 #include "record/schema.h"
 #include "record/stream.h"
-#include "sql/reads.h"
 #include "sql/stream_statements.h"
 
 #include <cstddef>

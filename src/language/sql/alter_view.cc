@@ -2,13 +2,13 @@
 
 #include "base/reason.h"
 #include "base/text.h"
-#include "sql/detail/edits.h"
-#include "sql/detail/parsers.h"
-#include "sql/detail/view_aggregates.h"
+#include "binder/edits.h"
+#include "binder/tokens.h"
+#include "sql/parse/parsers.h"
+#include "sql/parse/view_aggregates.h"
 #include "sql/row_plan.h"
 #include "sql/same_definition.h"
 #include "sql/same_sql.h"
-#include "sql/tokens.h"
 #include "syntax/parser.h"
 
 #include <algorithm>

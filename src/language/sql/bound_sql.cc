@@ -2,13 +2,13 @@
 
 #include "base/ascii.h"
 #include "base/reason.h"
-#include "sql/binder/binder.h"
-#include "sql/binder/type_set.h"
-#include "sql/detail/edits.h"
-#include "sql/detail/restructure.h"
+#include "binder/binder.h"
+#include "binder/edits.h"
+#include "binder/restructure.h"
+#include "binder/search_calls.h"
+#include "binder/tokens.h"
+#include "binder/type_set.h"
 #include "sql/script.h"
-#include "sql/search/calls.h"
-#include "sql/tokens.h"
 #include "syntax/parser.h"
 
 #include <algorithm>

@@ -6,9 +6,9 @@
 #pragma once
 
 #include "base/result.h"
+#include "binder/reads.h"
+#include "binder/rewrite.h"
 #include "record/stream.h"
-#include "sql/reads.h"
-#include "sql/rewrite.h"
 
 #include <functional>
 #include <optional>

@@ -1,13 +1,13 @@
+#include "binder/tokens.h"
 #include "record/time.h"
 #include "record/time_rule.h"
 #include "sql/alter_columns.h"
 #include "sql/column_paths.h"
-#include "sql/detail/parsers.h"
-#include "sql/detail/view_aggregates.h"
+#include "sql/parse/parsers.h"
+#include "sql/parse/view_aggregates.h"
 #include "sql/refresh.h"
 #include "sql/row_plan.h"
 #include "sql/stream_statements.h"
-#include "sql/tokens.h"
 #include "sql/view_statements.h"
 
 #include <algorithm>

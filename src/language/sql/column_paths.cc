@@ -1,8 +1,8 @@
 #include "sql/column_paths.h"
 
+#include "binder/tokens.h"
 #include "record/text_pattern.h"
-#include "sql/detail/parsers.h"
-#include "sql/tokens.h"
+#include "sql/parse/parsers.h"
 
 #include <algorithm>
 #include <utility>

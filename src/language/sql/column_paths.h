@@ -3,7 +3,7 @@
 // A further path only gives a value to events that had none, so a column may gain one while flows read it. All paths of
 // a column have the same MASK.
 //
-// Derived streams that copy whole events gain the path in the same entry (apply/flows/gained_paths.cc).
+// Derived streams that copy whole events gain the path in the same entry (apply/altering/gained_paths.cc).
 #pragma once
 
 #include "base/result.h"

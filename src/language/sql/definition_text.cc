@@ -2,10 +2,10 @@
 
 #include "base/ascii.h"
 #include "base/text.h"
+#include "binder/tokens.h"
 #include "sql/alter_view.h"
-#include "sql/detail/parsers.h"
+#include "sql/parse/parsers.h"
 #include "sql/refresh.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 #include <string_view>

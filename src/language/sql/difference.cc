@@ -1,15 +1,15 @@
 #include "sql/difference.h"
 
 #include "base/text.h"
+#include "binder/tokens.h"
 #include "record/stream.h"
 #include "record/time.h"
 #include "record/time_rule.h"
 #include "sql/alter_columns.h"
 #include "sql/column_paths.h"
 #include "sql/definition_text.h"
-#include "sql/detail/parsers.h"
+#include "sql/parse/parsers.h"
 #include "sql/same_sql.h"
-#include "sql/tokens.h"
 #include "sql/topic.h"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 // What follows AS SELECT in a derived stream or a table, and the joins that views have too, as plain values.
 #pragma once
 
-#include "sql/places.h"
+#include "binder/places.h"
 
 #include <cstddef>
 #include <cstdint>

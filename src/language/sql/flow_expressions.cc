@@ -1,11 +1,11 @@
 #include "sql/flow_expressions.h"
 
+#include "binder/binder.h"
+#include "binder/tokens.h"
 #include "record/columns.h"
 #include "record/subtypes.h"
-#include "sql/binder/binder.h"
-#include "sql/detail/untyped_operands.h"
 #include "sql/row_plan.h"
-#include "sql/tokens.h"
+#include "sql/rows/untyped_operands.h"
 #include "syntax/parser.h"
 #include "types/type.h"
 

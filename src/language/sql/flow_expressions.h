@@ -3,11 +3,11 @@
 
 #include "base/format.h"
 #include "base/result.h"
+#include "binder/aggregates.h"
+#include "binder/rewrite.h"
 #include "record/schema.h"
-#include "sql/aggregates.h"
 #include "sql/flow.h"
 #include "sql/joined_row.h"
-#include "sql/rewrite.h"
 #include "sql/view_statements.h"
 
 #include <cstddef>

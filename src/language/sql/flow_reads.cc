@@ -1,13 +1,13 @@
 #include "sql/flow_reads.h"
 
 #include "base/number_text.h"
+#include "binder/binder.h"
+#include "binder/stored_expression.h"
+#include "binder/tokens.h"
 #include "record/path.h"
-#include "sql/binder/binder.h"
 #include "sql/flow_searches.h"
 #include "sql/member_reads.h"
 #include "sql/row_plan.h"
-#include "sql/stored_expression.h"
-#include "sql/tokens.h"
 #include "syntax/parser.h"
 
 #include <algorithm>

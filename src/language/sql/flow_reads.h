@@ -2,8 +2,8 @@
 #pragma once
 
 #include "base/result.h"
+#include "binder/reads.h"
 #include "sql/joined_row.h"
-#include "sql/reads.h"
 #include "sql/view_statements.h"
 
 #include <string>

@@ -1,11 +1,11 @@
 #include "sql/flow_searches.h"
 
 #include "base/ascii.h"
+#include "binder/search.h"
+#include "binder/search_calls.h"
+#include "binder/tokens.h"
 #include "record/event_fields.h"
 #include "sql/flow_reads.h"
-#include "sql/search.h"
-#include "sql/search/calls.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 #include <map>

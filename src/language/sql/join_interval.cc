@@ -1,8 +1,8 @@
 #include "sql/join_interval.h"
 
+#include "binder/edits.h"
+#include "binder/tokens.h"
 #include "record/time.h"
-#include "sql/detail/edits.h"
-#include "sql/tokens.h"
 #include "syntax/parser.h"
 
 #include <algorithm>

@@ -1,9 +1,9 @@
 #include "sql/joined_row.h"
 
 #include "base/reason.h"
-#include "sql/detail/cursor.h"
-#include "sql/detail/edits.h"
-#include "sql/rewrite.h"
+#include "binder/edits.h"
+#include "binder/rewrite.h"
+#include "sql/parse/cursor.h"
 #include "syntax/parser.h"
 
 #include <algorithm>

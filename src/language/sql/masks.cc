@@ -2,7 +2,7 @@
 #include "record/members.h"
 #include "record/path.h"
 #include "sql/column_paths.h"
-#include "sql/detail/parsers.h"
+#include "sql/parse/parsers.h"
 
 #include <algorithm>
 #include <span>

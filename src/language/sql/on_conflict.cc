@@ -1,8 +1,8 @@
 #include "sql/on_conflict.h"
 
 #include "base/reason.h"
+#include "binder/tokens.h"
 #include "sql/flow.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 #include <set>

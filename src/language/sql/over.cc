@@ -1,8 +1,8 @@
 #include "sql/over.h"
 
-#include "sql/detail/cursor.h"
-#include "sql/detail/edits.h"
-#include "sql/tokens.h"
+#include "binder/edits.h"
+#include "binder/tokens.h"
+#include "sql/parse/cursor.h"
 #include "syntax/parser.h"
 
 #include <algorithm>

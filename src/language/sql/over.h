@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/result.h"
-#include "sql/places.h"
+#include "binder/places.h"
 
 #include <cstddef>
 #include <cstdint>

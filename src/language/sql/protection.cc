@@ -1,11 +1,11 @@
 #include "sql/protection.h"
 
 #include "base/reason.h"
+#include "binder/tokens.h"
 #include "record/time.h"
-#include "sql/detail/parsers.h"
+#include "sql/parse/parsers.h"
 #include "sql/removal.h"
 #include "sql/same_definition.h"
-#include "sql/tokens.h"
 
 namespace weir::sql {
 namespace {

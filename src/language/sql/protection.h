@@ -1,7 +1,7 @@
 // What removes data, and so what a PROTECTED stream, table or view refuses. Pure functions.
 //
 // The catalog checks new definitions, statement/ checks a DELETE, and a source checks its mirrors. Apply checks the
-// entries that name no version of a definition (apply/protection.h).
+// entries that name no version of a definition (planner/protection.h).
 #pragma once
 
 #include "base/result.h"

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/result.h"
-#include "sql/companions.h"
+#include "binder/companions.h"
 
 #include <string>
 #include <string_view>

@@ -2,7 +2,7 @@
 
 #include "base/ascii.h"
 #include "base/number_text.h"
-#include "sql/tokens.h"
+#include "binder/tokens.h"
 #include "syntax/parser.h"
 
 #include <algorithm>

@@ -2,10 +2,10 @@
 
 #include "base/limits.h"
 #include "base/number_text.h"
+#include "binder/search.h"
 #include "sql/alter_view.h"
 #include "sql/flow_searches.h"
 #include "sql/rows/planner.h"
-#include "sql/search.h"
 #include "sql/stream_statements.h"
 #include "syntax/parser.h"
 #include "types/type.h"

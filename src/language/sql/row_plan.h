@@ -1,13 +1,13 @@
 // The plan of a row view: a materialized view that reads tables or views, or does more than group one stream.
 //
 // It is a tree of steps. Each gives keyed rows, and tells the next step how they change. Subqueries and WITH are steps
-// like any other, so they are created and dropped with their view. apply/flows/row_flow.h runs them.
+// like any other, so they are created and dropped with their view. flow/row_flow.h runs them.
 #pragma once
 
 #include "base/result.h"
+#include "binder/rewrite.h"
 #include "record/stream.h"
 #include "sql/joined_row.h"
-#include "sql/rewrite.h"
 #include "sql/view_statements.h"
 
 #include <array>

@@ -1,10 +1,10 @@
 #include "sql/same_definition.h"
 
 #include "base/ascii.h"
+#include "binder/tokens.h"
 #include "sql/alter_view.h"
-#include "sql/detail/parsers.h"
+#include "sql/parse/parsers.h"
 #include "sql/same_sql.h"
-#include "sql/tokens.h"
 #include "syntax/parser.h"
 
 #include <algorithm>

@@ -1,8 +1,8 @@
 #include "sql/same_sql.h"
 
+#include "binder/edits.h"
+#include "binder/tokens.h"
 #include "record/time_math.h"
-#include "sql/detail/edits.h"
-#include "sql/tokens.h"
 #include "syntax/parser.h"
 #include "types/type.h"
 

@@ -1,7 +1,7 @@
 #include "sql/script.h"
 
 #include "base/text.h"
-#include "sql/tokens.h"
+#include "binder/tokens.h"
 #include "syntax/parser.h"
 
 #include <variant>

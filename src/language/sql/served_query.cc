@@ -1,9 +1,9 @@
 #include "sql/served_query.h"
 
 #include "base/concat.h"
-#include "sql/rewrite.h"
+#include "binder/rewrite.h"
+#include "binder/tokens.h"
 #include "sql/statement.h"
-#include "sql/tokens.h"
 #include "syntax/parser.h"
 #include "types/functions.h"
 

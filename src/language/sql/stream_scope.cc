@@ -1,8 +1,8 @@
 #include "sql/stream_scope.h"
 
 #include "base/text.h"
+#include "binder/tokens.h"
 #include "sql/statement.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 #include <utility>

@@ -2,10 +2,10 @@
 #pragma once
 
 #include "base/result.h"
+#include "binder/places.h"
 #include "record/schema.h"
 #include "record/stream.h"
 #include "sql/flow.h"
-#include "sql/places.h"
 #include "sql/relation_statements.h"
 
 #include <cstdint>
@@ -30,7 +30,7 @@ struct CreateStream {
     // A table is a stream of changes, whose last column is deleted_column.
     bool is_table = false;
     std::vector<int> primary_key = {};
-    // AS SELECT. As it was sent, such a statement has no columns yet (apply/flow_plan.h).
+    // AS SELECT. As it was sent, such a statement has no columns yet (planner/flow_plan.h).
     std::optional<FlowQuery> query = {};
     std::vector<Places> written_check_places = {};  // as check_places, of Column::check_as_written
     // SHARD n and SHARD OF name. They only choose where it is created, so canonical() leaves them out.
@@ -114,14 +114,14 @@ struct AlterStream {
     };
     std::optional<DedupKey> dedup_key = {};
     std::optional<bool> follows_migrations = {};
-    // A source sets this for its mirror, whose columns can then get any type (apply/migration.h).
+    // A source sets this for its mirror, whose columns can then get any type (planner/migration.h).
     struct Migration {
         std::vector<std::string> key = {};  // the new PRIMARY KEY; empty: it stays
         bool is_dry_run = false;
     };
     std::optional<Migration> migration = {};
     std::optional<bool> protects = {};  // SET PROTECTED, which stands alone
-    // ACCEPT SCHEMA CHANGES or DECODE AGAIN, which stand alone (apply/undecoded.h).
+    // ACCEPT SCHEMA CHANGES or DECODE AGAIN, which stand alone (planner/undecoded.h).
     struct SchemaStep {
         enum class Kind : std::uint8_t { accept, decode, count } kind = Kind::accept;  // `count` follows `decode`
         struct Count {

@@ -4,8 +4,8 @@
 #include "base/limits.h"
 #include "base/number_text.h"
 #include "base/utf8.h"
-#include "sql/detail/parsers.h"
-#include "sql/tokens.h"
+#include "binder/tokens.h"
+#include "sql/parse/parsers.h"
 
 #include <algorithm>
 #include <array>

@@ -1,9 +1,9 @@
 #include "sql/view_shape.h"
 
+#include "binder/binder.h"
+#include "binder/rewrite.h"
 #include "record/time.h"
-#include "sql/binder/binder.h"
 #include "sql/flow_expressions.h"
-#include "sql/rewrite.h"
 #include "sql/row_plan.h"
 #include "syntax/parser.h"
 

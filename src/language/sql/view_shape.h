@@ -1,8 +1,8 @@
 // What a query knows of a materialized view: the types of its columns, and which of them start buckets of time.
 #pragma once
 
+#include "binder/rewrite.h"
 #include "record/schema.h"
-#include "sql/rewrite.h"
 #include "sql/view_statements.h"
 
 #include <vector>

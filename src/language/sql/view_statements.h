@@ -2,11 +2,11 @@
 #pragma once
 
 #include "base/result.h"
+#include "binder/places.h"
+#include "binder/semantics.h"
 #include "record/aggregate_kind.h"
 #include "sql/flow.h"
-#include "sql/places.h"
 #include "sql/relation_statements.h"
-#include "sql/semantics.h"
 
 #include <cstddef>
 #include <cstdint>

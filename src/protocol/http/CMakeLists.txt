@@ -1,4 +1,4 @@
-room(http LEVEL 9
+room(http LEVEL 12
   SOURCES metering.cc bearer.cc browser.cc call.cc cloud_event.cc routes/cluster_route.cc routes/config_route.cc routes/dashboards_route.cc connection.cc server_metrics.cc ingest_answer.cc ingest_plan.cc json_object.cc loop.cc
           mailbox.cc open_ingest.cc media_type.cc parquet_result.cc parser.cc problem.cc routes/objects_route.cc read_wait.cc routes/page_route.cc
           result_writer.cc routes.cc server.cc short_sql.cc starting_server.cc sql_request.cc routes/plan_route.cc routes/proposal_route.cc routes/undo_route.cc routes/unpack_route.cc routes/resend_route.cc routes/sql_route.cc routes/streams_route.cc workers.cc
@@ -9,5 +9,6 @@ room(http LEVEL 9
           live/live_text.cc live/web_socket.cc live/stream_feed.cc live/tails.cc live/tails_serve.cc live/view_feed.cc
           routes/search_route.cc
   DECODERS cloud_event.cc ingest_plan.cc json_object.cc live/live_request.cc media_type.cc parser.cc routes.cc sql_request.cc live/ws_frame.cc
-  USES base record parquet schemas dialect page obs os tls net log consensus store sql replica apply query shard catalog cluster intake auth feed statement login
+  USES base obs os tls net record schemas parquet dialect binder sql log store definitions query consensus replica shard cluster auth
+       catalog feed intake statement login page
   LIBS beast json)

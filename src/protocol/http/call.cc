@@ -1,9 +1,9 @@
 #include "http/detail/call.h"
 
-#include "apply/undo_step.h"
 #include "auth/activity.h"
 #include "base/check.h"
 #include "base/text.h"
+#include "definitions/undo_step.h"
 #include "http/detail/read_wait.h"
 #include "http/live/live_text.h"
 #include "http/serving/endpoint.h"

@@ -1,9 +1,9 @@
 // Our own statements in a session, and the rows that wait for the end of their transaction or batch.
 #include "base/limits.h"
 #include "base/text.h"
+#include "binder/tokens.h"
 #include "postgres/session.h"
 #include "sql/refresh.h"
-#include "sql/tokens.h"
 #include "statement/held_query.h"
 #include "statement/packed_values.h"
 

@@ -5,8 +5,8 @@
 #include "base/number_text.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "binder/tokens.h"
 #include "sql/statement.h"
-#include "sql/tokens.h"
 #include "sql/topic.h"
 
 #include <algorithm>

@@ -3,9 +3,9 @@
 #include "base/limits.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "binder/tokens.h"
 #include "postgres/session.h"
 #include "sql/flow.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 #include <utility>

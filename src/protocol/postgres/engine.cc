@@ -1,10 +1,10 @@
 #include "postgres/engine.h"
 
 #include "base/reason.h"
+#include "binder/tokens.h"
 #include "pgsql/differences.h"
 #include "pgsql/reasons.h"
 #include "sql/script.h"
-#include "sql/tokens.h"
 #include "sql/topic.h"
 #include "statement/execute.h"
 #include "statement/held_query.h"

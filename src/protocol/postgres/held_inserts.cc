@@ -1,6 +1,6 @@
 #include "postgres/held_inserts.h"
 
-#include "sql/tokens.h"
+#include "binder/tokens.h"
 
 #include <algorithm>
 #include <utility>

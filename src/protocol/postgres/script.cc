@@ -2,9 +2,9 @@
 
 #include "base/ascii.h"
 #include "base/limits.h"
-#include "sql/rewrite.h"
+#include "binder/rewrite.h"
+#include "binder/tokens.h"
 #include "sql/script.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 #include <map>

@@ -1,8 +1,8 @@
 #include "postgres/variables.h"
 
 #include "base/ascii.h"
+#include "binder/tokens.h"
 #include "record/time.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 #include <array>

@@ -1,4 +1,4 @@
-room(tcp LEVEL 9
+room(tcp LEVEL 12
   SOURCES server.cc listener.cc detail/backlog.cc detail/framer.cc detail/loop.cc detail/sender.cc detail/syslog.cc detail/syslog_header.cc
   DECODERS listener.cc detail/framer.cc detail/syslog.cc detail/syslog_header.cc
-  USES base record obs os tls net log store sql replica apply shard catalog intake auth)
+  USES base obs os tls net record sql log definitions replica shard auth catalog intake)

@@ -1,15 +1,15 @@
 // The directory: which shards a cluster has, and which of them owns each name. Shard 0's log decides it
-// (apply/claims.h). Other nodes keep a copy, also on disk, so theirs may be old: the owner checks every request.
+// (definitions/claims.h). Other nodes keep a copy, also on disk, so theirs may be old: the owner checks every request.
 //
 // Bytes (base/wire.h): shards | count u32, {kind | name | type u8 | shard u16 | epoch u64} | crc32c u32 of all before
 //   shards: count u32, {id u16 | phase u8 | revision u64 | cluster id | nodes}
 #pragma once
 
-#include "apply/claims.h"
 #include "base/ids.h"
 #include "base/name_map.h"
 #include "base/result.h"
 #include "cluster/members.h"
+#include "definitions/claims.h"
 #include "log/objects.h"
 
 #include <cstddef>

@@ -1,7 +1,7 @@
 // This node's part among several shards (shards.h). Every node has a link to every other one.
 //
 //   shard_set.cc        statuses, calls, and the copy of the directory
-//   shard_names.cc      claims (apply/claims.h), and what a shard's leader keeps true in shard 0
+//   shard_names.cc      claims (definitions/claims.h), and what a shard's leader keeps true in shard 0
 //   shard_commands.cc   `weir shard add|rm`, and commands for the nodes of another shard
 //
 // In a cluster that never had a second shard nothing is sent or stored, and the thread sleeps.
@@ -9,13 +9,13 @@
 // Owner: the thread weir-shards has the directory. Public methods are thread-safe.
 #pragma once
 
-#include "apply/claims.h"
-#include "apply/definitions.h"
 #include "cluster/controller.h"
 #include "cluster/founding.h"
 #include "cluster/peers.h"
 #include "cluster/shard_status.h"
 #include "cluster/shards.h"
+#include "definitions/claims.h"
+#include "definitions/definitions.h"
 #include "os/disk.h"
 #include "os/inbox.h"
 #include "os/progress.h"

@@ -1,8 +1,8 @@
 #include "cluster/shard_status.h"
 
-#include "apply/archive_objects.h"
 #include "base/message.h"
 #include "cluster/hello.h"
+#include "definitions/archive_objects.h"
 
 namespace weir::cluster {
 namespace {

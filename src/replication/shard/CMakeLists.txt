@@ -1,5 +1,5 @@
-room(shard LEVEL 6
+room(shard LEVEL 9
   SOURCES copy.cc new_log.cc copy_server.cc heal.cc local_shard.cc scrubber.cc shard_metrics.cc patient_disk.cc disk_reserve.cc
           disk_watch.cc
   DECODERS copy.cc
-  USES base record obs os log dedup consensus store sql stream replica apply)
+  USES base obs os record binder sql log dedup store stream definitions planner durable apply consensus replica)

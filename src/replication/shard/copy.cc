@@ -1,8 +1,8 @@
 #include "shard/copy.h"
 
-#include "apply/copy.h"
 #include "base/crc32c.h"
 #include "base/message.h"
+#include "durable/copy.h"
 #include "record/fingerprint.h"
 
 #include <algorithm>

@@ -12,10 +12,10 @@
 // start record, then removes `complete`. Every step can be repeated after a crash.
 #pragma once
 
-#include "apply/copy_point.h"
 #include "base/limits.h"
 #include "base/result.h"
 #include "consensus/group.h"
+#include "definitions/copy_point.h"
 #include "log/wal.h"
 #include "os/disk.h"
 

@@ -5,9 +5,9 @@
 // A state machine without threads. Owner: the thread weir-copy.
 #pragma once
 
-#include "apply/copy.h"
-#include "apply/stored_files.h"
 #include "base/clock.h"
+#include "durable/copy.h"
+#include "durable/stored_files.h"
 #include "shard/copy.h"
 
 #include <cstdint>

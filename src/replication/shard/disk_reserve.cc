@@ -1,6 +1,6 @@
 #include "shard/disk_reserve.h"
 
-#include "apply/tables.h"
+#include "definitions/tables.h"
 #include "obs/log.h"
 
 #include <algorithm>

@@ -1,8 +1,8 @@
 #include "shard/heal.h"
 
-#include "apply/copy.h"
 #include "base/limits.h"
 #include "base/message.h"
+#include "durable/copy.h"
 #include "log/segment_file.h"
 #include "record/batch.h"
 

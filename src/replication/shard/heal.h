@@ -10,8 +10,8 @@
 // No threads of its own. It blocks while it asks.
 #pragma once
 
-#include "apply/stored_files.h"
 #include "base/result.h"
+#include "durable/stored_files.h"
 #include "log/partition.h"
 #include "os/disk.h"
 #include "shard/copy.h"

@@ -1,10 +1,10 @@
 #include "shard/local_shard.h"
 
-#include "apply/archive_objects.h"
-#include "apply/look.h"
-#include "apply/parts.h"
 #include "apply/queued_drops.h"
 #include "base/limits.h"
+#include "definitions/archive_objects.h"
+#include "durable/look.h"
+#include "durable/parts.h"
 #include "obs/log.h"
 #include "os/bell.h"
 #include "os/inbox.h"

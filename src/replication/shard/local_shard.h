@@ -5,13 +5,13 @@
 //                                                                            checkpoint
 #pragma once
 
-#include "apply/definitions.h"
-#include "apply/last_removal.h"
 #include "base/clock.h"
 #include "base/format.h"
 #include "base/limits.h"
 #include "base/result.h"
 #include "consensus/group.h"
+#include "definitions/definitions.h"
+#include "definitions/last_removal.h"
 #include "log/history.h"
 #include "log/wal.h"
 #include "obs/metrics.h"

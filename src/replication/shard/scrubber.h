@@ -1,12 +1,12 @@
 // The scrub: reads what a shard stores, checks it against its checksums, and heals what is damaged. It runs once a
 // week, when an operator asks, and when a read has met damage.
 //
-// It begins as a copy does (apply/copy.h). Making that checks every page of view.db, and gives a state store that
+// It begins as a copy does (durable/copy.h). Making that checks every page of view.db, and gives a state store that
 // stands still. The store lists all other files, which are then read in place at a limited rate. On a nearly full
 // disk view.db is left out.
 //
 //   a segment          gets its damaged batches from the other nodes (heal.h)
-//   dedup ids          are rebuilt from the events (apply/repair.h)
+//   dedup ids          are rebuilt from the events (durable/repair.h)
 //   an index           is written again from its segment
 //   the log            is replaced by a checkpoint (replica/flusher.h)
 //   anything else      needs a copy of the whole shard
@@ -17,9 +17,9 @@
 #pragma once
 
 #include "apply/applier.h"
-#include "apply/copy.h"
-#include "apply/stored_files.h"
 #include "base/clock.h"
+#include "durable/copy.h"
+#include "durable/stored_files.h"
 #include "log/entry.h"
 #include "os/bell.h"
 #include "os/inbox.h"

@@ -1,11 +1,11 @@
 #include "adapters/postgres_reader.h"
 
+#include "adapters/detail/postgres_client.h"
+#include "adapters/sinks/sinks.h"
 #include "base/encodings.h"
 #include "base/number_text.h"
 #include "base/text.h"
 #include "base/wire.h"
-#include "adapters/detail/postgres_client.h"
-#include "adapters/sinks/sinks.h"
 
 #include <algorithm>
 #include <cstddef>

@@ -5,9 +5,9 @@
 // the connection still works); with any other, connect again. Owner: one thread.
 #pragma once
 
+#include "adapters/postgres_rows.h"
 #include "base/result.h"
 #include "connection/connection.h"
-#include "adapters/postgres_rows.h"
 
 #include <cstddef>
 #include <cstdint>

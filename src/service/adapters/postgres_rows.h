@@ -3,8 +3,8 @@
 // text, with DateStyle ISO, TimeZone UTC and bytea_output hex. Pure functions.
 #pragma once
 
-#include "base/result.h"
 #include "adapters/postgres_values.h"
+#include "base/result.h"
 
 #include <cstdint>
 #include <optional>

@@ -1,8 +1,8 @@
 // What a source reads from PostgreSQL's catalog, and how it changes its publication.
-#include "base/encodings.h"
-#include "base/number_text.h"
 #include "adapters/detail/postgres_client.h"
 #include "adapters/postgres_reader.h"
+#include "base/encodings.h"
+#include "base/number_text.h"
 
 #include <algorithm>
 #include <cstddef>

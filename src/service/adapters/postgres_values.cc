@@ -1,12 +1,12 @@
 #include "adapters/postgres_values.h"
 
+#include "adapters/values.h"
 #include "base/encodings.h"
 #include "base/json_cursor.h"
 #include "base/number_text.h"
 #include "record/json_string.h"
 #include "record/json_syntax.h"
 #include "record/time.h"
-#include "adapters/values.h"
 
 #include <nlohmann/json.hpp>
 

@@ -2,8 +2,8 @@
 // a value that does not fit is left for PostgreSQL to refuse. Pure functions.
 #pragma once
 
-#include "store/value.h"
 #include "adapters/target.h"
+#include "store/value.h"
 
 #include <cstdint>
 #include <string>

@@ -5,9 +5,9 @@
 // A key, a value and both parts of a header are a string if they are UTF-8, else {"base64":"..."}, or null.
 #pragma once
 
+#include "adapters/target.h"
 #include "base/result.h"
 #include "record/batch.h"
-#include "adapters/target.h"
 
 #include <cstdint>
 #include <optional>

@@ -1,8 +1,8 @@
 // Values of rows as text and bytes. Pure functions.
 #pragma once
 
-#include "store/value.h"
 #include "adapters/target.h"
+#include "store/value.h"
 
 #include <cstdint>
 #include <optional>

@@ -4,10 +4,10 @@
 //   HISTORY/follows/ANCESTOR   the append time at which the line of HISTORY left ANCESTOR, in decimal digits
 #pragma once
 
+#include "adapters/file_store.h"
 #include "archive/listing.h"
 #include "archive/reader.h"
 #include "base/result.h"
-#include "adapters/file_store.h"
 
 #include <cstdint>
 #include <string>

@@ -1,10 +1,10 @@
 // What the names in an archive say, and how single objects are read. Names that the archive does not use are ignored.
 #pragma once
 
+#include "adapters/file_store.h"
 #include "archive/objects.h"
 #include "base/ids.h"
 #include "base/result.h"
-#include "adapters/file_store.h"
 
 #include <string>
 #include <string_view>

@@ -4,12 +4,12 @@
 // Owner: one thread.
 #pragma once
 
+#include "adapters/file_store.h"
 #include "archive/listing.h"
 #include "archive/objects.h"
 #include "connection/connection.h"
 #include "connection/http_client.h"
 #include "shard/copy.h"
-#include "adapters/file_store.h"
 
 #include <cstdint>
 #include <functional>

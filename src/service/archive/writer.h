@@ -6,10 +6,10 @@
 // Calls block. Errors: io, unless a call says more. Owner: one thread.
 #pragma once
 
+#include "adapters/file_store.h"
 #include "archive/listing.h"
 #include "archive/objects.h"
 #include "os/digest.h"
-#include "adapters/file_store.h"
 
 #include <cstdint>
 #include <map>

@@ -3,13 +3,13 @@
 //
 // CREATE is two entries: the catalog entry decides, carrying the statement and giving the id (shard:index); then the
 // definition is proposed from it, again after every crash until it is there. DROP in reverse. Both are in this node's
-// shard. With several shards, the name is claimed before and released after (apply/claims.h).
+// shard. With several shards, the name is claimed before and released after (definitions/claims.h).
 #pragma once
 
-#include "apply/definitions.h"
 #include "base/ids.h"
 #include "base/result.h"
 #include "catalog/health.h"
+#include "definitions/definitions.h"
 #include "record/stream.h"
 #include "shard/handle.h"
 #include "sql/stream_scope.h"
@@ -85,7 +85,7 @@ class Catalog {
     virtual Result<Changed> put_object(const apply::CatalogKind& kind, std::string_view name,
                                        apply::ObjectBody body) = 0;
     virtual Result<Changed> drop_object(const apply::CatalogKind& kind, std::string_view name) = 0;  // also not_found
-    // One encoded step of `weir archive undo` (apply/undo_step.h), sent with the API key of this name.
+    // One encoded step of `weir archive undo` (definitions/undo_step.h), sent with the API key of this name.
     virtual Result<Changed> undo(const std::string& /*step*/, const std::string& /*key*/) {
         return Error{Errc::unsupported, "this catalog takes no undo"};
     }

@@ -1,7 +1,7 @@
 #include "catalog/clocks.h"
 
 #include "base/text.h"
-#include "sql/tokens.h"
+#include "binder/tokens.h"
 
 #include <map>
 #include <vector>

@@ -1,7 +1,7 @@
 // Finds the streams whose watermarks one sender's wrong clock can move ahead.
 #pragma once
 
-#include "apply/definitions.h"
+#include "definitions/definitions.h"
 
 #include <string>
 #include <string_view>

@@ -1,7 +1,7 @@
 #include "catalog/flow_faults.h"
 
 #include "base/number_text.h"
-#include "sql/tokens.h"
+#include "binder/tokens.h"
 
 #include <set>
 

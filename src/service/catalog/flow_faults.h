@@ -6,10 +6,10 @@
 // ID is the flow's. So a fault survives a rename, and ends with a rebuild. They need format 7.
 #pragma once
 
-#include "apply/flow_plan.h"
 #include "catalog/catalog.h"
 #include "catalog/health.h"
 #include "log/entry.h"
+#include "planner/flow_plan.h"
 
 #include <map>
 #include <string>

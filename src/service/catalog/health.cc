@@ -1,13 +1,13 @@
 #include "catalog/health.h"
 
-#include "apply/tables.h"
-#include "apply/widening.h"
 #include "base/ascii.h"
+#include "binder/reads.h"
 #include "catalog/flow_faults.h"
 #include "catalog/refresh_faults.h"
 #include "catalog/schema_faults.h"
+#include "definitions/tables.h"
+#include "planner/widening.h"
 #include "record/time.h"
-#include "sql/reads.h"
 #include "sql/relation_statements.h"
 
 #include <algorithm>

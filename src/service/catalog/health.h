@@ -7,9 +7,9 @@
 // A report follows from one catalog snapshot, so all nodes of a shard give the same one. Reports are immutable.
 #pragma once
 
-#include "apply/definitions.h"
 #include "base/enum_names.h"
 #include "base/name_map.h"
+#include "definitions/definitions.h"
 #include "sql/stream_scope.h"
 
 #include <array>

@@ -1,15 +1,5 @@
 #include "catalog/local_catalog.h"
 
-#include "apply/archive_objects.h"
-#include "apply/flow_plan.h"
-#include "apply/plain_view.h"
-#include "apply/protection.h"
-#include "apply/registry.h"
-#include "apply/replace_view.h"
-#include "apply/restate.h"
-#include "apply/schema_columns.h"
-#include "apply/undecoded.h"
-#include "apply/view_inputs.h"
 #include "base/ascii.h"
 #include "base/crc32c.h"
 #include "base/encodings.h"
@@ -18,13 +8,25 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "base/wire.h"
+#include "binder/search.h"
+#include "binder/tokens.h"
 #include "catalog/flow_faults.h"
 #include "catalog/mirrored_topics.h"
 #include "catalog/stars.h"
 #include "catalog/undo.h"
+#include "definitions/archive_objects.h"
+#include "definitions/plain_view.h"
+#include "definitions/registry.h"
 #include "log/entry.h"
 #include "obs/log.h"
 #include "os/clock.h"
+#include "planner/flow_plan.h"
+#include "planner/protection.h"
+#include "planner/replace_view.h"
+#include "planner/restate.h"
+#include "planner/schema_columns.h"
+#include "planner/undecoded.h"
+#include "planner/view_inputs.h"
 #include "record/exact_number.h"
 #include "record/json.h"
 #include "record/now_default.h"
@@ -38,9 +40,7 @@
 #include "sql/protection.h"
 #include "sql/removal.h"
 #include "sql/row_plan.h"
-#include "sql/search.h"
 #include "sql/settle_stream.h"
-#include "sql/tokens.h"
 #include "sql/topic.h"
 #include "store/expression.h"
 
@@ -712,7 +712,8 @@ Result<Changed> LocalCatalog::redefine(const record::Stream& stream, sql::Create
     }
     // The columns of a SELECT get their numbers when the stored text is read.
     const sql::CreateStream numbered = next.query ? TRY(sql::parse_as<sql::CreateStream>(sql::definition(next))) : next;
-    // A source drops a column to give it another type, and checks its own plans (connect/worker/migration_plan.h).
+    // A source drops a column to give it another type, and checks its own plans
+    // (connect/worker/mirrors/migration_plan.h).
     if (migration == nullptr) TRY(apply::check_may_redefine(*snapshot(), stream, numbered));
     TRY(sql::check_id_lifetime(next, snapshot()->format));
     const bool has_new_key = sql::has_new_dedup_key(stream.schema, next.schema);

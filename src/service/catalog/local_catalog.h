@@ -1,9 +1,9 @@
 // The catalog of the shard that this node holds.
 #pragma once
 
-#include "apply/claims.h"
 #include "base/clock.h"
 #include "catalog/catalog.h"
+#include "definitions/claims.h"
 #include "log/entry.h"
 #include "os/progress.h"
 #include "os/snapshot.h"
@@ -20,7 +20,7 @@
 
 namespace weir::catalog {
 
-// How a shard other than 0 gets names and gives them back (apply/claims.h). Both block.
+// How a shard other than 0 gets names and gives them back (definitions/claims.h). Both block.
 struct Claims {
     std::function<Status(const apply::Claim&)> take;
     std::function<void(const std::vector<apply::Claim>&)> release;  // what it fails to do is made up for later

@@ -1,7 +1,7 @@
 #include "catalog/mirrored_topics.h"
 
+#include "binder/tokens.h"
 #include "record/now_default.h"
-#include "sql/tokens.h"
 
 namespace weir::catalog {
 

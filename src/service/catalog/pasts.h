@@ -1,10 +1,10 @@
 // What has happened to the events of each stream of a shard, as its view.db has it.
 #pragma once
 
-#include "apply/view_inputs.h"
 #include "base/clock.h"
 #include "base/ids.h"
 #include "base/result.h"
+#include "planner/view_inputs.h"
 #include "shard/handle.h"
 
 #include <map>

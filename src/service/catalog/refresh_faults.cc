@@ -1,6 +1,6 @@
 #include "catalog/refresh_faults.h"
 
-#include "apply/refresh.h"
+#include "planner/refresh.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-// The health of refreshed views, from the states of their runs (apply/refresh.h).
+// The health of refreshed views, from the states of their runs (planner/refresh.h).
 #pragma once
 
 #include "catalog/health.h"

@@ -1,11 +1,11 @@
 // The operations of the schema registry, for one request of one caller. It reads a snapshot of the catalog, and
-// proposes changes that apply refuses if the snapshot is outdated (apply/registry.h); the caller then starts again.
-// Blocks, so it is for pool threads.
+// proposes changes that apply refuses if the snapshot is outdated (definitions/registry.h); the caller then starts
+// again. Blocks, so it is for pool threads.
 #pragma once
 
-#include "apply/registry.h"
 #include "base/result.h"
 #include "catalog/catalog.h"
+#include "definitions/registry.h"
 #include "sql/stream_scope.h"
 
 #include <cstdint>

@@ -1,15 +1,15 @@
 #include "catalog/schema_faults.h"
 
-#include "apply/registry.h"
-#include "apply/restate.h"
-#include "apply/schema_changes.h"
-#include "apply/schema_columns.h"
-#include "apply/undecoded.h"
 #include "base/ascii.h"
+#include "binder/tokens.h"
+#include "definitions/registry.h"
+#include "planner/restate.h"
+#include "planner/schema_changes.h"
+#include "planner/schema_columns.h"
+#include "planner/undecoded.h"
 #include "sql/column_paths.h"
 #include "sql/row_plan.h"
 #include "sql/statement.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 #include <string>

@@ -1,10 +1,10 @@
 // What the registry means for health: columns, flows and queries that have not followed a change of a schema
-// (apply/schema_changes.h), and records that are not decoded (apply/undecoded.h). Immutable.
+// (planner/schema_changes.h), and records that are not decoded (planner/undecoded.h). Immutable.
 #pragma once
 
-#include "apply/definitions.h"
-#include "apply/registry.h"
 #include "catalog/health.h"
+#include "definitions/definitions.h"
+#include "definitions/registry.h"
 #include "sql/member_reads.h"
 
 #include <map>

@@ -1,6 +1,6 @@
 #include "catalog/stars.h"
 
-#include "apply/flow_plan.h"
+#include "planner/flow_plan.h"
 #include "sql/row_plan.h"
 
 #include <algorithm>

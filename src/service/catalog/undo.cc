@@ -1,11 +1,11 @@
 #include "catalog/undo.h"
 
-#include "apply/archive_objects.h"
-#include "apply/tables.h"
 #include "base/ascii.h"
 #include "base/message.h"
 #include "base/number_text.h"
 #include "catalog/pasts.h"
+#include "definitions/archive_objects.h"
+#include "definitions/tables.h"
 
 #include <algorithm>
 #include <utility>

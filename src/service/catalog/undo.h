@@ -2,11 +2,11 @@
 // writes it.
 #pragma once
 
-#include "apply/undo_step.h"
 #include "base/clock.h"
 #include "base/logs.h"
 #include "base/result.h"
 #include "catalog/catalog.h"
+#include "definitions/undo_step.h"
 
 #include <cstdint>
 #include <map>

@@ -1,11 +1,20 @@
-room(connect LEVEL 9
-  SOURCES connectors.cc source_faults.cc worker.cc detail/channel.cc detail/copies.cc detail/dead_letter.cc detail/declared.cc detail/mirrors.cc detail/model.cc detail/restored.cc detail/runner.cc detail/runner_tables.cc detail/statements.cc detail/status.cc
-          worker/job.cc worker/sink.cc worker/comparison.cc worker/verifier.cc worker/missing_events.cc worker/stream_reader.cc worker/view_reader.cc worker/file_source.cc worker/kafka_source.cc
-          archiver.cc detail/archive_folder_check.cc detail/archive_process.cc detail/archive_task.cc worker/archive_job.cc
-          follower.cc follow/file_content.cc follow/file_names.cc worker/follow_source.cc worker/postgres_source.cc
-          worker/change_events.cc worker/mirror.cc worker/mirror_columns.cc worker/mirror_copy.cc worker/mirror_rows.cc worker/slot_source.cc worker/slot_store.cc
-          worker/source_tables.cc worker/migration_plan.cc detail/change_keys.cc detail/source_lists.cc detail/source_readers.cc detail/renamed_columns.cc
-          detail/calls.cc worker/call.cc worker/call_queue.cc worker/call_sink.cc worker/webhook_batches.cc
-          detail/topic_mirrors.cc detail/runner_topics.cc worker/topic_mirror.cc worker/topic_batches.cc worker/topic_schemas.cc worker/topic_groups.cc worker/topic_comparison.cc
-  USES base record schemas obs os log dedup store syntax sql stream replica apply query shard catalog feed intake connection adapters auth consensus cluster statement archive
+room(connect LEVEL 12
+  SOURCES archiver.cc connectors.cc follower.cc source_faults.cc worker.cc
+          detail/archive_folder_check.cc detail/archive_process.cc detail/archive_task.cc detail/calls.cc detail/change_keys.cc
+          detail/channel.cc detail/copies.cc detail/dead_letter.cc detail/declared.cc detail/mirrors.cc detail/model.cc
+          detail/renamed_columns.cc detail/restored.cc detail/runner.cc detail/runner_tables.cc detail/runner_topics.cc
+          detail/source_lists.cc detail/source_readers.cc detail/statements.cc detail/status.cc detail/topic_mirrors.cc
+          follow/file_content.cc follow/file_names.cc
+          worker/archive_job.cc worker/job.cc
+          worker/calls/call.cc worker/calls/call_queue.cc worker/calls/call_sink.cc worker/calls/webhook_batches.cc
+          worker/mirrors/change_events.cc worker/mirrors/migration_plan.cc worker/mirrors/mirror.cc worker/mirrors/mirror_columns.cc
+          worker/mirrors/mirror_copy.cc worker/mirrors/mirror_rows.cc worker/mirrors/postgres_source.cc worker/mirrors/slot_source.cc
+          worker/mirrors/slot_store.cc worker/mirrors/source_tables.cc
+          worker/sinks/comparison.cc worker/sinks/missing_events.cc worker/sinks/sink.cc worker/sinks/stream_reader.cc
+          worker/sinks/verifier.cc worker/sinks/view_reader.cc
+          worker/sources/file_source.cc worker/sources/follow_source.cc worker/sources/kafka_source.cc
+          worker/topics/topic_batches.cc worker/topics/topic_comparison.cc worker/topics/topic_groups.cc worker/topics/topic_mirror.cc
+          worker/topics/topic_schemas.cc
+  USES base obs os record schemas syntax binder sql pushdown log dedup store stream definitions planner query consensus replica shard
+       cluster auth connection catalog feed intake statement adapters archive
   LIBS json)

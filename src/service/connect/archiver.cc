@@ -1,11 +1,11 @@
 #include "connect/archiver.h"
 
-#include "apply/archive_objects.h"
-#include "apply/tables.h"
 #include "archive/objects.h"
 #include "connect/detail/archive_folder_check.h"
 #include "connect/detail/archive_process.h"
 #include "connect/detail/archive_task.h"
+#include "definitions/archive_objects.h"
+#include "definitions/tables.h"
 #include "obs/log.h"
 #include "os/bell.h"
 #include "os/thread.h"

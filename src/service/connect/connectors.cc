@@ -1,11 +1,11 @@
 #include "connect/connectors.h"
 
-#include "apply/archive_objects.h"
 #include "connect/detail/dead_letter.h"
 #include "connect/detail/recent_tables.h"
 #include "connect/detail/restored.h"
 #include "connect/detail/runner.h"
 #include "connect/detail/statements.h"
+#include "definitions/archive_objects.h"
 #include "log/entry.h"
 #include "os/thread.h"
 

@@ -13,8 +13,8 @@
 // Calls block. Owner: one thread.
 #pragma once
 
-#include "base/result.h"
 #include "adapters/file_store.h"
+#include "base/result.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -1,10 +1,10 @@
 #include "connect/source_faults.h"
 
-#include "apply/archive_objects.h"
+#include "binder/tokens.h"
 #include "catalog/mirrored_topics.h"
 #include "connect/detail/model.h"
 #include "connect/detail/renamed_columns.h"
-#include "sql/tokens.h"
+#include "definitions/archive_objects.h"
 
 #include <optional>
 #include <utility>

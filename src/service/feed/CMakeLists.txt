@@ -1,1 +1,1 @@
-room(feed LEVEL 7 SOURCES feed.cc USES base record obs os log replica shard)
+room(feed LEVEL 10 SOURCES feed.cc USES base os record log replica shard)

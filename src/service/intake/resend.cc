@@ -1,6 +1,6 @@
 #include "intake/resend.h"
 
-#include "apply/resent.h"
+#include "definitions/resent.h"
 #include "intake/detail/decoder.h"
 
 #include <algorithm>

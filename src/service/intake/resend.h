@@ -1,4 +1,4 @@
-// Sends dead letters to their stream again, each at most once (apply/resent.h). Thread-safe; blocks.
+// Sends dead letters to their stream again, each at most once (definitions/resent.h). Thread-safe; blocks.
 #pragma once
 
 #include "base/ids.h"

@@ -1,4 +1,4 @@
-room(login LEVEL 8 SOURCES keyring.cc oidc.cc stored.cc detail/id_token.cc
+room(login LEVEL 11 SOURCES keyring.cc oidc.cc stored.cc detail/id_token.cc
   DECODERS detail/id_token.cc
-  USES base record schemas obs os log consensus store sql stream replica apply shard catalog cluster auth connection
+  USES base obs os record sql log definitions replica shard cluster auth connection catalog
   LIBS json)

@@ -2,9 +2,9 @@
 //   its answer:   of a fetch that differs, the new digest and all objects; otherwise empty
 #include "login/keyring.h"
 
-#include "apply/archive_objects.h"
 #include "auth/scram.h"
 #include "base/reason.h"
+#include "definitions/archive_objects.h"
 #include "obs/log.h"
 #include "os/thread.h"
 

@@ -1,12 +1,12 @@
 #include "login/stored.h"
 
-#include "apply/archive_objects.h"
 #include "base/ascii.h"
 #include "base/json.h"
 #include "base/json_text.h"
 #include "base/message.h"
 #include "base/number_text.h"
 #include "base/text.h"
+#include "definitions/archive_objects.h"
 
 #include <algorithm>
 #include <map>

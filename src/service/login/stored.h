@@ -1,15 +1,15 @@
-// Keys and logins as catalog objects (apply/kinds/key.cc), and which of them count. Pure functions.
+// Keys and logins as catalog objects (definitions/kinds/key.cc), and which of them count. Pure functions.
 //
 // A login stores no rights, only a digest of where they come from: a key with its secret, or a provider's group, each
 // with its role and scope. It counts while a key or group with that digest exists, so its rights can never grow.
 // The keyring drops a login that has stopped counting, so it stays ended if those rights come back.
 #pragma once
 
-#include "apply/catalog_kind.h"
 #include "auth/login.h"
 #include "auth/public_key.h"
 #include "base/concat.h"
 #include "base/enum_names.h"
+#include "definitions/catalog_kind.h"
 
 #include <array>
 #include <cstdint>

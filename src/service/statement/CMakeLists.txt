@@ -1,4 +1,4 @@
-room(statement LEVEL 8 SOURCES detail/column_warnings.cc copy_in.cc execute.cc freshness.cc groups.cc held_query.cc held_rows.cc other_shards.cc schemas.cc visible.cc
+room(statement LEVEL 11 SOURCES detail/column_warnings.cc copy_in.cc execute.cc freshness.cc groups.cc held_query.cc held_rows.cc other_shards.cc schemas.cc visible.cc
   detail/column_changes.cc detail/gather.cc detail/placement.cc detail/plain_views.cc detail/account.cc detail/change.cc detail/delete.cc detail/delete_guard.cc detail/delete_search.cc detail/insert.cc detail/lineage.cc detail/missing_member.cc detail/read.cc detail/query_health.cc
   detail/arrival_order.cc detail/field_view.cc detail/replacing.cc detail/returning.cc detail/row_events.cc
   detail/table_edit.cc detail/table_rows.cc detail/update.cc detail/view_renames.cc
@@ -10,5 +10,6 @@ room(statement LEVEL 8 SOURCES detail/column_warnings.cc copy_in.cc execute.cc f
   refresher.cc detail/refresh_run.cc detail/refreshed_views.cc
   detail/protection.cc
   detail/schema_steps.cc
-  USES base record schemas obs os log dedup consensus store syntax sql stream replica apply query shard catalog cluster auth
+  USES base obs os record schemas syntax binder sql log dedup store stream definitions planner query consensus replica shard cluster
+       auth catalog
   LIBS json)

@@ -1,7 +1,7 @@
 #include "statement/definitions.h"
 
-#include "apply/flow_plan.h"
 #include "base/ascii.h"
+#include "planner/flow_plan.h"
 #include "sql/definition_text.h"
 #include "statement/detail/pipeline.h"
 

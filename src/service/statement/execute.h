@@ -80,10 +80,10 @@ struct Request {
     // A query fails if what it reads has a worse health, and warns if that is not current. Nothing: it does neither.
     std::optional<catalog::Health> worst_health = catalog::Health::stopped;
     bool hides_causes = false;                  // it is told only the health and its time, as a limited key is
-    std::string query_zone = {};                // of what the statement reads (sql/binder/time_zone.h); empty: UTC
+    std::string query_zone = {};                // of what the statement reads (binder/typing/time_zone.h); empty: UTC
     bool wants_buckets = false;                 // see query::QueryColumn
     const sql::DeleteRows* deletion = nullptr;  // execute() sets it, because a DELETE has its own rules of health
-    std::string binding = {};                   // of the stored SQL that `text` was made from (apply/stored_sql.h)
+    std::string binding = {};  // of the stored SQL that `text` was made from (definitions/stored_sql.h)
 
     std::int64_t deadline_us() const { return arrived_us + timeout_ms * 1000; }
 };

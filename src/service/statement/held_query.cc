@@ -1,8 +1,8 @@
 #include "statement/held_query.h"
 
+#include "binder/tokens.h"
 #include "query/row_source.h"
 #include "sql/flow.h"
-#include "sql/tokens.h"
 #include "statement/detail/table_rows.h"
 
 #include <algorithm>

@@ -9,7 +9,7 @@
 #include "statement/held_rows.h"
 
 #include "base/message.h"
-#include "sql/tokens.h"
+#include "binder/tokens.h"
 #include "statement/detail/older_shards.h"
 #include "statement/detail/run.h"
 #include "statement/detail/table_edit.h"

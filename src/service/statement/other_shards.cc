@@ -1,9 +1,9 @@
 #include "statement/other_shards.h"
 
 #include "base/message.h"
+#include "binder/tokens.h"
 #include "query/row_source.h"
 #include "query/wire.h"
-#include "sql/tokens.h"
 #include "statement/detail/run.h"
 #include "statement/groups.h"
 #include "statement/held_rows.h"

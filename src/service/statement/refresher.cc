@@ -2,15 +2,15 @@
 // first change.
 #include "statement/refresher.h"
 
-#include "apply/archive_objects.h"
-#include "apply/refresh.h"
 #include "base/crc32c.h"
+#include "binder/tokens.h"
+#include "definitions/archive_objects.h"
 #include "obs/log.h"
 #include "os/progress.h"
 #include "os/task_pool.h"
 #include "os/thread.h"
+#include "planner/refresh.h"
 #include "sql/refresh.h"
-#include "sql/tokens.h"
 #include "statement/detail/refresh_run.h"
 
 #include <algorithm>

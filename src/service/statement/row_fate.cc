@@ -1,10 +1,10 @@
 #include "statement/row_fate.h"
 
-#include "apply/replace_view.h"
 #include "base/text.h"
+#include "binder/tokens.h"
+#include "planner/replace_view.h"
 #include "sql/alter_view.h"
 #include "sql/same_definition.h"
-#include "sql/tokens.h"
 #include "statement/detail/pipeline.h"
 
 #include <algorithm>

@@ -2,9 +2,9 @@
 // statement.
 #pragma once
 
-#include "apply/view_inputs.h"
 #include "base/result.h"
 #include "catalog/catalog.h"
+#include "planner/view_inputs.h"
 #include "sql/statement.h"
 
 #include <cstdint>

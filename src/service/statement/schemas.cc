@@ -4,7 +4,7 @@
 //   from shard 0:   empty; the answer comes when the copy is done
 #include "statement/schemas.h"
 
-#include "apply/registry.h"
+#include "definitions/registry.h"
 #include "os/digest.h"
 #include "os/thread.h"
 #include "statement/freshness.h"

@@ -1,5 +1,5 @@
 // The schema registry lives in shard 0. Every other shard copies its schemas and subjects into its own log, where a
-// version reaches streams just as it does in shard 0 (apply/stream_schemas.cc).
+// version reaches streams just as it does in shard 0 (apply/defining/stream_schemas.cc).
 //
 // A shard copies when shard 0 tells it of a change, and every two seconds in case it missed one. These functions block.
 #pragma once

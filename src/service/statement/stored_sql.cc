@@ -1,9 +1,9 @@
 #include "statement/stored_sql.h"
 
-#include "apply/saved_query.h"
 #include "base/crc32c.h"
 #include "base/text.h"
 #include "cluster/shard_calls.h"
+#include "definitions/saved_query.h"
 #include "sql/same_sql.h"
 #include "statement/detail/sql_check.h"
 #include "statement/freshness.h"

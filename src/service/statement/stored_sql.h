@@ -1,10 +1,10 @@
-// Saves and reviews the objects that hold SQL (apply/stored_sql.h).
+// Saves and reviews the objects that hold SQL (definitions/stored_sql.h).
 //
 // Thread-safe. With several shards these ask for the columns of other shards' tables, so they block.
 #pragma once
 
-#include "apply/catalog_kind.h"
 #include "base/result.h"
+#include "definitions/catalog_kind.h"
 #include "log/objects.h"
 #include "statement/context.h"
 

@@ -1,12 +1,12 @@
 #include "statement/visible.h"
 
-#include "apply/plain_view.h"
-#include "apply/tables.h"
 #include "base/ascii.h"
 #include "base/json.h"
+#include "binder/tokens.h"
 #include "cluster/shard_calls.h"
+#include "definitions/plain_view.h"
+#include "definitions/tables.h"
 #include "query/sent_rows.h"
-#include "sql/tokens.h"
 #include "statement/detail/placement.h"
 #include "statement/detail/run.h"
 

@@ -1,9 +1,9 @@
 // Whether a key can read everything that a stored query names, in any shard.
 #pragma once
 
-#include "apply/catalog_kind.h"
 #include "auth/authenticator.h"
 #include "base/result.h"
+#include "definitions/catalog_kind.h"
 #include "statement/context.h"
 
 #include <set>

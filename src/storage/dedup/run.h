@@ -102,7 +102,8 @@ class Run {
 
     const RunState& state() const { return state_; }
     const std::string& path() const;
-    // Whether a read, of whatever thread, has met damage: the run is to be made again from the events (apply/repair.h).
+    // Whether a read, of whatever thread, has met damage: the run is to be made again from the events
+    // (durable/repair.h).
     bool is_damaged() const;
     void mark_damaged() const;  // for a check that has read the file by itself
     // Expires when nobody reads the file through this run any more: it must not be unlinked before.

@@ -104,7 +104,7 @@ struct CatalogPut {
     ObjectKind kind = ObjectKind::stream;
     std::string name;
     std::string statement;
-    std::uint64_t claim_epoch = 0;  // see apply/claims.h; 0: this shard needs no claims
+    std::uint64_t claim_epoch = 0;  // see definitions/claims.h; 0: this shard needs no claims
     std::string owner = {};         // the API key whose share a stream counts against; "": none. Needs format 4
 };
 struct CatalogDrop {
@@ -119,7 +119,8 @@ struct DefineStream {
     std::vector<Restated> readers = {};  // needs format 5
     // A new DEDUP KEY needs format 5, and is alone in its entry. `from_now`: the ids of stored events are not read.
     enum class Key : std::uint8_t { same, changed, from_now } key = Key::same;
-    bool migrates = false;  // a table changes as apply/migration.h describes. Needs format 6, and is alone in its entry
+    bool migrates =
+        false;  // a table changes as planner/migration.h describes. Needs format 6, and is alone in its entry
 };
 // Needs format 4.
 struct RenameStream {
@@ -230,7 +231,7 @@ struct Compact {
     std::vector<Size> sizes = {};  // what earlier rewrites have left of segments on the leader
 };
 
-// One step of a DELETE in a flow (apply/flows/erase.cc). It is alone in its entry. Needs format 4.
+// One step of a DELETE in a flow (apply/erasing/erase.cc). It is alone in its entry. Needs format 4.
 struct Erase {
     enum class Step : std::uint8_t { list_keys, rows, late_rows, hidden_events, keyed_rows };
     ObjectId flow;  // for hidden_events: a stream, whose files lose the events below the start of each partition
@@ -260,7 +261,7 @@ struct Mark {
     OffsetRange changes = {};  // of `rows`: all that the request has stored
 };
 
-// One step of `weir archive undo` (apply/undo_step.h). It is alone in its entry. Needs format 6.
+// One step of `weir archive undo` (definitions/undo_step.h). It is alone in its entry. Needs format 6.
 struct Undo {
     ObjectId appends_to = {};       // the stream that gets events from apply, and not from admission; null: none does
     std::uint64_t claim_epoch = 0;  // as that of CatalogPut
@@ -268,7 +269,7 @@ struct Undo {
     std::string step;
 };
 
-// One step of a view with REFRESH EVERY (apply/refresh.h). A result is alone in its entry. Needs format 7.
+// One step of a view with REFRESH EVERY (planner/refresh.h). A result is alone in its entry. Needs format 7.
 struct Refresh {
     enum class Step : std::uint8_t { result, late, ask, erase };
     struct Fault {  // the worst of the inputs, as catalog::Fault

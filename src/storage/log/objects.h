@@ -21,13 +21,13 @@ struct Author {
 
 // The definition of a flow or of stored SQL, with the new names of the columns that it reads.
 struct Restated {
-    ObjectId flow;  // null: it is stored SQL (apply/stored_sql.h), which before format 7 is only a plain view
+    ObjectId flow;  // null: it is stored SQL (definitions/stored_sql.h), which before format 7 is only a plain view
     std::string name;
     std::uint64_t version = 0;  // that a derived stream or a table, or the revision that a plain view, must still have
     std::string text;           // the flow's statement, or the plain view's query
 };
 
-// Catalog objects (apply/catalog_kind.h).
+// Catalog objects (definitions/catalog_kind.h).
 struct ObjectPut {
     std::string kind;
     std::string name;

@@ -138,7 +138,7 @@ std::optional<std::int64_t> stepped(const SeriesCursor& cursor) {
     return __builtin_add_overflow(at, cursor.step.ms - days_ms, &at) ? std::nullopt : std::optional(at);
 }
 
-// Gap filling asks for an hour more than its range (sql/detail/gap_filling.cc), which must not count against it.
+// Gap filling asks for an hour more than its range (binder/clauses/gap_filling.cc), which must not count against it.
 bool is_series_too_long(const SeriesCursor& cursor, std::int64_t rows_max) {
     constexpr std::int64_t margin_ms = 3'600'000;
     if (rows_max == 0 || cursor.is_over || cursor.row <= rows_max) return false;

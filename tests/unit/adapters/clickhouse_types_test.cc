@@ -1,5 +1,5 @@
-#include "base/encodings.h"
 #include "adapters/clickhouse/types.h"
+#include "base/encodings.h"
 
 #include <catch2/catch_test_macros.hpp>
 

@@ -1,8 +1,5 @@
 #include "adapters/target.h"
 
-#include "base/wire.h"
-#include "support/ok.h"
-#include "support/temp_dir.h"
 #include "adapters/file_store.h"
 #include "adapters/files/avro_file.h"
 #include "adapters/files/manifests.h"
@@ -10,6 +7,9 @@
 #include "adapters/files/table_files.h"
 #include "adapters/files/table_metadata.h"
 #include "adapters/values.h"
+#include "base/wire.h"
+#include "support/ok.h"
+#include "support/temp_dir.h"
 
 #include <catch2/catch_test_macros.hpp>
 #include <nlohmann/json.hpp>

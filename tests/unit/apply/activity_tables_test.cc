@@ -1,4 +1,4 @@
-#include "apply/activity_tables.h"
+#include "durable/activity_tables.h"
 
 #include "bench.h"
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "apply/applier.h"
-#include "apply/tables.h"
+#include "definitions/tables.h"
 #include "os/clock.h"
 #include "os/real_disk.h"
 #include "record/batch.h"

@@ -1,9 +1,9 @@
-#include "apply/checkpoint.h"
+#include "durable/checkpoint.h"
 
-#include "apply/group_store.h"
 #include "base/encodings.h"
 #include "base/prng.h"
 #include "dedup/run.h"
+#include "durable/group_store.h"
 #include "support/lying_disk.h"
 #include "support/memory_store.h"
 #include "support/power_cut.h"

@@ -1,4 +1,4 @@
-#include "apply/claims.h"
+#include "definitions/claims.h"
 
 #include "bench.h"
 

@@ -1,4 +1,4 @@
-#include "apply/look.h"
+#include "durable/look.h"
 
 #include "bench.h"
 #include "stream/state_store.h"

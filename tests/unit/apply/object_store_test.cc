@@ -1,4 +1,4 @@
-#include "apply/object_store.h"
+#include "durable/object_store.h"
 
 #include "base/limits.h"
 #include "bench.h"

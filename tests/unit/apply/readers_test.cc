@@ -1,6 +1,6 @@
 // Flows that follow tables and views: what depends on the place in the log. tests/system/views/test_row_views.py has
 // the rest.
-#include "apply/flow_plan.h"
+#include "planner/flow_plan.h"
 #include "sql/statement.h"
 #include "unit/apply/bench.h"
 

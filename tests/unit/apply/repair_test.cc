@@ -1,5 +1,5 @@
 // A dedup run that is damaged or gone, and the log that has all its ids.
-#include "apply/repair.h"
+#include "durable/repair.h"
 
 #include "dedup/index.h"
 #include "record/fingerprint.h"

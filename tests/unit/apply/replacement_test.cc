@@ -1,6 +1,6 @@
 // CREATE OR REPLACE beside the view that it replaces.
 #include "apply/applier.h"
-#include "apply/tables.h"
+#include "definitions/tables.h"
 #include "unit/apply/bench.h"
 
 #include <catch2/catch_test_macros.hpp>

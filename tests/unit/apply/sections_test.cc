@@ -1,6 +1,6 @@
-#include "apply/checkpoint.h"
 #include "base/format.h"
 #include "bench.h"
+#include "durable/checkpoint.h"
 
 namespace weir::apply {
 

@@ -1,6 +1,6 @@
 // Tables from format 6 on, whose rows are only in view.db: replays, the cache, the migration and the limits.
-#include "apply/flow_plan.h"
 #include "base/prng.h"
+#include "planner/flow_plan.h"
 #include "sql/statement.h"
 #include "unit/apply/bench.h"
 

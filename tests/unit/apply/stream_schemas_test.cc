@@ -1,5 +1,5 @@
 // The registry in apply: revisions, and how versions reach streams. Also the sample of fields.
-#include "apply/registry.h"
+#include "definitions/registry.h"
 #include "unit/apply/bench.h"
 
 #include <catch2/catch_test_macros.hpp>

@@ -1,2 +1,2 @@
 room_test(archive_test SOURCES archive_test.cc
-  USES archive adapters connection shard apply replica consensus sql store stream dedup log os obs record base)
+  USES archive adapters connection shard replica consensus store dedup log os obs record base definitions)

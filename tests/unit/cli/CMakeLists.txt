@@ -6,5 +6,6 @@ room_test(cli_test
           status_test.cc node_command_test.cc histogram_test.cc load_test.cc load_run_test.cc own_server_test.cc
           bench_test.cc bench_kinds_test.cc nexmark_test.cc demo_traffic_test.cc demo_test.cc doctor_test.cc
           inspect_test.cc help_test.cc completion_test.cc cli_test.cc port_holder_test.cc query_command_test.cc test_file_test.cc
-  USES cli server base record obs os tls log dedup store sql stream apply query shard cluster intake auth feed http tcp kafka postgres
+  USES cli server base record obs os tls log dedup store sql stream query shard cluster intake auth feed http tcp kafka postgres binder
+       definitions durable
   LIBS zlib libcrypto)

@@ -1,9 +1,9 @@
 #include "cli/offline/doctor.h"
 
-#include "apply/checkpoint.h"
-#include "apply/tables.h"
 #include "capture.h"
 #include "dedup/run.h"
+#include "definitions/tables.h"
+#include "durable/checkpoint.h"
 #include "log/wal.h"
 #include "os/real_disk.h"
 #include "server/identity.h"

@@ -1,4 +1,4 @@
-#include "connect/worker/call_queue.h"
+#include "connect/worker/calls/call_queue.h"
 
 #include <catch2/catch_test_macros.hpp>
 

@@ -1,4 +1,4 @@
-#include "connect/worker/changed_ranges.h"
+#include "connect/worker/sinks/changed_ranges.h"
 
 #include <catch2/catch_test_macros.hpp>
 

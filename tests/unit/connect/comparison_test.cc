@@ -1,4 +1,4 @@
-#include "connect/worker/comparison.h"
+#include "connect/worker/sinks/comparison.h"
 
 #include "support/ok.h"
 #include "support/temp_dir.h"

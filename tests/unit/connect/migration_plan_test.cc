@@ -1,4 +1,4 @@
-#include "connect/worker/migration_plan.h"
+#include "connect/worker/mirrors/migration_plan.h"
 
 #include "base/text.h"
 #include "sql/settle_stream.h"

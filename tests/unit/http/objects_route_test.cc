@@ -1,4 +1,4 @@
-#include "apply/catalog_kind.h"
+#include "definitions/catalog_kind.h"
 #include "fakes.h"
 
 #include <catch2/catch_test_macros.hpp>

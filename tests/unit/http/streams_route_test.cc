@@ -1,4 +1,4 @@
-#include "apply/tables.h"
+#include "definitions/tables.h"
 #include "fakes.h"
 #include "store/database.h"
 #include "support/temp_dir.h"

@@ -1,1 +1,1 @@
-room_test(login_test SOURCES stored_test.cc USES login auth apply log sql record os base)
+room_test(login_test SOURCES stored_test.cc USES login auth log sql record os base definitions)

@@ -1,6 +1,6 @@
 #include "query/append_times.h"
 
-#include "apply/tables.h"
+#include "definitions/tables.h"
 #include "small_shard.h"
 
 #include <catch2/catch_test_macros.hpp>

@@ -4,9 +4,9 @@
 
 #include "base/prng.h"
 #include "base/sanitizer.h"
+#include "binder/rewrite.h"
 #include "query/catalog_reader.h"
 #include "query/explain.h"
-#include "sql/rewrite.h"
 #include "store/reader.h"
 #include "support/ok.h"
 #include "unit/apply/bench.h"

@@ -1,8 +1,8 @@
 // A shard's folder made by hand, as apply would leave it: segments, journals, view.db.
 #pragma once
 
-#include "apply/lost_offsets.h"
-#include "apply/tables.h"
+#include "definitions/tables.h"
+#include "durable/lost_offsets.h"
 #include "log/journal.h"
 #include "log/partition.h"
 #include "log/rewrite.h"

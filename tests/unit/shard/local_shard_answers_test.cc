@@ -1,7 +1,7 @@
 // Requests with an Idempotency-Key through a whole shard: the answer outlives the process, by the log and by the
 // checkpoint.
-#include "apply/tables.h"
 #include "dedup/index.h"
+#include "definitions/tables.h"
 #include "life.h"
 #include "query/answers.h"
 

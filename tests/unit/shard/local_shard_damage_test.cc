@@ -1,6 +1,6 @@
 // A damaged file of one stream, and a whole shard that goes on.
-#include "apply/tables.h"
 #include "dedup/known_ids.h"
+#include "definitions/tables.h"
 #include "life.h"
 #include "replica/dry_run.h"
 

@@ -1,6 +1,6 @@
 // A shard that starts with a log to read: what nobody may see before it is read, and what comes out of it. And what an
 // answer waits for.
-#include "apply/tables.h"
+#include "definitions/tables.h"
 #include "life.h"
 #include "support/bytes_below.h"
 

@@ -1,5 +1,5 @@
 // A shard over days: what the leader lets go by append time, when, and when it does not trust its clock.
-#include "apply/tables.h"
+#include "definitions/tables.h"
 #include "life.h"
 
 #include <catch2/catch_test_macros.hpp>

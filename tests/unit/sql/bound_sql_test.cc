@@ -1,7 +1,7 @@
 // What the names of stored SQL mean after its tables have changed.
 #include "sql/bound_sql.h"
 
-#include "sql/tokens.h"
+#include "binder/tokens.h"
 
 #include <catch2/catch_test_macros.hpp>
 

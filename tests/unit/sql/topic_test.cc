@@ -1,9 +1,9 @@
 #include "sql/topic.h"
 
+#include "binder/tokens.h"
 #include "record/time.h"
 #include "sql/settle_stream.h"
 #include "sql/statement.h"
-#include "sql/tokens.h"
 
 #include <catch2/catch_test_macros.hpp>
 

@@ -1,12 +1,12 @@
 // `weir definitions` and `weir apply`: a pipeline as one SQL file. The server makes the plan, and this sends its steps.
-#include "apply/flow_state.h"
 #include "base/encodings.h"
 #include "base/text.h"
+#include "binder/tokens.h"
 #include "cli/command.h"
 #include "cli/detail/json.h"
 #include "cli/shell/sql_command.h"
+#include "definitions/flow_state.h"
 #include "sql/script.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 #include <cstdint>

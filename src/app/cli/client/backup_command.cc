@@ -1,12 +1,12 @@
 // `weir backup create|verify|restore`. A backup is a copy of the shard (shard/copy.h) in a folder of its own.
 // With several shards, the folder has one such backup for each: shard-0, shard-1, and last the file `shards` that
 // lists them.
-#include "apply/copy.h"
-#include "apply/look.h"
-#include "apply/stored_files.h"
 #include "cli/client/node_command.h"
 #include "cli/command.h"
 #include "cli/offline/restore.h"
+#include "durable/copy.h"
+#include "durable/look.h"
+#include "durable/stored_files.h"
 #include "os/real_disk.h"
 #include "record/time.h"
 #include "server/setting_values.h"

@@ -1,11 +1,11 @@
 // `weir sink verify | resend | discard` and `weir source verify` each send an ALTER and print its result.
-#include "apply/connector_state.h"
 #include "base/encodings.h"
 #include "base/json_text.h"
 #include "base/number_text.h"
 #include "base/text.h"
 #include "cli/command.h"
 #include "cli/detail/json.h"
+#include "definitions/connector_state.h"
 
 #include <algorithm>
 #include <cstdint>

@@ -2,10 +2,10 @@
 
 #include "base/encodings.h"
 #include "base/utf8.h"
+#include "binder/tokens.h"
 #include "cli/command.h"
 #include "cli/detail/json.h"
 #include "sql/statement.h"
-#include "sql/tokens.h"
 
 #include <utility>
 #include <vector>

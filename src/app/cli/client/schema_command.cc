@@ -3,10 +3,10 @@
 #include "base/encodings.h"
 #include "base/number_text.h"
 #include "base/text.h"
+#include "binder/tokens.h"
 #include "cli/command.h"
 #include "cli/detail/json.h"
 #include "cli/shell/sql_command.h"
-#include "sql/tokens.h"
 
 namespace weir::cli {
 namespace {

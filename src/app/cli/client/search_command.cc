@@ -4,6 +4,7 @@
 #include "base/encodings.h"
 #include "base/limits.h"
 #include "base/text.h"
+#include "binder/tokens.h"
 #include "cli/client/rows.h"
 #include "cli/command.h"
 #include "cli/detail/json.h"
@@ -13,7 +14,6 @@
 #include "record/members.h"
 #include "record/time.h"
 #include "sql/relation_statements.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 #include <array>

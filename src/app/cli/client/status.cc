@@ -1,6 +1,5 @@
 #include "cli/client/status.h"
 
-#include "apply/connector_state.h"
 #include "base/encodings.h"
 #include "base/number_text.h"
 #include "base/text.h"
@@ -9,6 +8,7 @@
 #include "cli/command.h"
 #include "cli/detail/json.h"
 #include "cli/shell/sql_command.h"
+#include "definitions/connector_state.h"
 
 #include <algorithm>
 #include <optional>

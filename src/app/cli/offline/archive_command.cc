@@ -1,8 +1,6 @@
 // `weir archive ls | verify | restore | resume`. Only `resume` asks a server; the others read the archive itself.
 #include "cli/offline/archive_command.h"
 
-#include "apply/archive_objects.h"
-#include "apply/parts.h"
 #include "archive/lineage.h"
 #include "archive/reader.h"
 #include "archive/verify.h"
@@ -11,6 +9,8 @@
 #include "cli/detail/json.h"
 #include "cli/offline/restore.h"
 #include "cli/shell/sql_command.h"
+#include "definitions/archive_objects.h"
+#include "durable/parts.h"
 #include "login/stored.h"
 #include "os/bell.h"
 #include "record/time.h"

@@ -1,19 +1,19 @@
 #include "cli/offline/doctor.h"
 
-#include "apply/checkpoint.h"
-#include "apply/group_store.h"
-#include "apply/look.h"
-#include "apply/object_store.h"
-#include "apply/parts.h"
-#include "apply/recompute.h"
-#include "apply/tables.h"
-#include "apply/tables_check.h"
-#include "apply/transaction_store.h"
 #include "base/reason.h"
 #include "cli/command.h"
 #include "cli/detail/json.h"
 #include "cli/offline/offline.h"
 #include "dedup/run.h"
+#include "definitions/tables.h"
+#include "doctor/recompute.h"
+#include "doctor/tables_check.h"
+#include "durable/checkpoint.h"
+#include "durable/group_store.h"
+#include "durable/look.h"
+#include "durable/object_store.h"
+#include "durable/parts.h"
+#include "durable/transaction_store.h"
 #include "log/journal.h"
 #include "log/partition.h"
 #include "log/wal.h"
@@ -414,7 +414,7 @@ Result<std::string> Doctor::check_view(ObjectId id, const apply::ViewRecord& vie
     TempCleaner temp_cleaner;
     const os::TempFolder spill = TRY(apply::make_temp_folder());
     temp_cleaner.watch(spill);
-    TRY(take_lock_disk_space(disk_, spill.path() + "/state"));  // where apply/recompute.cc opens one
+    TRY(take_lock_disk_space(disk_, spill.path() + "/state"));  // where doctor/recompute.cc opens one
     const apply::RecomputedView found =
         TRY(apply::recompute_view(disk_, *database_,
                                   {shard_dir_, spill.path(), id, view, stream->second,
@@ -493,7 +493,7 @@ std::vector<DoctorCheck> Doctor::examine() {
         note("indexes of " + name, "remove that file before the next start: reads work without it, but are slower",
              check_indexes(id, stream));
         note("journal of " + name, restore_advice, check_journal(id, stream));
-        // Whether the server can rebuild ids also depends on WITHIN and on when it starts (apply/repair.cc).
+        // Whether the server can rebuild ids also depends on WITHIN and on when it starts (durable/repair.cc).
         const bool cut_by_max = stream.cut_by_max_ms != INT64_MIN;
         note("dedup runs of " + name,
              cut_by_max ? "leave that file: MAX has removed events, or a DELETE or compaction has. The server keeps "

@@ -2,9 +2,10 @@
 //
 // It reads what a start would read and more: every byte of the log, of segments and their indexes, of journals and
 // dedup runs is checked against its checksum, SQLite against itself, and the parts against each other, by what a start
-// asks of them (apply/parts.h); the rows of each view are made again from the events and compared. It repairs
+// asks of them (durable/parts.h); the rows of each view are made again from the events and compared. It repairs
 // nothing and writes nothing there, not even a lock. Memory: a batch, a block, a page at a time; a copy of view.db
-// (apply/look.h) and what views need beyond their operators' caches go to a folder below TMPDIR, /var/tmp without one.
+// (durable/look.h) and what views need beyond their operators' caches go to a folder below TMPDIR, /var/tmp without
+// one.
 #pragma once
 
 #include "cli/client/rows.h"

@@ -1,8 +1,8 @@
 // A data directory without its server, for the commands that work on it: doctor, inspect and force-reconfigure.
 #pragma once
 
-#include "apply/look.h"
 #include "cli/console.h"
+#include "durable/look.h"
 #include "os/real_disk.h"
 
 #include <cstdint>

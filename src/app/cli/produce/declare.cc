@@ -1,10 +1,10 @@
 #include "cli/produce/declare.h"
 
 #include "base/encodings.h"
+#include "binder/tokens.h"
 #include "cli/console.h"
 #include "cli/detail/json.h"
 #include "record/proposal.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 #include <filesystem>

@@ -1,7 +1,7 @@
 #include "cli/shell/sql_completion.h"
 
 #include "base/ascii.h"
-#include "sql/tokens.h"
+#include "binder/tokens.h"
 #include "types/functions.h"
 
 #include <algorithm>

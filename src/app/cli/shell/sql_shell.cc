@@ -2,12 +2,12 @@
 #include "base/ascii.h"
 #include "base/limits.h"
 #include "base/text.h"
+#include "binder/tokens.h"
 #include "cli/shell/line_editor.h"
 #include "cli/shell/sql_command.h"
 #include "cli/shell/sql_completion.h"
 #include "cli/shell/statement_history.h"
 #include "sql/statement.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 #include <array>

@@ -3,10 +3,10 @@
 #include "base/ascii.h"
 #include "base/number_text.h"
 #include "base/text.h"
+#include "binder/tokens.h"
 #include "record/time.h"
 #include "sql/script.h"
 #include "sql/statement.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 #include <array>

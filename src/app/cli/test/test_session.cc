@@ -4,13 +4,13 @@
 #include "base/encodings.h"
 #include "base/limits.h"
 #include "base/number_text.h"
+#include "binder/tokens.h"
 #include "cli/client/raw_json.h"
 #include "cli/detail/json.h"
 #include "cli/shell/sql_command.h"
 #include "os/real_disk.h"
 #include "server/text_file.h"
 #include "sql/statement.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 #include <cstdio>

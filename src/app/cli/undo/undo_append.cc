@@ -3,9 +3,9 @@
 // That stream takes events until the old one is ready. Then it is set aside, and senders wait while its events are
 // copied, so that none overtakes them. The copy goes through the intake, so MASK, CHECKs and the DEDUP KEY apply.
 #include "base/text.h"
+#include "binder/tokens.h"
 #include "cli/undo/undo.h"
 #include "sql/statement.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,18 +1,18 @@
 // `weir archive undo`: finds the moment before a removal of data, opens a copy of it in a temporary folder
 // (apply/past_shard.h), and brings the object or its events into the running cluster.
-#include "apply/plain_view.h"
-#include "apply/tables.h"
 #include "base/ascii.h"
+#include "binder/tokens.h"
 #include "cli/offline/archive_command.h"
 #include "cli/offline/offline.h"
 #include "cli/offline/restore.h"
 #include "cli/undo/undo.h"
+#include "definitions/plain_view.h"
+#include "definitions/tables.h"
 #include "os/real_disk.h"
 #include "os/temp_folder.h"
 #include "record/time.h"
 #include "shard/new_log.h"
 #include "sql/statement.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 #include <filesystem>

@@ -1,14 +1,14 @@
 // Stores the events or rows again that a stream or a table has lost since an earlier moment.
-#include "apply/tables.h"
 #include "base/encodings.h"
 #include "base/json_text.h"
 #include "base/number_text.h"
+#include "binder/tokens.h"
 #include "cli/undo/undo.h"
+#include "definitions/tables.h"
 #include "record/identity.h"
 #include "record/time.h"
 #include "sql/removal.h"
 #include "sql/statement.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,10 +1,10 @@
 // Brings back a dropped object, and the flows that went with it.
 #include "base/ascii.h"
+#include "binder/tokens.h"
 #include "cli/undo/undo.h"
 #include "os/clock.h"
 #include "record/time.h"
 #include "sql/statement.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 #include <map>

@@ -2,10 +2,10 @@
 #include "base/ascii.h"
 #include "base/number_text.h"
 #include "base/text.h"
+#include "binder/tokens.h"
 #include "cli/undo/undo.h"
 #include "record/time.h"
 #include "sql/statement.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 #include <initializer_list>

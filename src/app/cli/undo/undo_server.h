@@ -2,11 +2,11 @@
 // Owner: one thread.
 #pragma once
 
-#include "apply/undo_step.h"
 #include "catalog/undo.h"
 #include "cli/client/client.h"
 #include "cli/client/rows.h"
 #include "cli/console.h"
+#include "definitions/undo_step.h"
 
 #include <cstdint>
 #include <functional>

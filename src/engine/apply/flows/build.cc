@@ -1,6 +1,6 @@
 #include "apply/flows/build.h"
 
-#include "apply/detail/undo.h"
+#include "apply/undo/undo.h"
 
 #include <algorithm>
 #include <utility>

@@ -7,9 +7,9 @@
 #pragma once
 
 #include "apply/detail/state.h"
-#include "apply/detail/ticks.h"
 #include "apply/flows/flows.h"
-#include "apply/flows/stored_events.h"
+#include "durable/stored_events.h"
+#include "flow/ticks.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -25,12 +25,12 @@
 
 #include "apply/applier.h"
 #include "apply/detail/state.h"
-#include "apply/flow_plan.h"
-#include "apply/flows/overlong_texts.h"
-#include "apply/flows/stored_events.h"
-#include "apply/registry.h"
-#include "apply/view_inputs.h"
-#include "apply/widening.h"
+#include "definitions/registry.h"
+#include "durable/stored_events.h"
+#include "flow/overlong_texts.h"
+#include "planner/flow_plan.h"
+#include "planner/view_inputs.h"
+#include "planner/widening.h"
 
 #include <cstdint>
 #include <functional>

@@ -1,8 +1,8 @@
 #include "apply/flows/build.h"
 #include "apply/flows/flows.h"
-#include "apply/replace_view.h"
-#include "apply/tables.h"
 #include "base/limits.h"
+#include "definitions/tables.h"
+#include "planner/replace_view.h"
 #include "sql/stream_statements.h"
 #include "sql/view_statements.h"
 

@@ -10,9 +10,9 @@
 // transaction, and a replay reads the copy. It is dropped when a checkpoint has the reader. From format 6 on, a table
 // needs no seed, because a start takes its rows back to the checkpoint.
 #include "apply/flows/flows.h"
-#include "apply/tables.h"
 #include "base/number_text.h"
 #include "base/reason.h"
+#include "definitions/tables.h"
 #include "record/overflows.h"
 #include "stream/widened_state.h"
 

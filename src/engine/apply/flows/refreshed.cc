@@ -1,15 +1,15 @@
-// Refreshed views: the part of Applier::Flows that applies log::Refresh (apply/refresh.h).
+// Refreshed views: the part of Applier::Flows that applies log::Refresh (planner/refresh.h).
 //
 // Such a view has no state but its rows, and apply feeds it nothing. Its inputs do not know of it, so it costs them
 // nothing. A replacement stands by until its first result, as others do until they are built.
 //
 // A run is refused if it belongs to another term or definition, or began before the last result or an erasing DELETE.
-#include "apply/detail/rewrites.h"
+#include "apply/erasing/purge.h"
+#include "apply/erasing/rewrites.h"
 #include "apply/flows/flows.h"
-#include "apply/purge.h"
-#include "apply/refresh.h"
 #include "base/crc32c.h"
 #include "base/wire.h"
+#include "planner/refresh.h"
 
 #include <algorithm>
 #include <utility>

@@ -4,7 +4,7 @@
 // A row view over tables and views follows from their rows alone, so it is seeded again. Any other flow has missed
 // events or would lose rows. It stays stopped, and its state says what to do.
 #include "apply/flows/flows.h"
-#include "sql/tokens.h"
+#include "binder/tokens.h"
 
 #include <algorithm>
 #include <string>

@@ -1,4 +1,4 @@
-#include "apply/detail/rewrites.h"
+#include "apply/erasing/rewrites.h"
 #include "apply/flows/build.h"
 #include "apply/flows/flows.h"
 #include "base/limits.h"

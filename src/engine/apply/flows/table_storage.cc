@@ -1,6 +1,6 @@
 // Where a table's rows are stored: the part of Applier::Flows that creates them, and moves them to format 6.
+#include "apply/erasing/purge.h"
 #include "apply/flows/flows.h"
-#include "apply/purge.h"
 #include "obs/log.h"
 
 #include <string>

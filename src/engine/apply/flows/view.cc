@@ -1,5 +1,5 @@
 #include "apply/detail/state.h"
-#include "apply/tables.h"
+#include "definitions/tables.h"
 
 namespace weir::apply {
 

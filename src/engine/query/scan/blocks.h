@@ -5,6 +5,7 @@
 #include "base/limits.h"
 #include "base/result.h"
 #include "os/task_pool.h"
+#include "pushdown/pushdown.h"
 #include "query/append_times.h"
 #include "query/scan/column_file.h"
 #include "query/scan/source_rows.h"
@@ -12,7 +13,6 @@
 #include "query/scan/word_index.h"
 #include "query/scan_range.h"
 #include "query/stream_table.h"
-#include "sql/pushdown.h"
 
 #include <atomic>
 #include <cstddef>

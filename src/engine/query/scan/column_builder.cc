@@ -2,9 +2,9 @@
 //
 // An event is decoded as for a query, and its JSON is walked for the members. That also shows which value each column
 // and member has in all events of the same shape (record/event_shapes.h), so those are neither decoded nor walked.
-#include "apply/tables.h"
 #include "base/check.h"
 #include "base/limits.h"
+#include "definitions/tables.h"
 #include "parquet/writer.h"
 #include "query/column_value.h"
 #include "query/partition_reads.h"

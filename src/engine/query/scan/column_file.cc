@@ -3,7 +3,7 @@
 #include "base/crc32c.h"
 #include "base/reason.h"
 #include "base/wire.h"
-#include "sql/tokens.h"
+#include "binder/tokens.h"
 
 #include <algorithm>
 #include <charconv>

@@ -41,10 +41,10 @@
 //   3^                        4,3,2,10   the form and exponent of column 3's prediction, its base, and any residuals
 #pragma once
 
-#include "apply/tables.h"
 #include "base/format.h"
 #include "base/ids.h"
 #include "base/result.h"
+#include "definitions/tables.h"
 #include "os/disk.h"
 #include "parquet/reader.h"
 #include "query/scan/derived_values.h"

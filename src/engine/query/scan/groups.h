@@ -4,10 +4,10 @@
 #pragma once
 
 #include "base/result.h"
+#include "pushdown/pushdown.h"
 #include "query/scan/distinct_set.h"
 #include "query/tables.h"
 #include "record/exact_number.h"
-#include "sql/pushdown.h"
 #include "store/exact_sum.h"
 #include "store/native_functions.h"
 #include "store/value.h"

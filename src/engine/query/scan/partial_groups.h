@@ -16,8 +16,8 @@
 #pragma once
 
 #include "base/result.h"
+#include "pushdown/pushdown.h"
 #include "query/scan/terms.h"
-#include "sql/pushdown.h"
 #include "store/value.h"
 
 #include <bit>

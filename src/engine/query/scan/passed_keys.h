@@ -3,14 +3,14 @@
 // No table is read twice for this: the hashes of its keys stay in memory, where later filters thin them out.
 // Private to query/.
 //
-// sql/detail/join_keys.cc lists the equalities along which keys may pass. SQLite still checks each equality, and orders
-// the join by the reduced counts.
+// pushdown/detail/join_keys.cc lists the equalities along which keys may pass. SQLite still checks each equality, and
+// orders the join by the reduced counts.
 #pragma once
 
 #include "base/result.h"
+#include "pushdown/pushdown.h"
 #include "query/pushed_table.h"
 #include "query/scan/terms.h"
-#include "sql/pushdown.h"
 
 #include <memory>
 #include <string>

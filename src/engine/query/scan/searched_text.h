@@ -1,15 +1,15 @@
 // The text of an event as searches see it, and the literals that it must contain to pass a condition. They only rule
 // events out: the condition itself decides about the others. Private to query/.
 //
-// sql/detail/text_search.cc finds the patterns that a condition needs, and store/regex_literals.h gives their literals.
-// The word index and the scan both look for those in this text.
+// pushdown/detail/text_search.cc finds the patterns that a condition needs, and store/regex_literals.h gives their
+// literals. The word index and the scan both look for those in this text.
 #pragma once
 
 #include "base/result.h"
+#include "pushdown/pushdown.h"
 #include "query/tables.h"
 #include "record/batch.h"
 #include "record/schema.h"
-#include "sql/pushdown.h"
 #include "store/table_source.h"
 
 #include <algorithm>

@@ -1,10 +1,10 @@
 #include "query/scan/terms.h"
 
 #include "base/check.h"
+#include "binder/tokens.h"
 #include "query/row_source.h"
 #include "query/scan/lookup.h"
 #include "query/scan/vector.h"
-#include "sql/tokens.h"
 #include "store/native_functions.h"
 
 #include <algorithm>

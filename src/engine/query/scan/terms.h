@@ -6,11 +6,11 @@
 #pragma once
 
 #include "base/result.h"
+#include "pushdown/pushdown.h"
 #include "query/pushed_table.h"
 #include "query/scan/blocks.h"
 #include "query/scan/vector.h"
 #include "query/tables.h"
-#include "sql/pushdown.h"
 
 #include <cstddef>
 #include <functional>

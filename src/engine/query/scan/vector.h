@@ -3,7 +3,7 @@
 #pragma once
 
 #include "parquet/chunk.h"
-#include "sql/pushdown.h"
+#include "pushdown/pushdown.h"
 #include "store/value.h"
 
 #include <bit>

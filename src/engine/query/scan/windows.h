@@ -1,4 +1,4 @@
-// The window operator: computes the rows of a scan's source (sql/detail/window_scans.h). Private to query/.
+// The window operator: computes the rows of a scan's source (pushdown/detail/window_scans.h). Private to query/.
 //
 // It collects the values of the rows that pass. For each window it sorts them, unless they are in its order already,
 // and adds a column for each call. Every step goes block by block, so no partition has to fit in memory. The sort is
@@ -10,9 +10,9 @@
 #pragma once
 
 #include "base/result.h"
+#include "pushdown/pushdown.h"
 #include "query/scan/source_rows.h"
 #include "query/scan/terms.h"
-#include "sql/pushdown.h"
 
 #include <cstddef>
 #include <memory>

@@ -112,7 +112,7 @@ std::string format_like(std::string_view text, std::string_view date) {
 }
 
 // A CHECK as its author wrote it: without the calls that compare a TIMESTAMP in time and text from JSON as a number
-// (sql/rewrite.h), and not the kilobytes of it that a CHECK may have.
+// (binder/rewrite.h), and not the kilobytes of it that a CHECK may have.
 std::string check_text(std::string_view sql) {
     constexpr std::string_view conversions[] = {"weir_time(", "weir_json_number("};
     constexpr std::size_t shown_max = 200;

@@ -1,6 +1,6 @@
 #include "sql/rows/conditions.h"
 
-#include "sql/tokens.h"
+#include "binder/tokens.h"
 
 #include <algorithm>
 #include <functional>

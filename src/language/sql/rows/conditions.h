@@ -3,8 +3,8 @@
 #pragma once
 
 #include "base/result.h"
-#include "sql/detail/row_scope.h"
-#include "sql/places.h"
+#include "binder/places.h"
+#include "sql/rows/row_scope.h"
 #include "syntax/tree.h"
 
 #include <array>

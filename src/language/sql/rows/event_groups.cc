@@ -8,7 +8,7 @@
 // The clock erases the groups that leave its range, and DELETE finds groups by their keys (sql/group_keys.h). Only a
 // condition on the raw time makes a view keep single events.
 #include "base/limits.h"
-#include "sql/detail/view_aggregates.h"
+#include "sql/parse/view_aggregates.h"
 #include "sql/rows/planner.h"
 #include "sql/statement.h"
 #include "types/type.h"

@@ -1,5 +1,5 @@
 // GROUP BY and the aggregates of a row view.
-#include "sql/detail/view_aggregates.h"
+#include "sql/parse/view_aggregates.h"
 #include "sql/rows/planner.h"
 #include "types/words.h"
 

@@ -2,7 +2,7 @@
 #include "sql/rows/planner.h"
 
 #include "base/limits.h"
-#include "sql/detail/untyped_operands.h"
+#include "sql/rows/untyped_operands.h"
 
 #include <algorithm>
 #include <utility>

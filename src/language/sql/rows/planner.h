@@ -5,11 +5,11 @@
 #pragma once
 
 #include "base/result.h"
-#include "sql/detail/cursor.h"
-#include "sql/detail/row_scope.h"
 #include "sql/flow_expressions.h"
+#include "sql/parse/cursor.h"
 #include "sql/row_plan.h"
 #include "sql/rows/conditions.h"
+#include "sql/rows/row_scope.h"
 #include "syntax/tree.h"
 
 #include <array>

@@ -1,7 +1,7 @@
 // One SELECT of a row view: the order of its clauses, and its columns.
 #include "base/limits.h"
 #include "base/number_text.h"
-#include "sql/detail/parsers.h"
+#include "sql/parse/parsers.h"
 #include "sql/rows/planner.h"
 
 #include <algorithm>

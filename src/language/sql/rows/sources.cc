@@ -1,7 +1,7 @@
 // One entry of FROM in a row view: a table, a view, a stream, a window or a subquery.
 #include "base/reason.h"
 #include "record/time.h"
-#include "sql/detail/parsers.h"
+#include "sql/parse/parsers.h"
 #include "sql/rows/planner.h"
 #include "types/type.h"
 

@@ -1,7 +1,7 @@
 // Subqueries in the expressions of a row view. Each is planned without the conditions that read the outer query, and
 // then joined to the outer rows by those conditions. That adds one column, which has the subquery's value.
 #include "base/number_text.h"
-#include "sql/detail/view_aggregates.h"
+#include "sql/parse/view_aggregates.h"
 #include "sql/rows/planner.h"
 
 #include <algorithm>

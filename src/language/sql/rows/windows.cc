@@ -1,7 +1,7 @@
 // The window functions of a row view. Those with the same PARTITION BY and ORDER BY become one step `over`.
 #include "base/ascii.h"
 #include "base/number_text.h"
-#include "sql/detail/view_aggregates.h"
+#include "sql/parse/view_aggregates.h"
 #include "sql/rows/planner.h"
 #include "types/functions.h"
 #include "types/type.h"

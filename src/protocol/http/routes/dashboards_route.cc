@@ -1,16 +1,16 @@
 // What /v1/dashboards has beyond other catalog objects (objects_route.cc): the views that tiles read, and the links
 // that open a dashboard without a key.
-#include "apply/archive_objects.h"
-#include "apply/saved_query.h"
-#include "apply/stored_sql.h"
 #include "base/json.h"
+#include "binder/tokens.h"
 #include "cluster/shard_calls.h"
+#include "definitions/archive_objects.h"
+#include "definitions/saved_query.h"
+#include "definitions/stored_sql.h"
 #include "http/detail/call.h"
 #include "http/detail/read_wait.h"
 #include "os/digest.h"
 #include "query/query_log.h"
 #include "record/time.h"
-#include "sql/tokens.h"
 #include "statement/visible.h"
 
 #include <cstdint>

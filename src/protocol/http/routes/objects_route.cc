@@ -1,9 +1,10 @@
-// List, get, put and drop for every kind of catalog object (apply/catalog_kind.h): /v1/PLURAL and /v1/PLURAL/{name}.
-#include "apply/catalog_kind.h"
-#include "apply/object_json.h"
-#include "apply/stored_sql.h"
+// List, get, put and drop for every kind of catalog object (definitions/catalog_kind.h): /v1/PLURAL and
+// /v1/PLURAL/{name}.
 #include "base/check.h"
 #include "base/json_text.h"
+#include "definitions/catalog_kind.h"
+#include "definitions/object_json.h"
+#include "definitions/stored_sql.h"
 #include "http/detail/call.h"
 #include "http/detail/json_object.h"
 #include "http/detail/read_wait.h"

@@ -3,6 +3,7 @@
 #include "base/json_text.h"
 #include "base/number_text.h"
 #include "base/text.h"
+#include "binder/tokens.h"
 #include "http/detail/call.h"
 #include "http/detail/ingest_answer.h"
 #include "http/detail/read_wait.h"
@@ -10,7 +11,6 @@
 #include "record/proposal.h"
 #include "record/time_math.h"
 #include "sql/statement.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 #include <string>

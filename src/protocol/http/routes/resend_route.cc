@@ -2,12 +2,12 @@
 #include "base/format.h"
 #include "base/json_text.h"
 #include "base/limits.h"
+#include "binder/tokens.h"
 #include "http/detail/call.h"
 #include "http/detail/json_object.h"
 #include "http/detail/read_wait.h"
 #include "intake/resend.h"
 #include "record/path.h"
-#include "sql/tokens.h"
 #include "statement/execute.h"
 #include "store/database.h"
 

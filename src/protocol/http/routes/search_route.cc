@@ -2,13 +2,13 @@
 // GET /v1/streams/{stream}/search: how a search is read, term by term.
 #include "base/json_text.h"
 #include "base/number_text.h"
+#include "binder/search.h"
+#include "binder/tokens.h"
 #include "http/detail/call.h"
 #include "http/detail/read_wait.h"
 #include "query/sampled_fields.h"
 #include "record/event_fields.h"
 #include "record/time_rule.h"
-#include "sql/search.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 #include <cmath>

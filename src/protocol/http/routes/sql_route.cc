@@ -1,5 +1,6 @@
 // GET and POST /v1/sql: a statement (statement/execute.h), and its rows as they come.
 #include "base/reason.h"
+#include "binder/tokens.h"
 #include "http/detail/bearer.h"
 #include "http/detail/call.h"
 #include "http/detail/ingest_plan.h"
@@ -8,7 +9,6 @@
 #include "http/detail/result_writer.h"
 #include "http/detail/sql_request.h"
 #include "sql/statement.h"
-#include "sql/tokens.h"
 #include "statement/execute.h"
 
 #include <optional>

@@ -1,8 +1,8 @@
 // GET below /v1 that are not SQL: streams, one stream, views.
-#include "apply/tables.h"
 #include "base/json_text.h"
 #include "base/number_text.h"
 #include "base/wire.h"
+#include "definitions/tables.h"
 #include "http/detail/call.h"
 #include "http/detail/read_wait.h"
 #include "http/detail/result_writer.h"

@@ -1,4 +1,4 @@
-// POST /v1/undo: one step of `weir archive undo` (apply/undo_step.h). Without a body, it describes the shard
+// POST /v1/undo: one step of `weir archive undo` (definitions/undo_step.h). Without a body, it describes the shard
 // (catalog/undo.h).
 #include "catalog/undo.h"
 #include "http/detail/call.h"

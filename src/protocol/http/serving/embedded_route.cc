@@ -1,7 +1,7 @@
 // GET /v1/dashboards/{dashboard}/embedded: a dashboard for a token's holder. It has the layout without any SQL, the
 // rows of a tile (`tile=N`), or the choices of a variable (`choices=NAME`). Values come as `v.NAME`.
-#include "apply/object_json.h"
 #include "base/json.h"
+#include "definitions/object_json.h"
 #include "http/detail/read_wait.h"
 #include "http/serving/endpoint.h"
 #include "record/time.h"

@@ -3,12 +3,12 @@
 #include "base/encodings.h"
 #include "base/json_text.h"
 #include "base/text.h"
+#include "binder/tokens.h"
 #include "http/detail/read_wait.h"
 #include "query/short_reads.h"
 #include "record/json.h"
 #include "record/time.h"
 #include "sql/script.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 #include <optional>

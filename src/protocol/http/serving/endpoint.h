@@ -2,10 +2,10 @@
 // the choices of a dashboard. Pure functions unless noted; any thread.
 #pragma once
 
-#include "apply/catalog_kind.h"
-#include "apply/saved_query.h"
-#include "apply/stored_sql.h"
 #include "auth/token.h"
+#include "definitions/catalog_kind.h"
+#include "definitions/saved_query.h"
+#include "definitions/stored_sql.h"
 #include "http/detail/call.h"
 #include "http/detail/result_writer.h"
 #include "os/digest.h"

@@ -1,9 +1,9 @@
 // GET /v1/queries/{query}/rows, and how a bound query runs on a pool thread.
 #include "base/reason.h"
 #include "base/text.h"
+#include "binder/tokens.h"
 #include "http/detail/read_wait.h"
 #include "http/serving/endpoint.h"
-#include "sql/tokens.h"
 #include "statement/execute.h"
 #include "statement/visible.h"
 

@@ -1,6 +1,6 @@
 #include "kafka/detail/groups.h"
 
-#include "apply/archive_objects.h"
+#include "definitions/archive_objects.h"
 #include "kafka/detail/broker.h"
 #include "kafka/detail/consumer_bytes.h"
 #include "os/clock.h"

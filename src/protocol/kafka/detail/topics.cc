@@ -1,12 +1,12 @@
 #include "kafka/detail/topics.h"
 
-#include "apply/claims.h"
-#include "apply/protection.h"
 #include "auth/activity.h"
+#include "binder/tokens.h"
+#include "definitions/claims.h"
 #include "kafka/detail/broker.h"
+#include "planner/protection.h"
 #include "sql/settle_stream.h"
 #include "sql/statement.h"
-#include "sql/tokens.h"
 #include "statement/execute.h"
 #include "statement/other_shards.h"
 

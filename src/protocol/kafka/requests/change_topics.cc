@@ -1,10 +1,10 @@
 // CreateTopics, CreatePartitions and DeleteTopics.
 #include "auth/activity.h"
 #include "base/reason.h"
+#include "binder/tokens.h"
 #include "kafka/detail/broker.h"
 #include "kafka/detail/topics.h"
 #include "kafka/requests/readers.h"
-#include "sql/tokens.h"
 #include "statement/execute.h"
 
 #include <map>

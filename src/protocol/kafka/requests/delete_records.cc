@@ -1,9 +1,9 @@
 // DeleteRecords: an entry for each partition moves its start. While a view is being built from the stream, the entry
 // does nothing, and is proposed again until the request's timeout.
-#include "apply/protection.h"
 #include "base/format.h"
 #include "kafka/detail/broker.h"
 #include "kafka/requests/readers.h"
+#include "planner/protection.h"
 #include "sql/topic.h"
 
 #include <algorithm>

@@ -1,9 +1,9 @@
 // DescribeGroups, ConsumerGroupDescribe and ListGroups. The coordinator knows the groups that have members; view.db
 // also has those that only have offsets, and tells which of the empty ones still exist.
+#include "binder/tokens.h"
 #include "kafka/detail/broker.h"
 #include "kafka/detail/shown_groups.h"
 #include "kafka/requests/readers.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 #include <map>

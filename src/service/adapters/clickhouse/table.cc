@@ -1,10 +1,10 @@
 #include "adapters/clickhouse/table.h"
 
+#include "adapters/column_names.h"
 #include "base/ascii.h"
 #include "base/encodings.h"
 #include "base/number_text.h"
 #include "base/text.h"
-#include "adapters/column_names.h"
 
 #include <algorithm>
 #include <array>

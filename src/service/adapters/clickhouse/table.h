@@ -4,10 +4,10 @@
 // The comment of a table that the sink has created has the sink's id, and then the note of column_names.h.
 #pragma once
 
-#include "base/result.h"
 #include "adapters/clickhouse/client.h"
 #include "adapters/clickhouse/types.h"
 #include "adapters/target.h"
+#include "base/result.h"
 
 #include <cstddef>
 #include <cstdint>

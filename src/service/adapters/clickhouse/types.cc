@@ -1,5 +1,6 @@
 #include "adapters/clickhouse/types.h"
 
+#include "adapters/values.h"
 #include "base/json_cursor.h"
 #include "base/number_text.h"
 #include "base/text.h"
@@ -7,7 +8,6 @@
 #include "base/wire.h"
 #include "record/exact_number.h"
 #include "record/subtypes.h"
-#include "adapters/values.h"
 
 #include <algorithm>
 #include <array>

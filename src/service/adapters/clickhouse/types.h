@@ -4,9 +4,9 @@
 // converted and checked here, for the type that the column has. Pure functions.
 #pragma once
 
+#include "adapters/target.h"
 #include "record/session_zone.h"
 #include "store/value.h"
-#include "adapters/target.h"
 
 #include <cstddef>
 #include <cstdint>

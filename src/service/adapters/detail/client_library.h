@@ -18,10 +18,11 @@ inline Status load_client(const char* /*file*/, const char* /*package*/) {
     return {};
 }
 #else
-#define CLIENT(name)                                                                                                   \
-    ([] {                                                                                                              \
-        static const auto client_symbol = reinterpret_cast<decltype(&::name)>(::weir::adapters::client_function(#name)); \
-        return client_symbol;                                                                                          \
+#define CLIENT(name)                                                                       \
+    ([] {                                                                                  \
+        static const auto client_symbol =                                                  \
+            reinterpret_cast<decltype(&::name)>(::weir::adapters::client_function(#name)); \
+        return client_symbol;                                                              \
     }())
 
 // Before the first CLIENT() of that library. Errors: io, which names the package to install.

@@ -1,9 +1,9 @@
 #include "adapters/detail/postgres_client.h"
 
-#include "base/utf8.h"
-#include "os/clock.h"
 #include "adapters/detail/client_library.h"
 #include "adapters/detail/postgres_probe.h"
+#include "base/utf8.h"
+#include "os/clock.h"
 
 #include <algorithm>
 #include <array>

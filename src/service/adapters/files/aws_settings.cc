@@ -1,9 +1,9 @@
 #include "adapters/files/aws_settings.h"
 
+#include "adapters/files/descriptor.h"
 #include "base/ascii.h"
 #include "base/limits.h"
 #include "os/clock.h"
-#include "adapters/files/descriptor.h"
 
 #include <algorithm>
 #include <array>

@@ -1,11 +1,11 @@
 #include "adapters/files/catalog_table.h"
 
+#include "adapters/sinks/sinks.h"
 #include "base/encodings.h"
 #include "base/number_text.h"
 #include "base/text.h"
 #include "os/address.h"
 #include "os/clock.h"
-#include "adapters/sinks/sinks.h"
 
 #include <algorithm>
 #include <array>

@@ -6,12 +6,12 @@
 // Calls block, and throw as those of TableMetadata do. Errors: those of target.h. Owner: one thread.
 #pragma once
 
-#include "base/json.h"
-#include "base/result.h"
 #include "adapters/file_store.h"
 #include "adapters/files/rest_client.h"
 #include "adapters/files/table_metadata.h"
 #include "adapters/target.h"
+#include "base/json.h"
+#include "base/result.h"
 
 #include <cstdint>
 #include <memory>

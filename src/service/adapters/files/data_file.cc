@@ -1,10 +1,10 @@
 #include "adapters/files/data_file.h"
 
+#include "adapters/files/field_values.h"
+#include "adapters/values.h"
 #include "base/ascii.h"
 #include "base/wire.h"
 #include "record/time.h"
-#include "adapters/files/field_values.h"
-#include "adapters/values.h"
 
 #include <algorithm>
 #include <array>

@@ -1,11 +1,11 @@
 // Rows on their way into Parquet or NDJSON files, one for each partition. They are kept in memory until the commit.
 #pragma once
 
+#include "adapters/files/partitions.h"
+#include "adapters/target.h"
 #include "base/result.h"
 #include "parquet/values.h"
 #include "parquet/writer.h"
-#include "adapters/files/partitions.h"
-#include "adapters/target.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -1,10 +1,10 @@
 #include "adapters/files/field_values.h"
 
+#include "adapters/values.h"
 #include "parquet/writer.h"
 #include "record/exact_number.h"
 #include "record/subtypes.h"
 #include "record/time.h"
-#include "adapters/values.h"
 
 #include <cmath>
 #include <limits>

@@ -1,9 +1,9 @@
 // A row's values in the types of a Parquet file's fields, which an existing Iceberg table dictates. Pure functions.
 #pragma once
 
+#include "adapters/target.h"
 #include "parquet/format.h"
 #include "store/value.h"
-#include "adapters/target.h"
 
 #include <optional>
 #include <string>

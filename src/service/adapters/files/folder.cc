@@ -1,8 +1,8 @@
 // A folder as a file store. The folder itself is never created: if it is missing, a disk is probably not mounted.
-#include "base/encodings.h"
-#include "os/clock.h"
 #include "adapters/file_store.h"
 #include "adapters/files/descriptor.h"
+#include "base/encodings.h"
+#include "os/clock.h"
 
 #include <algorithm>
 #include <array>

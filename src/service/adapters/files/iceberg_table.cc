@@ -1,5 +1,9 @@
 #include "adapters/files/iceberg_table.h"
 
+#include "adapters/column_names.h"
+#include "adapters/files/avro_file.h"
+#include "adapters/files/data_file.h"
+#include "adapters/sinks/sinks.h"
 #include "base/encodings.h"
 #include "base/limits.h"
 #include "base/number_text.h"
@@ -9,10 +13,6 @@
 #include "record/inflate.h"
 #include "record/subtypes.h"
 #include "record/time.h"
-#include "adapters/column_names.h"
-#include "adapters/files/avro_file.h"
-#include "adapters/files/data_file.h"
-#include "adapters/sinks/sinks.h"
 
 #include <algorithm>
 #include <array>

@@ -13,14 +13,14 @@
 // Calls that look at the metadata belong inside guarded(). Errors: those of target.h. Owner: one thread.
 #pragma once
 
-#include "base/json.h"
-#include "os/clock.h"
 #include "adapters/file_store.h"
 #include "adapters/files/catalog_table.h"
 #include "adapters/files/manifests.h"
 #include "adapters/files/table_files.h"
 #include "adapters/files/table_metadata.h"
 #include "adapters/target.h"
+#include "base/json.h"
+#include "os/clock.h"
 
 #include <cstdint>
 #include <memory>

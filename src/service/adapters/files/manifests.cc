@@ -1,9 +1,9 @@
 #include "adapters/files/manifests.h"
 
+#include "adapters/files/avro_file.h"
 #include "base/encodings.h"
 #include "base/text.h"
 #include "base/wire.h"
-#include "adapters/files/avro_file.h"
 
 #include <nlohmann/json.hpp>
 

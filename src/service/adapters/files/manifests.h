@@ -3,9 +3,9 @@
 // Both can be read whoever wrote them. Only the entries of our own manifests are copied to others.
 #pragma once
 
+#include "adapters/files/data_file.h"
 #include "base/result.h"
 #include "parquet/writer.h"
-#include "adapters/files/data_file.h"
 
 #include <cstdint>
 #include <map>

@@ -1,9 +1,9 @@
 #include "adapters/files/partitions.h"
 
+#include "adapters/values.h"
 #include "base/number_text.h"
 #include "base/wire.h"
 #include "record/time_math.h"
-#include "adapters/values.h"
 
 #include <algorithm>
 #include <array>

@@ -4,12 +4,12 @@
 // Calls block. Errors: io. Owner: one thread.
 #pragma once
 
+#include "adapters/files/s3_keys.h"
 #include "base/json.h"
 #include "base/result.h"
 #include "connection/connection.h"
 #include "connection/http_client.h"
 #include "connection/oauth.h"
-#include "adapters/files/s3_keys.h"
 
 #include <cstdint>
 #include <memory>

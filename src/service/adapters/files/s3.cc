@@ -1,4 +1,7 @@
 // An S3 bucket as a file store, with requests signed by AWS Signature Version 4.
+#include "adapters/file_store.h"
+#include "adapters/files/descriptor.h"
+#include "adapters/files/s3_keys.h"
 #include "base/ascii.h"
 #include "base/encodings.h"
 #include "base/limits.h"
@@ -7,9 +10,6 @@
 #include "os/clock.h"
 #include "os/digest.h"
 #include "os/md5.h"
-#include "adapters/file_store.h"
-#include "adapters/files/descriptor.h"
-#include "adapters/files/s3_keys.h"
 
 #include <algorithm>
 #include <array>

@@ -14,10 +14,10 @@
 // proxy, and no error has a secret. Calls block. Owner: one thread.
 #pragma once
 
-#include "base/result.h"
-#include "connection/http_client.h"
 #include "adapters/file_store.h"
 #include "adapters/files/aws_settings.h"
+#include "base/result.h"
+#include "connection/http_client.h"
 
 #include <cstdint>
 #include <functional>

@@ -1,8 +1,8 @@
 #include "adapters/files/table_files.h"
 
+#include "adapters/files/descriptor.h"
 #include "base/wire.h"
 #include "parquet/writer.h"
-#include "adapters/files/descriptor.h"
 
 #include <algorithm>
 #include <bit>

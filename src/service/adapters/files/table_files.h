@@ -1,9 +1,9 @@
 // The data files of an Iceberg table: reading their rows, and choosing those to merge.
 #pragma once
 
-#include "parquet/values.h"
 #include "adapters/file_store.h"
 #include "adapters/files/manifests.h"
+#include "parquet/values.h"
 
 #include <cstdint>
 #include <functional>

@@ -1,14 +1,14 @@
 #include "adapters/files/table_metadata.h"
 
+#include "adapters/files/data_file.h"
+#include "adapters/files/field_values.h"
+#include "adapters/sinks/sinks.h"
 #include "base/ascii.h"
 #include "base/encodings.h"
 #include "base/json.h"
 #include "base/number_text.h"
 #include "base/wire.h"
 #include "os/clock.h"
-#include "adapters/files/data_file.h"
-#include "adapters/files/field_values.h"
-#include "adapters/sinks/sinks.h"
 
 #include <algorithm>
 #include <array>

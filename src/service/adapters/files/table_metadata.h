@@ -4,10 +4,10 @@
 // Every call throws nlohmann::json::exception if a member is missing or has another type.
 #pragma once
 
-#include "base/result.h"
-#include "parquet/format.h"
 #include "adapters/files/partitions.h"
 #include "adapters/target.h"
+#include "base/result.h"
+#include "parquet/format.h"
 
 #include <nlohmann/json.hpp>
 

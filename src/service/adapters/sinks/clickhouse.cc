@@ -7,6 +7,9 @@
 //   run      rises within a log, so a run that was replaced cannot overwrite its successor's rows
 //   step     the number of the pass within the run, times 2^40, plus the number of the INSERT
 //   owner    a hash of the sink's id and its log, by which a run knows whether the newest era is its own
+#include "adapters/clickhouse/client.h"
+#include "adapters/clickhouse/table.h"
+#include "adapters/sinks/sinks.h"
 #include "base/encodings.h"
 #include "base/number_text.h"
 #include "base/text.h"
@@ -14,9 +17,6 @@
 #include "base/wire.h"
 #include "os/clock.h"
 #include "record/fingerprint.h"
-#include "adapters/clickhouse/client.h"
-#include "adapters/clickhouse/table.h"
-#include "adapters/sinks/sinks.h"
 
 #include <algorithm>
 #include <utility>

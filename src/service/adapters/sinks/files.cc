@@ -1,11 +1,11 @@
 // Files of Parquet, NDJSON or whole records in folders by day: TARGET/day=2026-01-31/ID.parquet. The id names a range
 // of rows that was logged first, so a retry, or a run that wakes up late, only writes the same files again.
-#include "os/clock.h"
-#include "record/time.h"
 #include "adapters/file_store.h"
 #include "adapters/files/data_file.h"
 #include "adapters/record_lines.h"
 #include "adapters/sinks/sinks.h"
+#include "os/clock.h"
+#include "record/time.h"
 
 #include <map>
 #include <utility>

@@ -11,13 +11,13 @@
 // Now and then a round of merges splits the mixed files by day, and joins the small files of each finished day. It
 // changes no row. Version 0.2 knows neither, so both wait for format 4. An outside catalog compacts its tables itself,
 // so there each day gets its own file at once.
+#include "adapters/files/data_file.h"
+#include "adapters/files/iceberg_table.h"
+#include "adapters/sinks/sinks.h"
 #include "base/json.h"
 #include "base/limits.h"
 #include "base/number_text.h"
 #include "os/clock.h"
-#include "adapters/files/data_file.h"
-#include "adapters/files/iceberg_table.h"
-#include "adapters/sinks/sinks.h"
 
 #include <algorithm>
 #include <cstdlib>

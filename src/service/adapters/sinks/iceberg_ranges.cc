@@ -6,14 +6,14 @@
 // The metadata of a snapshot's manifest list has a line for each data file: its name, @ and its last key, rows, bytes
 // and checksum. If the current snapshot lacks that, another program has changed the table, and all files are written
 // again. New columns and types are committed together with the files that have them.
+#include "adapters/files/data_file.h"
+#include "adapters/files/iceberg_table.h"
+#include "adapters/sinks/sinks.h"
 #include "base/json.h"
 #include "base/number_text.h"
 #include "base/wire.h"
 #include "os/clock.h"
 #include "record/fingerprint.h"
-#include "adapters/files/data_file.h"
-#include "adapters/files/iceberg_table.h"
-#include "adapters/sinks/sinks.h"
 
 #include <algorithm>
 #include <bit>

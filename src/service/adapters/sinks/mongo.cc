@@ -9,6 +9,9 @@
 // their order, so it ends with the same documents.
 //
 // A time series collection has no unique index. There, events that may have been written are looked up first.
+#include "adapters/detail/bson.h"
+#include "adapters/detail/client_library.h"
+#include "adapters/sinks/sinks.h"
 #include "base/encodings.h"
 #include "base/json.h"
 #include "base/json_cursor.h"
@@ -16,9 +19,6 @@
 #include "record/json_syntax.h"
 #include "record/members.h"
 #include "record/time.h"
-#include "adapters/detail/bson.h"
-#include "adapters/detail/client_library.h"
-#include "adapters/sinks/sinks.h"
 #include "tls/system_bundle.h"
 
 #include <algorithm>

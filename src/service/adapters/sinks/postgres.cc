@@ -4,15 +4,15 @@
 // Events go into the table by COPY where it can do the job, and otherwise by INSERT, as rows with a key always do.
 // Nothing outlives a transaction, neither a setting nor a temporary table, because a pooler gives the session to
 // others.
-#include "base/encodings.h"
-#include "base/limits.h"
-#include "base/number_text.h"
-#include "base/text.h"
 #include "adapters/column_names.h"
 #include "adapters/detail/postgres_client.h"
 #include "adapters/files/descriptor.h"
 #include "adapters/postgres_values.h"
 #include "adapters/sinks/sinks.h"
+#include "base/encodings.h"
+#include "base/limits.h"
+#include "base/number_text.h"
+#include "base/text.h"
 
 #include <algorithm>
 #include <array>

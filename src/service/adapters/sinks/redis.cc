@@ -8,6 +8,8 @@
 //
 // Redis may evict any of these. Going on without the position would write events twice, and going on without one of the
 // others would lose rows, so the sink stops. Only a database that was emptied is filled again.
+#include "adapters/sinks/sinks.h"
+#include "adapters/values.h"
 #include "base/limits.h"
 #include "base/number_text.h"
 #include "base/result.h"
@@ -15,8 +17,6 @@
 #include "os/address.h"
 #include "os/clock.h"
 #include "record/time.h"
-#include "adapters/sinks/sinks.h"
-#include "adapters/values.h"
 #include "tls/session.h"
 
 #include <algorithm>

@@ -1,9 +1,9 @@
 // The rows of a view or table to a webhook: a POST of a JSON array for each batch, or of each row by itself. A stream's
-// events go through the queue of calls instead (connect/worker/call_sink.cc).
+// events go through the queue of calls instead (connect/worker/calls/call_sink.cc).
 #include "connection/webhook.h"
 
-#include "os/clock.h"
 #include "adapters/sinks/sinks.h"
+#include "os/clock.h"
 
 namespace weir::adapters {
 namespace {

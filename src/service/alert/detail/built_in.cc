@@ -2,8 +2,8 @@
 
 #include "base/text.h"
 #include "base/utf8.h"
+#include "binder/tokens.h"
 #include "record/time.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 #include <array>

@@ -4,12 +4,12 @@
 
 #include "alert/alerts.h"
 #include "alert/detail/limit_trends.h"
-#include "apply/flow_state.h"
 #include "base/ids.h"
 #include "base/result.h"
 #include "catalog/flow_faults.h"
 #include "catalog/health.h"
 #include "cluster/state.h"
+#include "definitions/flow_state.h"
 
 #include <cstddef>
 #include <cstdint>

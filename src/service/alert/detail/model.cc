@@ -4,8 +4,8 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "binder/tokens.h"
 #include "record/time.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 

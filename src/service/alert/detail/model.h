@@ -1,4 +1,4 @@
-// What the log keeps of alerts, as JSON in catalog objects (apply/kinds/revised.cc):
+// What the log keeps of alerts, as JSON in catalog objects (definitions/kinds/revised.cc):
 //
 //   kind alert           NAME          a Definition; statements write it
 //   kind alert_silence   ID            its Silences; statements write them
@@ -9,8 +9,8 @@
 // gets a new ID, and keeps its silences under the old one.
 #pragma once
 
-#include "apply/catalog_kind.h"
 #include "catalog/catalog.h"
+#include "definitions/catalog_kind.h"
 #include "sql/saved_statements.h"
 #include "sql/stream_scope.h"
 
@@ -45,7 +45,7 @@ struct Definition {
     std::vector<std::string> reads;  // streams, views and system tables
     std::int64_t revision = 0;
     std::string silence_id = {};
-    std::string binding = {};  // of its query (apply/stored_sql.h); set only for a check
+    std::string binding = {};  // of its query (definitions/stored_sql.h); set only for a check
 
     std::string statement() const;
     // Returns the condition in words, from its FORM. Empty: it has none, or its query has changed since.

@@ -3,8 +3,8 @@
 #include "alert/detail/result_rows.h"
 #include "base/reason.h"
 #include "base/text.h"
+#include "binder/tokens.h"
 #include "sql/result_key.h"
-#include "sql/tokens.h"
 #include "statement/execute.h"
 
 #include <cstddef>

@@ -4,10 +4,10 @@
 #include "base/encodings.h"
 #include "base/json.h"
 #include "base/text.h"
+#include "binder/tokens.h"
 #include "record/exact_number.h"
 #include "record/json.h"
 #include "record/time.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 #include <string_view>

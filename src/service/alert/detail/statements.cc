@@ -5,11 +5,11 @@
 #include "alert/detail/messages.h"
 #include "alert/detail/model.h"
 #include "alert/detail/watcher.h"
-#include "apply/tables.h"
 #include "base/ascii.h"
 #include "base/format.h"
 #include "base/json.h"
-#include "sql/rewrite.h"
+#include "binder/rewrite.h"
+#include "definitions/tables.h"
 #include "statement/stored_sql.h"
 
 #include <algorithm>

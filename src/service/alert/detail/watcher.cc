@@ -1,8 +1,8 @@
 #include "alert/detail/watcher.h"
 
-#include "apply/archive_objects.h"
-#include "apply/stored_sql.h"
 #include "cluster/shard_calls.h"
+#include "definitions/archive_objects.h"
+#include "definitions/stored_sql.h"
 #include "obs/log.h"
 #include "os/thread.h"
 

@@ -1,6 +1,6 @@
 #include "connect/detail/archive_folder_check.h"
 
-#include "apply/archive_objects.h"
+#include "definitions/archive_objects.h"
 #include "obs/log.h"
 
 #include <algorithm>

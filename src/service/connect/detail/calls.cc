@@ -1,11 +1,11 @@
 #include "connect/detail/calls.h"
 
 #include "base/ascii.h"
+#include "binder/tokens.h"
 #include "connection/webhook.h"
 #include "record/time.h"
 #include "sql/settle_stream.h"
 #include "sql/statement.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 #include <set>

@@ -1,5 +1,5 @@
 // A sink with RETURNING INTO, as statements and runners see it: its clauses, and the stream of its answers.
-// worker/call_sink.cc makes the calls.
+// worker/calls/call_sink.cc makes the calls.
 #pragma once
 
 #include "connect/connectors.h"

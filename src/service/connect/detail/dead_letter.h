@@ -6,9 +6,9 @@
 //   each text is a length u32 and its bytes; `?` is a u8 before it, 0 if it is absent
 #pragma once
 
-#include "apply/catalog_kind.h"
 #include "base/result.h"
 #include "connect/detail/model.h"
+#include "definitions/catalog_kind.h"
 #include "query/tables.h"
 
 #include <cstddef>

@@ -1,12 +1,12 @@
 // Sinks and sources as `weir definitions` prints them, and as a plan compares them.
 #include "base/ascii.h"
+#include "binder/tokens.h"
 #include "connect/connectors.h"
 #include "connect/detail/calls.h"
 #include "connect/detail/model.h"
 #include "connect/detail/source_lists.h"
 #include "connect/detail/source_readers.h"
 #include "record/time.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 #include <optional>

@@ -1,15 +1,15 @@
 #include "connect/detail/mirrors.h"
 
-#include "apply/protection.h"
 #include "base/ascii.h"
 #include "base/text.h"
+#include "binder/reads.h"
+#include "binder/tokens.h"
 #include "connect/detail/source_lists.h"
 #include "connect/detail/source_readers.h"
+#include "planner/protection.h"
 #include "query/view_rows.h"
-#include "sql/reads.h"
 #include "sql/settle_stream.h"
 #include "sql/statement.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 #include <functional>

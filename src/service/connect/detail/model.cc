@@ -3,10 +3,10 @@
 #include "base/encodings.h"
 #include "base/ids.h"
 #include "base/json.h"
+#include "binder/tokens.h"
 #include "catalog/mirrored_topics.h"
 #include "record/time.h"
 #include "sql/statement.h"
-#include "sql/tokens.h"
 
 #include <variant>
 

@@ -1,24 +1,24 @@
-// What the log keeps of a sink or source, as JSON in catalog objects (apply/kinds/revised.cc):
+// What the log keeps of a sink or source, as JSON in catalog objects (definitions/kinds/revised.cc):
 //
 //   kind connector         NAME            its Definition; statements write it
 //   kind connector_state   cID.progress    its Progress; only its runs write these
 //                          cID.errors      the last refusals
-//                          cID.files.N     the files that a source has read (worker/file_source.cc)
+//                          cID.files.N     the files that a source has read (worker/sources/file_source.cc)
 //                          cID.table.N     a SourceTable of a PostgreSQL source
 //                          cID.topic.NAME  a MirroredTopic; see also catalog/mirrored_topics.h
 //                          cID.groups      the MovingGroups of such a source
 //                          cID.verified    the last Verification
 //                          cID.verify      the number of the last ALTER ... VERIFY, which writes it
-//                          cID.fixed_types  the types that a sink cannot widen (apply/fixed_sinks.h)
+//                          cID.fixed_types  the types that a sink cannot widen (definitions/fixed_sinks.h)
 //   kind sink_dead_letter  cID.NUMBER      a row that the target refused (dead_letter.h)
 #pragma once
 
-#include "apply/catalog_kind.h"
-#include "apply/connector_state.h"
+#include "adapters/target.h"
 #include "base/format.h"
 #include "catalog/catalog.h"
+#include "definitions/catalog_kind.h"
+#include "definitions/connector_state.h"
 #include "sql/connector_statements.h"
-#include "adapters/target.h"
 
 #include <array>
 #include <cstddef>
@@ -250,16 +250,16 @@ struct Progress {
     std::string node;
     std::int64_t revision = 0;  // of the definition that it ran under
     std::string epoch;
-    std::optional<adapters::Position> start;   // of a sink's epoch
-    adapters::Position position;               // where a target stores the position itself, this may be a second older
-    bool has_begun = false;                  // a target that stores the position has had one of this epoch
-    std::int64_t until = 0;                  // above position.passed: the end of the range that is being sent
-    std::vector<std::int64_t> later_bounds;  // of the further batches that a webhook has under way
-    std::int64_t lag = 0;                    // of views and sources
-    std::int64_t stalled_since_ms = 0;       // wall time of its last progress, while it fails or is silent; else 0
-    std::string file, version;               // that a source is reading; position.passed counts its events
-    std::string followed;                    // the position of a source with FOLLOW (connect/follower.h)
-    std::vector<std::int64_t> offsets;       // of a Kafka source, by partition
+    std::optional<adapters::Position> start;  // of a sink's epoch
+    adapters::Position position;              // where a target stores the position itself, this may be a second older
+    bool has_begun = false;                   // a target that stores the position has had one of this epoch
+    std::int64_t until = 0;                   // above position.passed: the end of the range that is being sent
+    std::vector<std::int64_t> later_bounds;   // of the further batches that a webhook has under way
+    std::int64_t lag = 0;                     // of views and sources
+    std::int64_t stalled_since_ms = 0;        // wall time of its last progress, while it fails or is silent; else 0
+    std::string file, version;                // that a source is reading; position.passed counts its events
+    std::string followed;                     // the position of a source with FOLLOW (connect/follower.h)
+    std::vector<std::int64_t> offsets;        // of a Kafka source, by partition
     SlotPosition slot;
     std::map<std::string, bool> are_numbers;  // a view's columns without a type, once they were sampled
     std::string warning;                      // of a sink's target, or of a source's columns
@@ -271,13 +271,13 @@ struct Progress {
     // The types of a stream's columns, by name, as the sink has written them since the definition's `types_revision`.
     std::map<std::string, std::string> types;
     std::int64_t types_revision = 0;
-    // The names that the sink has for a stream's or table's columns, by their numbers (worker/sink_columns.h), and the
-    // format that was in force when it noted them.
+    // The names that the sink has for a stream's or table's columns, by their numbers (worker/sinks/sink_columns.h),
+    // and the format that was in force when it noted them.
     std::map<std::uint32_t, std::string> column_names;
     Format named_in = Format::v2;
-    // Of a stream's sink (worker/missing_events.h).
+    // Of a stream's sink (worker/sinks/missing_events.h).
     std::vector<adapters::EventPlace> batch_ends;  // the events that it looks for next
-    std::int64_t other_rows = INT64_MIN;         // the table's rows less position.written, if they were counted
+    std::int64_t other_rows = INT64_MIN;           // the table's rows less position.written, if they were counted
     bool has_missing = false;
     std::int64_t missing_revision = 0;  // of the last such statement that it has carried out
     bool operator==(const Progress&) const = default;

@@ -1,9 +1,9 @@
 #include "connect/detail/renamed_columns.h"
 
 #include "base/ascii.h"
+#include "binder/tokens.h"
 #include "connect/detail/source_readers.h"
-#include "connect/worker/migration_plan.h"
-#include "sql/tokens.h"
+#include "connect/worker/mirrors/migration_plan.h"
 
 #include <algorithm>
 #include <iterator>

@@ -1,5 +1,6 @@
 #include "connect/detail/runner.h"
 
+#include "adapters/postgres_reader.h"
 #include "base/limits.h"
 #include "base/number_text.h"
 #include "base/reason.h"
@@ -13,7 +14,6 @@
 #include "obs/log.h"
 #include "os/inbox.h"
 #include "os/thread.h"
-#include "adapters/postgres_reader.h"
 
 #include <algorithm>
 #include <chrono>

@@ -8,7 +8,8 @@
 //
 // A process that is silent cannot report that, so the runner logs it as Progress::stalled_since_ms.
 //
-// The feed of a view's changed keys outlives a run that fails, so the next run can continue its pass (worker/pass.h).
+// The feed of a view's changed keys outlives a run that fails, so the next run can continue its pass
+// (worker/sinks/pass.h).
 #pragma once
 
 #include "connect/connectors.h"

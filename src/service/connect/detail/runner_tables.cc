@@ -1,10 +1,10 @@
 // What a runner does for the process of PostgreSQL sources, which has several tables.
-#include "apply/protection.h"
 #include "connect/detail/change_keys.h"
 #include "connect/detail/mirrors.h"
 #include "connect/detail/runner.h"
 #include "connect/detail/source_readers.h"
 #include "intake/lines.h"
+#include "planner/protection.h"
 
 #include <algorithm>
 #include <span>

@@ -1,8 +1,8 @@
 #include "connect/detail/source_lists.h"
 
-#include "base/text.h"
-#include "sql/tokens.h"
 #include "adapters/postgres_rows.h"
+#include "base/text.h"
+#include "binder/tokens.h"
 
 #include <algorithm>
 #include <tuple>

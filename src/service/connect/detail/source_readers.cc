@@ -1,12 +1,12 @@
 #include "connect/detail/source_readers.h"
 
-#include "apply/restate.h"
-#include "apply/stored_sql.h"
-#include "apply/widening.h"
 #include "base/ascii.h"
 #include "base/text.h"
+#include "binder/tokens.h"
+#include "definitions/stored_sql.h"
+#include "planner/restate.h"
+#include "planner/widening.h"
 #include "sql/stream_statements.h"
-#include "sql/tokens.h"
 #include "sql/view_statements.h"
 #include "syntax/parser.h"
 

@@ -1,8 +1,8 @@
 // What reads the relations that a PostgreSQL source fills. Functions of one snapshot of this shard's catalog.
 #pragma once
 
+#include "binder/reads.h"
 #include "connect/detail/model.h"
-#include "sql/reads.h"
 
 #include <cstdint>
 #include <string>

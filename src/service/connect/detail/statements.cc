@@ -1,8 +1,9 @@
 #include "connect/detail/statements.h"
 
-#include "apply/archive_objects.h"
+#include "adapters/file_store.h"
 #include "base/ascii.h"
 #include "base/format.h"
+#include "binder/tokens.h"
 #include "connect/detail/calls.h"
 #include "connect/detail/dead_letter.h"
 #include "connect/detail/mirrors.h"
@@ -12,11 +13,10 @@
 #include "connect/detail/runner.h"
 #include "connect/detail/source_lists.h"
 #include "connect/detail/topic_mirrors.h"
+#include "definitions/archive_objects.h"
 #include "os/bell.h"
 #include "record/exact_number.h"
 #include "record/json.h"
-#include "sql/tokens.h"
-#include "adapters/file_store.h"
 
 #include <algorithm>
 #include <chrono>

@@ -1,11 +1,11 @@
 // What operators see of connectors: `sys` tables and metrics. Every node computes them from its copy of the catalog.
-#include "apply/archive_objects.h"
 #include "base/json_text.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "connect/connectors.h"
 #include "connect/detail/dead_letter.h"
 #include "connect/detail/model.h"
+#include "definitions/archive_objects.h"
 #include "query/events.h"
 #include "store/reader.h"
 

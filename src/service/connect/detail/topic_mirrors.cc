@@ -1,16 +1,16 @@
 #include "connect/detail/topic_mirrors.h"
 
-#include "apply/archive_objects.h"
-#include "apply/claims.h"
 #include "base/ascii.h"
 #include "base/limits.h"
 #include "base/text.h"
+#include "binder/tokens.h"
 #include "catalog/mirrored_topics.h"
+#include "definitions/archive_objects.h"
+#include "definitions/claims.h"
 #include "os/bell.h"
 #include "query/partition_reads.h"
 #include "sql/settle_stream.h"
 #include "sql/statement.h"
-#include "sql/tokens.h"
 #include "sql/topic.h"
 
 #include <algorithm>

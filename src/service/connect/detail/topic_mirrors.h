@@ -1,5 +1,5 @@
 // The server's part of a source that mirrors a Kafka cluster: its statements, and the streams of its topics.
-// worker/topic_mirror.h describes its runs. Calls block.
+// worker/topics/topic_mirror.h describes its runs. Calls block.
 #pragma once
 
 #include "connect/detail/model.h"

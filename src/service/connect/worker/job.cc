@@ -3,11 +3,11 @@
 #include "base/reason.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "binder/rewrite.h"
 #include "connect/memory_budget.h"
 #include "os/bell.h"
 #include "os/heap.h"
 #include "os/real_disk.h"
-#include "sql/rewrite.h"
 
 #include <algorithm>
 #include <chrono>

@@ -1,6 +1,5 @@
 #include "intake/detail/decoder.h"
 
-#include "apply/archive_objects.h"
 #include "base/ascii.h"
 #include "base/check.h"
 #include "base/encodings.h"
@@ -9,9 +8,11 @@
 #include "base/limits.h"
 #include "base/text.h"
 #include "base/wire.h"
+#include "binder/tokens.h"
 #include "catalog/mirrored_topics.h"
 #include "catalog/undo.h"
 #include "cluster/shard_calls.h"
+#include "definitions/archive_objects.h"
 #include "intake/detail/masker.h"
 #include "intake/detail/request_member.h"
 #include "intake/plan.h"
@@ -22,7 +23,6 @@
 #include "record/now_default.h"
 #include "record/registered_schemas.h"
 #include "replica/dry_run.h"
-#include "sql/tokens.h"
 #include "store/expression.h"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 // What a statement leaves in sys.audit and sys.usage.
 #include "auth/activity.h"
-#include "sql/rewrite.h"
-#include "sql/tokens.h"
+#include "binder/rewrite.h"
+#include "binder/tokens.h"
 #include "statement/detail/plain_views.h"
 #include "statement/detail/run.h"
 

@@ -3,14 +3,14 @@
 //   SELECT name, sql FROM sys.plain_views
 #include "statement/detail/column_changes.h"
 
-#include "apply/restate.h"
 #include "base/text.h"
+#include "binder/reads.h"
+#include "binder/tokens.h"
 #include "cluster/shard_calls.h"
+#include "planner/restate.h"
 #include "sql/alter_columns.h"
 #include "sql/flow_reads.h"
-#include "sql/reads.h"
 #include "sql/row_plan.h"
-#include "sql/tokens.h"
 #include "statement/detail/placement.h"
 
 #include <algorithm>

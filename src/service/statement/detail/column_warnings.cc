@@ -1,13 +1,13 @@
 #include "statement/detail/column_warnings.h"
 
-#include "apply/schema_columns.h"
 #include "base/utf8.h"
+#include "binder/tokens.h"
+#include "planner/schema_columns.h"
 #include "record/members.h"
 #include "record/time_rule.h"
 #include "record/written_values.h"
 #include "sql/alter_columns.h"
 #include "sql/column_paths.h"
-#include "sql/tokens.h"
 #include "statement/detail/stored_members.h"
 
 #include <algorithm>

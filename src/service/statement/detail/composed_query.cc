@@ -1,6 +1,6 @@
 #include "statement/detail/composed_query.h"
 
-#include "sql/tokens.h"
+#include "binder/tokens.h"
 #include "statement/detail/table_rows.h"
 
 #include <algorithm>

@@ -1,21 +1,21 @@
 // DELETE, on the node that got it. It first searches all relations (delete_search.h), so that a subquery still sees
 // what goes. Then it logs what goes, by offsets and keys. Its last entry makes every node remove the bytes from
-// its files (apply/purge.h), and it waits for that.
+// its files (apply/erasing/purge.h), and it waits for that.
 //
 // The entries are not one transaction. After a failure the same statement finds and removes the rest.
-#include "apply/archive_objects.h"
-#include "apply/tables.h"
 #include "base/ascii.h"
 #include "base/json_text.h"
 #include "base/reason.h"
 #include "base/utf8.h"
+#include "binder/reads.h"
+#include "binder/search.h"
+#include "binder/tokens.h"
 #include "catalog/flow_faults.h"
+#include "definitions/archive_objects.h"
+#include "definitions/tables.h"
 #include "log/staging.h"
 #include "query/answers.h"
-#include "sql/reads.h"
 #include "sql/row_plan.h"
-#include "sql/search.h"
-#include "sql/tokens.h"
 #include "statement/detail/delete_search.h"
 #include "statement/detail/id_changes.h"
 #include "statement/detail/placement.h"

@@ -1,12 +1,12 @@
 #include "statement/detail/delete_guard.h"
 
-#include "apply/tables.h"
 #include "base/ascii.h"
 #include "base/reason.h"
 #include "base/text.h"
-#include "sql/reads.h"
-#include "sql/rewrite.h"
-#include "sql/tokens.h"
+#include "binder/reads.h"
+#include "binder/rewrite.h"
+#include "binder/tokens.h"
+#include "definitions/tables.h"
 #include "statement/detail/missing_member.h"
 #include "syntax/parser.h"
 

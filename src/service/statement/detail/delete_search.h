@@ -1,10 +1,10 @@
 // The first half of DELETE: queries that find what the condition names. They change no data.
 #pragma once
 
-#include "apply/definitions.h"
+#include "binder/rewrite.h"
+#include "definitions/definitions.h"
 #include "record/fingerprint.h"
 #include "sql/group_keys.h"
-#include "sql/rewrite.h"
 #include "statement/detail/run.h"
 
 #include <cstdint>

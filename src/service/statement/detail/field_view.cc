@@ -3,7 +3,7 @@
 #include "base/ascii.h"
 #include "base/json_cursor.h"
 #include "base/limits.h"
-#include "sql/tokens.h"
+#include "binder/tokens.h"
 #include "statement/detail/run.h"
 
 #include <algorithm>

@@ -6,10 +6,10 @@
 //
 // The flags are "is system" and, from format 6 on, "wants the faults of what the query reads".
 #include "base/message.h"
+#include "binder/tokens.h"
 #include "query/groups.h"
 #include "query/sent_rows.h"
 #include "query/stored_tables.h"
-#include "sql/tokens.h"
 #include "statement/detail/placement.h"
 #include "statement/detail/query_health.h"
 #include "statement/detail/run.h"

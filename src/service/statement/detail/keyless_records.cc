@@ -1,7 +1,7 @@
 #include "statement/detail/keyless_records.h"
 
-#include "sql/reads.h"
-#include "sql/tokens.h"
+#include "binder/reads.h"
+#include "binder/tokens.h"
 
 #include <string_view>
 #include <vector>

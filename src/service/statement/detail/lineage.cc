@@ -1,10 +1,10 @@
 // Which columns of flows repeat those of one relation. A name alone does not say so: sum(total) AS total is no event's
 // total, and the id of a join may be that of the other side.
 #include "base/ascii.h"
+#include "binder/reads.h"
+#include "binder/tokens.h"
 #include "sql/flow_reads.h"
-#include "sql/reads.h"
 #include "sql/row_plan.h"
-#include "sql/tokens.h"
 #include "statement/detail/delete_search.h"
 
 #include <algorithm>

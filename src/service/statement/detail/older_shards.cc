@@ -1,7 +1,7 @@
 #include "statement/detail/older_shards.h"
 
+#include "binder/tokens.h"
 #include "record/now_default.h"
-#include "sql/tokens.h"
 #include "statement/detail/returning.h"
 
 #include <optional>

@@ -1,10 +1,10 @@
 #include "statement/detail/path_changes.h"
 
-#include "apply/tables.h"
 #include "base/text.h"
+#include "binder/tokens.h"
+#include "definitions/tables.h"
 #include "record/now_default.h"
 #include "sql/column_paths.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 #include <cstddef>

@@ -1,15 +1,15 @@
 #include "statement/detail/pipeline.h"
 
-#include "apply/flow_plan.h"
-#include "apply/plain_view.h"
-#include "apply/tables.h"
 #include "base/ascii.h"
+#include "binder/search.h"
+#include "binder/tokens.h"
+#include "definitions/plain_view.h"
+#include "definitions/tables.h"
+#include "planner/flow_plan.h"
 #include "sql/flow_searches.h"
 #include "sql/joined_row.h"
 #include "sql/same_definition.h"
 #include "sql/script.h"
-#include "sql/search.h"
-#include "sql/tokens.h"
 #include "statement/detail/placement.h"
 
 #include <algorithm>

@@ -1,12 +1,12 @@
 #include "statement/detail/placement.h"
 
-#include "apply/tables.h"
 #include "base/ascii.h"
+#include "binder/reads.h"
+#include "binder/rewrite.h"
+#include "binder/tokens.h"
 #include "catalog/health.h"
+#include "definitions/tables.h"
 #include "query/explain.h"
-#include "sql/reads.h"
-#include "sql/rewrite.h"
-#include "sql/tokens.h"
 #include "statement/detail/plain_views.h"
 #include "statement/other_shards.h"
 

@@ -2,8 +2,8 @@
 // part of the query, with the reader's key. With several shards these may ask shard 0, so they block.
 #pragma once
 
-#include "apply/plain_view.h"
 #include "base/result.h"
+#include "definitions/plain_view.h"
 #include "statement/detail/run.h"
 
 #include <cstddef>

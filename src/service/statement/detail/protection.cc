@@ -1,10 +1,10 @@
 #include "statement/detail/protection.h"
 
-#include "apply/protection.h"
+#include "binder/reads.h"
+#include "binder/tokens.h"
 #include "cluster/shard_calls.h"
+#include "planner/protection.h"
 #include "sql/protection.h"
-#include "sql/reads.h"
-#include "sql/tokens.h"
 #include "statement/detail/placement.h"
 #include "statement/visible.h"
 

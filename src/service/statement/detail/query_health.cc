@@ -1,11 +1,11 @@
 #include "statement/detail/query_health.h"
 
-#include "apply/restate.h"
-#include "apply/widening.h"
 #include "base/ascii.h"
 #include "base/reason.h"
+#include "binder/reads.h"
 #include "catalog/schema_faults.h"
-#include "sql/reads.h"
+#include "planner/restate.h"
+#include "planner/widening.h"
 #include "statement/other_shards.h"
 
 #include <algorithm>

@@ -1,13 +1,13 @@
 #include "statement/detail/replacing.h"
 
-#include "apply/replace_view.h"
 #include "base/ascii.h"
+#include "binder/tokens.h"
+#include "planner/replace_view.h"
 #include "record/time.h"
 #include "record/time_rule.h"
 #include "sql/alter_view.h"
 #include "sql/column_paths.h"
 #include "sql/difference.h"
-#include "sql/tokens.h"
 #include "statement/detail/pipeline.h"
 
 #include <algorithm>

@@ -2,10 +2,10 @@
 
 #include "base/limits.h"
 #include "base/reason.h"
+#include "binder/reads.h"
+#include "binder/tokens.h"
 #include "query/row_source.h"
 #include "sql/flow.h"
-#include "sql/reads.h"
-#include "sql/tokens.h"
 #include "statement/detail/table_rows.h"
 #include "statement/packed_values.h"
 

@@ -1,8 +1,8 @@
 #include "statement/detail/retyping.h"
 
+#include "binder/reads.h"
+#include "binder/tokens.h"
 #include "sql/flow_reads.h"
-#include "sql/reads.h"
-#include "sql/tokens.h"
 
 #include <algorithm>
 #include <utility>

@@ -2,9 +2,9 @@
 // ALTER, if that loses nothing.
 #pragma once
 
-#include "apply/view_inputs.h"
 #include "base/result.h"
 #include "catalog/catalog.h"
+#include "planner/view_inputs.h"
 #include "statement/detail/pipeline.h"
 
 #include <string>

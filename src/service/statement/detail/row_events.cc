@@ -3,6 +3,7 @@
 #include "base/encodings.h"
 #include "base/json_text.h"
 #include "base/reason.h"
+#include "binder/rewrite.h"
 #include "record/exact_number.h"
 #include "record/json_look_up.h"
 #include "record/json_syntax.h"
@@ -10,7 +11,6 @@
 #include "record/time.h"
 #include "record/time_math.h"
 #include "record/time_rule.h"
-#include "sql/rewrite.h"
 
 #include <algorithm>
 

@@ -1,8 +1,8 @@
 // One statement on its way, and what runs each kind.
 #pragma once
 
-#include "apply/plain_view.h"
 #include "base/message.h"
+#include "definitions/plain_view.h"
 #include "os/progress.h"
 #include "sql/statement.h"
 #include "statement/execute.h"

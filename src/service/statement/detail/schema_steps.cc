@@ -1,8 +1,8 @@
 #include "statement/detail/schema_steps.h"
 
-#include "apply/undecoded.h"
+#include "binder/tokens.h"
 #include "catalog/schema_faults.h"
-#include "sql/tokens.h"
+#include "planner/undecoded.h"
 
 #include <algorithm>
 #include <charconv>

@@ -1,4 +1,4 @@
-// ALTER STREAM ... DECODE AGAIN and ACCEPT SCHEMA CHANGES (apply/undecoded.h).
+// ALTER STREAM ... DECODE AGAIN and ACCEPT SCHEMA CHANGES (planner/undecoded.h).
 #pragma once
 
 #include "sql/stream_statements.h"

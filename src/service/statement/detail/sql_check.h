@@ -2,7 +2,7 @@
 // the last word (query/bindings.h). With several shards these ask the others, so they block.
 #pragma once
 
-#include "apply/stored_sql.h"
+#include "definitions/stored_sql.h"
 #include "statement/detail/run.h"
 
 #include <map>

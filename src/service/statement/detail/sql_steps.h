@@ -1,7 +1,7 @@
 // What the steps of a plan do to stored SQL. `trial` has taken them, and `running` has not.
 #pragma once
 
-#include "apply/stored_sql.h"
+#include "definitions/stored_sql.h"
 #include "statement/plan.h"
 
 #include <vector>

@@ -1,7 +1,7 @@
 #include "statement/detail/stored_members.h"
 
+#include "binder/tokens.h"
 #include "record/members.h"
-#include "sql/tokens.h"
 
 #include <map>
 #include <set>

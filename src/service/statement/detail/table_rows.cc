@@ -1,14 +1,14 @@
 #include "statement/detail/table_rows.h"
 
 #include "base/reason.h"
+#include "binder/rewrite.h"
+#include "binder/tokens.h"
 #include "query/row_source.h"
 #include "record/exact_number.h"
 #include "record/fingerprint.h"
 #include "record/json_look_up.h"
 #include "record/rejection_reason.h"
 #include "record/subtypes.h"
-#include "sql/rewrite.h"
-#include "sql/tokens.h"
 #include "statement/packed_values.h"
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 #include "statement/detail/untyped_columns.h"
 
-#include "sql/tokens.h"
+#include "binder/tokens.h"
 #include "syntax/parser.h"
 
 #include <algorithm>

@@ -1,8 +1,8 @@
 #include "statement/detail/view_renames.h"
 
 #include "base/ascii.h"
+#include "binder/tokens.h"
 #include "cluster/shard_calls.h"
-#include "sql/tokens.h"
 #include "statement/detail/placement.h"
 #include "statement/detail/plain_views.h"
 #include "statement/detail/protection.h"

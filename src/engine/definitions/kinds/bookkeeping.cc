@@ -1,0 +1,36 @@
+// The objects in which apply records its own work: the last deletions, and the state of each refreshed view.
+#include "base/limits.h"
+#include "definitions/kinds/kinds.h"
+#include "definitions/tables.h"
+
+namespace weir::apply {
+
+// The record of a DELETE, which is its last entry. add() names it by that entry's index.
+CatalogKinds deletion_kinds() {
+    return {{.name = deletion_kind_name,
+             .noun = "deletion",
+             .nouns = "deletions",
+             .since = Format::v4,
+             .members = {{.name = "key", .bytes_max = limits::kib},
+                         {.name = "relation", .bytes_max = limits::kib},
+                         {.name = "statement", .bytes_max = 4 * limits::kib},
+                         {.name = "deleted", .bytes_max = 20},
+                         {.name = "stream", .bytes_max = 20}},  // the id under which sys.changes lists it
+             .count_max = 100,
+             .bytes_max = 16 * limits::mib,
+             .is_bookkeeping = true}};
+}
+
+// Each view can also have a replacement. The limits are out of reach, because apply cannot refuse a state.
+CatalogKinds refresh_kinds() {
+    return {{.name = refresh_kind_name,
+             .noun = "state of a refreshed view",
+             .nouns = "states of refreshed views",
+             .since = Format::v7,
+             .members = {{.name = "state", .bytes_max = 64 * limits::kib}},
+             .count_max = 3 * limits::views_max,
+             .bytes_max = limits::gib,
+             .is_bookkeeping = true}};
+}
+
+}  // namespace weir::apply

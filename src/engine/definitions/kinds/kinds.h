@@ -1,0 +1,37 @@
+// The kinds of catalog objects (definitions/catalog_kind.h). Each is defined in a file of this folder.
+#pragma once
+
+#include "definitions/catalog_kind.h"
+
+#include <string>
+#include <vector>
+
+namespace weir::apply {
+
+using CatalogKinds = std::vector<CatalogKind>;
+
+CatalogKinds saved_query_kinds();
+CatalogKinds dashboard_kinds();
+CatalogKinds revised_kinds();
+CatalogKinds plain_view_kinds();
+CatalogKinds key_kinds();
+CatalogKinds archive_kinds();
+CatalogKinds registry_kinds();   // in definitions/registry.cc
+CatalogKinds directory_kinds();  // of shards, in definitions/claims.cc
+CatalogKinds undo_kinds();       // in definitions/undo_step.cc
+CatalogKinds refresh_kinds();
+CatalogKinds deletion_kinds();
+
+// How a saved query or a tile is shown: a JSON object. Errors: invalid_argument.
+Status check_display(const std::string& text);
+
+// Checks that the data format allows the members of its tiles and variables. Errors: as require_format().
+Status require_format_of_dashboard(const ObjectBody& body, Format in_force);
+
+// These take the body of a saved query. Errors: invalid_argument; the second also as require_format().
+Status check_query_parameters(const ObjectBody& body);
+Status require_format_of_parameters(const ObjectBody& body, Format in_force);
+// A saved query whose display has a search needs format 7. Errors: as require_format().
+Status require_format_of_display(const ObjectBody& body, Format in_force);
+
+}  // namespace weir::apply

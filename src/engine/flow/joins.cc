@@ -1,0 +1,205 @@
+#include "flow/joins.h"
+
+#include "flow/detail/json_elements.h"
+
+#include <algorithm>
+#include <numeric>
+#include <utility>
+
+namespace weir::apply {
+namespace {
+
+constexpr std::size_t joined_events_max = 1024;  // at once
+
+template <class T>
+void gather(std::vector<T>& values, const std::vector<std::uint32_t>& rows) {
+    if (values.empty()) return;
+    std::vector<T> gathered;
+    gathered.reserve(rows.size());
+    for (const std::uint32_t row : rows)
+        gathered.push_back(values[row]);
+    values = std::move(gathered);
+}
+
+}  // namespace
+
+Result<std::unique_ptr<Joins>> Joins::open(JoinsPlan plan) {
+    std::unique_ptr<Joins> joins(new Joins(std::move(plan)));
+    for (const JoinPlan& planned : joins->plan_.joins) {
+        Stage& stage = joins->stages_.emplace_back();
+        stage.plan = &planned;
+        TRY(stage.probes.compile(joins->plan_.schema, planned.probes));
+        TRY(stage.rest.compile_condition(joins->plan_.schema, planned.rest_sql));
+    }
+    return joins;
+}
+
+void Joins::look_up_in(ObjectId id, Table& table, stream::Timeline* overlay) {
+    for (Stage& stage : stages_) {
+        if (stage.plan->source.stream == nullptr || stage.plan->source.stream->id != id) continue;
+        stage.table = &table;
+        stage.overlay = overlay;
+    }
+}
+
+// The batch keeps the planned columns, and Table::append_cells() finds their values by their numbers.
+void Joins::replace_view(ObjectId old, const record::Stream& next) {
+    for (JoinPlan& join : plan_.joins) {
+        if (join.source.stream == nullptr || join.source.stream->id != old) continue;
+        auto planned = std::make_shared<record::Stream>(*join.source.stream);
+        planned->id = next.id;
+        for (record::Column& column : planned->schema.columns) {
+            const int now = next.schema.column(column.name);
+            column.number = now < 0 ? 0 : next.schema.columns[static_cast<std::size_t>(now)].number;
+        }
+        join.source.stream = std::move(planned);
+    }
+}
+
+// replace_view() goes by the names.
+void Joins::rename_columns(const record::Stream& view) {
+    for (JoinPlan& join : plan_.joins) {
+        if (join.source.stream == nullptr || join.source.stream->id != view.id) continue;
+        auto planned = std::make_shared<record::Stream>(*join.source.stream);
+        for (record::Column& column : planned->schema.columns)
+            if (const int now = column.number == 0 ? -1 : view.schema.numbered(column.number); now >= 0)
+                column.name = view.schema.columns[static_cast<std::size_t>(now)].name;
+        join.source.stream = std::move(planned);
+    }
+}
+
+Status Joins::order_tables(stream::StateDrafts& drafts) {
+    for (const Stage& stage : stages_)
+        if (stage.plan->is_asof) TRY(stage.table->order_keys(drafts));
+    return {};
+}
+
+// What is too much for one event is too much for any run of events around it, so steps do not show in the result.
+Result<std::size_t> Joins::join(const record::ColumnBatch& batch, std::span<const std::uint32_t> events) {
+    events_a_step_ = std::min(2 * events_a_step_ + 64, joined_events_max);
+    for (;;) {
+        const std::size_t count = std::min(events_a_step_, events.size());
+        Status joined = join_all(batch, events.first(count));
+        if (joined) return count;
+        if (joined.error().code != Errc::overloaded) return std::move(joined).error();
+        if (count == 1) return Error{Errc::too_large, "json_each makes more than 100000 rows or 32 MiB of this event"};
+        events_a_step_ = count / 2;
+    }
+}
+
+std::uint64_t Joins::unmatched() const {
+    return static_cast<std::uint64_t>(std::ranges::count(is_unmatched_, 1));
+}
+
+Status Joins::check_size(std::size_t count) const {
+    if (count <= 1 || (count <= rows_max && batch_.bytes.size() <= bytes_max)) return {};
+    return Error{Errc::overloaded, "too much at once"};
+}
+
+void Joins::add_text(std::size_t column, std::string_view text) {
+    if (!plan_.used[column]) return;
+    batch_.columns[column].present.push_back(text.data() != nullptr ? 1 : 0);
+    batch_.columns[column].slice.push_back(
+        {static_cast<std::uint32_t>(batch_.bytes.size()), static_cast<std::uint32_t>(text.size())});
+    batch_.bytes += text;
+}
+
+Status Joins::join_all(const record::ColumnBatch& batch, std::span<const std::uint32_t> events) {
+    batch_.reset(plan_.schema);
+    batch_.rows = events.size();
+    for (const std::uint32_t event : events)
+        batch_.event_time_ms.push_back(batch.event_time_ms[event]);
+    for (std::size_t c = 0; c < plan_.own_columns; ++c) {
+        if (!plan_.used[c]) continue;
+        const record::ColumnData& from = batch.columns[c];
+        const bool is_sliced = record::is_sliced(plan_.schema.columns[c].type);
+        for (const std::uint32_t event : events) {
+            if (is_sliced) {
+                add_text(c, from.present[event] != 0 ? batch.text(c, event) : std::string_view());
+                TRY(check_size(events.size()));
+                continue;
+            }
+            batch_.columns[c].present.push_back(from.present[event]);
+            batch_.columns[c].number.push_back(from.number[event]);
+        }
+    }
+    rows_.resize(events.size());
+    std::iota(rows_.begin(), rows_.end(), 0);
+    event_of_ = rows_;
+    is_dropped_.assign(events.size(), 0);
+    is_unmatched_.assign(events.size(), 0);
+    for (Stage& stage : stages_) {
+        TRY(stage.probes.evaluate(batch_, rows_));
+        TRY(stage.plan->kind == sql::Join::Kind::each ? expand(stage) : look_up(stage));
+    }
+    return {};
+}
+
+Status Joins::look_up(Stage& stage) {
+    const JoinPlan& planned = *stage.plan;
+    record::ColumnData& partner = batch_.columns[planned.source.partner_column()];
+    for (std::size_t row = 0; row < batch_.rows; ++row) {
+        bool has_key = is_dropped_[row] == 0;
+        const std::size_t equal_parts = planned.probes.size() - (planned.is_asof ? 1 : 0);
+        for (std::size_t part = 0; part < equal_parts && has_key; ++part)
+            has_key = stage.table->add_to_key(key_, part, stage.probes.at(row, part));
+        std::string_view cells;
+        if (has_key) {
+            cells = TRY(planned.is_asof ? stage.table->find_up_to(key_, stage.probes.at(row, equal_parts),
+                                                                  planned.is_strict, stage.overlay)
+                                        : stage.table->find(key_, false, stage.overlay));
+        }
+        TRY(stage.table->append_cells(cells, planned.source.stream->schema, batch_, planned.source.first, plan_.used));
+        partner.present.push_back(cells.empty() ? 0 : 1);
+        partner.number.push_back(1);
+        TRY(check_size(batch_.rows));
+    }
+    if (!stage.rest.empty()) TRY(stage.rest.evaluate(batch_, rows_));
+    for (std::size_t row = 0; row < batch_.rows; ++row) {
+        if (partner.present[row] != 0 && (stage.rest.empty() || stage.rest.at(row, 0).integer != 0)) continue;
+        for (std::size_t c = planned.source.first; c <= planned.source.partner_column(); ++c)
+            if (plan_.used[c]) batch_.columns[c].present[row] = 0;
+        is_unmatched_[event_of_[row]] = 1;
+        if (planned.kind == sql::Join::Kind::inner) is_dropped_[row] = 1;
+    }
+    return {};
+}
+
+Status Joins::add_element(const JoinPlan& each, std::string_view key, std::string_view value) {
+    add_text(each.source.first, key);
+    add_text(each.source.first + 1, value == "null" ? std::string_view() : value);
+    add_text(each.source.first + 2, json_type_name(value));
+    return check_size(expanded_.size());
+}
+
+Status Joins::expand(Stage& stage) {
+    expanded_.clear();
+    for (std::uint32_t row = 0; row < batch_.rows; ++row) {
+        const store::Value argument = stage.probes.at(row, 0);
+        if (is_dropped_[row] != 0 || argument.type != store::ValueType::text) continue;
+        json_ = argument.text;  // it may point into the batch, which grows
+        TRY(for_each_element(json_, [&](std::string_view key, std::string_view value) {
+            expanded_.push_back(row);
+            return add_element(*stage.plan, key, value);
+        }));
+    }
+    repeat_rows(stage.plan->source.first);
+    return {};
+}
+
+// Gives the first `columns` a row for each of expanded_.
+void Joins::repeat_rows(std::size_t columns) {
+    for (std::size_t c = 0; c < columns; ++c) {
+        gather(batch_.columns[c].present, expanded_);
+        gather(batch_.columns[c].number, expanded_);
+        gather(batch_.columns[c].slice, expanded_);
+    }
+    gather(batch_.event_time_ms, expanded_);
+    gather(event_of_, expanded_);
+    batch_.rows = expanded_.size();
+    is_dropped_.assign(batch_.rows, 0);
+    rows_.resize(batch_.rows);
+    std::iota(rows_.begin(), rows_.end(), 0);
+}
+
+}  // namespace weir::apply

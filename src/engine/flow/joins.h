@@ -1,0 +1,73 @@
+// Events beside what they join: a batch with the columns of sql::JoinedRow, of which only the used ones have values.
+// A lookup keeps every row, with NULLs where there is no partner; the flow's WHERE drops those of an inner join. So
+// without json_each, row i is event i. Owner: the apply thread.
+#pragma once
+
+#include "base/result.h"
+#include "flow/table.h"
+#include "flow/terms.h"
+#include "planner/flow_plan.h"
+#include "record/columns.h"
+
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <vector>
+
+namespace weir::apply {
+
+class Joins {
+  public:
+    static constexpr std::size_t rows_max = 100'000;
+    static constexpr std::size_t bytes_max = 32 * limits::mib;
+
+    // Errors: as store::Expression::compile().
+    static Result<std::unique_ptr<Joins>> open(JoinsPlan plan);
+    // For each table of the plan, before join(). Both outlive their use; `overlay` null: the table as it is now.
+    void look_up_in(ObjectId id, Table& table, stream::Timeline* overlay);
+    void rename_columns(const record::Stream& view);
+    // From now on it joins `next` in the place of that view. It has the same key, and the used columns by their names.
+    void replace_view(ObjectId old, const record::Stream& next);
+    // Once all tables are known, and before any of them changes. Errors: corrupt, io, disk_full.
+    Status order_tables(stream::StateDrafts& drafts);
+
+    // Joins the first events of `events`, at least one, and answers how many.
+    // Errors: too_large (json_each makes too much of the first one), corrupt, io.
+    Result<std::size_t> join(const record::ColumnBatch& batch, std::span<const std::uint32_t> events);
+
+    // Of the last join():
+    const record::ColumnBatch& batch() const { return batch_; }
+    std::span<const std::uint32_t> rows() const { return rows_; }        // all of batch()
+    std::span<const std::uint32_t> events() const { return event_of_; }  // by row: an index into `events`
+    std::uint64_t unmatched() const;                                     // events that lacked a partner
+
+  private:
+    struct Stage {
+        const JoinPlan* plan = nullptr;
+        Terms probes, rest;
+        Table* table = nullptr;
+        stream::Timeline* overlay = nullptr;
+    };
+
+    explicit Joins(JoinsPlan plan) : plan_(std::move(plan)) {}
+    Status join_all(const record::ColumnBatch& batch, std::span<const std::uint32_t> events);
+    Status look_up(Stage& stage);
+    Status expand(Stage& stage);
+    Status add_element(const JoinPlan& each, std::string_view key, std::string_view value);
+    void add_text(std::size_t column, std::string_view text);
+    void repeat_rows(std::size_t columns);
+    Status check_size(std::size_t count) const;
+
+    JoinsPlan plan_;
+    std::vector<Stage> stages_;
+    std::size_t events_a_step_ = 0;
+    record::ColumnBatch batch_;
+    std::vector<std::uint32_t> rows_, event_of_;
+    std::vector<std::uint8_t> is_dropped_;    // by row: an inner join found no partner
+    std::vector<std::uint8_t> is_unmatched_;  // by event
+    std::vector<std::uint32_t> expanded_;     // by new row: the row that json_each made it of
+    TableKey key_;
+    std::string json_;
+};
+
+}  // namespace weir::apply

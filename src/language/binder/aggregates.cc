@@ -1,0 +1,76 @@
+#include "binder/aggregates.h"
+
+#include "binder/rewrite.h"
+#include "record/subtypes.h"
+
+namespace weir::sql {
+namespace {
+
+// Says whether the aggregate computes with its values, and so gets the milliseconds of a TIMESTAMP(6).
+bool cuts_microseconds(AggregateKind kind, std::string_view argument) {
+    return argument == record::microseconds_type && kind != AggregateKind::percentile_disc &&
+           (kind == AggregateKind::sum || kind == AggregateKind::avg || kind >= AggregateKind::approx_quantile);
+}
+
+}  // namespace
+
+std::string aggregate_type(AggregateKind kind, const std::string& given, int semantics) {
+    std::string argument = cuts_microseconds(kind, given) ? "TIMESTAMP" : given;
+    if (given == "TIME" && semantics >= 7 && (kind == AggregateKind::sum || kind == AggregateKind::avg))
+        argument = "INTERVAL";
+    if (const auto digits =
+            old_decimal_named(argument) ? old_decimal_named(argument) : record::DecimalType::named(argument)) {
+        if (kind == AggregateKind::sum) return record::DecimalType{0, digits->scale}.name();
+        if (kind == AggregateKind::avg) return record::DecimalType().name();
+        return kind >= AggregateKind::approx_quantile ? "REAL" : argument;
+    }
+    const bool is_number = argument == "INTEGER" || argument == "REAL";
+    const bool is_duration =
+        argument == some_duration || (semantics >= 4 && (argument == "INTERVAL" || argument == real_duration));
+    const bool gives_real = kind == AggregateKind::avg ||
+                            (kind >= AggregateKind::approx_quantile && kind != AggregateKind::percentile_disc);
+    if (is_duration && keeps_duration(kind)) return std::string(gives_real ? real_duration : argument);
+    if (gives_real) return semantics >= 4 && is_mean(kind) && argument == "TIMESTAMP" ? argument : "REAL";
+    if (kind == AggregateKind::percentile_disc && (argument == "TIMESTAMP" || argument == record::microseconds_type))
+        return argument;
+    if (kind != AggregateKind::sum && kind != AggregateKind::percentile_disc) return argument;
+    if (semantics >= 4 && (argument == "BOOLEAN" || argument == some_condition)) return "INTEGER";
+    return is_number ? argument : std::string(some_number);
+}
+
+AggregateArguments aggregate_arguments(AggregateKind kind, std::string_view value_type, std::string_view second_type,
+                                       int semantics) {
+    using enum AggregateKind;
+    if (kind == arg_max || kind == arg_min) return {.order = sort_function(second_type, semantics)};
+    if (kind == min || kind == max)
+        return {.order = sort_function(value_type, semantics).empty() ? "" : "weir_json_key"};
+    const bool sums = kind == sum || kind == avg;
+    if (!sums && kind < approx_quantile) return {};
+    if (sums && value_type == "TIME" && semantics >= 7) return {.convert = "weir_since_midnight"};
+    if (cuts_microseconds(kind, value_type)) return {.convert = "weir_us_floor"};
+    if (value_type == record::microseconds_type) return {};
+    if (is_decimal_type(value_type)) return {.convert = sums ? "" : "weir_exact_real", .is_exact = sums};
+    if (sums && old_decimal_named(value_type)) return {.convert = "weir_exact", .is_exact = true};
+    return {.may_be_text = value_type != "INTEGER" && value_type != "REAL"};
+}
+
+std::string_view sort_function(std::string_view type, int semantics) {
+    // Before SEMANTICS 5, flows sort a declared JSON column as text.
+    const bool is_json = type == some_json || type == some_document || (type == "JSON" && semantics >= 5);
+    return is_json && semantics >= 3 ? "weir_json_order" : "";
+}
+
+bool is_mean(AggregateKind kind) {
+    return kind == AggregateKind::avg || kind == AggregateKind::approx_quantile ||
+           kind == AggregateKind::percentile_cont;
+}
+
+bool counts_rows(AggregateKind kind) {
+    return kind == AggregateKind::count_star || kind == AggregateKind::count || kind == AggregateKind::count_distinct;
+}
+
+bool keeps_duration(AggregateKind kind) {
+    return !counts_rows(kind) && kind != AggregateKind::var_samp && kind != AggregateKind::var_pop;
+}
+
+}  // namespace weir::sql

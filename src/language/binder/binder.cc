@@ -1,0 +1,1264 @@
+#include "binder/binder.h"
+
+#include "base/ascii.h"
+#include "base/reason.h"
+#include "base/text.h"
+#include "binder/tokens.h"
+#include "binder/typing/decimals.h"
+#include "binder/typing/equality.h"
+#include "binder/typing/grouping.h"
+#include "binder/typing/inference.h"
+#include "binder/typing/microseconds.h"
+#include "binder/typing/scope.h"
+#include "binder/typing/steps.h"
+#include "binder/typing/time_of_day.h"
+#include "binder/typing/time_zone.h"
+#include "record/path.h"
+#include "record/subtypes.h"
+#include "types/functions.h"
+
+#include <algorithm>
+#include <deque>
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+#include <vector>
+
+namespace weir::sql::binder {
+namespace {
+
+using syntax::Compound;
+using syntax::Expr;
+using syntax::Query;
+using syntax::Select;
+using syntax::Table;
+
+constexpr std::size_t tables_max = 500;        // mentions; SQLite joins 64 in one SELECT
+constexpr std::size_t forward_reads_max = 16;  // in a chain, which is bound by recursion
+constexpr std::size_t outputs_max = 4096;      // SQLite allows 2000 columns of a result
+
+constexpr std::size_t expansions_max = 2000;  // of aliases, each of which may double the text
+
+constexpr TypeSet held_types = of::decimal | of::microseconds;
+
+std::string_view held_name(TypeSet type) {
+    return type.has(of::decimal) ? "DECIMAL" : "TIMESTAMP(6)";
+}
+
+// Also by another database's name.
+const types::Function* function_called(std::string_view name, std::size_t arguments) {
+    const types::Alias* alias = types::find_alias(name, arguments);
+    return types::find_function(alias == nullptr ? name : alias->form.substr(0, alias->form.find('(')), arguments);
+}
+
+bool is_aggregate(const Expr& call) {
+    if (call.kind != Kind::call || call.over != nullptr) return false;
+    const types::Function* function = function_called(call.text, call.args.size());
+    return call.is_within_group || (function != nullptr && function->kind == types::Kind::aggregate);
+}
+
+// Whether an operand is wanted as JSON, and not as the number or text that it holds.
+bool takes_json(const Node& node, std::size_t index) {
+    if (node.kind != Kind::call)
+        return index == 0 && (is_member(node) || node.is(Op::has_member) || node.is(Op::contains));
+    const types::Function* function = function_called(node.text, node.args.size());
+    return function != nullptr && function->parameters.at(index) == types::Takes::json_value;
+}
+
+// Whether its text shows that it has at most one row, or that its author chose one.
+bool has_one_row(const Query& query) {
+    const Select& select = *query.selects.back();
+    if (query.limit != nullptr || !select.rows.empty()) return true;
+    const auto aggregates = [](const syntax::Item& item) {
+        return item.value != nullptr && contains(*item.value, is_aggregate);
+    };
+    return query.selects.size() == 1 &&
+           (select.from.empty() || (select.group_by.empty() && std::ranges::any_of(select.items, aggregates)));
+}
+
+bool never_equal(TypeSet a, TypeSet b) {
+    const auto is_text = [](TypeSet type) { return type.is(of::text | of::moment | of::json | of::date); };
+    return (a.is(of::stamp) && is_text(b)) || (b.is(of::stamp) && is_text(a));
+}
+
+// Returns the member that a path of ->, ->> or json_extract() names, such as "user.id". Empty: it names an element.
+std::string member_named(const std::string& path) {
+    if (!path.starts_with('$')) return path;
+    const auto steps = record::parse_path(path);
+    std::string name;
+    for (const record::PathStep& step : steps ? steps.value() : std::vector<record::PathStep>()) {
+        if (step.index >= 0) return {};
+        append_all(name, name.empty() ? "" : ".", step.name);
+    }
+    return name;
+}
+
+// Whether it gives the number or the text that a member of its first operand holds.
+bool gives_member_value(const Node& node) {
+    if (node.kind != Kind::call) return node.is(Op::member_value);
+    const types::Alias* alias = types::find_alias(node.text, node.args.size());
+    return node.text == "json_extract" || (alias != nullptr && alias->form == "(($1) ->> ($2))");
+}
+
+// What a SELECT, or a row of VALUES, gives.
+struct Outputs {
+    std::vector<Column> columns;
+    Nodes values;           // for each of the first columns, as far as their positions are known. Null: of a *
+    bool is_whole = true;   // those are all
+    std::size_t token = 0;  // of UNION, INTERSECT or EXCEPT before it; 0: none, or ALL
+    const Select* select = nullptr;
+    std::vector<std::size_t> aliased = {};  // the columns that its other clauses can read by their names
+
+    void keep_all_digits(TypedTree& typed) {
+        for (std::size_t c = 0; c < values.size(); ++c) {
+            if (values[c] == nullptr || std::ranges::count(aliased, c) > 0) continue;
+            keep_digits(typed, *values[c]);
+            columns[c].type = values[c]->type;
+        }
+    }
+    std::vector<TimeBucket> buckets() const {
+        std::vector<TimeBucket> all(values.size());
+        std::ranges::transform(std::span(columns).first(values.size()), all.begin(), &Column::bucket);
+        return all;
+    }
+    void add(Column column, Node* value) {
+        columns.push_back(std::move(column));
+        if (is_whole) values.push_back(value);
+    }
+};
+
+// A table of a WITH.
+struct Common {
+    enum class State : std::uint8_t { unbound, binding, bound };
+    const syntax::CommonTable* table = nullptr;
+    Source source = {};
+    const Scope* parent = nullptr;
+    Node* owner = nullptr;
+    std::size_t seen = 0;  // it sees so many tables of WITHs, from the outermost on
+    std::string zone = {};
+    State state = State::unbound;
+    bool reads_itself = false;
+};
+
+class Binder {
+  public:
+    Binder(const syntax::Tree& tree, int semantics, const FindShape* find, std::span<const Argument> arguments = {},
+           std::string_view zone = {})
+        : tree_(tree), typed_(tree, semantics, find != nullptr, arguments, zone), find_(find) {}
+
+    Result<RewrittenQuery> statement(const Query& whole) {
+        Node* all = typed_.part({0, whole.span.last});
+        Outputs outputs;
+        outermost_ = &whole;
+        all->holes = {{tree_.text(whole.span), query(whole, nullptr, outputs)}};
+        Placed printed = TRY(typed_.print(*all));
+        out_.sql = std::move(printed.sql);
+        out_.positions = std::move(printed.places);
+        out_.positions.emplace_back(out_.sql.size(), tree_.end(whole.span));
+        out_.warnings = typed_.warnings();
+        for (const Expr& expr : tree_.exprs)
+            if (expr.kind == Kind::parameter && typed_.has_spelled_parameters())
+                out_.written_parameters = std::max<std::size_t>(out_.written_parameters, expr.number);
+        if (whole.span.first == 0) out_.column_types = std::move(shown_);
+        if (whole.span.first == 0) out_.buckets = outputs.buckets();
+        return std::move(out_);
+    }
+
+    std::vector<TimeBucket> buckets_of(const Query& whole) {
+        is_view_ = true;
+        Outputs outputs;
+        query(whole, nullptr, outputs);
+        return outputs.buckets();
+    }
+
+    Result<BoundExpression> one_expression(const Expr& expr, const TableShape& shape, Role role) {
+        Scope scope{.sources = {source_of(shape)}};
+        Node* value = import(expr.bare(), scope);
+        if (role == Role::distinct && value->kind == Kind::row) make_one_value(typed_, *value);
+        convert(*value, scope);
+        if (role == Role::condition && !typed_.is_early()) convert_condition(typed_, *value);
+        promote(typed_, *value);
+        if (role == Role::member) decimal_to_any(typed_, *value);
+        if (role == Role::member) microseconds_to_text(typed_, *value);
+        if (role == Role::member && value->is(Op::member_value)) {
+            TypedTree::replace(*value, *typed_.formed("$1 -> $2", *value, value->args));
+            value->type = of::json | of::computed;
+        }
+        const TypeSet type = typed_.is_early() ? value->type : common_type(value->type);
+        const bool stays_decimal = typed_.semantics() >= 5 && type.is_old_decimal() && type.is(of::real);
+        return BoundExpression{TRY(print_in_place(expr, *value)),
+                               stays_decimal ? old_decimal_name({0, type.scale}) : name_of(type)};
+    }
+
+    Result<Placed> members(const Expr& expr, Scope& scope) {
+        reads_members_ = true;
+        converts_ = false;
+        return print_in_place(expr, *import(expr.bare(), scope));
+    }
+
+    Reads reads_of(const Query& whole, bool is_view) {
+        reads_.emplace();
+        is_view_ = is_view;
+        Outputs outputs;
+        query(whole, nullptr, outputs);
+        forget_stars_of_exists();
+        return std::move(*reads_);
+    }
+
+    Reads reads_of(const Expr& expr, Scope& scope) {
+        reads_.emplace();
+        reads_members_ = true;
+        converts_ = false;
+        import(expr.bare(), scope);
+        return std::move(*reads_);
+    }
+
+    SearchCalls searches_of(const Query& whole, bool is_view) {
+        reads_of(whole, is_view);
+        return std::move(searches_);
+    }
+
+    TableShape shape_of(const Query& whole) {
+        Outputs outputs;
+        query(whole, nullptr, outputs);
+        TableShape shape;
+        for (const Column& column : outputs.columns)
+            shape.columns.emplace_back(column.name, name_of(common_type(column.type)));
+        return shape;
+    }
+
+    Meanings meanings_of(const Query& whole) {
+        reads_.emplace();
+        meanings_.emplace();
+        Outputs outputs;
+        query(whole, nullptr, outputs);
+        for (const Column& column : outputs.columns)
+            note_meaning(whole.span.last, column.name, meaning_of(column));
+        return std::move(*meanings_);
+    }
+
+  private:
+    // What names mean.
+
+    static Meaning meaning_of(const Column& column) {
+        if (column.entry == 0) return {Meaning::Kind::alias};
+        return {Meaning::Kind::column, column.entry, column.table, column.name};
+    }
+
+    static Meaning meaning_of(const Resolved& found, const Scope& inner) {
+        if (found.column == nullptr) return {found.is_alias ? Meaning::Kind::alias : Meaning::Kind::nothing};
+        Meaning meaning = meaning_of(*found.column);
+        if (!found.names_column) meaning.kind = Meaning::Kind::member;
+        const Scope* scope = &inner;
+        while (std::ranges::none_of(scope->sources, [&found](const Source& one) { return &one == found.source; }))
+            scope = scope->parent;
+        meaning.is_outer = scope != &inner;
+        const auto has_it = [&found](const Source& source) {
+            const Column* column = source.find(found.column->name);
+            return column != nullptr && !column->is_merged && !source.only_filters;
+        };
+        meaning.is_ambiguous = found.part == 0 && std::ranges::count_if(scope->sources, has_it) > 1;
+        return meaning;
+    }
+
+    void note_meaning(std::size_t token, const std::string& name, const Meaning& meaning) {
+        if (meanings_) meanings_->try_emplace({token, name}, meaning);
+    }
+
+    // SQLite lets the arguments of a function in FROM also read the tables behind it.
+    void note_later_tables(const Table& function, std::span<const Source> later) {
+        const auto note = [&](const Expr& name) {
+            if (name.path.size() != 1) return true;
+            Meaning& meaning = (*meanings_)[{name.span.first, name.path[0].text}];
+            for (const Source& other : later) {
+                const Column* column = other.find(name.path[0].text);
+                if (column != nullptr && meaning.kind != Meaning::Kind::member) meaning = meaning_of(*column);
+            }
+            return true;
+        };
+        for (const Expr* argument : function.args)
+            syntax::walk(*argument, note);
+    }
+
+    void rename_by_position(std::size_t token, const std::vector<std::string>& names, Source& source) {
+        source.columns.resize(std::max(source.columns.size(), names.size()));
+        for (std::size_t c = 0; c < names.size(); ++c) {
+            Column& column = source.columns[c];
+            note_meaning(token, names[c], column.name.empty() ? Meaning() : meaning_of(column));
+            column.name = names[c];
+            column.entry = 0;
+        }
+    }
+
+    // Gives an entry of FROM the columns that it has once the query is restructured.
+    void name_columns(const Table& table, Source& source) {
+        if (table.form == Table::Form::function && !source.is_known) {
+            if (table.alias) source.columns.push_back({*table.alias, of::unknown, true});
+            source.is_known = meanings_.has_value();
+        }
+        const auto assign_columns_to = [&](const std::string& name) {
+            for (Column& column : source.columns) {
+                if (column.entry != 0) continue;
+                column.entry = table.span.first;
+                column.table = name;
+            }
+        };
+        const bool is_named = table.form == Table::Form::name;
+        if (meanings_ && is_named) assign_columns_to(source.table);
+        if (source.series_name.empty() && (meanings_ || !is_named))
+            rename_by_position(table.span.first, table.columns, source);
+        if (!meanings_) return;
+        source.only_filters = table.keeps != syntax::Keeps::pairs;
+        assign_columns_to("");
+    }
+
+    // What is read.
+
+    TextSpan text_span(syntax::TokenSpan span) const {
+        return span.empty() ? TextSpan() : TextSpan{tree_.begin(span), tree_.end(span)};
+    }
+
+    void note_read(const Source& source, const Column& column, ColumnRead::By by, syntax::TokenSpan span) {
+        if (reads_) reads_->columns.push_back({source.table, source.qualifier, column.name, by, text_span(span)});
+    }
+
+    // EXISTS (SELECT * ...) reads no column, unless DISTINCT, a compound or a term such as ORDER BY 2 can use one.
+    void forget_stars_of_exists() {
+        for (const Expr& expr : tree_.exprs) {
+            if (expr.kind != Kind::exists || expr.query->selects.size() != 1) continue;
+            const Select& one = *expr.query->selects[0];
+            if (one.items.size() != 1 || one.items[0].value != nullptr || one.is_distinct || !one.distinct_on.empty() ||
+                one.groups_by_all || !one.group_by.empty() || !expr.query->order_by.empty())
+                continue;
+            const TextSpan star = text_span(one.items[0].span);
+            std::erase_if(reads_->columns, [&star](const ColumnRead& read) {
+                return read.by == ColumnRead::By::star && read.name == star;
+            });
+        }
+    }
+
+    // Whether a table whose columns are not known could have the name, in a SELECT within that of `source`.
+    static bool may_be_hidden(const Scope& inner, const Source& source) {
+        const auto is_it = [&source](const Source& one) { return &one == &source; };
+        for (const Scope* scope = &inner; std::ranges::none_of(scope->sources, is_it); scope = scope->parent)
+            if (!std::ranges::all_of(scope->sources, &Source::is_known)) return true;
+        return false;
+    }
+
+    void note_name(const Node& node, const Expr& written, const Resolved& found, const Scope& scope) {
+        if (!reads_ || found.column == nullptr || result_names_.contains(&written)) return;
+        const std::size_t token = written.span.last - 1 - 2 * (written.path.size() - 1 - found.part);
+        note_read(*found.source, *found.column, found.names_column ? ColumnRead::By::name : ColumnRead::By::member,
+                  {token, found.names_column ? token + 1 : written.span.last});
+        reads_->columns.back().member = found.member ? found.member->name : "";
+        reads_->columns.back().value = text_span(written.span);
+        reads_->columns.back().is_sure = found.part > 0 || !may_be_hidden(scope, *found.source);
+        read_of_[&node] = reads_->columns.size() - 1;
+    }
+
+    void note_search(const Expr& call, const Scope& scope) {
+        std::vector<NamedShape> sources;
+        for (const Source& source : scope.sources) {
+            const TableShape* known = source.table.empty() ? nullptr : (*find_)(source.table);
+            TableShape shape = known == nullptr ? TableShape() : *known;
+            if (known == nullptr)
+                for (const Column& column : source.columns)
+                    shape.columns.emplace_back(column.name, name_of(column.type));
+            sources.push_back({source.qualifier, std::move(shape)});
+        }
+        searches_[call.token].sources = std::move(sources);
+    }
+
+    // Narrows the read of a column to the member that `node` takes out of it.
+    void note_member(const Node& node) {
+        const bool gives_value = gives_member_value(node);
+        if (node.args.size() != 2 || (!gives_value && !node.is(Op::member))) return;
+        const auto document = read_of_.find(node.args[0]);
+        if (document == read_of_.end()) return;
+        const std::string name = member_named(literal_of(*node.args[1]).value_or(""));
+        if (name.empty()) return;
+        ColumnRead& read = reads_->columns[document->second];
+        append_all(read.member, read.member.empty() ? "" : ".", name);
+        read.value = gives_value ? text_span(node.written->span) : TextSpan();
+        read_of_[&node] = document->second;
+    }
+
+    // In QUALIFY, and in a view also in HAVING and ORDER BY, the alias of an aggregate or of a window function hides a
+    // column of its name.
+    void note_result_names(const Expr* clause, const Select& one) {
+        if (clause == nullptr) return;
+        const auto is_result = [](const Expr& part) { return part.over != nullptr || is_aggregate(part); };
+        syntax::walk(*clause, [&](const Expr& part) {
+            const syntax::Item* item = one.aliased(part);
+            if (item != nullptr && contains(*item->value, is_result)) result_names_.insert(&part);
+            return !is_result(part);
+        });
+    }
+
+    // A query that is run has these no more (restructure.h).
+    void read_other_clauses(const Select& one, Scope& scope, Node& owner) {
+        note_result_names(one.qualify, one);
+        condition(one.qualify, scope, owner);
+        for (const Expr* term : one.distinct_on)
+            if (one.aliased(*term) == nullptr) expression(*term, scope, owner);
+    }
+
+    Result<Placed> print_in_place(const Expr& expr, Node& value) {
+        Node* whole = typed_.part(expr.span);
+        whole->holes = {{tree_.text(expr.bare().span), &value}};
+        return typed_.print(*whole);
+    }
+
+    // Expressions.
+
+    Node* import(const Expr& expr, Scope& scope) {
+        std::vector<syntax::TokenSpan> aggregates;
+        if (!scope.aliases.empty())
+            syntax::walk(expr, [&aggregates](const Expr& part) {
+                if (is_aggregate(part)) aggregates.push_back(part.span);
+                return !is_aggregate(part);
+            });
+        return typed_.import(expr, [&](Node& node) {
+            const auto holds = [&node](syntax::TokenSpan span) {
+                return span.first < node.token && node.token < span.last;
+            };
+            const bool sees = scope.sees_aggregates;
+            scope.sees_aggregates = sees && std::ranges::none_of(aggregates, holds);
+            finish(node, scope);
+            scope.sees_aggregates = sees;
+        });
+    }
+
+    void convert(Node& node, const Scope& scope) {
+        if (!converts_) return;
+        TypeSet given;  // conversions do not keep this mark
+        if (typed_.semantics() >= 3) {
+            make_plain(typed_, node);
+            apply_time_zone(typed_, node);
+            convert_times_of_day(typed_, node);
+            compare_exact_parameters(typed_, node);
+            given = node.type & of::given;
+            convert_operands(typed_, node, scope.event_order());
+        }
+        convert_comparisons(typed_, node);
+        node.type.bits |= given.bits;
+    }
+
+    // `expr` gets a hole in `owner`.
+    Node& expression(const Expr& expr, Scope& scope, Node& owner) {
+        Node* node = import(expr.bare(), scope);
+        convert(*node, scope);
+        owner.holes.push_back({tree_.text(expr.bare().span), node});
+        return *node;
+    }
+
+    void condition(const Expr* expr, Scope& scope, Node& owner) {
+        if (expr == nullptr) return;
+        Node& node = expression(*expr, scope, owner);
+        if (!searches_.empty())
+            for (const Expr* part : syntax::conjuncts(expr))
+                if (part->bare().is_call("search")) searches_[part->bare().token].is_filter = true;
+        if (!converts_) return;
+        typed_.begin_step();
+        convert_condition(typed_, node);
+        add_bucket_bounds(typed_, node);
+    }
+
+    static void sort_holes(Node& owner) {
+        std::ranges::stable_sort(owner.holes, std::less<>(), [](const Hole& hole) { return hole.place.data(); });
+    }
+
+    // SQLite would not read these names as the aliases that they are.
+    void note_aliases(const std::vector<const Expr*>& names, const Select& one) {
+        for (const Expr* name : names) {
+            if (reads_) result_names_.insert(name);
+            if (!reads_) aliased_[name] = &one.aliased(*name)->value->bare();
+        }
+    }
+
+    void expand(Node& alias, const Expr& value, Scope& scope) {
+        if (++expansions_ > expansions_max)
+            return typed_.fail(alias.token, "too many aliases read each other: compute some in a subquery",
+                               Reason::too_many_terms);
+        typed_.number_parameters();
+        TypedTree::replace(alias, *import(value, scope));
+        if (binding_of(alias) < Binding::operand) ++alias.parentheses;
+    }
+
+    void finish(Node& node, Scope& scope) {
+        const Expr& written = *node.written;
+        if (const auto alias = aliased_.find(&written); alias != aliased_.end())
+            return expand(node, *alias->second, scope);
+        if (written.query != nullptr && find_ == nullptr) {
+            typed_.fail(written.query->span.first, "a subquery is not allowed here: only columns of the event",
+                        Errc::forbidden);
+            return TypedTree::replace(node, *typed_.leaf(Kind::null, node, "NULL"));
+        }
+        if (written.query != nullptr) subquery(node, scope);
+        if (written.filter != nullptr || written.over != nullptr) tail(node, scope);
+        for (std::size_t i = 0; i < node.args.size(); ++i) {
+            Node& operand = *node.args[i];  // a member, by its bare name
+            if (operand.written == nullptr && is_member(operand) && takes_json(node, i))
+                TypedTree::replace(operand, *typed_.formed("$1 -> $2", operand, operand.args));
+        }
+        if (reads_) note_member(node);
+        if (find_ != nullptr && written.is_call("search")) note_search(written, scope);
+        if (const std::optional<Member> below = member_below_payload(scope, written);
+            below && std::ranges::count(out_.members, *below) == 0)
+            out_.members.push_back(*below);
+        if (node.kind != Kind::column) return;
+        const Resolved found = resolve(typed_, scope, node, reads_members_);
+        const std::optional<Member>& member = found.member;
+        note_name(node, written, found, scope);
+        if (meanings_)
+            note_meaning(written.span.first, dotted_name(written.path),
+                         result_names_.contains(&written) ? Meaning{Meaning::Kind::alias} : meaning_of(found, scope));
+        if (found.column != nullptr && !member) node.bucket = found.column->bucket;
+        if (node.type.has(held_types) && typed_.semantics() < 5)
+            typed_.fail_near(node, concat("a ", held_name(node.type), " column needs SEMANTICS 5"));
+        if (member) member_names_.push_back(member->name.substr(0, member->name.find('.')));
+        if (member && !member->stream.empty() && std::ranges::count(out_.members, *member) == 0)
+            out_.members.push_back(*member);
+    }
+
+    void subquery(Node& node, const Scope& scope) {
+        const Query& inner = *node.written->query;
+        Outputs outputs;
+        node.query = query(inner, &scope, outputs);
+        for (std::size_t c = 0; c < outputs.values.size(); ++c)
+            node.columns.push_back(outputs.columns[c].type);
+        Node* filling = node.query;
+        if (const Select& first = *inner.selects[0]; first.rows.empty() && first.items[0].span.empty()) {  // IN name
+            node.query = typed_.verbatim("SELECT * FROM $1", node, {node.query});
+            filling = typed_.verbatim("($1)", node, {node.query});
+        }
+        node.holes.push_back({tree_.text(inner.span), filling});
+        if (node.kind != Kind::subquery) return;
+        node.give_type(node.columns.empty() ? of::unknown : node.columns[0]);
+        if (node.columns.size() != 1 || !outputs.is_whole || has_one_row(inner)) return;
+        TypedTree::replace(*node.query, *typed_.verbatim("$1 LIMIT 2", node, {typed_.detach(*node.query)}));
+        typed_.convert_columns(node, {"weir_only($1)"});
+        if (node.type.has(of::text)) node.type = node.type | of::computed;
+    }
+
+    // FILTER and OVER stay behind the call, whatever it becomes.
+    void tail(Node& call, Scope& scope) {
+        const Expr& written = *call.written;
+        std::size_t first = written.span.last - 1;
+        for (int open = 0; open > 0 || !tree_.tokens[first].is_word(written.filter != nullptr ? "filter" : "over") ||
+                           !(tree_.tokens[first - 1].is(")") || first == written.nulls_token + 2);
+             --first)
+            open += tree_.tokens[first].is(")") ? 1 : tree_.tokens[first].is("(") ? -1 : 0;
+        call.source = tree_.text({written.span.first, first});
+        call.tail = typed_.part({first, written.span.last});
+        condition(written.filter, scope, *call.tail);
+        if (written.over != nullptr) window(*written.over, scope, *call.tail);
+    }
+
+    void window(const syntax::Window& over, Scope& scope, Node& owner) {
+        for (const Expr* part : over.partition_by)
+            group_by_value(typed_, expression(*part, scope, owner));
+        Node* key = nullptr;
+        for (const syntax::Sort& sort : over.order_by) {
+            key = &expression(*sort.value, scope, owner);
+            convert_sort_key(typed_, *key);
+        }
+        const bool measures =
+            over.unit == "RANGE" && std::ranges::any_of(over.bounds, &syntax::Window::Bound::distance);
+        if (measures && !over.base.empty()) measured_windows_.push_back(over.base);
+        const bool is_measured = key != nullptr && (measures || find_named(measured_windows_, over.name));
+        if (is_measured) microseconds_to_timestamp(typed_, *key);
+        if (is_measured) time_of_day_to_interval(typed_, *key);
+        if (is_measured && key->type.has(of::decimal)) {
+            typed_.warn(
+                "RANGE measures a DECIMAL as a REAL, so a row at its edge may be missed; order by whole units, such as "
+                "CAST(x * 100 AS INTEGER)");
+            decimal_to_real(typed_, *key);
+        }
+        const Measure measure = key != nullptr && over.unit == "RANGE" ? key->type.measure() : Measure::other;
+        for (const syntax::Window::Bound& bound : over.bounds) {
+            if (bound.distance == nullptr) continue;
+            // SQLite wants a number here, and numbers to sort by.
+            Node& distance = expression(*bound.distance, scope, owner);
+            decimal_to_real(typed_, distance);
+            if (distance.kind == Kind::number && measure == Measure::date)
+                typed_.warn("a RANGE of dates does not count days; write RANGE INTERVAL '7 days' PRECEDING");
+            if (measure < Measure::duration || !distance.calls({"weir_interval"}) || distance.args.empty()) continue;
+            TypedTree::replace(distance, *typed_.detach(*distance.args[0]));
+            if (key->type.measure() == Measure::date) typed_.apply(*key, "weir_timestamp($1)", of::timestamp);
+        }
+    }
+
+    // Queries.
+
+    // `common`: where the query of a WITH puts its columns, so that its later SELECTs can read them.
+    Node* query(const Query& whole, const Scope* parent, Outputs& outputs,
+                const syntax::CommonTable* common = nullptr) {
+        Node& owner = *typed_.part(whole.span);
+        const std::size_t outer = commons_.size();
+        for (const syntax::CommonTable& table : whole.with)
+            commons_.push_back(
+                {&table, {table.name, {}, false}, parent, &owner, outer + whole.with.size(), zone_of(whole, table)});
+        for (std::size_t index = outer; index < outer + whole.with.size(); ++index)
+            bind_common(index);
+        std::vector<Outputs> branches;
+        std::deque<Scope> scopes;
+        for (const Select* one : whole.selects) {
+            const std::size_t first = branches.size();
+            select(*one, scopes.emplace_back(Scope{parent}), owner, branches);
+            warn_of_ungrouped(typed_, scopes.back(), *one,
+                              std::span(whole.order_by).first(whole.selects.size() > 1 ? 0 : whole.order_by.size()),
+                              &whole == outermost_, is_aggregate);
+            if (one->compound != Compound::none && one->compound != Compound::union_all)
+                branches[first].token = one->span.first - 1;
+            for (std::size_t b = first; b < branches.size(); ++b) {
+                branches[b].select = one;
+                const std::vector<Column>&names = branches[0].columns, &own = branches[b].columns;
+                for (std::size_t c = 0; meanings_ && b > 0 && c < std::min(names.size(), own.size()); ++c)
+                    note_meaning(one->span.first, names[c].name, meaning_of(own[c]));
+                if (&whole == outermost_ || one->from.empty()) branches[b].keep_all_digits(typed_);
+            }
+            if (common != nullptr && first == 0) define(*common, branches[0], true);
+        }
+        for (const syntax::Sort& sort : whole.order_by) {
+            if (const Select& one = *whole.selects[0];
+                branches.size() == 1 && one.aliased(sort.value->bare()) == nullptr)
+                note_aliases(hidden_aliases(tree_, scopes.front(), one, *sort.value, is_aggregate), one);
+            if (is_view_) note_result_names(sort.value, *whole.selects[0]);
+            sort_term(*sort.value, scopes.front(), branches, owner);
+        }
+        Scope outside{parent};
+        for (const Expr* count : {whole.limit, whole.offset})
+            if (count != nullptr) decimal_to_real(typed_, expression(*count, outside, owner));
+        check_precedence(whole);
+        const bool is_recursive = common != nullptr && common_of(*common).reads_itself;
+        unite_microseconds(branches, owner, is_recursive);
+        unite_decimals(branches, owner, is_recursive);
+        unite_spellings(branches, owner);
+        outputs = combined(branches);
+        commons_.resize(outer);
+        sort_holes(owner);
+        return &owner;
+    }
+
+    // SQLite lets the tables of one WITH read each other in any order, so one may be bound before its turn.
+    void bind_common(std::size_t index) {
+        if (commons_[index].state != Common::State::unbound) return;
+        commons_[index].state = Common::State::binding;
+        const Common common = commons_[index];
+        const std::vector<Common> inner(commons_.begin() + static_cast<std::ptrdiff_t>(common.seen), commons_.end());
+        commons_.resize(common.seen);
+        Outputs given;
+        const std::string readers_zone = typed_.zone();
+        typed_.set_zone(common.zone);
+        Node* bound = query(*common.table->query, common.parent, given, common.table);
+        typed_.set_zone(readers_zone);
+        common.owner->holes.push_back({tree_.text(common.table->query->span), bound});
+        define(*common.table, given);
+        commons_[index].state = Common::State::bound;
+        commons_.insert(commons_.end(), inner.begin(), inner.end());
+    }
+
+    std::string zone_of(const Query& whole, const syntax::CommonTable& table) const {
+        const auto named = std::ranges::find(whole.with, zone_of_views_table, &syntax::CommonTable::name);
+        if (named == whole.with.end() || &table >= &*named || !typed_.is_query() || is_view_) return typed_.zone();
+        const auto& items = named->query->selects[0]->items;
+        return items.size() == 1 && items[0].value != nullptr ? items[0].value->text : typed_.zone();
+    }
+
+    Common& common_of(const syntax::CommonTable& table) { return *std::ranges::find(commons_, &table, &Common::table); }
+
+    void define(const syntax::CommonTable& table, const Outputs& outputs, bool is_first_select = false) {
+        Source source = source_from(outputs, table.name);
+        for (Column& column : source.columns)
+            if (is_first_select && column.type.is_null()) column.type = of::unknown;
+        if (!table.columns.empty()) {
+            source.columns.resize(outputs.values.size());
+            source.columns.resize(table.columns.size());
+            source.is_known = true;
+            rename_by_position(table.token, table.columns, source);
+        }
+        common_of(table).source = std::move(source);
+    }
+
+    static Source source_from(const Outputs& outputs, std::string qualifier) {
+        Source source{std::move(qualifier), outputs.columns, outputs.is_whole};
+        for (Column& column : source.columns)
+            column.type = common_type(column.type);
+        return source;
+    }
+
+    void check_precedence(const Query& whole) {
+        bool has_other = false;
+        for (const Select* one : whole.selects) {
+            if (one->compound == Compound::intersect && has_other)
+                typed_.warn(
+                    "UNION, EXCEPT and INTERSECT are computed from left to right; to intersect first, write a UNION "
+                    "SELECT * FROM (b INTERSECT c)");
+            has_other = has_other || (one->compound != Compound::none && one->compound != Compound::intersect);
+        }
+    }
+
+    void refuse_pair(std::size_t token, const std::string& what, const std::string& instead) {
+        typed_.fail(token, what + " compares a TIMESTAMP with text, which it never equals: " + instead,
+                    Errc::unsupported);
+    }
+
+    // Where a branch gives a TIMESTAMP(6), all do or none does. `is_recursive`: as below.
+    void unite_microseconds(std::vector<Outputs>& branches, Node& owner, bool is_recursive) {
+        std::vector<TypeSet> all;
+        std::vector<std::size_t> finer_columns;
+        for (const Outputs& branch : branches) {
+            all.resize(std::max(all.size(), branch.columns.size()));
+            for (std::size_t c = 0; c < branch.columns.size(); ++c) {
+                const Node* value = c < branch.values.size() ? branch.values[c] : nullptr;
+                const auto us = record::parse_microseconds(value == nullptr ? "" : literal_of(*value).value_or(""));
+                if (!us) all[c] = all[c] | branch.columns[c].type;
+                if (us.value_or(0) % 1000 != 0) finer_columns.push_back(c);
+            }
+        }
+        // Beside a TIMESTAMP a literal would lose its microseconds, also on its way into a TIMESTAMP(6) column.
+        for (const std::size_t c : finer_columns)
+            if (all[c].is(of::stamp)) all[c] = all[c] | of::microseconds;
+        const std::vector<Column> first = branches[0].columns;
+        for (Outputs& branch : branches) {
+            std::vector<std::string_view> forms(branch.columns.size());
+            for (std::size_t c = 0; c < std::min(forms.size(), first.size()); ++c) {
+                TypeSet& type = branch.columns[c].type;
+                const bool keeps =
+                    is_recursive ? first[c].type.has(of::microseconds) : are_microsecond_branches(all[c]);
+                if (!all[c].has(of::microseconds) || type.is_null() || type.has(of::microseconds) == keeps) continue;
+                const bool is_cut = is_recursive && first[c].type.is(of::stamp);
+                forms[c] = keeps ? microseconds_form(type) : is_cut ? "weir_us_floor($1)" : "weir_us_text($1)";
+                Node* value = c < branch.values.size() ? std::exchange(branch.values[c], nullptr) : nullptr;
+                if (value != nullptr && (is_recursive || (keeps && std::ranges::count(branch.aliased, c) == 0))) {
+                    // SQLite allows no subquery around the SELECT that reads its own table.
+                    if (keeps) to_microseconds(typed_, *value);
+                    if (!keeps) typed_.apply(*value, forms[c], is_cut ? of::timestamp : time_among_text);
+                    branch.values[c] = value;
+                    forms[c] = {};
+                }
+                type = keeps ? of::microseconds | of::computed : is_cut ? of::timestamp : time_among_text;
+            }
+            if (!std::ranges::all_of(forms, &std::string_view::empty)) convert_outputs(branch, forms, owner);
+        }
+    }
+
+    // Where a branch gives a DECIMAL, all do or none does. `is_recursive`: the later ones have read the first one's
+    // types.
+    void unite_decimals(std::vector<Outputs>& branches, Node& owner, bool is_recursive) {
+        std::vector<TypeSet> all;
+        for (const Outputs& branch : branches) {
+            all.resize(std::max(all.size(), branch.columns.size()));
+            for (std::size_t c = 0; c < branch.columns.size(); ++c)
+                all[c] = all[c] | branch.columns[c].type;
+        }
+        const std::vector<Column> first = branches[0].columns;
+        for (Outputs& branch : branches) {
+            std::vector<std::string_view> forms(branch.columns.size());
+            for (std::size_t c = 0; c < std::min(forms.size(), first.size()); ++c) {
+                TypeSet& type = branch.columns[c].type;
+                const bool is_exact = is_recursive ? first[c].type.has(of::decimal) : are_decimal_branches(all[c]);
+                if (!all[c].has(of::decimal) || type.is_null() || type.has(of::decimal) == is_exact) continue;
+                Node* value = c < branch.values.size() ? branch.values[c] : nullptr;
+                if (value == nullptr || (!is_recursive && std::ranges::count(branch.aliased, c) > 0)) {
+                    forms[c] = is_exact ? "weir_exact($1)" : "weir_exact_any($1)";
+                    type = is_exact ? as_decimal(type) : of::any;
+                    if (value != nullptr) branch.values[c] = nullptr;
+                    continue;
+                }
+                if (is_exact) to_decimal(typed_, *value);
+                if (!is_exact) decimal_to_any(typed_, *value);
+                type = value->type;
+            }
+            if (!std::ranges::all_of(forms, &std::string_view::empty)) convert_outputs(branch, forms, owner);
+        }
+    }
+
+    // UNION, INTERSECT and EXCEPT compare bytes, so all branches spell their JSON and their UUIDs in one way.
+    void unite_spellings(std::vector<Outputs>& branches, Node& owner) {
+        if (std::ranges::none_of(branches, &Outputs::token)) return;
+        std::vector<std::string_view> common;
+        for (const Outputs& branch : branches) {
+            common.resize(std::max(common.size(), branch.values.size()));
+            for (std::size_t c = 0; c < branch.values.size(); ++c) {
+                if (is_stored_json(branch.values[c], branch.columns[c].type)) common[c] = "json_canonical($1)";
+                if (branch.columns[c].type.has(of::uuid)) common[c] = "weir_uuid($1)";
+            }
+        }
+        for (Outputs& branch : branches) {
+            std::vector<std::string_view> forms(branch.columns.size());
+            for (std::size_t c = 0; c < branch.values.size(); ++c) {
+                const TypeSet type = branch.columns[c].type;
+                if (common[c].empty() || !type.may_be_text() || type.has(of::uuid)) continue;
+                if (branch.values[c] == nullptr)
+                    forms[c] = common[c];
+                else
+                    typed_.apply(*branch.values[c], common[c], type);
+            }
+            if (branch.is_whole && !std::ranges::all_of(forms, &std::string_view::empty))
+                convert_outputs(branch, forms, owner);
+        }
+    }
+
+    // Reads a SELECT again, and passes each column through its form. Its own clauses still see the values as they were.
+    void convert_outputs(const Outputs& branch, const std::vector<std::string_view>& forms, Node& owner) {
+        Node* own = typed_.part(branch.select->span);
+        const auto is_inside = [text = own->source](const Hole& hole) {
+            return !std::less<>()(hole.place.data(), text.begin()) && std::less<>()(hole.place.data(), text.end());
+        };
+        std::ranges::copy_if(owner.holes, std::back_inserter(own->holes), is_inside);
+        std::erase_if(owner.holes, is_inside);
+        sort_holes(*own);
+        std::string names, items;
+        for (std::size_t c = 0; c < forms.size(); ++c) {
+            const std::string name = concat("weir_", c);
+            std::string item(forms[c].empty() ? "$1" : forms[c]);
+            append_all(names, c > 0 ? ", " : "", name);
+            append_all(items, c > 0 ? ", " : "", item.replace(item.find("$1"), 2, name), " AS ",
+                       quoted_name(branch.columns[c].name));
+        }
+        const std::string form =
+            concat("SELECT $1 FROM (WITH weir_values(", names, ") AS ($2) SELECT * FROM weir_values)");
+        owner.holes.push_back({own->source, typed_.verbatim(form, *own, {typed_.verbatim(items, *own), own})});
+    }
+
+    // Brings the branches to their common types. The types of the outermost query come last, and so stay in `shown_`.
+    Outputs combined(std::vector<Outputs>& branches) {
+        Outputs all = branches[0];
+        for (const Outputs& branch : branches)
+            if (!branch.is_whole) all.values.resize(std::min(all.values.size(), branch.values.size()));
+        shown_.clear();
+        for (std::size_t c = 0; c < all.values.size(); ++c) {
+            TypeSet type, first;
+            bool has_real = false;
+            for (const Outputs& branch : branches) {
+                if (c >= branch.values.size()) continue;
+                const TypeSet own = branch.columns[c].type;
+                if (branch.token != 0 && never_equal(type, own))
+                    refuse_pair(branch.token, concat(tree_.tokens[branch.token].text, ", in column ", c + 1, ","),
+                                "give both as epoch_ms(x), or use UNION ALL");
+                type = type | own;
+                has_real = has_real || own.is(of::real);
+                if (!own.is_null() && branch.columns[c].bucket != all.columns[c].bucket) all.columns[c].bucket = {};
+            }
+            const TypeSet common = common_type(std::exchange(type, {}));
+            for (Outputs& branch : branches) {
+                if (c >= branch.values.size()) continue;
+                Node* value = branch.values[c];
+                if (value != nullptr && branches.size() > 1) {
+                    apply_time_zone_to_branch(typed_, *value, common);
+                    convert_branch(typed_, *value, common);
+                }
+                const TypeSet own = value != nullptr ? value->type : branch.columns[c].type;
+                if (first.is_null() || (first.is(of::literal) && own.is(of::stamp))) first = own;  // 'total', then ts
+                type = type | own;
+            }
+            const bool stays_stored =
+                !first.has(of::computed) && ((first.is(of::boolean) && type.is(of::boolean)) ||
+                                             (first.is(of::json) && type.is(of::json | of::literal)));
+            if (has_real && type.has(of::integer | of::boolean)) type = type | of::promoted | of::wide;
+            all.columns[c].type = stays_stored ? first : common_type(type);
+            // A stored column of the first SELECT says how the others are shown.
+            const Node* top = all.values[c];
+            const bool is_named =
+                top != nullptr && (top->kind == Kind::column ||
+                                   top->calls({"count", "length", "epoch_ms", "avg", "rfc3339", "min", "max"}));
+            const bool first_counts =
+                first.is(of::stamp | of::date) || !first.has(of::computed) || (is_named && !top->type.is_null());
+            const bool shows_first = first_counts && !first.is_null() && !type.has(held_types);
+            const std::string name = name_of(all.columns[c].type);
+            shown_.push_back(shows_first && name_of(first) != name ? shown_type(name_of(first)) : name);
+        }
+        return all;
+    }
+
+    void select(const Select& one, Scope& scope, Node& owner, std::vector<Outputs>& branches) {
+        for (const std::vector<const Expr*>& row : one.rows) {
+            Outputs& outputs = branches.emplace_back();
+            for (const Expr* value : row) {
+                Node& node = expression(*value, scope, owner);
+                outputs.add({concat("column", outputs.columns.size() + 1), node.type}, &node);
+            }
+        }
+        if (!one.rows.empty()) return;
+        const std::vector<const Table*> tables = syntax::tables_of(one.from);
+        for (const Table* table : tables)
+            join(*table, source(*table, scope, owner), scope);
+        for (std::size_t t = 0; meanings_ && t < tables.size(); ++t)
+            note_later_tables(*tables[t], std::span(scope.sources).subspan(t + 1));
+        note_aliases(earlier_aliases(scope, one), one);
+        Outputs outputs;
+        // In `ms / 1000 AS ms`, the alias hides the member only where an aggregate's alias would, and in GROUP BY.
+        std::vector<Scope::Alias> aliases, for_groups;
+        for (const syntax::Item& each : one.items) {
+            const std::size_t known = member_names_.size();
+            if (each.value == nullptr) star(each, scope, owner, outputs);
+            if (each.value != nullptr) item(each, scope, owner, outputs);
+            if (!each.alias) continue;
+            if (one.from.size() > 1 || one.where != nullptr || one.having != nullptr || !one.group_by.empty())
+                outputs.aliased.push_back(outputs.columns.size() - 1);
+            for_groups.push_back({*each.alias, outputs.columns.back().type, contains(*each.value, is_aggregate)});
+            aliases.push_back(for_groups.back());
+            if (find_named(std::span(member_names_).subspan(known), *each.alias)) aliases.back().is_aggregate = true;
+        }
+        scope.aliases = aliases;
+        scope.sees_aggregates = false;
+        conditions(one.from, scope, owner);
+        condition(one.where, scope, owner);
+        for (const Expr* term : one.group_by) {
+            scope.aliases = term->bare().kind == Kind::column ? for_groups : aliases;
+            group_term(*term, one, outputs, scope, owner);
+        }
+        scope.aliases = std::move(aliases);
+        scope.sees_aggregates = true;
+        if (is_view_) note_result_names(one.having, one);
+        if (one.having != nullptr) note_aliases(hidden_aliases(tree_, scope, one, *one.having, is_aggregate), one);
+        condition(one.having, scope, owner);
+        if (reads_) read_other_clauses(one, scope, owner);
+        for (const syntax::Window* named : one.windows)
+            window(*named, scope, owner);
+        for (Node* value : one.is_distinct ? outputs.values : Nodes())
+            if (value != nullptr && is_stored_json(value, value->type)) group_by_value(typed_, *value);
+        branches.push_back(std::move(outputs));
+    }
+
+    void conditions(const std::vector<Table>& from, Scope& scope, Node& owner) {
+        for (const Table& table : from) {
+            const auto has_held_type = [](const Source& source) {
+                return std::ranges::any_of(source.columns, [](const Column& c) { return c.type.has(held_types); });
+            };
+            // Its columns would have no types.
+            if (!table.tables.empty() && table.alias && std::ranges::any_of(scope.sources, has_held_type))
+                typed_.fail(table.span.first,
+                            "a join in parentheses cannot have an alias beside DECIMAL or TIMESTAMP(6) columns: write "
+                            "(SELECT * FROM ...) AS name",
+                            Errc::unsupported);
+            conditions(table.tables, scope, owner);
+            // Only its own condition sees the table of a SEMI or ANTI JOIN.
+            const auto own = std::ranges::find(scope.sources, table.qualifier(), &Source::qualifier);
+            const bool only_filters = own != scope.sources.end() && std::exchange(own->only_filters, false);
+            condition(table.on, scope, owner);
+            if (only_filters) own->only_filters = true;
+        }
+    }
+
+    // An item without an alias is called by what its author wrote, and not by what became of it.
+    void item(const syntax::Item& one, Scope& scope, Node& owner, Outputs& outputs) {
+        const Expr& value = one.value->bare();
+        Node* whole = typed_.part(one.span);
+        Node& node = expression(*one.value, scope, *whole);
+        Column column{std::string(value.kind == Kind::column ? value.path.back().text : tree_.text(one.span)),
+                      node.type};
+        owner.holes.push_back({whole->source, whole, Binding::loosest, one.alias ? "" : column.name});
+        if (one.alias) column.name = *one.alias;
+        column.bucket = bucket_of(node);
+        outputs.add(std::move(column), &node);
+    }
+
+    void star(const syntax::Item& one, const Scope& scope, Node& owner, Outputs& outputs) {
+        std::string qualifier;
+        for (const syntax::Name& name : one.table)
+            qualifier += (qualifier.empty() ? "" : ".") + name.text;
+        bool is_found = false;
+        for (const Source& source : scope.sources) {
+            if (!qualifier.empty() && !same_word(source.qualifier, qualifier)) continue;
+            is_found = true;
+            outputs.is_whole = outputs.is_whole && source.is_known;
+            if (!source.series_name.empty() && (!qualifier.empty() || scope.sources.size() == 1)) {
+                outputs.add({source.series_name, source.columns[0].type, false, false, {}, source.columns[0].bucket},
+                            nullptr);
+                return put(one.span, source.series_column() + " AS " + quoted_name(source.series_name), owner);
+            }
+            for (const Column& column : source.columns) {
+                if (column.is_hidden || (column.is_merged && qualifier.empty()) ||
+                    outputs.columns.size() >= outputs_max)
+                    continue;
+                outputs.add(
+                    {column.name, column.type, false, false, column.stream, column.bucket, column.entry, column.table},
+                    nullptr);
+                note_read(source, column, ColumnRead::By::star, one.span);
+                if (reads_ && qualifier.empty())
+                    reads_->columns.back().is_sure = std::ranges::all_of(scope.sources, &Source::is_known);
+            }
+        }
+        outputs.is_whole = outputs.is_whole && is_found;
+        if (is_found && one.table.size() > 1) put(one.span, quoted_name(qualifier) + ".*", owner);
+    }
+
+    void put(syntax::TokenSpan span, const std::string& text, Node& owner) {
+        owner.holes.push_back({tree_.text(span), typed_.verbatim(text, *typed_.part(span))});
+    }
+
+    Source source(const Table& table, Scope& scope, Node& owner) {
+        Source found;
+        if (table.form == Table::Form::name) found = named_source(table, owner);
+        if (table.form == Table::Form::function)
+            found = is_view_ && is_window(table) ? window_source(table, owner) : function_source(table, scope, owner);
+        if (table.form == Table::Form::query) {
+            Outputs outputs;
+            owner.holes.push_back({tree_.text(table.query->span), query(*table.query, scope.parent, outputs)});
+            found = source_from(outputs, "");
+        }
+        const bool is_series = table.form == Table::Form::function && same_word(table.name, "generate_series");
+        if (is_series && table.alias && table.columns.size() <= 1) {
+            found.series_name = table.columns.empty() ? *table.alias : table.columns[0];
+            if (!table.columns.empty()) put({table.end - 3, table.end}, " ", owner);
+        } else if (!table.columns.empty())
+            typed_.fail(
+                table.end - 2 * table.columns.size() - 1,
+                "an alias cannot name columns of a function: write (SELECT key, value FROM json_each(x)) AS t(a, b)",
+                Errc::unsupported);
+        if (table.alias) found.qualifier = *table.alias;
+        if (reads_ && !is_view_) name_columns(table, found);
+        if (table.end == table.span.last + 1 &&
+            tree_.tokens[table.span.last].is_one_of({"ANY", "POSITIONAL", "PASTE"}) &&
+            tree_.tokens[table.end].is_one_of({"JOIN", "LEFT", "INNER"}))
+            typed_.warn(concat("there is no ", upper_ascii(found.qualifier), " JOIN, so ", found.qualifier,
+                               " is an alias, and the join is an ordinary one; if that is meant, write AS before it"));
+        return found;
+    }
+
+    Source named_source(const Table& table, Node& owner) {
+        for (std::size_t index = commons_.size(); index-- > 0;) {
+            if (!same_word(commons_[index].table->name, table.name)) continue;
+            if (table.span.last > table.span.first + 1) put(table.span, quoted_name(table.name), owner);  // my-view
+            if (commons_[index].state == Common::State::binding) commons_[index].reads_itself = true;
+            if (++forward_reads_ <= forward_reads_max) bind_common(index);
+            --forward_reads_;
+            if (commons_[index].state == Common::State::unbound)
+                typed_.fail(table.span.first,
+                            "too many tables of this WITH read later ones: put each after those that it reads",
+                            Reason::too_many_terms);
+            return commons_[index].source;
+        }
+        if (reads_ && !find_named(reads_->tables, table.name)) reads_->tables.push_back(table.name);
+        const TableShape* shape = (*find_)(table.name);
+        if (shape == nullptr) return {table.name, {}, false};
+        if (++mentions_ > tables_max)
+            typed_.fail(table.span.first, concat("a query names at most ", tables_max, " tables"));
+        if (std::ranges::count(out_.tables, shape->name) == 0) out_.tables.push_back(shape->name);
+        put(table.span, quoted_if_needed(shape->name), owner);
+        return source_of(*shape);
+    }
+
+    static bool is_window(const Table& table) {
+        return (same_word(table.name, "tumble") || same_word(table.name, "hop")) && !table.args.empty();
+    }
+
+    Source window_source(const Table& table, Node& owner) {
+        Source found = named_source({.span = table.args[0]->span, .name = dotted_name(table.args[0]->path)}, owner);
+        if (const Expr* time = found.is_stream ? nullptr : syntax::window_time_column(table)) {
+            if (const Column* column = found.find(time->path.back().text))
+                note_read(found, *column, ColumnRead::By::name, {time->span.last - 1, time->span.last});
+            std::erase_if(found.columns, [](const Column& own) {
+                return same_word(own.name, "window_start") || same_word(own.name, "window_end");
+            });
+        }
+        found.columns.insert(found.columns.end(), {{"window_start", of::timestamp}, {"window_end", of::timestamp}});
+        return found;
+    }
+
+    Source function_source(const Table& table, Scope& scope, Node& owner) {
+        const std::string name = lower_ascii(table.name);
+        const Node& whole = *typed_.part(table.span);
+        if (name == "tumble" || name == "hop" || name == "session")
+            typed_.fail(whole.token,
+                        table.name +
+                            "() can only be used in CREATE MATERIALIZED VIEW without REFRESH EVERY: "
+                            "query such a view, or GROUP BY bucket(ts, '1h')",
+                        Errc::unsupported);
+        if (const std::string_view instead = types::instead_of(name); !instead.empty())
+            typed_.fail_near(whole, concat("there is no function ", name, "(): write ", instead));
+        // It is bound as the call that it looks like.
+        const Expr& written = calls_.emplace_back(
+            Expr{.kind = Kind::call, .span = table.span, .token = table.span.first, .text = name, .args = table.args});
+        const Node& call = expression(written, scope, owner);
+        const TypeSet value = call.type;
+        if (name != "json_each" && name != "json_tree")
+            return {
+                table.name,
+                {{name, value, false, false, {}, bucket_of(call)}, {"value", value, true, false, {}, bucket_of(call)}},
+                name == "generate_series"};
+        return {table.name,
+                {{"key"},
+                 {"value", value},
+                 {"type", of::text | of::computed},
+                 {"atom", value},
+                 {"id", of::integer},
+                 {"parent", of::integer},
+                 {"fullkey", of::text | of::computed},
+                 {"path", of::text | of::computed},
+                 {"json", of::unknown, true},
+                 {"root", of::unknown, true}}};
+    }
+
+    // USING and NATURAL compare columns in a place where they cannot be converted.
+    void join(const Table& table, Source right, Scope& scope) {
+        std::set<std::string> compared;
+        for (Column& column : right.columns) {
+            if (table.is_natural ? column.is_hidden : !find_named(table.using_columns, column.name)) continue;
+            for (const Source& source : scope.sources) {
+                const Column* left = source.find(column.name);
+                if (left == nullptr || (table.is_natural && left->is_hidden) || std::exchange(column.is_merged, true))
+                    continue;
+                const std::size_t word = table.is_natural ? table.join_span.first : table.end;
+                note_read(source, *left, ColumnRead::By::join, table.join_span);
+                note_read(right, column, ColumnRead::By::join, table.join_span);
+                note_meaning(table.join_span.first, column.name, meaning_of(*left));
+                note_meaning(table.end, column.name, meaning_of(column));
+                compared.insert(lower_ascii(column.name));
+                if ((left->type & held_types).bits != (column.type & held_types).bits)
+                    typed_.fail(word,
+                                concat("column ", column.name, " is a ", held_name(left->type | column.type),
+                                       " on only one side: write ON a.", column.name, " = b.", column.name),
+                                Errc::unsupported);
+                if (left->type.has(of::uuid) != column.type.has(of::uuid) || column.type.is(of::json) ||
+                    (left->type.is_json() != column.type.is_json() && (left->type.is_text() || column.type.is_text())))
+                    typed_.warn(concat("USING and NATURAL compare column ", column.name,
+                                       " by its text; to compare its values, write ON a.", column.name, " = b.",
+                                       column.name));
+                if (never_equal(left->type, column.type))
+                    refuse_pair(word, concat(tree_.tokens[word].text, " ", column.name),
+                                concat("write ON a.", column.name, " = b.", column.name));
+            }
+        }
+        if (table.is_natural || !table.using_columns.empty())
+            note_meaning(
+                table.join_span.first,
+                table.is_natural ? "NATURAL JOIN" : concat("USING (", join_with(table.using_columns, ", "), ')'),
+                {compared.size() < table.using_columns.size() ? Meaning::Kind::nothing : Meaning::Kind::join,
+                 0,
+                 {},
+                 join_with({compared.begin(), compared.end()}, ", ")});
+        scope.sources.push_back(std::move(right));
+    }
+
+    // ClickHouse and views take the alias here; SQLite and PostgreSQL take the column.
+    void group_term(const Expr& term, const Select& one, const Outputs& outputs, Scope& scope, Node& owner) {
+        Node& key = expression(term, scope, owner);
+        const std::optional<std::size_t> item = term.kind == Kind::number ? output_named(term, outputs) : std::nullopt;
+        if (const Node* value = item ? outputs.values[*item] : nullptr; value != nullptr && value->type.is(of::json)) {
+            TypedTree::replace(key, *value);
+            typed_.number_parameters();
+        }
+        group_by_value(typed_, key);
+        if (term.kind != Kind::column || term.path.size() != 1) return;
+        const std::string& name = term.path[0].text;
+        const auto is_other = [&name](const syntax::Item& other) {
+            return other.alias && same_word(*other.alias, name) && other.value->bare().kind != Kind::column;
+        };
+        const auto has_it = [&name](const Source& source) { return source.find(name) != nullptr; };
+        if (std::ranges::any_of(one.items, is_other) && std::ranges::any_of(scope.sources, has_it))
+            typed_.warn(concat("GROUP BY ", name, " groups by the table's column, not by the expression that is named ",
+                               name, "; for that, write its number, such as GROUP BY 1"));
+    }
+
+    // The column of the result that a number or a name in ORDER BY means.
+    static std::optional<std::size_t> output_named(const Expr& term, const Outputs& outputs) {
+        for (std::size_t c = 0; c < outputs.columns.size(); ++c) {
+            const bool is_counted =
+                term.kind == Kind::number && c < outputs.values.size() && term.text == std::to_string(c + 1);
+            if (is_counted || (term.path.size() == 1 && same_word(term.path[0].text, outputs.columns[c].name)))
+                return c;
+        }
+        return std::nullopt;
+    }
+
+    void sort_term(const Expr& term, Scope& scope, const std::vector<Outputs>& branches, Node& owner) {
+        const Outputs& first = branches[0];
+        const std::optional<std::size_t> column = output_named(term.bare(), first);
+        if (const Expr& name = term.bare(); column && meanings_)
+            note_meaning(name.span.first, name.path.empty() ? "ORDER BY " + name.text : name.path[0].text,
+                         meaning_of(first.columns[*column]));
+        if (branches.size() > 1) {  // its terms must be columns of the result
+            if (!column && term.bare().path.size() != 1) expression(term, scope, owner);
+            if (column && first.columns[*column].type.is_json())
+                typed_.warn(
+                    "ORDER BY after UNION sorts text from JSON as text, so '10' is before '9'; write CAST(x AS REAL)");
+            return;
+        }
+        if (column && reads_) return;  // it reads the result
+        Node* value = column && *column < first.values.size() ? first.values[*column] : nullptr;
+        if (value == nullptr) return convert_sort_key(typed_, expression(term, scope, owner));
+        if (!value->type.is_json()) return;
+        Node* key = typed_.detach(*value);
+        typed_.number_parameters();
+        convert_sort_key(typed_, *key);
+        owner.holes.push_back({tree_.text(term.span), key});
+    }
+
+    const syntax::Tree& tree_;
+    TypedTree typed_;
+    const FindShape* const find_;  // null: it binds an expression
+    bool reads_members_ = find_ != nullptr;
+    bool converts_ = true;
+    const Query* outermost_ = nullptr;
+    std::vector<std::string> measured_windows_;  // that a RANGE with a distance builds on
+    std::vector<Common> commons_;                // of the WITHs around the present query, the innermost last
+    std::deque<Expr> calls_;                     // for functions in FROM
+    std::vector<std::string> member_names_;      // the first part of each bare name that was read as a member
+    std::size_t mentions_ = 0, forward_reads_ = 0;
+    std::vector<std::string> shown_;
+    RewrittenQuery out_;
+    std::optional<Reads> reads_;        // set: it only finds what is read
+    std::optional<Meanings> meanings_;  // only with reads_
+    bool is_view_ = false;
+    std::map<const Node*, std::size_t> read_of_;  // the nodes that are a column or a member of one: which of reads_
+    SearchCalls searches_;
+    std::set<const Expr*> result_names_;
+    std::map<const Expr*, const Expr*> aliased_;  // names that are printed as the items they stand for
+    std::size_t expansions_ = 0;
+};
+
+}  // namespace
+
+Result<RewrittenQuery> bind_query(const syntax::Tree& tree, const Query& query, const FindShape& find,
+                                  std::span<const Argument> arguments, std::string_view zone) {
+    return Binder(tree, view_semantics, &find, arguments, zone).statement(query);
+}
+
+Result<BoundExpression> bind_expression(const syntax::Tree& tree, const Expr& expr, const TableShape& shape,
+                                        int semantics, Role role) {
+    return Binder(tree, semantics, nullptr).one_expression(expr, shape, role);
+}
+
+Result<Placed> bind_members(const syntax::Tree& tree, const Expr& expr, std::span<const TableShape> sources,
+                            std::span<const std::string> aliases) {
+    Scope scope;
+    for (const TableShape& shape : sources)
+        scope.sources.push_back(source_of(shape));
+    for (const std::string& name : aliases)
+        scope.aliases.push_back({name, of::unknown, true});
+    return Binder(tree, view_semantics, nullptr).members(expr, scope);
+}
+
+Reads query_reads(const syntax::Tree& tree, const Query& query, const FindShape& find, bool is_view) {
+    return Binder(tree, view_semantics, &find).reads_of(query, is_view);
+}
+
+SearchCalls query_searches(const syntax::Tree& tree, const Query& query, const FindShape& find, bool is_view) {
+    return Binder(tree, view_semantics, &find).searches_of(query, is_view);
+}
+
+TableShape query_shape(const syntax::Tree& tree, const Query& query, const FindShape& find) {
+    return Binder(tree, view_semantics, &find).shape_of(query);
+}
+
+Meanings query_meanings(const syntax::Tree& tree, const Query& query, const FindShape& find) {
+    return Binder(tree, view_semantics, &find).meanings_of(query);
+}
+
+std::vector<TimeBucket> query_buckets(const syntax::Tree& tree, const Query& query, const FindShape& find) {
+    return Binder(tree, view_semantics, &find).buckets_of(query);
+}
+
+Reads expression_reads(const syntax::Tree& tree, const Expr& expr, std::span<const NamedShape> sources) {
+    Scope scope;
+    for (const NamedShape& source : sources)
+        scope.sources.emplace_back(source_of(source.shape)).qualifier = source.qualifier;
+    return Binder(tree, view_semantics, nullptr).reads_of(expr, scope);
+}
+
+}  // namespace weir::sql::binder

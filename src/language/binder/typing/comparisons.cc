@@ -1,0 +1,502 @@
+// The last step of steps.h: both sides of a comparison get one type.
+#include "binder/tokens.h"
+#include "binder/typing/early_rules.h"
+#include "binder/typing/equality.h"
+#include "binder/typing/inference.h"
+#include "binder/typing/steps.h"
+#include "record/json_look_up.h"
+#include "record/time.h"
+#include "record/time_math.h"
+
+#include <algorithm>
+#include <charconv>
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace weir::sql::binder {
+namespace {
+
+bool is_string(const Node* node) {
+    return node->kind == Kind::string;
+}
+
+bool says_truth(const Node* literal) {
+    return is_string(literal) && (same_word(literal->text, "true") || same_word(literal->text, "false"));
+}
+
+bool says_time(const Node* literal) {
+    return record::parse_time(literal->text) && !record::number_of_text(literal->text);
+}
+
+// An integer that SQLite would round to a REAL.
+bool is_beyond_64_bits(const Node* literal) {
+    if (literal->kind != Kind::number) return false;
+    std::int64_t number = 0;
+    const char* const end = literal->text.data() + literal->text.size();
+    const auto [stop, fault] = std::from_chars(literal->text.data(), end, number);
+    return stop == end && fault == std::errc::result_out_of_range;
+}
+
+bool reads_milliseconds(const Node& node) {
+    return node.calls({"epoch_ms", "weir_time"}) ||
+           std::ranges::any_of(node.args, [](const Node* operand) { return reads_milliseconds(*operand); });
+}
+
+// SQLite converts what a stored column is compared with.
+bool has_affinity(const Node& node) {
+    return node.kind == Kind::column && !node.type.has(of::computed);
+}
+
+// SQLite converts nothing between two columns if one of them has no declared type, as a view's may.
+bool is_untyped_column(const Node& node) {
+    return (node.kind == Kind::column || node.kind == Kind::subquery) &&
+           (node.type.is_json() || (node.type.is_number() && node.type.has(of::computed)));
+}
+
+class Comparisons {
+  public:
+    explicit Comparisons(TypedTree& typed) : typed_(typed) {}
+
+    void step(Node& node) {
+        if (node.kind == Kind::call) call(node);
+        if (node.kind == Kind::choice && node.has_subject) subject(node);
+        if (is_sum(node) && !node.has_given_type) sum(node);
+        if (node.is(Op::concat)) show(node.args);
+        if (binding_of(node) == Binding::equality || binding_of(node) == Binding::order) comparison(node);
+    }
+
+  private:
+    enum class Asks : std::uint8_t { order, equality, set };  // set: the last operand is a query behind IN
+
+    bool says_all() const { return typed_.semantics() >= 3; }
+    bool converts_all() const { return typed_.semantics() >= 7; }  // also between two columns, and in a list
+    void convert(Node& node, std::string_view form, Nodes more = {}) {
+        typed_.convert(node, form, node.type, std::move(more));
+    }
+    void rewrite(Node& literal, Kind kind, std::string text) {
+        TypedTree::respell(literal, *typed_.leaf(kind, literal, std::move(text)));
+    }
+
+    // As text a TIMESTAMP is what it shows.
+    void show(const Nodes& values) {
+        for (Node* value : values)
+            if (value->type.is_time())
+                convert(*value, value->type.may_be_text() && says_all() ? "weir_shown_time($1)" : "rfc3339($1)");
+    }
+
+    static bool has_time(const std::vector<Term>& terms) {
+        return std::ranges::any_of(terms, [](const Term& term) { return term.value->type.is_time(); });
+    }
+
+    void call(Node& node) {
+        if (typed_.is_early() && early::shows_times(node)) show(node.args);
+        if (node.calls({"date", "time", "datetime", "julianday", "unixepoch", "strftime"})) date_call(node);
+        // SQLite's own functions miss a member whose name the sender escaped, as Python does with non-ASCII letters and
+        // PHP with slashes. -> finds it.
+        if (typed_.semantics() < 2 || !node.calls({"json_type", "json_array_length", "json_each"})) return;
+        const auto may_be_escaped = [](char c) { return c == '/' || static_cast<unsigned char>(c) >= 0x80; };
+        if (node.args.size() != 2 || !is_string(node.args[1]) ||
+            std::ranges::none_of(node.args[1]->text, may_be_escaped))
+            return;
+        TypedTree::respell(node, *typed_.formed(node.text + "($1 -> $2)", node, node.args));
+    }
+
+    // SQLite's own functions of time read the text that a TIMESTAMP shows, and its number as something else.
+    void date_call(const Node& node) {
+        const std::size_t which = node.text == "strftime" ? 1 : 0;
+        if (which >= node.args.size()) return;
+        Node& time = *node.args[which];  // or a length of time: both are milliseconds
+        const bool is_length = !typed_.is_early() && time.type.measure() == Measure::duration;
+        if (!time.type.is_time() && !is_length && !has_time(terms_of(bare(time)))) return;
+        for (const Node* argument : node.args)
+            for (const std::string_view modifier : {"unixepoch", "julianday", "auto"})
+                if (is_string(argument) && same_word(argument->text, modifier)) return;  // a number is meant
+        convert(time, "rfc3339($1)");
+    }
+
+    // ts - '2015-05-18' is the time between them, and not ts less 2015.
+    void sum(const Node& node) {
+        const std::vector<Term> terms = terms_of(node);
+        if (!has_time(terms)) return;
+        for (const Term& term : terms)
+            if (Node& value = bare(*term.value); is_string(&value) || value.type.is_mixed_time()) to_time(value);
+    }
+
+    void subject(const Node& node) {
+        Nodes operands = {node.args[0]};
+        for (std::size_t i = 1; i + 1 < node.args.size(); i += 2)
+            operands.push_back(node.args[i]);
+        compared(operands, Asks::equality);
+    }
+
+    void comparison(Node& node) {
+        Nodes operands = node.args;
+        if (typed_.is_early()) operands[0] = early::left_operand(node);
+        if (operands[0] == nullptr || node.kind == Kind::is_null || node.kind == Kind::quantified) return;
+        if (is_comparison(node) && is_comparison(*operands[0]) && operands[0]->parentheses == 0 &&
+            !operands[1]->type.is(of::boolean))
+            typed_.warn("a < b < c compares the answer of a < b, which is 1 or 0, with c; write a < b AND b < c");
+        if (node.kind == Kind::in_query) return in_query(node, *operands[0]);
+        if (node.kind == Kind::between || binding_of(node) == Binding::order) return compared(operands, Asks::order);
+        if (node.kind == Kind::in_list) return compared(operands, Asks::equality, true);
+        if (is_comparison(node) || node.is(Op::is)) return compared(operands, Asks::equality);
+        show(typed_.is_early() ? Nodes{operands[0]} : operands);  // LIKE and its relatives
+        const Node& pattern = leftmost(*operands[1]);
+        if (says_all() && says_truth(&pattern) && operands[0]->type.is_json())
+            convert(*operands[0], "weir_json_like($1, $2)", {typed_.detach(pattern)});
+    }
+
+    // Returns the conversion of both sides of IN where they are JSON documents, or where only one has UUIDs.
+    std::string_view common_spelling(TypeSet a, TypeSet b) const {
+        const TypeSet texts = of::json | of::any | of::text | of::literal;
+        if (typed_.semantics() < 5 || !a.is(texts) || !b.is(texts)) return {};
+        if (a.has(of::uuid) != b.has(of::uuid)) return "weir_uuid($1)";
+        return a.is(of::json) || b.is(of::json) ? "json_canonical($1)" : "";
+    }
+
+    void in_query(Node& node, Node& left) {
+        const Nodes parts = left.kind == Kind::row ? left.args : Nodes{&left};
+        std::vector<std::string_view> forms(std::max(parts.size(), left.columns.size()));
+        for (std::size_t c = 0; parts.size() == node.columns.size() && c < parts.size(); ++c) {
+            Node& value = bare(*parts[c]);
+            const TypeSet type = value.type, column = node.columns[c];
+            if (type.is_time() || column.is_time()) continue;
+            if (const std::string_view form = common_spelling(type, column); !form.empty()) {
+                convert(value, form);
+                forms[c] = form;
+                continue;
+            }
+            const bool is_text = type.is_text() || type.is(of::literal);
+            if (type.is_json() && column.is_number()) convert(value, "weir_json_number($1)");
+            if (type.is_json() && column.is_text() && (column.has(of::computed) || converts_all()))
+                convert(value, "CAST($1 AS TEXT)");
+            if (type.is_json() && column.is_json() && node.written == nullptr) {  // = ANY of a JSON array
+                convert(value, "weir_json_order($1)");
+                forms[c] = "weir_json_order($1)";
+            }
+            const bool is_untyped = column.is_json() || column.has(of::computed);
+            if (has_affinity(value) && !(is_text && is_untyped && converts_all())) continue;
+            if (is_text && column.is_number()) convert(value, "weir_json_order($1)");
+            if (is_text && column.is_json()) forms[c] = "CAST($1 AS TEXT)";
+            if (type.is_number() && (column.is_json() || column.is_text())) forms[c] = "weir_json_order($1)";
+        }
+        typed_.convert_columns(node, forms);
+        compared({&left, &node}, Asks::set);
+    }
+
+    // What is compared, column by column. A row has its parts, and a query only the types of its columns.
+    struct Row {
+        Nodes parts;
+        std::vector<TypeSet> types;
+    };
+    static Row row_of(Node& operand, bool is_set) {
+        if (is_set || (operand.kind == Kind::subquery && operand.columns.size() > 1)) return {{}, operand.columns};
+        Row row{operand.kind == Kind::row ? operand.args : Nodes{&operand}, {}};
+        for (Node*& part : row.parts) {
+            part = &bare(*part);
+            row.types.push_back(part->type);
+        }
+        return row;
+    }
+
+    void compared(const Nodes& operands, Asks asks, bool is_list = false) {
+        std::vector<Row> rows;
+        std::vector<TypeSet> all;  // by column
+        std::vector<bool> has_timestamp;
+        for (Node* operand : operands) {
+            const Row& row = rows.emplace_back(row_of(*operand, asks == Asks::set && operand == operands.back()));
+            all.resize(std::max(all.size(), row.types.size()));
+            has_timestamp.resize(all.size());
+            for (std::size_t c = 0; c < row.types.size(); ++c) {
+                all[c] = all[c] | row.types[c];
+                has_timestamp[c] = has_timestamp[c] || row.types[c].is(of::stamp);
+            }
+        }
+        for (std::size_t r = 0; r < rows.size(); ++r)
+            if (rows[r].parts.empty()) columns_to_time(*operands[r], all);
+        for (std::size_t c = 0; c < all.size(); ++c) {
+            Nodes parts;
+            for (const Row& row : rows)
+                if (c < row.parts.size()) parts.push_back(row.parts[c]);
+            spell_parameters(parts, all[c]);
+            if (typed_.semantics() >= 8) days_to_interval(parts, all[c]);
+            if (!typed_.is_early()) warn_of_pairs(parts);
+            if (!all[c].is_time()) {
+                compare_uuids(typed_, parts);
+                if (asks == Asks::equality && compare_documents(typed_, parts)) continue;
+                if (typed_.semantics() >= 2 && asks != Asks::set) values(parts, asks, is_list);
+                continue;
+            }
+            for (Node* part : parts) {
+                if (says_all() && has_timestamp[c]) time_by_size(*part);
+                to_time(*part);
+            }
+        }
+    }
+
+    // Times and JSON convert a parameter when it comes. The other types have their rules only for literals.
+    void spell_parameters(const Nodes& parts, TypeSet all) {
+        if (all.is_time() || all.is_json() ||
+            !all.has(of::date | of::moment | of::clock | of::number | of::boolean | of::interval))
+            return;
+        for (Node* part : parts) {
+            const Argument* given = typed_.argument_of(*part);
+            if (given != nullptr && given->is_text && !given->text.empty()) typed_.spell_parameter(*part);
+        }
+    }
+
+    // date - date counts days, while a length of time counts milliseconds.
+    void days_to_interval(const Nodes& parts, TypeSet all) {
+        const auto says_length = [](const Node* part) { return is_string(part) && record::parse_interval(part->text); };
+        if (!all.has(of::days) || (!all.has(of::interval) && std::ranges::none_of(parts, says_length))) return;
+        for (Node* part : parts)
+            if (part->type.has(of::days) && part->type.is(of::number))
+                typed_.convert(*part, "86400000 * $1", of::interval | of::computed);
+    }
+
+    void warn_of_pairs(const Nodes& parts) {
+        const auto some = [&parts](TypeSet type) {
+            return std::ranges::any_of(parts, [type](const Node* part) { return part->type.is(type); });
+        };
+        const auto warn = [this](std::string_view pair) {
+            typed_.warn(concat(pair, "; these types do not compare, so CAST one of them"));
+        };
+        if (some(of::stamp) && some(of::interval)) warn("a TIMESTAMP is compared with a length of time");
+        if (some(of::stamp) && some(of::boolean)) warn("a TIMESTAMP is compared with a condition");
+        if (some(of::clock) && some(of::number | of::interval | of::boolean | of::date))
+            warn("a time of day is compared with a number or a date");
+        if (some(of::blob) && some(of::number | of::text | of::literal | of::stamp))
+            warn("a BLOB is compared with another type");
+        for (Node* part : some(of::interval) ? parts : Nodes())
+            if (part->type.is(of::number)) check_milliseconds(typed_, *part, "that is compared with a length of time");
+    }
+
+    void columns_to_time(Node& query, const std::vector<TypeSet>& all) {
+        std::vector<std::string_view> forms(all.size());
+        for (std::size_t c = 0; c < all.size(); ++c)
+            if (all[c].is_time() && (c >= query.columns.size() || query.columns[c].may_be_text()))
+                forms[c] = "weir_time($1)";
+        typed_.convert_columns(query, forms);
+    }
+
+    void to_time(Node& node) {
+        if (node.calls({"weir_time"})) return;
+        if (is_string(&node) && !record::parse_time(node.text))
+            return typed_.fail_near(
+                node, "a TIMESTAMP can only be compared with a time, such as '2015-05-18T00:00:00Z' or '2015-05-18'");
+        // '2015-05-18' + 3600000 is an hour later, and not 3602015.
+        Nodes texts;
+        for (const Term& term : terms_of(node))
+            if (Node& value = bare(*term.value); is_string(&value)) texts.push_back(&value);
+        if (node.type.may_be_text()) convert(node, "weir_time($1)");
+        if (std::ranges::none_of(texts, [](const Node* text) { return record::parse_time(text->text).has_value(); }))
+            return;
+        for (Node* text : texts)
+            convert(*text, "weir_time($1)");
+    }
+
+    // A number beside a TIMESTAMP is seconds or milliseconds by its size, as at ingest.
+    void time_by_size(Node& node) {
+        if (node.type.is_time()) return;
+        if (node.kind == Kind::number) {
+            const double number = constant_of(node).value_or(0);
+            if ((number > 2000 && number < 2100) || (number > 19000101 && number < 21000101))
+                typed_.warn("a TIMESTAMP is compared with " + node.text +
+                            ", which is milliseconds since 1970; write a date as '2026-03-01'");
+            // Larger numbers than today's microseconds and nanoseconds stand for "no limit".
+            const auto is_near = [number](double unit) { return number >= 1.1e12 * unit && number < 4.2e12 * unit; };
+            if ((number >= 1e8 && number < 1e11) || is_near(1e3) || is_near(1e6)) convert(node, "weir_timestamp($1)");
+            return;
+        }
+        for (const Term& term : terms_of(node))
+            if (is_string(&bare(*term.value))) return;
+        const bool is_number = node.type.measure() == Measure::number && !leftmost(node).is(Op::negate);
+        if ((node.kind == Kind::parameter || node.type.is_json() || is_number) && !reads_milliseconds(node))
+            convert(node, "weir_timestamp($1)");
+    }
+
+    // What stands in one column of a comparison, by kind. None of it is a time.
+    struct Sides {
+        Nodes all, literals, json, texts;
+        Node* parameter = nullptr;
+        bool has_number = false, has_truth = false, has_date = false, has_clock = false;
+    };
+    Sides sides_of(const Nodes& parts, Asks asks) const {
+        Sides sides{parts, {}, {}, {}};
+        for (Node* part : parts) {
+            const TypeSet type = part->type;
+            if (is_string(part)) sides.literals.push_back(part);
+            if (type.is_json()) sides.json.push_back(part);
+            // An equality with a TEXT column converts by itself, and may use an index.
+            if (type.is_text() && (asks == Asks::order || !has_affinity(*part))) sides.texts.push_back(part);
+            if (part->kind == Kind::parameter) sides.parameter = part;
+            sides.has_number = sides.has_number || type.is_number();
+            sides.has_truth = sides.has_truth || type.is(of::boolean) || is_truth_word(*part);
+            sides.has_clock =
+                sides.has_clock || (typed_.is_early() ? leftmost(*part).calls({"time"}) : type.is(of::clock));
+            sides.has_date =
+                sides.has_date || type.measure() == Measure::date ||
+                (typed_.is_early() ? type.is_text() && leftmost(*part).calls({"datetime"}) : type.is(of::moment));
+        }
+        return sides;
+    }
+
+    // Converts where a TEXT column does not do that by itself. A cast of the other side lets it use its index.
+    void meet_stored_text(Sides& sides, bool is_list) {
+        const auto is_untyped = [](const Node* part) { return is_untyped_column(*part); };
+        for (Node* part : sides.all) {
+            if (!part->type.is_text() || !has_affinity(*part)) continue;
+            const bool is_listed = is_list && part != sides.all[0];
+            if (!is_listed && (is_list || std::ranges::none_of(sides.all, is_untyped))) continue;
+            if (sides.has_number) sides.texts.push_back(part);
+            for (Node* value : sides.has_number || sides.has_truth ? Nodes() : sides.json)
+                convert(*value, "CAST($1 AS TEXT)");
+        }
+    }
+
+    void values(const Nodes& parts, Asks asks, bool is_list) {
+        Sides sides = sides_of(parts, asks);
+        if (asks == Asks::equality && converts_all()) meet_stored_text(sides, is_list);
+        // Ids beyond 64 bits are equal if their digits are.
+        if (asks == Asks::equality && !sides.json.empty() && std::ranges::any_of(parts, is_beyond_64_bits)) {
+            for (Node* part : parts) {
+                if (part->type.is_json()) convert(*part, "CAST($1 AS TEXT)");
+                if (is_beyond_64_bits(part)) rewrite(*part, Kind::string, part->text);
+            }
+            return;
+        }
+        if (says_all()) by_what_they_say(sides, asks);
+        for (Node* value : sides.literals.empty() ? sides.json : Nodes()) {
+            if (sides.has_number) {
+                convert(*value, "weir_json_number($1)");
+            } else if (sides.parameter != nullptr) {
+                typed_.number_parameters();
+                convert(*value, "weir_json_like($1, $2)", {sides.parameter});
+            }
+        }
+    }
+
+    void by_what_they_say(const Sides& sides, Asks asks) {
+        const Nodes& literals = sides.literals;
+        const bool are_times = !literals.empty() && std::ranges::all_of(literals, says_time);
+        const bool are_truths = !literals.empty() && std::ranges::all_of(literals, says_truth);
+        const bool orders_json = !sides.json.empty() && asks == Asks::order;
+        for (const Node* literal : literals)
+            warn_of_text(sides, *literal);
+        if ((are_times && (sides.has_date || orders_json)) || (sides.has_date && orders_json && literals.empty())) {
+            for (Node* part : sides.all)
+                convert(*part, "weir_try_timestamp($1)");
+        } else if (sides.has_clock && !literals.empty()) {
+            for (Node* literal : literals)
+                if (auto clock = padded_clock(literal->text)) rewrite(*literal, Kind::string, std::move(*clock));
+        } else if (are_truths && asks == Asks::equality && sides.texts.size() == 1 &&
+                   sides.texts[0]->type.has(of::spelled)) {
+            // In lower(payload->>'paid') and paid::text, true has become '1'.
+            convert(*sides.texts[0], "weir_json_like(weir_json_order($1), $2)", {words_of(literals)});
+        } else if (sides.has_date && sides.has_number) {
+            typed_.warn("a date is compared with a number; write a date as '2026-03-01'");
+        } else if (!sides.json.empty()) {
+            json_values(sides, asks);
+        } else if (sides.has_number && literals.empty()) {
+            // Text that is no number is unequal to it, but neither less nor greater.
+            for (Node* text : sides.texts)
+                convert(*text, asks != Asks::order ? "weir_json_order($1)" : "weir_json_number($1)");
+        } else if (sides.has_number && sides.all[is_string(sides.all[0]) ? 1 : 0]->type.is_number()) {
+            for (Node* literal : literals)
+                say_number(*literal);
+        }
+    }
+
+    // '2026' and '2026-03' sort correctly among dates, and '09' among times of day.
+    void warn_of_text(const Sides& sides, const Node& literal) {
+        const std::string& text = literal.text;
+        if (sides.has_date && text.size() > 4 && text[4] != '-' && !says_time(&literal))
+            typed_.warn("a date is compared as text, " + typed_.near(literal) + "; write a date as '2026-03-01'");
+        if (sides.has_clock && text.find_first_not_of("0123456789:.") != std::string::npos)
+            typed_.warn("a time of day is compared as text, " + typed_.near(literal) + "; write it as '17:00'");
+    }
+
+    Node* words_of(const Nodes& literals) {
+        std::string words;
+        for (const Node* literal : literals)
+            words += (words.empty() ? "" : " ") + literal->text;
+        return typed_.leaf(Kind::string, *literals[0], words);
+    }
+
+    void json_values(const Sides& sides, Asks asks) {
+        const bool orders = asks == Asks::order;
+        Nodes words = sides.literals;  // that a number or a boolean may equal
+        std::erase_if(words, [orders](const Node* literal) {
+            const std::string& text = literal->text;
+            const bool is_padded = !orders && text.size() > 1 && text[0] == '0' && text[1] != '.';
+            return (!record::number_of_text(text) || is_padded) && (orders || !says_truth(literal));
+        });
+        const Nodes texts = typed_.is_early() || sides.has_number ? Nodes() : sides.texts;
+        for (Node* value : sides.json) {
+            const std::string first = sides.literals.empty() ? "null" : sides.literals[0]->text;
+            if (value->is(Op::member) && words.empty() && first.find_first_of("\"[{") != 0 && first != "null")
+                typed_.warn("-> gives JSON, in which text has quotes; use ->> to compare with text");
+            if (sides.has_truth) {
+                convert(*value, "weir_boolean($1)");
+            } else if (orders && !sides.has_number && (!words.empty() || sides.json.size() > 1 || !texts.empty())) {
+                convert(*value, "CAST($1 AS TEXT) COLLATE weir_numbers");
+            } else if (texts.size() == 1 && sides.all.size() == 2) {
+                typed_.number_parameters();
+                convert(*value, "weir_json_as($1, $2)", {texts[0]});
+            } else if (!texts.empty()) {
+                convert(*value, "CAST($1 AS TEXT)");
+            } else if (!words.empty()) {
+                convert(*value, "weir_json_like($1, $2)", {words_of(words)});
+            }
+        }
+    }
+
+    // count(*) > '5', paid = 'true', b - a > '5 minutes'
+    void say_number(Node& literal) {
+        std::string text = literal.text;
+        if (same_word(text, "true") || text == "t") text = "1";
+        if (same_word(text, "false") || text == "f") text = "0";
+        if (const auto interval = record::parse_interval(text); interval && interval->months == 0)
+            text = std::to_string(interval->ms);
+        if (record::number_of_text(text)) return rewrite(literal, Kind::number, text);
+        typed_.warn("a number is compared with text that is not a number, " + typed_.near(literal));
+    }
+
+    TypedTree& typed_;
+};
+
+}  // namespace
+
+void convert_comparisons(TypedTree& typed, Node& root) {
+    Comparisons comparisons(typed);
+    typed.begin_step();
+    walk_typed(typed, root, [&](Node& node) { comparisons.step(node); });
+}
+
+void add_bucket_bounds(TypedTree& typed, Node& condition) {
+    if (condition.kind == Kind::all_of || condition.kind == Kind::any_of)
+        for (Node* part : condition.args)
+            add_bucket_bounds(typed, *part);
+    if (!is_comparison(condition) || condition.op == Op::not_equal) return;
+    const Node& bucket = *condition.args[0];
+    Node* value = condition.args[1];
+    if (!bucket.calls({"bucket"}) || bucket.args.size() != 2) return;
+    Node* time = bucket.args[0];
+    const std::optional<std::int64_t> size_ms = record::parse_duration_ms(literal_of(*bucket.args[1]).value_or(""));
+    const bool is_constant = value->calls({"now", "ago", "weir_time"}) && std::ranges::all_of(value->args, is_string);
+    const bool is_finer = time->calls({"weir_us_floor"}) && time->args.size() == 1;
+    if (is_finer) time = time->args[0];
+    if (time->kind != Kind::column || !time->type.is(is_finer ? of::microseconds : of::stamp) || !size_ms ||
+        !is_constant)
+        return;
+    const auto bound = [is_finer](const std::string& ms) { return is_finer ? "weir_us_of_ms(" + ms + ")" : ms; };
+    std::string form = "($1";
+    if (condition.op != Op::less && condition.op != Op::less_equal) form += " AND $2 >= " + bound("$3");
+    if (condition.op != Op::greater && condition.op != Op::greater_equal)
+        form += " AND $2 < " + bound(concat("$3 + ", *size_ms));
+    TypedTree::replace(condition, *typed.verbatim(form + ")", condition, {typed.detach(condition), time, value}));
+}
+
+}  // namespace weir::sql::binder

@@ -1,0 +1,140 @@
+#include "binder/typing/equality.h"
+
+#include "base/ascii.h"
+#include "binder/typing/inference.h"
+#include "record/exact_number.h"
+#include "record/subtypes.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::sql::binder {
+namespace {
+
+// A literal or a parameter such as '42' or 'true' has rules of its own, by which it also finds a string.
+bool spells_document(const TypedTree& typed, const Node& side) {
+    const Argument* given = typed.argument_of(side);
+    const std::string_view text = trimmed(given != nullptr ? given->text : side.text);
+    return text.find_first_of("{[\"") == 0;
+}
+
+// Whether the JSON among these types is that of members, whose texts have no quotes.
+bool has_only_members(TypeSet all) {
+    return all.has(of::any) && !all.has(of::json | of::uuid);
+}
+
+// 'true', a UUID and a document keep their own rules.
+bool is_plain_argument(const TypedTree& typed, const Node& side, TypeSet all) {
+    const Argument* given = typed.argument_of(side);
+    if (given == nullptr || !given->is_text) return given != nullptr;
+    return has_only_members(all) && !spells_document(typed, side) && !same_text(given->text, "true") &&
+           !same_text(given->text, "false");
+}
+
+// A parameter has no type of its own, so coalesce(:id, 0) may be a number.
+bool is_given_number(TypeSet type) {
+    const TypeSet numbers = of::number | of::decimal | of::other;
+    return type.has(of::given) && type.has(numbers) && type.is(numbers | of::text | of::literal | of::any);
+}
+
+// Returns the SQL template that turns such a value into text, or an empty one if it is text already.
+std::string spelling_form(TypeSet type) {
+    if (type.is(of::text | of::literal)) return {};
+    return type.is(of::json) ? "weir_spelling($1 ->> '$')" : "weir_spelling($1)";
+}
+
+void compare_spellings(TypedTree& typed, const Nodes& operands, bool is_set) {
+    const ComparedColumns columns = compared_columns(operands, is_set);
+    const TypeSet spelled = of::text | of::computed;
+    for (std::size_t c = 0; c < columns.types.size(); ++c) {
+        const TypeSet all = columns.types[c];
+        if (!all.has(of::text | of::json | of::any) || all.is_time() || all.has(of::microseconds)) continue;
+        const auto is_exact = [&](Node* side) {
+            if (bare(*side).kind == Kind::parameter) return is_plain_argument(typed, bare(*side), all);
+            const bool meets_member = side->type.has(of::given) && side->type.is_text() && has_only_members(all);
+            return meets_member || is_given_number(side->type);
+        };
+        const auto is_exact_query = [&](const Node* query) {
+            return c < query->columns.size() && is_given_number(query->columns[c]);
+        };
+        if (std::ranges::none_of(columns.parts[c], is_exact) && std::ranges::none_of(columns.queries, is_exact_query))
+            continue;
+        for (Node* side : columns.parts[c])
+            if (const std::string form = spelling_form(side->type); !form.empty())
+                typed.apply(bare(*side), form, spelled);
+        for (Node* query : columns.queries) {
+            if (c >= query->columns.size()) continue;
+            const TypeSet type = std::exchange(query->columns[c], spelled);
+            const std::string form =
+                type.has(of::decimal)
+                    ? concat("weir_exact_text($1, ", record::DecimalType{0, type.scale}.shown_places(), ")")
+                    : spelling_form(type);
+            std::vector<std::string_view> forms(query->columns.size());
+            forms[c] = form;
+            typed.convert_columns(*query, forms);
+        }
+    }
+}
+
+}  // namespace
+
+void compare_exact_parameters(TypedTree& typed, Node& root) {
+    if (!typed.has_exact_parameters()) return;
+    walk_typed(typed, root, [&typed](Node& node) {
+        if (node.kind == Kind::in_query) return compare_spellings(typed, {node.args[0], &node}, true);
+        if (node.kind == Kind::in_list || node.is(Op::is) ||
+            (is_comparison(node) && binding_of(node) == Binding::equality))
+            return compare_spellings(typed, node.args, false);
+        if (node.kind != Kind::choice || !node.has_subject) return;
+        Nodes tests{node.args[0]};
+        for (std::size_t i = 1; i + 1 < node.args.size(); i += 2)
+            tests.push_back(node.args[i]);
+        compare_spellings(typed, tests, false);
+    });
+}
+
+void group_by_value(TypedTree& typed, Node& value) {
+    if (typed.semantics() >= 5 && value.type.is(of::json) && !value.calls({"json_canonical"}))
+        typed.apply(value, "json_canonical($1)", value.type);
+}
+
+bool is_stored_json(const Node* value, TypeSet type) {
+    return type.is(of::json) && (!type.has(of::computed) || (value != nullptr && value->is(Op::member)));
+}
+
+bool compare_documents(TypedTree& typed, const Nodes& sides) {
+    Nodes values;
+    bool has_json = false, has_constant = false, has_document = false;
+    for (Node* side : sides) {
+        if (side->type.is_null()) continue;
+        const bool is_constant = side->kind == Kind::string || side->kind == Kind::parameter;
+        if (!is_constant && !side->type.is(of::json | of::any | of::text)) return false;
+        has_json = has_json || side->type.is(of::json);
+        has_constant = has_constant || is_constant;
+        has_document = has_document || (is_constant && spells_document(typed, *side));
+        values.push_back(side);
+    }
+    if (typed.semantics() < 5 || !has_json || values.size() < 2 || has_constant != has_document) return false;
+    for (Node* value : values)
+        if (!value->calls({"json_canonical"})) typed.convert(*value, "json_canonical($1)", value->type);
+    return true;
+}
+
+void compare_uuids(TypedTree& typed, const Nodes& sides) {
+    const auto is_uuid = [](const Node* side) { return side->type.has(of::uuid); };
+    if (typed.semantics() < 5 || std::ranges::none_of(sides, is_uuid)) return;
+    for (Node* side : sides) {
+        // As a literal, it can still be looked up, and lets scans skip files.
+        if (const Argument* given = typed.argument_of(*side);
+            given != nullptr && given->is_text && !given->text.empty())
+            typed.spell_parameter(*side);
+        if (side->kind == Kind::string) {
+            if (const auto uuid = record::uuid_of_text(side->text))
+                TypedTree::respell(*side, *typed.leaf(Kind::string, *side, *uuid));
+        } else if (!is_uuid(side) && side->type.may_be_text()) {
+            typed.convert(*side, "weir_uuid($1)", of::text | of::uuid | of::computed);
+        }
+    }
+}
+
+}  // namespace weir::sql::binder

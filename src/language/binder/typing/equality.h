@@ -1,0 +1,26 @@
+// Values that are equal although their texts differ: JSON documents and UUIDs. From SEMANTICS 5 on, they get one
+// spelling before SQLite compares their bytes. Private to binder/.
+//
+// A UUID column does that when it reads an event. A JSON column keeps the sender's text, so the binder and the planners
+// call json_canonical() wherever it is compared or grouped.
+#pragma once
+
+#include "binder/typing/typed_tree.h"
+
+namespace weir::sql::binder {
+
+// Converts a JSON value that is grouped or counted as distinct. Other types stay as they are.
+void group_by_value(TypedTree& typed, Node& value);
+// Says whether DISTINCT and UNION respell a column. JSON that a function builds keeps the order of its members.
+bool is_stored_json(const Node* value, TypeSet type);
+// Converts the sides of an equality if they are JSON documents. Returns false if they are not.
+bool compare_documents(TypedTree& typed, const Nodes& sides);
+// Converts the other sides of a comparison with a UUID.
+void compare_uuids(TypedTree& typed, const Nodes& sides);
+
+// The parameters of a served query may name a customer, and '007' is another customer than 7. So an equality of such a
+// parameter with text or JSON compares texts, in which a number has its shortest spelling. It runs before
+// convert_operands(), which would read the text as a number.
+void compare_exact_parameters(TypedTree& typed, Node& root);
+
+}  // namespace weir::sql::binder

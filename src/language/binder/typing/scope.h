@@ -1,0 +1,81 @@
+// What the names of one SELECT mean: the columns of its tables, the aliases of its items, the names of the SELECTs
+// around it, and last the members of an event. Private to binder/.
+#pragma once
+
+#include "binder/rewrite.h"
+#include "binder/tokens.h"
+#include "binder/typing/typed_tree.h"
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::sql::binder {
+
+struct Column {
+    std::string name;
+    TypeSet type = of::unknown;
+    bool is_hidden = false;   // found by its name, but neither by * nor by NATURAL JOIN
+    bool is_merged = false;   // USING or NATURAL: * has the column of an earlier table in its place
+    std::string stream = {};  // of a stream's own `payload`
+    TimeBucket bucket = {};
+    // Where the column comes from (see Meaning). Only query_meanings() sets these. `entry` is 0 if it is computed.
+    std::size_t entry = 0;
+    std::string table = {};
+};
+
+// An entry of FROM.
+struct Source {
+    std::string qualifier;  // the alias, else the name
+    std::vector<Column> columns = {};
+    bool is_known = true;  // false: it may have more columns than these
+    bool is_stream = false;
+    std::string event_time = {};
+    std::string series_name = {};       // of generate_series() AS g or AS g(i): another name for its column
+    std::string table = {};             // its name in the catalog; empty: a subquery, a WITH or a function
+    std::vector<std::string> key = {};  // of a table
+    std::string event_clock = {};       // as in TableShape
+    bool only_filters = false;          // SEMI JOIN or ANTI JOIN
+
+    const Column* find(std::string_view name) const { return find_named(columns, name, &Column::name); }
+    // As SQLite calls it.
+    std::string series_column() const { return quoted_if_needed(qualifier) + "." + columns[0].name; }
+};
+Source source_of(const TableShape& shape);
+
+struct Scope {
+    struct Alias {
+        std::string name;
+        TypeSet type;
+        bool is_aggregate = false;
+    };
+    const Scope* parent = nullptr;
+    std::vector<Source> sources = {};
+    std::vector<Alias> aliases = {};
+    bool sees_aggregates = true;  // not in WHERE, nor in the argument of an aggregate
+
+    // "key, key": what orders the rows of the first table in time. Empty: nothing does.
+    std::string event_order() const;
+};
+
+// Returns the names among the items that can only mean the alias of an earlier item.
+std::vector<const syntax::Expr*> earlier_aliases(const Scope& scope, const syntax::Select& select);
+
+// What a name turned out to mean.
+struct Resolved {
+    const Source* source = nullptr;  // with `column`; null: an alias, or nothing that is known
+    const Column* column = nullptr;
+    std::size_t part = 0;      // of the name, at which the column stands, or else the member begins
+    bool names_column = true;  // false: it is the bare name of a member
+    std::optional<Member> member = {};
+    bool is_alias = false;  // of an item or a series; or a word such as TRUE, which a column would hide too
+};
+
+// Gives a column reference its type. One that names a member becomes `payload ->> '$.name'`. Whatever is left, SQLite
+// reports.
+Resolved resolve(TypedTree& typed, const Scope& scope, Node& reference, bool reads_members);
+// Returns the member that `payload.a` or `payload ->> 'a'` reads, where `payload` is the event of a stream.
+std::optional<Member> member_below_payload(const Scope& scope, const syntax::Expr& expr);
+
+}  // namespace weir::sql::binder

@@ -1,0 +1,69 @@
+// The three steps that an expression takes. Private to binder/.
+#pragma once
+
+#include "binder/typing/typed_tree.h"
+
+#include <string_view>
+
+namespace weir::sql::binder {
+
+// The syntax and the function names of PostgreSQL, DuckDB and ClickHouse become SQLite's syntax, with the functions of
+// store/. This needs no types.
+void make_plain(TypedTree& typed, Node& root);
+// (a, b) becomes a text that is equal for equal rows, which count(DISTINCT ...) can take.
+void make_one_value(TypedTree& typed, Node& row);
+
+// Converts operands where their types would otherwise give a wrong answer. Comparisons have their own rules.
+//
+//   wanted        given                          conversion
+//   text          a time                         RFC 3339
+//   a number      text, JSON                     its number, or NULL with a warning
+//   a time        a number, text, JSON           seconds or milliseconds by its size; the time that the text says
+//   a condition   JSON                           "true" is true
+//   a part of JSON  a BOOLEAN, JSON, a time      true or false; the document itself; a string
+//   a sort key    JSON                           text that says a number is that number
+//   a term        a date beside a number         days
+//   a quotient      INTEGER and REAL branches      a REAL
+//   a branch        a date beside a time           a time; beside other text, the time becomes text
+//
+// microseconds.h and decimals.h have the rules of TIMESTAMP(6) and DECIMAL, which come first.
+//
+// `event_order`: "key, key" for first(), last() and arg_max(); empty if the rows have no time.
+void convert_operands(TypedTree& typed, Node& root, std::string_view event_order);
+
+// For expressions that have their types:
+void convert_condition(TypedTree& typed, Node& condition);
+void convert_sort_key(TypedTree& typed, Node& key);
+// `all`: the common type of all branches.
+void convert_branch(TypedTree& typed, Node& branch, TypeSet all);
+// Makes a REAL of what chose among INTEGERs and REALs.
+void promote(TypedTree& typed, Node& number);
+// Warns if a constant number of milliseconds looks as if seconds or days were meant.
+void check_milliseconds(TypedTree& typed, Node& number, std::string_view what);
+
+// Makes both sides of a comparison what they show. SQLite puts every text above every number, so `ts < 'text'` and
+// `'9' > 10` would hold whatever the text says.
+//
+//   one side            the other                 conversion
+//   a time              text, JSON, a parameter   weir_time(), which fails on text that is no time
+//                       a number                  seconds or milliseconds by its size
+//   a date              a literal time, JSON      both become times
+//   a time of day       a literal                 '9:30' is '09:30:00'
+//   JSON                a number                  text is read as a number
+//                       text                      a number or true is read as the text that says it
+//                       a BOOLEAN                 "true" is true
+//                       a parameter               as the value of that parameter asks
+//   a number            text                      text is read as a number
+//   date - date         a length of time          its days become a length of time
+//   JSON, a UUID        another way to write it   see equality.h
+//
+// What is certain to need no conversion stays as it is, so that scans can prune by it. Other pairs keep SQLite's
+// meaning and get a warning. In SEMANTICS 2, what was converted once stays as it is: a CHECK is read again from its
+// printed text.
+void convert_comparisons(TypedTree& typed, Node& root);
+
+// `bucket(ts, '1h') = x` says something of ts that a scan can prune by: x <= ts < x + 1h. The comparison stays, and
+// gets those bounds beside it, so no row's answer changes.
+void add_bucket_bounds(TypedTree& typed, Node& condition);
+
+}  // namespace weir::sql::binder

@@ -1,0 +1,60 @@
+// Writes the rows and changes of a PostgreSQL table into a stream, as events with the members that Debezium uses.
+//
+// A stream must not miss a change, or get one in the wrong order. So its copy reads one snapshot, and the changes
+// before that snapshot come first. Errors: unsupported (the source stops), and those that end the run.
+// Owner: the process's main thread.
+#pragma once
+
+#include "connect/worker/mirrors/mirror_copy.h"
+#include "connect/worker/mirrors/mirror_rows.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace weir::connect {
+
+class ChangeEvents {
+  public:
+    // Both outlive it.
+    ChangeEvents(SlotTable& table, const SlotParts& parts) : table_(table), parts_(parts) {}
+
+    Status inspect(adapters::PostgresTable now);
+    std::string warning() const;
+    bool needs_copy() const;
+    // `copier` is in that snapshot.
+    Status copy(adapters::PostgresReader& copier, const adapters::PostgresReader::Snapshot& snapshot);
+
+    void forget_logged_columns() { has_fields_ = false; }
+    // `logged`: the columns of the table's last relation message.
+    Status take(const adapters::WalMessage& change, const std::vector<adapters::PostgresColumn>& logged,
+                std::int64_t commit_ms);
+
+  private:
+    struct Field {
+        std::size_t cell = 0;
+        std::string label;  // "name":
+        adapters::PostgresType type;
+        bool is_key = false;
+    };
+
+    std::uint32_t version() const;
+    Result<bool> is_mere_rename() const;
+    bool partitions_by_key() const;
+    Status use_columns(const std::vector<adapters::PostgresColumn>& columns);
+    Status read(const adapters::PostgresRow& row, Members& members, bool has_only_key = false) const;
+    std::string key_of(const Members& members) const;
+    Status write(char op, const Members* before, const Members* after, std::int64_t time_ms);
+
+    SlotTable& table_;
+    const SlotParts& parts_;
+    std::vector<Field> fields_;
+    std::vector<std::string> key_columns_;
+    std::size_t cell_count_ = 0;
+    bool has_fields_ = false;
+    Members before_, after_;
+    std::string line_;
+};
+
+}  // namespace weir::connect

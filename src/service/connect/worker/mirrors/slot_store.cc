@@ -1,0 +1,93 @@
+#include "connect/worker/mirrors/slot_store.h"
+
+#include "base/limits.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+#include <vector>
+
+namespace weir::connect {
+namespace {
+
+constexpr std::size_t batch_of_changes_bytes = limits::mib, whole_transaction_bytes_max = 4 * limits::mib;
+
+}  // namespace
+
+SlotTable& SlotStore::add_table(Job& job, std::size_t index, const SourceTable& state) {
+    tables_.push_back({job, index, state});
+    tables_.back().saved = state;
+    return tables_.back();
+}
+
+void SlotStore::write(SlotTable& table, std::string_view line, std::string_view key) {
+    (table.lines += line) += '\n';
+    table.keys += key;
+    table.line_count++;
+    line_count_++;
+    bytes_ += line.size() + 1;
+}
+
+bool SlotStore::is_full(bool is_in_transaction) const {
+    if (line_count_ >= limits::events_per_request_max / 10 * 9) return true;
+    return is_in_transaction ? bytes_ > bytes_before_transaction_ + whole_transaction_bytes_max
+                             : bytes_ >= batch_of_changes_bytes;
+}
+
+Status SlotStore::flush(bool saves_all, const std::function<void()>& while_waiting) {
+    std::vector<std::string> parts, batches;
+    std::vector<Job*> writers;  // of each batch
+    std::set<Job*> changed;
+    for (SlotTable& table : tables_) {
+        if ((std::exchange(table.must_save, false) || saves_all) && table.state != table.saved) {
+            parts.insert(parts.end(),
+                         {table.job.definition.id, table_part(table.index), encode_source_table(table.state)});
+            table.saved = table.state;
+            changed.insert(&table.job);
+        }
+        if (table.lines.empty()) continue;
+        table.job.progress.position.written += std::exchange(table.line_count, 0);
+        if (table.job.progress.state != ConnectorState::stopped) table.job.mark_healthy();
+        batches.insert(batches.end(), {table.stream->name, std::to_string(table.stream->id.packed())});
+        batches.push_back(std::exchange(table.lines, {}));
+        batches.push_back(std::exchange(table.keys, {}));
+        writers.push_back(&table.job);
+        changed.insert(&table.job);
+    }
+    for (auto& [job, saved] : saved_) {
+        if (!saves_all && !changed.contains(job)) continue;
+        TRY(job->save_refusals());
+        if (job->progress == saved) continue;
+        parts.insert(parts.end(), {job->definition.id, progress_part, encode_progress(job->progress)});
+        saved = job->progress;
+    }
+    bytes_ = bytes_before_transaction_ = line_count_ = 0;
+    if (parts.empty() && batches.empty()) return {};
+    Message message{Message::Kind::store_tables, {std::to_string(parts.size())}};
+    std::ranges::move(parts, std::back_inserter(message.texts));
+    std::ranges::move(batches, std::back_inserter(message.texts));
+    const Message answer = TRY(saved_.begin()->first->ask(message, while_waiting));
+    for (std::size_t batch = 0; batch < writers.size(); batch++) {
+        writers[batch]->progress.position.written -= answer.number(batch);
+        writers[batch]->progress.position.refused += answer.number(batch);
+    }
+    if (writers.empty()) return {};
+    flushes_++;
+    is_settled_ = false;
+    return {};
+}
+
+void SlotStore::discard(SlotTable& table) {
+    bytes_ -= std::exchange(table.lines, {}).size();
+    line_count_ -= static_cast<std::size_t>(std::exchange(table.line_count, 0));
+    table.keys.clear();
+    table.job.progress = saved_.at(&table.job);
+}
+
+Status SlotStore::settle() {
+    if (!is_settled_) TRY(saved_.begin()->first->ask({Message::Kind::settle}));
+    is_settled_ = true;
+    return {};
+}
+
+}  // namespace weir::connect

@@ -1,0 +1,889 @@
+// The one loop of all sinks: positions, batches, refused rows. Targets only write what they are given.
+//
+// A sink skips no row unless it keeps it: a refused row either becomes a dead letter first, or the run ends before it.
+// It reads a refreshed view one result at a time, and each pass or difference is one transaction or commit.
+#include "adapters/column_names.h"
+#include "base/encodings.h"
+#include "base/limits.h"
+#include "base/reason.h"
+#include "base/text.h"
+#include "base/utf8.h"
+#include "binder/tokens.h"
+#include "connect/worker/sinks/changed_ranges.h"
+#include "connect/worker/sinks/dead_letters.h"
+#include "connect/worker/sinks/missing_events.h"
+#include "connect/worker/sinks/pass.h"
+#include "connect/worker/sinks/readers.h"
+#include "connect/worker/sinks/verifier.h"
+#include "definitions/fixed_sinks.h"
+#include "record/exact_number.h"
+#include "record/subtypes.h"
+
+#include <algorithm>
+#include <array>
+#include <functional>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace weir::connect {
+namespace {
+
+using adapters::Position;
+
+constexpr std::int64_t idle_wait_ms_min = 250, idle_wait_ms_max = 4'000;
+constexpr std::size_t batch_copies = 4;  // as rows, as columns, and in the target's request
+constexpr std::size_t batch_bytes_min = 256 * limits::kib;
+constexpr std::size_t file_bytes_min = 4 * limits::mib;  // a file of changing rows may have this much on any budget
+constexpr std::int64_t rest_per_commit = 4;              // times as long as it took to write such files
+// A row that refers to a missing one is tried until it is this old. Sinks that start together with a backlog get a
+// moment in any case.
+constexpr std::int64_t curable_ms = 60'000, curable_after_start_ms = 5'000;
+constexpr std::int64_t quiet_wait_ms = 2'000;  // a shorter wait for such a row does not change the state
+
+bool is_bad_data(Errc code) {
+    return code == Errc::invalid_argument || code == Errc::too_large || code == Errc::not_found;
+}
+
+bool is_refusal(Errc code) {
+    return is_bad_data(code) || code == Errc::forbidden;
+}
+
+class SinkRun {
+  public:
+    explicit SinkRun(Job& job)
+        : job_(job),
+          progress_(job.progress),
+          traits_(job.definition.traits(job.connection.kind)),
+          letters_(job, sink_),
+          verifier_(job) {}
+
+    Error run() {
+        Error failure = copy();
+        // Or the next run would repeat up to a second of events, and not count this run's retries.
+        if (target_) TRY(job_.save_progress());
+        return failure;
+    }
+
+  private:
+    Error copy() {
+        if (!job_.definition.is_keyed) {
+            reader_ = TRY(open_stream_reader(job_, traits_));
+            TRY(begin());
+            return copy_in_order();
+        }
+        std::unique_ptr<ViewReader> opened = TRY(open_view_reader(job_, traits_));
+        ViewReader& view = *opened;
+        reader_ = std::move(opened);
+        if (view.is_refreshed()) TRY(job_.definition.check_whole_results(job_.connection.kind));
+        TRY(begin());
+        if (traits_.replaces_files) return follow_ranges(view);
+        return traits_.collects_files ? copy_in_order() : follow(view);
+    }
+
+    Status begin() {
+        // The start is fixed before the target is asked. If that is down for longer than RETAIN, the loss is noticed.
+        if (!progress_.start) {
+            progress_.start = progress_.position = TRY(reader_->start());
+            TRY(job_.save_progress());
+        }
+        const Definition& definition = job_.definition;
+        sink_ = {.connection = job_.connection,
+                 .target = definition.said.target,
+                 .format = definition.file_format(),
+                 .relation = reader_->relation(),
+                 .name = definition.said.name,
+                 .id = definition.id,
+                 .epoch = definition.epoch,
+                 .origin = definition.origin(),
+                 .log = definition.log,
+                 .run = job_.run,
+                 .overwrites = !definition.checks_target,
+                 .scratch_dir = job_.shard_dir,
+                 .created_in = definition.created_in,
+                 .first_columns = definition.columns,
+                 .has_begun = progress_.has_begun || progress_.position != *progress_.start,
+                 .in_force = job_.format,
+                 .deletes_on_tombstone = definition.said.deletes_on_tombstone,
+                 .every_ms = definition.said.every_ms,
+                 .max_length = definition.said.max_length,
+                 .ttl_ms = definition.said.ttl_ms,
+                 .timeout_s = definition.said.call.timeout_s(),
+                 .on_retry = [this](const connection::Retry& retry) { return pause_request(retry); }};
+        sink_.relation_name = definition.said.relation;
+        target_ = adapters::make_target(sink_);
+        const std::optional<Position> stored = TRY(target_->begin());
+        // A position that was restored with the table brings its events back.
+        if (traits_.stores_position && (!stored || stored->passed < progress_.position.passed))
+            progress_.batch_ends.clear();
+        if (traits_.stores_position)
+            progress_.position = stored ? TRY(reader_->continuation(*stored, progress_.position)) : *progress_.start;
+        position_ = progress_.position;
+        if (traits_.finds_missing && !definition.is_keyed) losses_.emplace(job_, *target_);
+        may_lack_tombstones_ = progress_.warning.starts_with(tombstones_warning);
+        show_warning();
+        started_ms_ = job_.clock.wall_ms();
+        if (traits_.can_verify()) {
+            progress_.has_begun = true;
+            note_added_columns();
+            for (const adapters::Column& column : sink_.relation.columns)
+                if (!column.new_type.empty()) progress_.types[column.name] = column.new_type;
+            TRY(job_.save_progress());
+        }
+        TRY(note_fixed_types());
+        return letters_.load();
+    }
+
+    // Tells apply which columns it must not widen by itself, because this sink would stop.
+    Status note_fixed_types() {
+        if (job_.format < Format::v6 || !traits_.reads_columns || traits_.replaces_files) return {};
+        const bool may_alter = target_->owns_columns(), retypes = traits_.retypes_keyed && job_.definition.is_keyed;
+        std::string text =
+            apply::fixed_types_text(may_alter && (retypes || traits_.widens_integers),
+                                    may_alter && (retypes || traits_.widens_decimals), job_.definition.said.relation);
+        if (text == TRY(job_.load(apply::fixed_types_part))) return {};
+        return job_.save(apply::fixed_types_part, std::move(text));
+    }
+
+    // Notes from where on the target's events have each new column, for the verifier.
+    void note_added_columns() {
+        std::map<std::string, std::int64_t> before = std::exchange(progress_.added_columns, {});
+        for (const adapters::Column& column : sink_.relation.columns) {
+            if (column.is_new && !job_.definition.is_keyed)
+                progress_.added_columns.insert(*before.try_emplace(column.name, position_.passed).first);
+        }
+    }
+
+    // After SKIP an error must reach write() at once, which looks for the row that causes it.
+    bool pause_request(const connection::Retry& retry) {
+        if (is_told_to_skip() && !retry.is_asked && !has_files()) return false;
+        has_met_failure_ = true;
+        return job_.pause_request(retry);
+    }
+
+    // Targets that get whole events have no names of columns.
+    std::string warning_of_names() const {
+        const bool has_names = job_.definition.is_keyed || (traits_.collects_files && traits_.reads_columns);
+        if (!has_names || target_->follows_names()) return {};
+        std::vector<std::string> names;
+        names.reserve(sink_.relation.columns.size());
+        for (const adapters::Column& column : sink_.relation.columns)
+            names.push_back(column.name);
+        return adapters::old_names_warning(adapters::name_choices(sink_.relation), names);
+    }
+
+    void show_warning() {
+        std::vector<std::string> all{losses_ ? losses_->warning() : "", target_->warning(), warning_of_names()};
+        std::erase(all, "");
+        progress_.warning = job_.shown(join_with(all, "; "));
+        if (!may_lack_tombstones_) return;
+        progress_.warning.insert(0, concat(tombstones_warning, progress_.warning.empty() ? "" : "; "));
+    }
+
+    bool has_files() const { return traits_.collects_files || traits_.replaces_files; }
+    bool is_single() const { return !job_.connection.batches; }  // each row is a request
+
+    // Tells the server what this run holds, and returns how large the next batch may be.
+    Result<std::size_t> batch_bytes() {
+        allowed_bytes_ = TRY(job_.hold(target_->held_bytes() + rows_.bytes * batch_copies));
+        return std::min(traits_.bytes_max, std::max(allowed_bytes_ / (2 * batch_copies), batch_bytes_min));
+    }
+
+    // Streams, and final windows.
+    Error copy_in_order() {
+        TRY(resend());
+        TRY(settle_missing());
+        TRY(reader_->seek(position_));
+        while (true) {
+            // A range that an earlier run has logged is repeated exactly.
+            const std::int64_t repeated = progress_.until - position_.passed;
+            const std::size_t rows_max =
+                repeated > 0 ? std::min(static_cast<std::size_t>(repeated), traits_.rows_max) : traits_.rows_max;
+            const bool is_one_message = repeated > 0 && !traits_.collects_files;
+            const std::size_t bytes_max = TRY(batch_bytes());
+            reader_->stop_at(progress_.until);
+            TRY(reader_->read(rows_max, is_one_message ? SIZE_MAX : bytes_max, rows_));
+            if (position_ == progress_.position) {
+                began_ms_ = job_.clock.monotonic_us() / 1000;
+                arrived_ms_ = rows_.arrived_ms;
+            }
+            if (rows_.may_lack_tombstones && position_.written > 0) may_lack_tombstones_ = true;
+            if (!rows_.rows.empty() && !traits_.collects_files)
+                TRY(log_range(std::max(position_.passed + std::ssize(rows_.rows), rows_.end.passed)));
+            TRY(write());
+            TRY(pass_gaps());
+            use_up_skip();
+            const bool is_collecting = traits_.collects_files && position_ != progress_.position;
+            const bool verifies = traits_.can_verify() && TRY(verifier_.is_asked());
+            if (is_collecting && (verifies || is_commit_due())) {
+                TRY(commit());
+            } else if (!is_collecting) {
+                TRY(settle());
+            }
+            if (verifies) TRY(verifier_.verify(sink_, *target_, position_));
+            if (!rows_.rows.empty()) idle_ms_ = 0;
+            if (!rows_.is_last) continue;
+            if (!rows_.rows.empty()) TRY(rest());
+            TRY(is_collecting ? job_.wait(std::min(idle_wait_ms_min, job_.definition.said.every_ms)) : wait_for_news());
+        }
+    }
+
+    // Lets rows gather, for a target that suffers from many small batches.
+    Status rest() {
+        if (traits_.rest_ms == 0) return {};
+        TRY(job_.save_progress());
+        return job_.pause("", sink_.every_ms > 0 ? sink_.every_ms : traits_.rest_ms);
+    }
+
+    // Those that no row has taken with it.
+    Status pass_gaps() {
+        if (rows_.end.passed <= position_.passed) return {};
+        adapters::Batch batch{{}, "", position_};
+        batch.after.cursor = rows_.end.cursor;
+        batch.after.passed = rows_.end.passed;
+        TRY(target_->write(batch));
+        position_ = batch.after;
+        return {};
+    }
+
+    // News end the wait. Its limit is for what comes without any, such as a DROP, and grows with the silence.
+    Result<Message> wait_for_news() {
+        const std::int64_t wait_ms = std::clamp(idle_ms_ / 2, idle_wait_ms_min, idle_wait_ms_max);
+        idle_ms_ += wait_ms;
+        return job_.wait(wait_ms);
+    }
+
+    Status commit() {
+        TRY(log_range(position_.passed));
+        TRY(target_->commit(range_id(progress_.position.passed, position_.passed), position_));
+        return settle();
+    }
+
+    // The position moves over the dead letters as it does over events, so each is written as exactly as they are.
+    Status resend() {
+        const std::map<std::int64_t, DeadLetter>& letters = letters_.by_number();
+        while (!letters.empty() && letters.begin()->first <= position_.resent)
+            letters_.settle(letters.begin()->first);
+        for (std::int64_t after = position_.resent; true; after = resent_.back()) {
+            rows_.clear();
+            resent_.clear();
+            for (auto at = letters.upper_bound(after);
+                 at != letters.upper_bound(job_.definition.resend_until) && !is_full(); ++at) {
+                const DeadLetter& letter = at->second;
+                if (letter.epoch == sink_.epoch && letter.passed > position_.passed) continue;  // it is read again
+                if (traits_.reads_columns && letter.values.empty())
+                    return Error{Errc::unsupported, "the dead letters were kept for another kind of target"};
+                letters_.add_row(letter, rows_);
+                resent_.push_back(at->first);
+            }
+            if (resent_.empty()) return {};
+            rows_.point_rows_at_cells();
+            const std::string id = resend_id(position_.resent);
+            TRY(write());
+            if (traits_.collects_files) TRY(target_->commit(id, position_));
+            TRY(settle());
+        }
+    }
+
+    // RESEND or DISCARD MISSING EVENTS. After a crash it begins again, with what the table lacks then.
+    Status settle_missing() {
+        const Definition& definition = job_.definition;
+        if (!losses_ || definition.missing_revision <= progress_.missing_revision) return {};
+        progress_.batch_ends.clear();
+        if (const Status sent = definition.resends_missing ? resend_missing() : Status(); !sent) {
+            if (sent.error().reason == Reason::position_lost) return Error{Errc::recovering, "events have expired"};
+            return make_error(sent.error().code, "the missing events cannot be written: ", sent.error().detail,
+                              ". To go on without them: ALTER SINK ", sql::quoted_if_needed(sink_.name),
+                              " DISCARD MISSING EVENTS");
+        }
+        if (traits_.collects_files) TRY(target_->commit(missing_id(), position_));
+        losses_->forget();
+        progress_.missing_revision = definition.missing_revision;
+        TRY(settle());
+        return job_.save_progress();
+    }
+
+    Status resend_missing() {
+        const PresentEvents present = TRY(PresentEvents::read(*target_));
+        const Position start = TRY(reader_->start());
+        TRY(reader_->seek(start));
+        reader_->stop_at(position_.passed);
+        is_sending_missing_ = true;
+        for (std::int64_t passed = start.passed; passed < position_.passed; passed = rows_.end.passed) {
+            const std::size_t bytes_max = TRY(batch_bytes());
+            TRY(reader_->read(traits_.rows_max, bytes_max, rows_));
+            if (rows_.end.passed == passed) break;
+            if (losses_ && !rows_.rows.empty() && present.has(rows_.rows.back()))
+                losses_->note_batch(rows_.rows.back());
+            std::erase_if(rows_.rows, [&](const adapters::Row& row) { return present.has(row) || letters_.has(row); });
+            TRY(write());
+            if (target_->is_full() || target_->held_bytes() > allowed_bytes_ / 2)
+                TRY(target_->commit(missing_id(), position_));
+        }
+        is_sending_missing_ = false;
+        return {};
+    }
+
+    std::string missing_id() { return concat(sink_.origin, '-', sink_.epoch, "-missing-", job_.run, '-', ++messages_); }
+
+    bool is_full() const { return rows_.rows.size() >= traits_.rows_max || rows_.bytes >= traits_.bytes_max; }
+
+    std::string resend_id(std::int64_t after) const {
+        return concat(sink_.origin, '-', sink_.epoch, "-resent-", after);
+    }
+
+    bool is_commit_due() const {
+        if (progress_.until > progress_.position.passed) return position_.passed >= progress_.until;
+        const std::int64_t every_ms = job_.definition.said.every_ms;
+        if (target_->held_bytes() + rows_.bytes * batch_copies >= allowed_bytes_) return true;
+        return target_->is_full() || job_.clock.monotonic_us() / 1000 - began_ms_ >= every_ms ||
+               (rows_.is_last && job_.clock.wall_ms() - arrived_ms_ >= every_ms);
+    }
+
+    Status log_range(std::int64_t until) {
+        if (!traits_.repeats_ranges) return {};
+        progress_.until = until;
+        return job_.save_progress();
+    }
+
+    // After a crash, the whole batch would have another id than the parts of it that the target has.
+    Status log_part(const adapters::Batch& batch) {
+        if (!traits_.deduplicates || job_.definition.is_keyed || is_sending_missing_) return {};
+        progress_.position = position_;
+        return log_range(resent_.empty() ? batch.after.passed : progress_.until);
+    }
+
+    std::string range_id(std::int64_t from, std::int64_t until) const {
+        return concat(sink_.origin, '-', sink_.epoch, '-', from, '-', until);
+    }
+
+    // The target has everything up to position_.
+    Status settle() {
+        if (is_uncommitted_) return job_.report();
+        progress_.position = position_;
+        TRY(target_->maintain());
+        if (losses_) losses_->look_if_due();
+        // A new pass may be on its way to the row that ended the last one.
+        if (!is_snapshot_ || has_met_failure_) job_.mark_healthy();
+        show_warning();
+        if (!letters_.has_settled()) return job_.report();
+        TRY(job_.save_progress());  // first, or a later resend could use the name of these rows' file
+        return letters_.drop_settled();
+    }
+
+    // Views and tables. The feed of changed keys can have gaps, and each of those begins a pass.
+    Error follow(ViewReader& view) {
+        pass_.shape = shape();
+        const std::optional<Pass> last = Pass::parse(TRY(job_.ask({Message::Kind::pass})).text(0));
+        // The notes of the last run may be of a transaction that it did not commit.
+        if (last && !is_atomic(view) && last->shape == pass_.shape &&
+            (traits_.stores_position ? position_.written >= last->written : target_->newest_write() >= last->newest)) {
+            TRY(continue_pass(view, *last));
+            TRY(write_changes(view, TRY(job_.wait(0))));
+        }
+        for (std::uint64_t number = 1;; number++) {
+            pass_ = {
+                .name = concat(job_.run, '-', number), .first_letter = letters_.next_number(), .shape = pass_.shape};
+            pass_.cursor = progress_.start->cursor;
+            progress_.refused_in_a_row = 0;
+            TRY(note_changes({}));  // the pass writes them all
+            TRY(view.seek(*progress_.start));
+            TRY(view.hold_result());
+            TRY(as_unit(view, [&] { return finish_pass(view); }));
+            TRY(write_changes(view, {}));
+        }
+    }
+
+    bool is_atomic(const ViewReader& view) const { return view.is_refreshed() && traits_.has_transactions; }
+
+    // `work` takes the target from one result of a view to the next. For a refreshed view it runs in one transaction,
+    // if the target has transactions.
+    Status as_unit(const ViewReader& view, const std::function<Status()>& work) {
+        if (!is_atomic(view)) return work();
+        is_uncommitted_ = true;
+        TRY(target_->atomically(work));
+        is_uncommitted_ = false;
+        return settle();
+    }
+
+    std::uint64_t shape() const {
+        std::string text = target_->identity();
+        for (const adapters::Column& column : sink_.relation.columns) {
+            text += concat('\n', static_cast<int>(column.type), column.name, ' ', column.number);
+            if (column.subtype != record::Subtype::none)
+                text +=
+                    concat('\n', static_cast<int>(column.subtype), ',', int{column.precision}, ',', int{column.scale});
+        }
+        for (const std::size_t key : sink_.relation.key)
+            text += concat(" key ", key);
+        return std::hash<std::string>()(text);
+    }
+
+    // Tells the server how far the pass has come.
+    Status note_pass() {
+        pass_.written = position_.written;
+        pass_.newest = target_->newest_write();
+        TRY(job_.ask({Message::Kind::note, {pass_.text()}}));
+        return {};
+    }
+
+    // Also tells it which of the changed keys are written: all before the last one of `left`.
+    Status note_changes(const std::vector<std::string>& left) {
+        pass_.written = position_.written;
+        pass_.newest = target_->newest_write();
+        TRY(job_.ask(
+            {Message::Kind::note, {pass_.text(), left.empty() ? "all" : "some", left.empty() ? "" : left.back()}}));
+        return {};
+    }
+
+    Status continue_pass(ViewReader& view, const Pass& last) {
+        pass_ = last;
+        TRY(view.hold_result());
+        has_met_failure_ = true;
+        TRY(view.seek(*progress_.start));
+        if (!pass_.is_swept) {
+            if (traits_.notes_keys) TRY(recall_pass(view));
+            view.skip_to(pass_.cursor);
+            TRY(finish_pass(view));
+        } else if (traits_.stores_position && !traits_.notes_keys) {
+            // A sweep does not move the position, so nothing shows whether a crash of the target has undone it.
+            TRY(target_->sweep(pass_.name, TRY(view.kept_before_ms())));
+        }
+        return {};
+    }
+
+    // Shows the target the rows that earlier runs have written or refused, without writing them.
+    Status recall_pass(ViewReader& view) {
+        for (bool is_done = false; !is_done;) {
+            const std::size_t bytes_max = TRY(batch_bytes());
+            TRY(view.read(traits_.rows_max, bytes_max, rows_));
+            std::size_t count = rows_.rows.size();
+            while (count > 0 && view.cursor_after(count - 1) > pass_.cursor)
+                count--;
+            if (count > 0) TRY(target_->recall(std::span(rows_.rows).first(count)));
+            is_done = rows_.is_last || count < rows_.rows.size();
+        }
+        rows_.clear();
+        for (const auto& [number, letter] : letters_.by_number())
+            if (number >= pass_.first_letter && letter.is_deleted) letters_.add_row(letter, rows_);
+        rows_.point_rows_at_cells();
+        return rows_.rows.empty() ? Status() : target_->recall(rows_.rows);
+    }
+
+    Status finish_pass(ViewReader& view) {
+        is_snapshot_ = is_reading_pass_ = true;
+        do {
+            const std::size_t bytes_max = TRY(batch_bytes());
+            TRY(view.read(traits_.rows_max, bytes_max, rows_));
+            TRY(write());
+            if (!rows_.rows.empty()) TRY(settle());
+        } while (!rows_.is_last);
+        is_reading_pass_ = false;
+        const std::int64_t kept_before_ms = TRY(view.kept_before_ms());
+        TRY(write_left_letters(pass_.first_letter, kept_before_ms));
+        TRY(target_->sweep(pass_.name, kept_before_ms));
+        is_snapshot_ = false;
+        pass_.is_swept = true;
+        use_up_skip();
+        return note_pass();
+    }
+
+    // Writes `changed`, and the changes that follow. Returns at a gap.
+    Status write_changes(ViewReader& view, Message changed) {
+        for (; changed.kind != Message::Kind::gap; changed = TRY(next_changes())) {
+            std::vector<std::string>& keys = changed.texts;
+            const bool has_changes = !keys.empty();
+            if (has_changes) {
+                idle_ms_ = 0;
+                TRY(as_unit(view, [&] { return write_difference(view, keys); }));
+            } else {
+                progress_.lag = 0;
+                TRY(settle());
+            }
+            rows_.clear();
+            TRY(job_.hold(0));
+            if (has_changes) TRY(rest());
+        }
+        return {};
+    }
+
+    Status write_difference(ViewReader& view, std::vector<std::string>& keys) {
+        for (const std::string& key : TRY(view.hold_result()))  // the result may be newer than the feed
+            keys.push_back(key);
+        std::ranges::sort(keys, std::greater());  // they are taken from the back
+        keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+        while (!keys.empty()) {
+            TRY(read_changed(view, keys));
+            TRY(write());
+            TRY(note_changes(keys));
+            progress_.lag = std::ssize(keys);
+            TRY(settle());
+        }
+        return {};
+    }
+
+    // Single rows are read one by one, so that the next run does not repeat those that were accepted.
+    Status read_changed(ViewReader& view, std::vector<std::string>& keys) {
+        const std::size_t bytes_max = TRY(batch_bytes());
+        if (!is_single()) return view.read_changed(keys, traits_.rows_max, bytes_max, rows_);
+        std::vector<std::string> first{std::move(keys.back())};
+        keys.pop_back();
+        return view.read_changed(first, 1, bytes_max, rows_);
+    }
+
+    Result<Message> next_changes() {
+        const bool verifies = traits_.can_verify() && TRY(verifier_.is_asked());
+        return verifies ? verifier_.verify(sink_, *target_, position_) : wait_for_news();
+    }
+
+    // A pass settles or renews the letter of each row that the view has. The other rows were deleted, or KEEP has
+    // removed them, and then only the letter has them.
+    Status write_left_letters(std::int64_t first_renewed, std::int64_t kept_before_ms) {
+        const std::map<std::int64_t, DeadLetter>& letters = letters_.by_number();
+        for (std::int64_t after = 0; true;) {
+            rows_.clear();
+            for (auto at = letters.upper_bound(after);
+                 at != letters.end() && at->first < first_renewed && !is_full();) {
+                const DeadLetter& letter = at->second;
+                after = (at++)->first;
+                const auto has_column = [&](std::size_t c) {
+                    return letter.values.contains(sink_.relation.columns[c].name);
+                };
+                if (!std::ranges::all_of(sink_.relation.key, has_column))
+                    letters_.settle(after);  // the view was replaced by one with another key
+                else if (letter.event_time_ms >= kept_before_ms)
+                    letters_.add_row(letter, rows_).is_deleted = true;
+                else if (after <= job_.definition.resend_until)
+                    letters_.add_row(letter, rows_);
+            }
+            if (rows_.rows.empty()) return {};
+            rows_.point_rows_at_cells();
+            TRY(write());
+            TRY(settle());
+        }
+    }
+
+    // Views and tables whose files are replaced. A run begins by comparing all files, and so does a gap in the feed.
+    Error follow_ranges(ViewReader& view) {
+        ChangedRanges changed(target_->ranges());
+        changed.mark_all();
+        progress_.lag = std::max<std::int64_t>(progress_.lag, 1);  // nobody knows yet how many rows differ
+        TRY(job_.save_progress());
+        for (std::int64_t due_ms = 0; true;) {
+            const bool verifies = TRY(verifier_.is_asked());
+            const std::int64_t began_ms = job_.clock.monotonic_us() / 1000;
+            if (changed.any() && (verifies || began_ms >= due_ms)) {
+                const std::int64_t retries = progress_.retries;
+                TRY(commit_ranges(view, changed));
+                changed = ChangedRanges(target_->ranges());
+                // An outage of the store was no work, so no long rest follows it.
+                const std::int64_t took_ms =
+                    progress_.retries == retries ? job_.clock.monotonic_us() / 1000 - began_ms : 0;
+                due_ms = began_ms + std::max(sink_.every_ms, (1 + rest_per_commit) * took_ms);
+            }
+            TRY(settle());
+            const std::int64_t left_ms = std::max<std::int64_t>(due_ms - job_.clock.monotonic_us() / 1000, 0);
+            Message news = TRY(verifies        ? verifier_.verify(sink_, *target_, position_)
+                               : changed.any() ? job_.wait(std::min(left_ms, idle_wait_ms_min))
+                                               : wait_for_news());
+            if (news.kind == Message::Kind::gap) changed.mark_all();
+            for (const std::string& key : news.texts)
+                changed.mark(to_hex(key));
+            progress_.lag += news.kind == Message::Kind::gap ? 1 : std::ssize(news.texts);
+            TRY(settle_deleted_letters(view, news.texts));
+        }
+    }
+
+    // The files lack a refused row, so its deletion only has to end its dead letter.
+    Status settle_deleted_letters(ViewReader& view, std::vector<std::string>& keys) {
+        if (letters_.by_number().empty()) return {};
+        while (!keys.empty()) {
+            TRY(view.read_changed(keys, traits_.rows_max, batch_bytes_min, rows_));
+            std::erase_if(rows_.rows, [](const adapters::Row& row) { return !row.is_deleted; });
+            letters_.settle(rows_.rows);
+        }
+        return {};
+    }
+
+    Status commit_ranges(ViewReader& view, ChangedRanges& changed) {
+        std::vector<std::string> keys = TRY(view.hold_result());
+        for (const std::string& key : keys)
+            changed.mark(to_hex(key));
+        TRY(settle_deleted_letters(view, keys));
+        pass_.name = concat(job_.run);
+        progress_.refused_in_a_row = 0;
+        const std::int64_t first_renewed = letters_.next_number();
+        for (const ChangedRanges::Span& span : changed.to_write(traits_.rows_max, TRY(file_bytes())))
+            TRY(write_span(view, span));
+        view.end_at(adapters::after_all_keys);
+        rows_ = {};
+        TRY(job_.hold(0));
+        TRY(target_->commit("", position_));
+        // A letter that was neither settled nor renewed is of a row that is gone.
+        const std::map<std::int64_t, DeadLetter>& letters = letters_.by_number();
+        while (changed.has_all() && !letters.empty() && letters.begin()->first < first_renewed)
+            letters_.settle(letters.begin()->first);
+        use_up_skip();
+        progress_.lag = idle_ms_ = 0;
+        return {};
+    }
+
+    // Tells the server what this run holds, and returns how large the rows of the next file may be.
+    Result<std::size_t> file_bytes() {
+        return std::clamp(TRY(job_.hold(2 * rows_.bytes)) / 2, file_bytes_min, traits_.bytes_max);
+    }
+
+    // Each file is one read, so it is of one moment. If the rows do not fit into one, they go into files of half the
+    // size, which have room to grow.
+    Status write_span(ViewReader& view, const ChangedRanges::Span& span) {
+        std::string after = span.after;
+        view.end_at(span.until);
+        for (std::size_t parts = 1; true; parts = 2) {
+            const std::size_t bytes_max = TRY(file_bytes());
+            view.skip_to(after);
+            TRY(view.read(traits_.rows_max / parts, bytes_max / parts, rows_));
+            if (!rows_.is_last && parts == 1) continue;
+            const std::size_t count = rows_.rows.size();
+            const adapters::KeyRange range{count == 0 ? after : view.cursor_after(count - 1), count, rows_.bytes};
+            const std::int64_t written = position_.written;
+            TRY(write());
+            if (!TRY(target_->replace_range(after, rows_.is_last ? span.until : range.last, range)))
+                position_.written = written;
+            if (rows_.is_last) return {};
+            after = range.last;
+        }
+    }
+
+    // Writes rows_. If the target refuses them, each half is tried, down to the rows that are at fault.
+    Status write() {
+        std::vector<std::pair<std::size_t, std::size_t>> ranges;
+        if (!rows_.rows.empty()) ranges.emplace_back(0, rows_.rows.size());
+        for (std::int64_t waited_ms = 0; !ranges.empty();) {
+            if (const std::size_t next = ranges.back().first; is_single() && next + 1 < ranges.back().second) {
+                ranges.back().first++;
+                ranges.emplace_back(next, next + 1);
+            }
+            const auto [first, end] = ranges.back();
+            const adapters::Batch batch = batch_of(first, end);
+            TRY(drop_outdated_letters(batch.rows));
+            TRY(log_part(batch));
+            Status written = target_->write(batch);
+            if (written) {
+                letters_.settle(batch.rows);
+                if (losses_) losses_->note_batch(batch.rows.back());
+                progress_.refused_in_a_row = 0;
+                position_ = batch.after;
+                if (is_single()) TRY(settle());
+            } else if (!may_be_of_rows(written.error().code)) {
+                return written;
+            } else if (const std::size_t middle = (first + end) / 2; middle > first) {
+                ranges.back().first = middle;
+                ranges.emplace_back(first, middle);
+                continue;
+            } else if (is_curable(batch.rows.front(), written.error().code)) {
+                const std::string why = written.error().detail + ". The row is tried until it is a minute old";
+                const std::int64_t pause_ms = std::clamp<std::int64_t>(waited_ms, 20, 1000);
+                TRY(job_.pause(waited_ms < quiet_wait_ms ? "" : why, pause_ms));
+                waited_ms += pause_ms;
+                continue;
+            } else {
+                TRY(skip(batch, written.error()));
+            }
+            if (is_reading_pass_) {
+                pass_.cursor = reader_->cursor_after(end - 1);
+                TRY(note_pass());
+            }
+            ranges.pop_back();
+            waited_ms = 0;
+        }
+        return {};
+    }
+
+    // With KEY, a letter goes before a later event of its key is written. If it went afterwards, a crash could leave
+    // it, and a resend would write old over new.
+    Status drop_outdated_letters(std::span<const adapters::Row> rows) {
+        if (job_.definition.said.key.empty() || !resent_.empty()) return {};
+        letters_.settle(rows);
+        return letters_.drop_settled();
+    }
+
+    bool is_told_to_skip() const { return job_.definition.skip_revision > progress_.skip_revision; }
+    void use_up_skip() { progress_.skip_revision = job_.definition.skip_revision; }
+
+    // A row can also make a target fail in a way that looks like an outage. Only SKIP takes it for that.
+    bool may_be_of_rows(Errc code) const {
+        return is_refusal(code) || (is_told_to_skip() && (code == Errc::io || code == Errc::unauthorised));
+    }
+
+    bool is_curable(const adapters::Row& row, Errc code) const {
+        if (code != Errc::not_found || is_told_to_skip() || letters_.has(row)) return false;
+        return job_.clock.wall_ms() < std::max(row.arrived_ms + curable_ms, started_ms_ + curable_after_start_ms);
+    }
+
+    // "": the row may become a dead letter without a SKIP.
+    std::string reason_to_wait(const adapters::Row& row, Errc code) const {
+        if (is_refusal(code) && letters_.has(row)) return {};
+        if (!is_bad_data(code)) return "the target may be at fault";
+        if (job_.definition.said.stops_on_error) return "it has ON ERROR STOP";
+        if (progress_.refused_in_a_row < refused_in_a_row_max) return {};
+        return concat("the ", refused_in_a_row_max, " rows before were refused too");
+    }
+
+    // Makes the batch's one row a dead letter, and moves past it.
+    Status skip(adapters::Batch batch, const Error& refusal) {
+        const adapters::Row& row = batch.rows.front();
+        const std::string reason = reason_to_wait(row, refusal.code);
+        if (!reason.empty() && !is_told_to_skip())
+            return wait_before(row, refusal,
+                               concat(reason, ". Correct the target, or make the row a dead letter: RESUME SINK ",
+                                      sql::quoted_if_needed(sink_.name), " SKIP"));
+        const bool is_repeat = !resent_.empty() || (!pass_.name.empty() && letters_.has(row));
+        if (const Status kept = letters_.keep(row, refusal.detail, batch.after.passed); !kept)
+            return kept.error().code == Errc::too_large ? wait_before(row, refusal, kept.error().detail) : kept.error();
+        TRY(job_.refuse({0, job_.definition.is_keyed ? -1 : row.partition, row.offset,
+                         std::string(row.key.value_or("")), refusal.detail}));
+        batch.rows = {};
+        batch.after.written--;
+        if (!is_repeat) batch.after.refused++;
+        if (resent_.empty()) progress_.refused_in_a_row++;
+        TRY(target_->write(batch));
+        position_ = batch.after;
+        if (reason.empty()) return {};
+        use_up_skip();
+        progress_.refused_in_a_row = 0;
+        return save_position();
+    }
+
+    Status save_position() {
+        if (!has_files() && !is_uncommitted_) progress_.position = position_;
+        return job_.save_progress();
+    }
+
+    // Ends the run. The rows before this one are in the target, and the next run begins with it.
+    Error wait_before(const adapters::Row& row, const Error& refusal, const std::string& reason) {
+        const bool is_repeating = progress_.until > progress_.position.passed;
+        if (traits_.collects_files && position_.passed > progress_.position.passed && !is_repeating) TRY(commit());
+        TRY(save_position());
+        const std::string place = job_.definition.is_keyed
+                                      ? concat("the key ", cut_utf8(row.key.value_or(""), 200))
+                                      : concat("partition ", row.partition, ", offset ", row.offset);
+        return {Errc::io, concat(cut_utf8(refusal.detail, 500), ". The sink waits at ", place, ", because ", reason)};
+    }
+
+    adapters::Batch batch_of(std::size_t first, std::size_t end) {
+        adapters::Batch batch{
+            std::span(rows_.rows).subspan(first, end - first), "", position_, pass_.name, is_snapshot_, rows_.index};
+        batch.after.written += std::ssize(batch.rows);
+        if (is_sending_missing_) {
+            batch.id = missing_id();
+            return batch;
+        }
+        if (!resent_.empty()) {
+            batch.after.resent = resent_[end - 1];
+            batch.id = concat(resend_id(position_.resent), '-', batch.after.resent);
+            return batch;
+        }
+        if (!pass_.name.empty()) {
+            batch.id = concat(sink_.origin, '-', sink_.epoch, '-', job_.run, '-', ++messages_);
+            return batch;
+        }
+        batch.after.passed = rows_.passed.empty() ? position_.passed + std::ssize(batch.rows) : rows_.passed[end - 1];
+        batch.after.cursor = reader_->cursor_after(end - 1);
+        // An id must not change if events are removed before a retry. So a range ends where it was logged to end.
+        if (end == rows_.rows.size() && rows_.end.passed > batch.after.passed) {
+            batch.after.cursor = rows_.end.cursor;
+            batch.after.passed = rows_.end.passed;
+        }
+        batch.id = range_id(position_.passed, batch.after.passed);
+        return batch;
+    }
+
+    Job& job_;
+    std::int64_t idle_ms_ = 0;  // asked to wait since the last row
+    Progress& progress_;
+    const adapters::Traits traits_;
+    std::unique_ptr<RowReader> reader_;
+    adapters::Sink sink_;
+    std::unique_ptr<adapters::Target> target_;
+    DeadLetters letters_;
+    Verifier verifier_;
+    std::optional<LossWatch> losses_;
+    bool is_sending_missing_ = false;  // rows_ are before position_
+    Rows rows_;
+    std::vector<std::int64_t> resent_;  // the numbers of rows_, while they are dead letters of a stream or of windows
+    std::int64_t started_ms_ = 0;
+    Position position_;                           // after the rows that the target was given
+    std::int64_t began_ms_ = 0, arrived_ms_ = 0;  // of the first row that waits for a commit: when read, when stored
+    Pass pass_;
+    bool is_reading_pass_ = false;  // rows_ are the next ones of the pass
+    bool has_met_failure_ = false;  // and goes on from there
+    bool is_uncommitted_ = false;   // position_ is within Target::atomically()
+    bool is_snapshot_ = false, may_lack_tombstones_ = false;
+    std::uint64_t messages_ = 0;
+    std::size_t allowed_bytes_ = 0;  // by the budget of all connectors
+};
+
+}  // namespace
+
+std::string_view Rows::keep(std::string_view text) {
+    if (blocks_.empty() || blocks_.back().size() + text.size() > blocks_.back().capacity())
+        blocks_.emplace_back().reserve(std::max(text.size(), 256 * limits::kib));
+    std::string& block = blocks_.back().append(text);
+    return std::string_view(block).substr(block.size() - text.size());
+}
+
+void Rows::point_rows_at_cells() {
+    for (std::size_t row = 0; row < rows.size(); row++)
+        rows[row].values = cells.data() + row * (cells.size() / rows.size());
+}
+
+void Rows::clear() {
+    rows.clear();
+    cells.clear();
+    bytes = 0;
+    passed.clear();
+    end = {};
+    gap_ends.clear();
+    is_last = may_lack_tombstones = false;
+    if (blocks_.empty()) return;
+    blocks_.resize(1);
+    blocks_.front().clear();
+}
+
+adapters::Column column_of(const Job& job, const std::string& name, std::string_view sql_type) {
+    using enum adapters::Type;
+    constexpr auto types = std::to_array<std::pair<std::string_view, adapters::Type>>({{"INTEGER", integer},
+                                                                                       {"INTERVAL", integer},
+                                                                                       {"REAL", real},
+                                                                                       {"BOOLEAN", boolean},
+                                                                                       {"TIMESTAMP", timestamp},
+                                                                                       {"JSON", json},
+                                                                                       {"BLOB", blob}});
+    const auto known = std::ranges::find(types, sql_type, [](const auto& one) { return one.first; });
+    adapters::Column column{name, known == types.end() ? text : known->second,
+                            std::ranges::count(job.definition.columns, name) == 0};
+    if (const auto digits = record::DecimalType::named(sql_type)) {
+        column.type = real;
+        column.subtype = record::Subtype::decimal;
+        column.precision = digits->in_files().precision;
+        column.scale = digits->in_files().scale;
+        column.has_any_scale = digits->scale == record::DecimalType::no_scale;
+    }
+    if (sql_type == record::microseconds_type) {
+        column.type = timestamp;
+        column.subtype = record::Subtype::microseconds;
+    }
+    // The targets of older sinks have text there.
+    if (sql_type == "DATE" && job.definition.created_in >= Format::v5) column.subtype = record::Subtype::date;
+    if (sql_type == "TIME" && job.definition.created_in >= Format::v5) column.subtype = record::Subtype::time;
+    return column;
+}
+
+Error run_sink(Job& job) {
+    return SinkRun(job).run();
+}
+
+}  // namespace weir::connect

@@ -1,0 +1,100 @@
+#include "binder/rewrite.h"
+
+#include <catch2/catch_test_macros.hpp>
+
+namespace weir::sql {
+namespace {
+
+const TableShape& events_shape() {
+    static const TableShape shape{
+        "s", {{"ts", "TIMESTAMP"}, {"closed", "TIMESTAMP"}, {"n", "INTEGER"}, {"path", "TEXT"}, {"payload", "JSON"}}};
+    return shape;
+}
+
+std::string rewritten_where(const std::string& condition) {
+    const auto query = rewrite_query("SELECT n FROM s WHERE " + condition, [](auto) { return &events_shape(); });
+    if (!query) return "error: " + query.error().detail;
+    return query.value().sql.substr(std::string_view("SELECT n FROM s WHERE ").size());
+}
+
+std::string type_of_item(const std::string& item) {
+    const auto query = rewrite_query("SELECT " + item + " FROM s", [](auto) { return &events_shape(); });
+    REQUIRE(query.has_value());
+    REQUIRE(query.value().column_types.size() == 1);
+    return query.value().column_types[0];
+}
+
+TEST_CASE("text from JSON is read as a number beside one") {
+    const auto is = [](const std::string& condition, std::string_view want) {
+        INFO(condition);
+        CHECK(rewritten_where(condition) == want);
+    };
+    is("payload ->> '$.x' >= 500", "weir_json_number(payload ->> '$.x') >= 500");
+    is("500 > payload ->> 'x'", "500 > weir_json_number(payload ->> 'x')");
+    is("payload -> 'a' ->> 'x' = n", "weir_json_number(payload -> 'a' ->> 'x') = n");
+    is("json_extract(payload, '$.x') < n * 2 + 1", "weir_json_number(json_extract(payload, '$.x')) < n * 2 + 1");
+    is("coalesce(payload ->> 'x', 0) >= 500", "weir_json_number(coalesce(payload ->> 'x', 0)) >= 500");
+    is("payload ->> 'x' BETWEEN 1 AND 5", "weir_json_number(payload ->> 'x') BETWEEN 1 AND 5");
+    is("payload ->> 'x' IN (404, 500)", "weir_json_number(payload ->> 'x') IN (404, 500)");
+    is("payload ->> 'x' > -1", "weir_json_number(payload ->> 'x') > -1");
+    is("payload ->> 'x' > length(path)", "weir_json_number(payload ->> 'x') > length(path)");
+    is("payload ->> 'x' = CAST(path AS INTEGER)",
+       "weir_json_number(payload ->> 'x') = CAST(weir_number(path) AS INTEGER)");
+    is("path > 500", "weir_json_number(path) > 500");
+    is("payload ->> 'x' + 1 > 5", "weir_number(payload ->> 'x') + 1 > 5");
+    is("payload ->> 'x' IN (SELECT n FROM s)", "weir_json_number(payload ->> 'x') IN (SELECT n FROM s)");
+    for (const std::string number :
+         {"(SELECT 400)", "(SELECT count(*) * 2 FROM s)", "coalesce(n, NULL, 4)", "max(n, 1)", "iif(path = '', 1, 2)",
+          "CASE WHEN n THEN 1 ELSE 2 END", "power(n, 2)"})
+        is("payload ->> 'x' > " + number, "weir_json_number(payload ->> 'x') > " + number);
+    is("payload >= 500", "weir_json_number(payload) >= 500");
+    is("payload ->> 'x' IN (5, 16995394648344596114)", "CAST(payload ->> 'x' AS TEXT) IN (5, '16995394648344596114')");
+    for (const char* same :
+         {"payload ->> 'x' = coalesce(path, 4)", "payload ->> 'x' IN (SELECT 1 UNION ALL SELECT 'a')",
+          "payload ->> 'x' = 'GET'", "payload ->> 'x' IN ('a', 5)", "payload ->> 'x' = payload ->> 'y'",
+          "payload ->> 'x' IS NULL", "payload ->> 'x' LIKE '5%'", "n IN (SELECT payload ->> 'x' FROM s)"})
+        is(same, same);
+}
+
+TEST_CASE("what a parameter is decides how JSON is compared with it") {
+    CHECK(rewritten_where("payload ->> 'x' >= ?") == "weir_json_like(payload ->> 'x', ?1) >= ?1");
+    CHECK(rewritten_where("n = ? AND payload ->> 'x' BETWEEN ? AND ?") ==
+          "n = ?1 AND weir_json_like(payload ->> 'x', ?3) BETWEEN ?2 AND ?3");
+    CHECK(rewritten_where("n = :a AND :b < payload ->> 'x' AND path = :a") ==
+          "n = ?1 AND ?2 < weir_json_like(payload ->> 'x', ?2) AND path = ?1");
+    CHECK(rewritten_where("n = ? AND path = :a") == "n = ? AND path = :a");
+}
+
+TEST_CASE("a column of a subquery that comes from JSON is compared as JSON is") {
+    const auto query = rewrite_query("SELECT x FROM (SELECT payload ->> 'x' AS x FROM s) WHERE x >= 500",
+                                     [](auto) { return &events_shape(); });
+    REQUIRE(query.has_value());
+    CHECK(query.value().sql == "SELECT x FROM (SELECT payload ->> 'x' AS x FROM s) WHERE weir_json_number(x) >= 500");
+    CHECK(query.value().column_types == std::vector<std::string>{""});
+}
+
+TEST_CASE("an expression of before that keeps its text") {
+    const std::string text = "payload ->> 'x' >= 500";
+    CHECK(rewrite_expression(text, events_shape(), 1).value() == text);
+    const std::string now = rewrite_expression(text, events_shape()).value();
+    CHECK(now == "weir_json_number(payload ->> 'x') >= 500");
+    CHECK(rewrite_expression(now, events_shape()).value() == now);
+}
+
+TEST_CASE("what chooses among times is shown as a time") {
+    for (const char* item :
+         {"coalesce(closed, ts)", "ifnull(closed, ts)", "iif(n > 1, ts, closed)",
+          "CASE WHEN n > 1 THEN ts ELSE closed END", "CASE n WHEN 1 THEN ts END", "coalesce(closed, (ts), NULL)",
+          "max(ts, closed)", "nullif(ts, closed)", "coalesce(min(ts), max(closed))"}) {
+        INFO(item);
+        CHECK(type_of_item(item) == "TIMESTAMP");
+    }
+    for (const char* item : {"ts + 1", "coalesce(ts, n)", "coalesce(ts, 'never')", "CASE WHEN n > 1 THEN ts ELSE 0 END",
+                             "ts - closed", "coalesce(n, 5)"}) {
+        INFO(item);
+        CHECK(type_of_item(item) != "TIMESTAMP");
+    }
+}
+
+}  // namespace
+}  // namespace weir::sql

@@ -1,0 +1,3 @@
+room_test(pushdown_test
+  SOURCES pushdown_test.cc
+  USES pushdown base record binder)
