@@ -482,13 +482,13 @@ log::JournalOptions Applier::journal_options(const record::Stream& stream) const
 void Applier::unlink_later(std::vector<std::string> paths, bool tree) {
     const std::int64_t due_us = clock_.monotonic_us() + options_.unlink_after_us;
     for (auto& path : paths)
-        unlinks_.push_back({due_us, applied_, std::move(path), tree});
+        unlinks_.add({due_us, applied_, std::move(path), tree});
 }
 
 void Applier::unlink_later(const std::vector<dedup::RunPtr>& runs) {
     const std::int64_t due_us = clock_.monotonic_us() + options_.unlink_after_us;
     for (const auto& run : runs)
-        unlinks_.push_back({due_us, applied_, run->path(), false, run->use()});
+        unlinks_.add({due_us, applied_, run->path(), false, run->use()});
 }
 
 Status Applier::flush_logs() {
@@ -527,7 +527,8 @@ Result<std::int64_t> Applier::settle(bool force) {
     assert_indexes();
     const std::int64_t now_us = clock_.monotonic_us();
     const bool has_room = has_disk_space();
-    unlink_due(now_us);
+    // Without room, nobody waits for readers that may still want the files.
+    unlinks_.run_due(disk_, has_room ? now_us : INT64_MAX, checkpointed_);
     const bool makes_room = disk_space_->gets_room_after(checkpointed_) && !disk_space_->gets_room_after(applied_);
     const bool room = has_room || makes_room;
     checkpoint_wanted_ = checkpoint_wanted_ || makes_room;
@@ -609,19 +610,6 @@ Result<std::int64_t> Applier::settle(bool force) {
 bool Applier::is_quiet() const {
     return options_.slows_when_quiet && small_checkpoints_ >= quiet_after_checkpoints &&
            log_bytes_ < deferred_bytes_max && !changed_beside_log_ && removed_.empty() && unlinks_.empty();
-}
-
-// Without room, nobody waits for readers that may still want the files.
-void Applier::unlink_due(std::int64_t now_us) {
-    for (; !unlinks_.empty(); unlinks_.pop_front()) {
-        const Unlink& next = unlinks_.front();
-        if ((next.due_us > now_us && disk_space_->has_room()) || next.after > checkpointed_ || !next.use.expired())
-            return;
-        // A file that is left over is removed at the next start: it is in no checkpoint.
-        const Status gone = next.tree ? disk_.remove_tree(next.path) : log::remove_log_file(disk_, next.path);
-        if (!gone && gone.error().code != Errc::not_found)
-            obs::log(obs::Level::warning, "unlink_failed", {{"path", next.path}, {"error", gone.error().detail}});
-    }
 }
 
 bool Applier::defers_rows() const {

@@ -12,6 +12,7 @@
 // checkpoint_done() here. Owner: the apply thread.
 #pragma once
 
+#include "apply/unlinks.h"
 #include "base/clock.h"
 #include "base/ids.h"
 #include "base/limits.h"
@@ -383,7 +384,6 @@ class Applier {
     void drop_late_rows(const Stream& stream, PartitionNo partition, std::int64_t start_offset);
     log::PartitionOptions partition_options(const record::Stream& stream) const;
     log::JournalOptions journal_options(const record::Stream& stream) const;
-    void unlink_due(std::int64_t now_us);
     void unlink_later(std::vector<std::string> paths, bool tree);
     void unlink_later(const std::vector<dedup::RunPtr>& runs);
     // Replay below SQLite's index is silent. A view that is being built may have rows where nothing was replayed.
@@ -458,14 +458,7 @@ class Applier {
     std::size_t builds_ = 0;              // flows that are being built
     bool build_is_behind_ = false;        // of one of them, after its last slice: entries wait
     bool busy_ = false;                   // an entry was applied since the last slice of a build
-    struct Unlink {
-        std::int64_t due_us = 0;
-        LogIndex after;  // once a checkpoint at or past this index is durable
-        std::string path;
-        bool tree = false;
-        std::weak_ptr<const void> use = {};  // and once this has expired
-    };
-    std::deque<Unlink> unlinks_;
+    Unlinks unlinks_;
     std::deque<CopyOrder> copy_orders_;
 };
 

@@ -267,12 +267,11 @@ Result<bool> Applier::Purge::take_step(std::int64_t now_us) {
             if (!is_empty) return false;
             in_round_.in_rows = false;
             // No query has an older snapshot, so none needs the files that RETAIN and DROP have left.
-            for (Unlink& file : self_.unlinks_)
-                if (file.after <= round_) file.due_us = std::min(file.due_us, now_us + old_files_grace_us);
+            self_.unlinks_.hurry(round_, now_us + old_files_grace_us);
             break;
         }
         case Step::old_files:
-            if (!self_.unlinks_.empty() && self_.unlinks_.front().after <= round_) return false;
+            if (self_.unlinks_.has_files_through(round_)) return false;
             remove_old_column_files();
             copies_ = is_deletion_ ? copies_under_way() : std::vector<std::string>();
             cleared_at_ = self_.applied_;
