@@ -12,6 +12,7 @@
 // checkpoint_done() here. Owner: the apply thread.
 #pragma once
 
+#include "apply/names.h"
 #include "apply/unlinks.h"
 #include "base/clock.h"
 #include "base/ids.h"
@@ -40,7 +41,6 @@
 #include "store/database.h"
 #include "stream/state_drafts.h"
 
-#include <array>
 #include <atomic>
 #include <cstdint>
 #include <deque>
@@ -288,12 +288,8 @@ class Applier {
     Status apply_retain(const log::Retain& retain);
     // definitions.cc
     Status change_objects(Result<RowWrite> change);
-    const CatalogRecord* catalog_named(const std::string& name) const;  // null: nothing has the name
-    void mark_defined(ObjectId id);
     Status put_catalog(const log::CatalogPut& put, ObjectId id);
-    Status check_definition_bytes(std::size_t more, std::size_t less) const;
     void drop_catalog(ObjectId id);
-    Status check_awaited(ObjectId id, const std::string& name) const;
     // `start` is null unless an undo defines it, here and below.
     Status define_stream(const log::DefineStream& define, std::int64_t append_ms, const FlowStart* start = nullptr);
     // The two halves of that. `starts`: the first offsets of its dead letters and then of its partitions; empty: all 0.
@@ -307,7 +303,6 @@ class Applier {
     Status check_new_name(const std::string& kind, const std::string& name, std::uint64_t claim_epoch) const;
     Status check_new_definition(const log::CatalogPut& put) const;  // its name, and those of its companions
     Status check_beside(const std::string& name, Companions wanted) const;
-    Status check_share(const log::CatalogPut& put) const;
     Status put_object(const log::ObjectPut& put, std::int64_t append_ms);
     Status put_claim(const log::ObjectPut& put, std::int64_t append_ms);
     Status put_shard(const log::ObjectPut& put, std::int64_t append_ms);
@@ -409,19 +404,14 @@ class Applier {
     std::unique_ptr<Purge> purge_;
     std::unique_ptr<Upkeep> upkeep_;
     std::unique_ptr<DedupIds> ids_;
-    std::map<ObjectId, CatalogRecord> catalog_;
-    std::array<std::size_t, 2> catalog_counts_{};  // of catalog_: streams, views
+    Names names_;
     std::shared_ptr<stream::SharedCache> view_cache_ = std::make_shared<stream::SharedCache>();
-    std::size_t definition_bytes_ = 0;                              // SQL of streams_
-    std::map<std::string, std::vector<ObjectId>, NameLess> names_;  // of catalog_; the newest, last, has the name
-    std::set<ObjectId> loose_;                                      // of catalog_: those that have no definition
-    Definitions present_;                                           // told as it is, except `index`, `loose`, `objects`
+    Definitions present_;  // told as it is, except `index`, `loose`, `objects`
     ObjectStore objects_;
     GroupStore consumer_groups_;
     log::Producers producers_;
     StagingStore staging_;
     std::vector<Stream*> touched_;              // since the last row commit
-    std::vector<ObjectId> catalog_changed_;     // since the last checkpoint
     std::vector<stream::StateChange> removed_;  // keys to delete at the next checkpoint
 
     LogIndex applied_, checkpointed_;

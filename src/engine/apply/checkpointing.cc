@@ -69,11 +69,7 @@ Status Applier::begin_checkpoint() {
         TRY(view->collect_checkpoint(changes));
         TRY(changes.add({object_key('v', id), Flows::record_of(*view).encode()}));
     }
-    for (const auto& id : catalog_changed_) {
-        if (auto it = catalog_.find(id); it != catalog_.end())
-            TRY(changes.add({object_key('c', id), it->second.encode()}));
-    }
-    catalog_changed_.clear();
+    TRY(names_.collect(changes));
     TRY(database_->undo().collect_checkpoint(changes));
     TRY(objects_.collect(changes));
     TRY(consumer_groups_.collect(changes));

@@ -146,7 +146,7 @@ Status Applier::recover_streams() {
         stream->had_runs = is_there(stream->dir + "/dedup");
 
         stream->arrivals = {record.first_arrival_ms, record.last_arrival_ms, leaps};
-        definition_bytes_ += stream->def->statement.size();
+        names_.count_definition_bytes(stream->def->statement.size(), 0);
         streams_[id] = std::move(stream);
     }
     return ids_->recover(records);
@@ -185,10 +185,8 @@ Status Applier::recover_views(const std::string& engine) {
 Status Applier::recover_catalog() {
     for (auto& [id, record] : TRY(read_records<CatalogRecord>(state_, 'c'))) {
         const bool is_stream = record.kind == log::ObjectKind::stream;
-        ++catalog_counts_[is_stream ? 0 : 1];
-        names_[record.name].push_back(id);
-        if (is_stream ? !streams_.contains(id) : !views_.contains(id)) loose_.insert(id);
-        catalog_[id] = std::move(record);
+        names_.restore(id, std::move(record));
+        names_.set_loose(id, is_stream ? !streams_.contains(id) : !views_.contains(id));
     }
     std::vector<NameMap<record::StreamPtr>::Entry> streams;
     for (const auto& [id, stream] : streams_)

@@ -333,7 +333,7 @@ class Applier::Sections {
     // An earlier entry may have dropped a stream, and its offsets go with it. Other shards' are unknown here.
     log::GroupCommit without_dropped(log::GroupCommit commit) const {
         std::erase_if(commit.offsets, [this](const auto& one) {
-            return one.at.stream.shard == self_.options_.shard && !self_.catalog_.contains(one.at.stream);
+            return one.at.stream.shard == self_.options_.shard && !self_.names_.contains(one.at.stream);
         });
         return commit;
     }

@@ -228,7 +228,7 @@ Status Applier::Flows::check_restated(const std::vector<log::Restated>& readers,
         }
     }
     if (readers.empty()) return {};
-    TRY(self_.check_definition_bytes(std::max(more, less), less));
+    TRY(self_.names_.check_definition_bytes(std::max(more, less), less));
     for (const auto& [name, bytes] : added_bytes)
         if (const CatalogKind& kind = *find_catalog_kind(name);
             self_.objects_.bytes_of_kind(name) + bytes > kind.bytes_max)

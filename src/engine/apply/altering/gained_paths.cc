@@ -69,7 +69,7 @@ Status Applier::Flows::check_gained_paths(Stream& stream, const record::Schema& 
                 return make_error(Errc::building, flow->name,
                                   " is being built: send the statement again when it is live");
     }
-    return self_.check_definition_bytes(bytes, 0);
+    return self_.names_.check_definition_bytes(bytes, 0);
 }
 
 Status Applier::Flows::pass_on_paths(Stream& stream, const record::Schema& before) {

@@ -231,17 +231,14 @@ Status Applier::Flows::move_name(View& view, const std::string& name, const log:
                           readers.size() > 1 ? " and others" : "",
                           ": drop what reads it, and create that again afterwards");
     // The view that it has replaced may still have its catalog entry.
-    if (self_.names_.at(view.name).size() > 1) return view_was_changed(view.name);
-    if (const CatalogRecord* taken = self_.catalog_named(name); taken == nullptr)
+    if (self_.names_.count(view.name) > 1) return view_was_changed(view.name);
+    if (const CatalogRecord* taken = self_.names_.find(name); taken == nullptr)
         TRY(self_.check_new_definition({log::ObjectKind::view, name, rename.statement, rename.claim_epoch}));
-    else if (taken != &self_.catalog_.at(view.id))
+    else if (taken != &self_.names_.at(view.id))
         return name_taken(taken->kind, taken->name, name);
-    self_.names_.erase(view.name);
     self_.present_.views.erase(view.name);
-    self_.names_[name].push_back(view.id);
-    self_.catalog_.at(view.id).name = view.name = name;
-    self_.catalog_.at(view.id).statement = rename.statement;
-    self_.catalog_changed_.push_back(view.id);
+    self_.names_.rename(view.id, name, rename.statement);
+    view.name = name;
     return {};
 }
 

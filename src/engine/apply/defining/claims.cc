@@ -27,7 +27,7 @@ Companions defined_companions(log::ObjectKind kind, const std::string& statement
 // Before format 4 no name has a companion's suffix, so nothing is refused that version 0.2 accepts.
 Status Applier::check_beside(const std::string& name, Companions wanted) const {
     return check_companions(name, wanted, [this](const std::string& other) {
-        const CatalogRecord* named = catalog_named(other);
+        const CatalogRecord* named = names_.find(other);
         if (named == nullptr) return claimed_companions(objects_.all(), other);
         return defined_companions(named->kind, named->statement);
     });
@@ -55,7 +55,7 @@ Status Applier::put_object(const log::ObjectPut& put, std::int64_t append_ms) {
     if (kind != nullptr && kind->is_claimed && body_in(objects_.all(), put.kind, put.name) == nullptr)
         TRY(check_new_name(put.kind, put.name, put.claim_epoch));
     if (put.kind == plain_view_kind_name && body_in(objects_.all(), put.kind, put.name) == nullptr) {
-        if (const CatalogRecord* named = catalog_named(put.name)) return name_taken(named->kind, named->name, put.name);
+        if (const CatalogRecord* named = names_.find(put.name)) return name_taken(named->kind, named->name, put.name);
         TRY(check_new_name({}, put.name, 0));
     }
     return change_objects(objects_.put(put, append_ms));
@@ -70,7 +70,7 @@ Status Applier::put_claim(const log::ObjectPut& put, std::int64_t append_ms) {
         return change_objects(objects_.drop({put.kind, put.name}));
     }
     if (body != nullptr && present.shard != wanted.shard) return claimed_by(present);
-    if (wanted.kind.empty() ? names_.contains(wanted.name)
+    if (wanted.kind.empty() ? names_.find(wanted.name) != nullptr
                             : body_in(objects_.all(), wanted.kind, wanted.name) != nullptr)
         return claimed_by({wanted.kind, wanted.name});
     if (body == nullptr && wanted.kind.empty()) TRY(check_beside(wanted.name, companions_of(wanted.type)));

@@ -60,87 +60,28 @@ Status Applier::change_objects(Result<RowWrite> change) {
     return {};
 }
 
-const CatalogRecord* Applier::catalog_named(const std::string& name) const {
-    const auto named = names_.find(name);
-    return named == names_.end() ? nullptr : &catalog_.at(named->second.back());
-}
-
-void Applier::mark_defined(ObjectId id) {
-    const auto entry = catalog_.find(id);
-    if (entry != catalog_.end() && !std::exchange(entry->second.was_defined, true)) catalog_changed_.push_back(id);
-}
-
 Status Applier::put_catalog(const log::CatalogPut& put, ObjectId id) {
-    const CatalogRecord* named = catalog_named(put.name);
+    const CatalogRecord* named = names_.find(put.name);
     if (named == nullptr) TRY(check_new_definition(put));
     if (named != nullptr && (named->kind != put.kind || !is_replacement(put)))
         return name_taken(named->kind, named->name, put.name);
-    const bool stream = put.kind == log::ObjectKind::stream;
-    std::size_t& count = catalog_counts_[stream ? 0 : 1];
-    if (named == nullptr && count >= (stream ? limits::streams_max : limits::views_max)) {
-        return make_error(Errc::too_large, "there are ", count, stream ? " streams" : " views",
-                          ", which is the limit for one server: drop some first");
-    }
-    if (stream) TRY(check_definition_bytes(put.statement.size(), 0));
-    TRY(check_share(put));
-    catalog_[id] = {put.kind, put.name, put.statement, false, put.owner};
-    ++count;
-    names_[put.name].push_back(id);
-    loose_.insert(id);
-    catalog_changed_.push_back(id);
+    TRY(names_.check_limits(put));
+    names_.put(id, {put.kind, put.name, put.statement, false, put.owner});
     definitions_changed_ = true;
     return {};
 }
 
-// One faulty sender must not use up the streams of all.
-Status Applier::check_share(const log::CatalogPut& put) const {
-    if (put.owner.empty()) return {};
-    constexpr std::size_t count_max = limits::streams_max / shares, bytes_max = limits::definitions_bytes_max / shares;
-    std::size_t count = 0, bytes = put.statement.size();
-    for (const auto& [id, record] : catalog_) {
-        if (record.owner != put.owner) continue;
-        ++count;
-        bytes += record.statement.size();
-    }
-    if (count < count_max && bytes <= bytes_max) return {};
-    return make_error(Errc::too_large, "API key ", put.owner, " has created ", count, " streams, and a key's share is ",
-                      count_max, " with ", bytes_max / limits::mib, " MiB of SQL: ask an admin to create ", put.name,
-                      ", or to drop others");
-}
-
-// Each costs several times its text in memory: columns, their paths, expressions.
-Status Applier::check_definition_bytes(std::size_t more, std::size_t less) const {
-    if (more <= less || definition_bytes_ + more - less <= limits::definitions_bytes_max) return {};
-    return make_error(Errc::too_large, "the definitions of all streams are limited to ",
-                      limits::definitions_bytes_max / limits::mib,
-                      " MiB of SQL together: drop some first, or declare fewer columns");
-}
-
 void Applier::drop_catalog(ObjectId id) {
-    const auto it = catalog_.find(id);
     // A node that gave up on a CREATE may take its name back after another node has finished it.
-    if (it == catalog_.end() || streams_.contains(id) || views_.contains(id)) return;
-    // What replaced it has the name; what was to replace another and could not gives it back.
-    const auto named = names_.find(it->second.name);
-    std::erase(named->second, id);
-    if (named->second.empty()) names_.erase(named);
-    --catalog_counts_[it->second.kind == log::ObjectKind::stream ? 0 : 1];
-    catalog_.erase(it);
-    loose_.erase(id);
+    if (!names_.contains(id) || streams_.contains(id) || views_.contains(id)) return;
+    names_.drop(id);
     removed_.push_back({object_key('c', id), std::nullopt});
     definitions_changed_ = true;
 }
 
-// The second entry of a CREATE may be proposed by several nodes. One that comes after a DROP must not undo it.
-Status Applier::check_awaited(ObjectId id, const std::string& name) const {
-    const auto entry = catalog_.find(id);
-    if (id.is_null() || (entry != catalog_.end() && !entry->second.was_defined)) return {};
-    return make_error(Errc::conflict, name, " was dropped concurrently");
-}
-
 Status Applier::define_stream(const log::DefineStream& define, std::int64_t append_ms, const FlowStart* start) {
     if (const auto it = streams_.find(define.id); it != streams_.end()) return alter_stream(*it->second, define);
-    TRY(check_awaited(define.id, define.name));
+    TRY(names_.check_awaited(define.id, define.name));
     const auto create = TRY(stored_stream(define.name, define.statement));
     const record::StreamPtr def = stream_of(define, create, append_ms);
     std::unique_ptr<View> flow = TRY(flows_->prepare(def, create));
@@ -169,7 +110,7 @@ Result<Applier::Stream*> Applier::add_stream(const record::StreamPtr& def, const
     for (std::int32_t p = dead_letter_partition; p < def->schema.partitions; p++)
         stream->touched_partitions.insert(p);
     Stream& present = *stream;
-    definition_bytes_ += def->statement.size();
+    names_.count_definition_bytes(def->statement.size(), 0);
     streams_[def->id] = std::move(stream);
     touch(present);
     return &present;
@@ -178,7 +119,7 @@ Result<Applier::Stream*> Applier::add_stream(const record::StreamPtr& def, const
 Status Applier::announce_stream(Stream& stream, std::unique_ptr<View> flow, const log::Author& author,
                                 const FlowStart* start) {
     const record::StreamPtr def = stream.def;
-    mark_defined(def->id);
+    names_.mark_defined(def->id);
     write_later([def](store::Database& database) {
         return database.run(put_object_row, def->id.packed(), "stream", def->name, store::Value::null(), def->version,
                             def->statement, def->created_at_ms, FlowState::live().text(), 1);
@@ -234,14 +175,14 @@ Status Applier::alter_stream(Stream& stream, const log::DefineStream& sent) {
                               " is being built, and its windows follow CLOCKS, DELAY and IDLE "
                               "AFTER: ALTER them when it is live (SHOW VIEWS)");
     }
-    TRY(check_definition_bytes(define.statement.size(), old.statement.size()));
+    TRY(names_.check_definition_bytes(define.statement.size(), old.statement.size()));
     const record::StreamPtr def = stream_of(define, create, old.created_at_ms);
     TRY(flush_logs());  // segment boundaries depend on the definition in force at append time
     TRY(flows_->alter(stream, def, create, define.readers, define.migrates));
     TRY(add_partitions(stream, *def));
     stream.past_max_future_ms = std::max(stream.past_max_future_ms, old.schema.max_future_ms);
     const std::int64_t old_within_ms = old.schema.dedup_within_ms;
-    definition_bytes_ = definition_bytes_ - old.statement.size() + def->statement.size();
+    names_.count_definition_bytes(def->statement.size(), old.statement.size());
     stream.def = def;
     for (auto& partition : stream.partitions)
         partition->set_options(partition_options(*def));
@@ -313,26 +254,19 @@ Status Applier::rename_stream(const log::RenameStream& rename, std::int64_t appe
         TRY(sql::check_length(define.statement, "with the new name"));
         bytes += define.statement.size() - std::min(define.statement.size(), old.statement.size());
     }
-    TRY(check_definition_bytes(bytes, 0));
-    if (const auto named = names_.find(rename.name); named == names_.end()) {
+    TRY(names_.check_definition_bytes(bytes, 0));
+    if (const CatalogRecord* taken = names_.find(rename.name); taken == nullptr) {
         TRY(check_new_definition({log::ObjectKind::stream, rename.name, defines[0].statement, rename.claim_epoch}));
-    } else if (!is_swap && named->second.back() != rename.id) {
-        const CatalogRecord& taken = catalog_.at(named->second.back());
-        return name_taken(taken.kind, taken.name, rename.name);
+    } else if (!is_swap && taken != &names_.at(rename.id)) {
+        return name_taken(taken->kind, taken->name, rename.name);
     }
     for (const log::DefineStream& define : defines) {
-        const std::string& name = catalog_.at(define.id).name;
-        names_.erase(name);
-        present_.streams.erase(name);
+        present_.streams.erase(names_.at(define.id).name);
         const std::uint64_t id = define.id.packed();
         exec_later(concat("UPDATE _objects SET name = '(", id, ")' WHERE id = ", id));  // names are UNIQUE
     }
     for (const log::DefineStream& define : defines) {
-        CatalogRecord& record = catalog_.at(define.id);
-        record.name = define.name;
-        record.statement = define.statement;
-        names_[define.name].push_back(define.id);
-        catalog_changed_.push_back(define.id);
+        names_.rename(define.id, define.name, define.statement);
         TRY(alter_stream(*streams_.at(define.id), define));
     }
     for (const log::DefineStream& define : defines)  // the default subject follows the name
@@ -359,7 +293,7 @@ void Applier::change_within(Stream& stream, std::int64_t from_ms, std::int64_t t
 
 Status Applier::define_view(const log::DefineView& define, std::int64_t append_ms, const FlowStart* start) {
     if (views_.contains(define.id)) return {};
-    TRY(check_awaited(define.id, define.name));
+    TRY(names_.check_awaited(define.id, define.name));
     const auto it = streams_.find(define.stream);
     sql::CreateView create = TRY(sql::stored_view(define.statement));
     const record::StreamPtr root = create.is_refreshed() || define.stream.is_null()
@@ -379,7 +313,7 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
     if (create.rebuilds) TRY(Flows::check_rebuild(replaced, create));
     if (replaced != nullptr && replaced->replacement != nullptr && replaced->statement == sql::definition(create)) {
         // Back to the definition that is still running. Its catalog entry goes as that of a dropped view does.
-        mark_defined(define.id);
+        names_.mark_defined(define.id);
         record_change(root->id, define.name, define.author);
         return drop_view(replaced->replacement->id);
     }
@@ -418,7 +352,7 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
         TRY(drop_view(replaced->id));
     }
     View& present = *TRY(flows_->add(std::move(view), building, start != nullptr ? start->after : LogIndex()));
-    mark_defined(define.id);
+    names_.mark_defined(define.id);
     if (!building && present.op && present.plan.aggregation.always_has_row) {
         present.op->release_rows();
         present.changed = present.touched = true;
@@ -575,7 +509,7 @@ Status Applier::drop_stream(ObjectId id, bool with_views) {
     unlink_later({stream.dir}, true);
     purge_->note_removed_rows();  // drop_view() has noted the state of its flows
     tell_gone(id, stream.def->name);
-    definition_bytes_ -= it->second->def->statement.size();
+    names_.count_definition_bytes(0, it->second->def->statement.size());
     streams_.erase(it);
     if (recovered_) outputs_.stream_dropped(id);
     return {};
@@ -594,7 +528,7 @@ void Applier::record_change(ObjectId stream, const std::string& object, const lo
 
 void Applier::tell_stream(const record::StreamPtr& stream) {
     present_.streams.put(stream->name, stream);
-    loose_.erase(stream->id);
+    names_.set_loose(stream->id, false);
     definitions_changed_ = true;
 }
 
@@ -629,7 +563,7 @@ void Applier::tell_view(const View& view) {
             if (columns->contains(c)) told.oversized.push_back({named.plan.columns[c].name, since_ms});
     }
     present_.views.put(named.name, std::make_shared<ViewDefinition>(std::move(told)));
-    loose_.erase(view.id);
+    names_.set_loose(view.id, false);
     definitions_changed_ = true;
 }
 
@@ -639,7 +573,7 @@ void Applier::tell_gone(ObjectId id, const std::string& name) {
         present_.streams.erase(name);
     if (const auto* view = present_.views.find(name); view != nullptr && view->value->id == id)
         present_.views.erase(name);
-    if (catalog_.contains(id)) loose_.insert(id);
+    names_.set_loose(id, true);
     definitions_changed_ = true;
 }
 
@@ -647,10 +581,7 @@ void Applier::publish_definitions() {
     auto definitions = std::make_shared<Definitions>(present_);
     definitions->index = applied_;
     definitions->objects = objects_.snapshot();
-    for (const ObjectId id : loose_) {
-        const CatalogRecord& entry = catalog_.at(id);
-        definitions->loose.push_back({id, entry.kind, entry.name, entry.statement, entry.was_defined});
-    }
+    definitions->loose = names_.loose();
     definitions_changed_ = false;
     outputs_.definitions(std::move(definitions));
 }

@@ -33,7 +33,6 @@ Status Applier::adopt(const Definitions& all, const std::map<ObjectId, Past>& pa
     write_later(objects_.adopt(*all.objects, all.format,
                                {log::saved_query_kind_name, plain_view_kind_name, schema_kind_name, subject_kind_name,
                                 stream_schemas_kind_name}));
-    catalog_ = catalog_entries_of(all);
     const auto define = [&](ObjectId id, const CatalogRecord& entry) -> Status {
         if (entry.kind == log::ObjectKind::view) {
             const record::StreamPtr root = present_.root_stream(TRY(sql::stored_view(entry.statement)).stream);
@@ -47,9 +46,8 @@ Status Applier::adopt(const Definitions& all, const std::map<ObjectId, Past>& pa
         return {};
     };
     std::vector<ObjectId> waiting;
-    for (const auto& [id, entry] : catalog_) {
-        ++catalog_counts_[entry.kind == log::ObjectKind::stream ? 0 : 1];
-        names_[entry.name].push_back(id);
+    for (const auto& [id, entry] : catalog_entries_of(all)) {
+        names_.restore(id, entry);
         waiting.push_back(id);
     }
     // A flow can be older than a view that it reads, so it may need a later round.
@@ -57,7 +55,7 @@ Status Applier::adopt(const Definitions& all, const std::map<ObjectId, Past>& pa
         std::vector<ObjectId> later;
         Status failure;
         for (const ObjectId id : waiting) {
-            const CatalogRecord entry = catalog_.at(id);
+            const CatalogRecord entry = names_.at(id);
             Status defined = prefixed(define(id, entry), "copying the definition of ", entry.name, ": ");
             TRY(flows_->end_entry(0));
             if (defined) continue;
@@ -73,9 +71,7 @@ Status Applier::adopt(const Definitions& all, const std::map<ObjectId, Past>& pa
         sql::CreateView next = TRY(sql::stored_view(view->replacement_statement));
         next.or_replace = next.allows_partial = true;
         const CatalogRecord entry{log::ObjectKind::view, view->name, sql::canonical(next)};
-        catalog_[view->replacement] = entry;
-        ++catalog_counts_[1];
-        names_[view->name].push_back(view->replacement);
+        names_.restore(view->replacement, entry);
         const Status defined = define(view->replacement, entry);
         if (defined && next.is_refreshed()) TRY(finish_replacement(*views_.at(view->replacement)));
         drop_catalog(defined ? view->id : view->replacement);

@@ -97,9 +97,9 @@ Status Applier::Undo::begin(const UndoStep& step, const UndoBegin& begin) {
     const std::optional<UndoRecord> earlier = find(step.name);
     if (earlier && earlier->run == step.run) return {};
     // A stream may be set aside before the show, unless it is the one that the earlier record describes.
-    if (const CatalogRecord* named = self_.catalog_named(step.name);
+    if (const CatalogRecord* named = self_.names_.find(step.name);
         named != nullptr && (self_.format() < Format::v7 || named->kind != log::ObjectKind::stream ||
-                             (earlier && self_.catalog_.contains(earlier->id))))
+                             (earlier && self_.names_.contains(earlier->id))))
         return name_taken(named->kind, named->name, step.name);
     if (begin.columns > saved_columns_max) return bad_undo_step("its rows have too many columns");
     const ObjectId id{self_.options_.shard, self_.applied_};
@@ -111,7 +111,7 @@ Status Applier::Undo::begin(const UndoStep& step, const UndoBegin& begin) {
         def = stream_of(define, TRY(stored_stream(step.name, former.statement)), former.created_at_ms);
         if (std::ssize(former.partitions) != def->schema.partitions || former.version == 0)
             return bad_undo_step("the stream contradicts its definition");
-        TRY(self_.check_definition_bytes(def->statement.size(), 0));
+        TRY(self_.names_.check_definition_bytes(def->statement.size(), 0));
         for (PartitionNo p = dead_letter_partition; p < def->schema.partitions; p++) {
             const log::PartitionState& state = former.partition(p);
             starts.push_back(state.segments.empty() ? state.end_offset : state.segments.front().base_offset);

@@ -127,7 +127,7 @@ Status Applier::Undo::check_ids_since(Stream& stream, const UndoResend& resend) 
 
 Result<Applier::Undo::Resent> Applier::Undo::resend(const UndoStep& step, const UndoResend& resend) {
     const auto found = self_.streams_.find(resend.stream);
-    if (found == self_.streams_.end() || !self_.catalog_.contains(resend.stream))
+    if (found == self_.streams_.end() || !self_.names_.contains(resend.stream))
         return make_error(Errc::not_found, step.name, " was dropped");
     Stream& stream = *found->second;
     const record::Schema& schema = stream.def->schema;
