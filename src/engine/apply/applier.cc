@@ -71,8 +71,8 @@ Result<std::unique_ptr<Applier>> Applier::open(ApplyOptions options, os::Disk& d
 // A checkpoint rests on a row commit, and a row commit on applied entries.
 void Applier::assert_indexes() const {
     CHECK(checkpointed_ <= visible());
-    CHECK(visible() <= applied_);
-    CHECK(unsettled_ || visible() == applied_);  // otherwise no row commit would bring readers up to date
+    CHECK(visible() <= applied());
+    CHECK(unsettled_ || visible() == applied());  // otherwise no row commit would bring readers up to date
     CHECK(!checkpoint_running_ || checkpointed_ <= checkpointing_);
     CHECK(checkpointing_ <= visible());
     CHECK(!recovered_ || database_->index() == visible());
@@ -106,18 +106,17 @@ void Applier::touch(Stream& stream) {
 }
 
 Status Applier::apply(log::Committed&& committed) {
-    if (committed.index <= applied_) {
+    if (committed.index <= applied()) {
         // Already in the checkpoint. Nobody waits for it: the waiters were those of the process before.
         CHECK(committed.done.empty());
         return {};
     }
-    CHECK(committed.index.value == applied_.value + 1);
+    CHECK(committed.index.value == applied().value + 1);
     assert_indexes();
     counters_.entries.fetch_add(1, std::memory_order_relaxed);
-    const LogIndex index = committed.index;
     busy_ = true;
     unwritten_bytes_ += committed.buffer ? committed.buffer->plain_bytes() : committed.place.length;
-    const bool is_new_term = committed.term != applied_term_;
+    const bool is_new_term = committed.term != applied_term();
     std::shared_ptr<std::string> bytes;  // of a command that is not in memory
     if (committed.is_command && !committed.buffer) {
         counters_.from_wal.fetch_add(1, std::memory_order_relaxed);
@@ -126,40 +125,28 @@ Status Applier::apply(log::Committed&& committed) {
     }
     log::Entry entry;
     if (committed.is_command) entry = TRY(bytes ? log::decode_entry(*bytes) : log::decode_entry(*committed.buffer));
-    applied_ = index;
-    applied_term_ = committed.term;
+    position_.advance(committed.index, committed.term);
     if (committed.is_command) {
         TRY(apply_entry(entry, committed.buffer.get(), committed.done));
         held_bytes_ += bytes ? bytes->size() : committed.buffer->bytes + committed.buffer->carried_bytes;
         log_bytes_ += bytes ? bytes->size() : committed.buffer->bytes;
         held_.push_back(bytes ? std::shared_ptr<const void>(std::move(bytes)) : std::move(committed.buffer));
     }
-    if (present_.format >= Format::v4) {
-        if (history_.add(index, applied_term_, committed.is_command ? std::optional(last_append_ms_) : std::nullopt))
-            shown_history_.set(std::make_shared<log::History>(history_));
-        history_end_.store(index.value, std::memory_order_release);
-    }
+    if (present_.format >= Format::v4) position_.add_to_history(committed.is_command);
     if (is_new_term && recovered_ && outputs_.term_began) {  // in line with the answers to statements
-        const log::ControlDone tell = [this, term = applied_term_](LogIndex, const Status&) {
+        const log::ControlDone tell = [this, term = applied_term()](LogIndex, const Status&) {
             outputs_.term_began(term);
         };
-        answers_.push_back({applied_, {{tell, Status()}}});
+        answers_.push_back({applied(), {{tell, Status()}}});
     }
     unsettled_ = true;
-    if (applied_ == database_->index_at_start()) {
+    if (applied() == database_->index_at_start()) {
         // SQLite holds everything up to here already.
         for (auto& [id, view] : views_)
             view->discard_dirty_rows();
         disk_space_->on_rows_written(unwritten().state_bytes);
     }
     return held_bytes_ >= flush_bytes ? flush_logs() : Status();
-}
-
-log::History Applier::history() const {
-    const LogIndex end(history_end_.load(std::memory_order_acquire));  // first, so that no epoch up to it is missing
-    log::History history = *shown_history_.get();
-    history.end = std::max(history.end, end);
-    return history;
 }
 
 // What is changed here goes with the entry. That is in the log already: a start applies it before anybody reads.
@@ -223,7 +210,7 @@ std::uint64_t Applier::disk_space_wanted() const {
 }
 
 bool Applier::must_wait() {
-    if (disk_space_->gets_room_after(applied_)) return false;
+    if (disk_space_->gets_room_after(applied())) return false;
     return is_full() || (builds_ > 0 && recovered_ && (build_is_behind_ || (!disk_space_->has_room() && !paused_)));
 }
 
@@ -231,7 +218,7 @@ Status Applier::apply_batch(const log::BatchSection& section, const log::EntryBu
                             std::int64_t append_ms) {
     Stream& stream = *streams_.at(section.stream);
     if (section.partition >= static_cast<PartitionNo>(stream.partitions.size())) {
-        return make_error(Errc::corrupt, "entry ", applied_.value, " has a batch for partition ", section.partition,
+        return make_error(Errc::corrupt, "entry ", applied().value, " has a batch for partition ", section.partition,
                           " of ", stream.def->name, ", which has fewer partitions");
     }
     auto& log = stream.partition(section.partition);
@@ -309,9 +296,9 @@ void Applier::set_stopped(View& view, const std::string& why) {
     view.state = FlowState::stopped(why);
     if (present_.format >= Format::v6) {
         // How far the log is when a build stops differs between replicas.
-        view.state.stopped_ms = view.build ? view.created_at_ms : last_append_ms_;
+        view.state.stopped_ms = view.build ? view.created_at_ms : last_append_ms();
         // A view of tables or views has no Build: it reads all their rows in the entry that creates it.
-        view.state.has_no_rows = view.kind == FlowKind::view && (view.build || view.history.created == applied_);
+        view.state.has_no_rows = view.kind == FlowKind::view && (view.build || view.history.created == applied());
     }
     view.state_changed = view.changed = view.touched = true;
     tell_view(view);
@@ -340,7 +327,7 @@ void Applier::apply_tick(Stream& stream, std::int64_t append_ms) {
 
 // Partitions have been silent for less long than append times say.
 void Applier::pass_leap(std::int64_t append_ms) {
-    const auto leaps = log::followed(leaps_, append_ms);
+    const auto leaps = log::followed(position_.leaps(), append_ms);
     for (auto& [id, stream] : streams_) {
         stream->arrivals.leaps = leaps;
         stream->told_due_ms = INT64_MIN;
@@ -482,13 +469,13 @@ log::JournalOptions Applier::journal_options(const record::Stream& stream) const
 void Applier::unlink_later(std::vector<std::string> paths, bool tree) {
     const std::int64_t due_us = clock_.monotonic_us() + options_.unlink_after_us;
     for (auto& path : paths)
-        unlinks_.add({due_us, applied_, std::move(path), tree});
+        unlinks_.add({due_us, applied(), std::move(path), tree});
 }
 
 void Applier::unlink_later(const std::vector<dedup::RunPtr>& runs) {
     const std::int64_t due_us = clock_.monotonic_us() + options_.unlink_after_us;
     for (const auto& run : runs)
-        unlinks_.add({due_us, applied_, run->path(), false, run->use()});
+        unlinks_.add({due_us, applied(), run->path(), false, run->use()});
 }
 
 Status Applier::flush_logs() {
@@ -529,11 +516,11 @@ Result<std::int64_t> Applier::settle(bool force) {
     const bool has_room = has_disk_space();
     // Without room, nobody waits for readers that may still want the files.
     unlinks_.run_due(disk_, has_room ? now_us : INT64_MAX, checkpointed_);
-    const bool makes_room = disk_space_->gets_room_after(checkpointed_) && !disk_space_->gets_room_after(applied_);
+    const bool makes_room = disk_space_->gets_room_after(checkpointed_) && !disk_space_->gets_room_after(applied());
     const bool room = has_room || makes_room;
     checkpoint_wanted_ = checkpoint_wanted_ || makes_room;
     // Rows need less room than a checkpoint. Their commit lets SQLite's log be emptied, and lets a start end.
-    if (!room && unsettled_ && disk_space_->has_room_for_rows() && (recovered_ || applied_ >= options_.readable_from))
+    if (!room && unsettled_ && disk_space_->has_room_for_rows() && (recovered_ || applied() >= options_.readable_from))
         TRY(commit_rows(false));
     // After a clean stop the tables hold everything, and reads begin on a full disk too.
     const bool writes_nothing = !recovered_ && !unsettled_ && !database_->has_waiting_writes();
@@ -546,13 +533,13 @@ Result<std::int64_t> Applier::settle(bool force) {
     }
     database_->resume_log_copy();
     TRY(database_->let_readers_in());  // before rows are added: readers wait for each other, not for these
-    if (!recovered_ && applied_ >= options_.readable_from) {
+    if (!recovered_ && applied() >= options_.readable_from) {
         TRY(commit_rows(false));
         rewrites_->recover();
         if (unsettled_ && room) TRY(commit_rows(false));
         begin_reads(now_us);
     }
-    if (recovered_ && leader_waits_ && applied_ >= *leader_waits_) answer_leader();
+    if (recovered_ && leader_waits_ && applied() >= *leader_waits_) answer_leader();
     if (!room) return 100'000;
     if (recovered_) rewrites_->settle();
     const auto is_sampled_again = [this](ObjectId id) {
@@ -619,16 +606,16 @@ bool Applier::defers_rows() const {
 // Nobody sees the past: only now may readers and doors begin.
 void Applier::begin_reads(std::int64_t now_us) {
     CHECK(!recovered_);
-    CHECK(visible() == applied_);
+    CHECK(visible() == applied());
     recovered_ = true;
     // Names first: a shard that is ready and knows no names would make undeclared streams of declared ones.
     publish_definitions();
-    outputs_.applied(applied_);
+    outputs_.applied(applied());
     for (const auto& [id, stream] : streams_)
         if (!stream->ids_told) ids_->tell_known_ids(*stream);
     last_checkpoint_us_ = last_rows_us_ = now_us;
     // A long replay must not be repeated by the next crash.
-    if (applied_.value > checkpointed_.value + replay_entries_max) checkpoint_wanted_ = true;
+    if (applied().value > checkpointed_.value + replay_entries_max) checkpoint_wanted_ = true;
 }
 
 void Applier::answer_leader() {
@@ -670,7 +657,7 @@ StreamFacts Applier::facts_of(const Stream& stream, bool with_recent) const {
     for (const auto& run : stream.runs)
         facts.oldest_bucket = std::min(facts.oldest_bucket, run->state().bucket);
     if (!stream.recent.empty()) facts.oldest_bucket = std::min(facts.oldest_bucket, stream.recent.begin()->first);
-    facts.recent_index = applied_;
+    facts.recent_index = applied();
     if (!with_recent) return facts;
     facts.sealed_index = checkpointing_;
     for (const auto& ids : stream.sealed)

@@ -12,6 +12,7 @@
 // checkpoint_done() here. Owner: the apply thread.
 #pragma once
 
+#include "apply/log_position.h"
 #include "apply/names.h"
 #include "apply/unlinks.h"
 #include "base/clock.h"
@@ -35,7 +36,6 @@
 #include "log/producers.h"
 #include "os/disk.h"
 #include "os/free_memory.h"
-#include "os/snapshot.h"
 #include "planner/view_plan.h"
 #include "record/stream.h"
 #include "store/database.h"
@@ -239,17 +239,17 @@ class Applier {
     // The last act of a node that stops, once no entry and no checkpoint comes: what readers have not been told yet.
     Status finish() { return unsettled_ ? commit_rows(false) : Status(); }
     bool checkpoint_is_current() const {
-        return checkpointed_ == applied_ && !changed_beside_log_ && !checkpoint_running_;
+        return checkpointed_ == applied() && !changed_beside_log_ && !checkpoint_running_;
     }
 
     Format format() const { return present_.format; }  // in force as of applied()
-    LogIndex applied() const { return applied_; }
+    LogIndex applied() const { return position_.index(); }
     LogIndex visible() const { return LogIndex(visible_.load()); }
-    log::History history() const;  // of what is applied; any thread
-    std::int64_t last_append_ms() const { return last_append_ms_; }
-    // Of the last entry that came limits::append_gap_ms after the one before it; INT64_MIN: there is none.
-    std::int64_t after_gap_ms() const { return after_gap_ms_; }
-    const std::vector<log::Leap>& leaps() const { return leaps_; }
+    Term applied_term() const { return position_.term(); }
+    log::History history() const { return position_.history(); }  // of what is applied; any thread
+    std::int64_t last_append_ms() const { return position_.last_append_ms(); }
+    std::int64_t after_gap_ms() const { return position_.after_gap_ms(); }
+    const std::vector<log::Leap>& leaps() const { return position_.leaps(); }
     const log::Producers& producers() const { return producers_; }
     const log::Staging& staging() const { return staging_.table(); }
     // Rows were made that the next settle() or one after it writes: no reader sees anything new before.
@@ -357,7 +357,7 @@ class Applier {
     Status write_flow_counts(View& view);
     Status remove_old_rows(View& view);
     Status begin_checkpoint();
-    bool is_copy_due() const { return !copy_orders_.empty() && applied_ >= copy_orders_.front().at_least; }
+    bool is_copy_due() const { return !copy_orders_.empty() && applied() >= copy_orders_.front().at_least; }
     void begin_copy(CheckpointJob& job);
     bool is_quiet() const;
     bool has_disk_space();
@@ -414,14 +414,9 @@ class Applier {
     std::vector<Stream*> touched_;              // since the last row commit
     std::vector<stream::StateChange> removed_;  // keys to delete at the next checkpoint
 
-    LogIndex applied_, checkpointed_;
+    LogPosition position_;
+    LogIndex checkpointed_;
     LogIndex checkpointing_;  // of the checkpoint under way, or the last one
-    Term applied_term_;
-    std::int64_t last_append_ms_ = INT64_MIN, after_gap_ms_ = INT64_MIN;
-    std::vector<log::Leap> leaps_;
-    log::History history_;
-    os::Snapshot<log::History> shown_history_{std::make_shared<log::History>()};  // as of its last epoch
-    std::atomic<std::uint64_t> history_end_{0};
     std::atomic<std::uint64_t> visible_{0};
     bool recovered_ = false, definitions_changed_ = true;
     std::optional<LogIndex> leader_waits_;

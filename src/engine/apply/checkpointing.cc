@@ -36,21 +36,20 @@ Status Applier::begin_checkpoint() {
     checkpoint_wanted_ = changed_beside_log_ = false;
     log_bytes_ = 0;
     checkpoint_running_ = true;
-    checkpointing_ = applied_;
+    checkpointing_ = applied();
     checkpoint_bytes_ = dirty_bytes();
     last_checkpoint_us_ = clock_.monotonic_us();
     outputs_.checkpoint_began();
     // SQLite first: durable at this index, whatever its readers do.
     TRY(commit_rows(true));
-    CHECK(database_->index() == applied_);  // recovery relies on view.db not being behind the checkpoint
-    CHECK(held_.empty());                   // all appends are written, so the job's syncs cover them
+    CHECK(database_->index() == applied());  // recovery relies on view.db not being behind the checkpoint
+    CHECK(held_.empty());                    // all appends are written, so the job's syncs cover them
 
     disk_space_->on_state_taken(unwritten().state_bytes);
     disk_space_->on_checkpoint_began();
 
     CheckpointJob job;
-    job.applied = {applied_,      applied_term_, last_append_ms_, store::Database::engine_version(),
-                   after_gap_ms_, leaps_,        present_.format, history_};
+    job.applied = position_.record(present_.format);
     ids_->begin_checkpoint(job);
     open_log_files_ = 0;
     for (auto& [id, stream] : streams_) {
@@ -95,7 +94,7 @@ void Applier::begin_copy(CheckpointJob& job) {
     auto write_rows = order.has_rows ? database_->pin_copy(order.dir + "/view.db") : std::function<Status()>();
     if (!write_rows) return order.done(write_rows.error());
     job.afterwards = [order, write_rows = std::move(write_rows).value(), dir = options_.dir,
-                      point = CopyPoint{applied_, applied_term_, last_append_ms_, present_.format}] {
+                      point = CopyPoint{applied(), applied_term(), last_append_ms(), present_.format}] {
         const Status laid_out = lay_out_copy(order, dir, write_rows);
         order.done(laid_out ? Result<CopyPoint>(point) : laid_out.error());
     };

@@ -39,15 +39,9 @@ Status Applier::recover() {
     AppliedRecord record;
     if (const auto applied = TRY(state_.get(applied_key))) {
         record = TRY(AppliedRecord::decode(*applied));
-        applied_ = checkpointed_ = record.index;
+        position_.restore(record);
+        checkpointed_ = record.index;
         counters_.checkpoint_index = checkpointed_.value;
-        applied_term_ = record.term;
-        last_append_ms_ = record.append_time_ms;
-        after_gap_ms_ = record.after_gap_ms;
-        leaps_ = record.leaps;
-        history_ = record.history;
-        shown_history_.set(std::make_shared<log::History>(history_));
-        history_end_ = history_.end.value;
         present_.format = record.format;
         engine = record.engine;
     }
@@ -61,7 +55,7 @@ Status Applier::recover() {
     TRY(consumer_groups_.recover(state_));
     TRY(staging_.recover(state_));
     TRY(database_->open());
-    visible_ = applied_.value;
+    visible_ = applied().value;
     TRY(flows_->find_seeds());
     // Before any file is removed: what looks unlisted may be listed in the part that is missing.
     TRY(may_start({.dir = options_.dir,
@@ -100,7 +94,7 @@ Status Applier::recover_streams() {
     auto records = TRY(read_records<StreamRecord>(state_, 's'));
     // Most of many streams have few of their folders: each that is looked for in vain takes its time at every start.
     const auto folders = TRY(disk_.list(options_.dir + "/streams"));
-    const log::Leaps leaps = log::followed(leaps_, last_append_ms_);
+    const log::Leaps leaps = log::followed(position_.leaps(), last_append_ms());
     for (auto& [id, record] : records) {
         const auto create = TRY(prefixed(sql::parse_as<sql::CreateStream>(record.statement),
                                          "the definition of stream ", record.name, " in the checkpoint: "));

@@ -56,16 +56,16 @@ Status Applier::commit_rows(bool durable) {
     // A replay that has written the rows of tables again can commit them here too.
     const bool is_open = database_->in_transaction();
     const bool writes =
-        writes_rows() || ((rewrites_->take_news() || durable || is_open) && applied_ == database_->index_at_start());
+        writes_rows() || ((rewrites_->take_news() || durable || is_open) && applied() == database_->index_at_start());
     if (writes && (unsettled_ || durable || is_open || database_->has_waiting_writes())) {
         if (Status written = write_rows(); !written) {
             database_->rollback();
             return written;
         }
-        TRY(database_->commit(applied_, last_append_ms_ == INT64_MIN ? 0 : last_append_ms_, durable));
+        TRY(database_->commit(applied(), last_append_ms() == INT64_MIN ? 0 : last_append_ms(), durable));
         if (!durable) TRY(database_->upgrade_file(present_.format));
         counters_.row_commits.fetch_add(1, std::memory_order_relaxed);
-        visible_ = applied_.value;
+        visible_ = applied().value;
     } else if (!writes) {
         // Replay below SQLite's index: it has these rows. Nothing of this is news to readers, and nobody reads before
         // recovered_ anyway.
@@ -78,9 +78,9 @@ Status Applier::commit_rows(bool durable) {
             if (stream->flow != nullptr) stream->flow->discard_dirty_rows();
         }
         touched_.clear();
-        visible_ = applied_.value;
+        visible_ = applied().value;
     }
-    CHECK(visible() == applied_);  // what is answered below must be readable
+    CHECK(visible() == applied());  // what is answered below must be readable
     unsettled_ = false;
     unwritten_bytes_ = 0;
     const Unwritten rest = unwritten();
@@ -92,14 +92,14 @@ Status Applier::commit_rows(bool durable) {
             done(index, std::move(status));
     }
     if (recovered_) {
-        outputs_.applied(applied_);
-        changes_.tell(applied_);
+        outputs_.applied(applied());
+        changes_.tell(applied());
     }
     return {};
 }
 
 bool Applier::writes_rows() const {
-    return applied_ > database_->index_at_start() || recovered_;
+    return applied() > database_->index_at_start() || recovered_;
 }
 
 void Applier::write_later(RowWrite change) {

@@ -42,7 +42,7 @@ class Applier::Sections {
         for (const auto& [id, record] : journal_)
             if (Stream* stream = find_stream(id)) TRY(stream->journal->append(record));  // else this entry dropped it
         TRY(self_.flows_->end_entry(append_ms_));
-        if (!answers_.empty()) self_.answers_.emplace_back(self_.applied_, std::move(answers_));
+        if (!answers_.empty()) self_.answers_.emplace_back(self_.applied(), std::move(answers_));
         return {};
     }
 
@@ -92,7 +92,7 @@ class Applier::Sections {
     }
 
     Status operator()(const log::CatalogPut& put) {
-        return answer(self_.put_catalog(put, {self_.options_.shard, self_.applied_}));
+        return answer(self_.put_catalog(put, {self_.options_.shard, self_.applied()}));
     }
 
     Status operator()(const log::CatalogDrop& drop) {
@@ -138,7 +138,7 @@ class Applier::Sections {
     }
 
     Status operator()(const log::Produced& produced) {
-        if (find_stream(produced.stream) != nullptr) self_.producers_.note(produced, self_.applied_);
+        if (find_stream(produced.stream) != nullptr) self_.producers_.note(produced, self_.applied());
         return {};
     }
 
@@ -272,7 +272,7 @@ class Applier::Sections {
     }
 
     Status operator()(const log::GroupDrop& drop) {
-        return change_groups(drop.term, [&] { return self_.consumer_groups_.drop(drop, append_ms_, self_.leaps_); });
+        return change_groups(drop.term, [&] { return self_.consumer_groups_.drop(drop, append_ms_, self_.leaps()); });
     }
 
     Status operator()(const log::ActivityRows& rows) {
@@ -282,7 +282,7 @@ class Applier::Sections {
     }
 
     Status operator()(const log::Leap& leap) {
-        log::remember(self_.leaps_, leap);
+        self_.position_.remember(leap);
         if (leap.by_ms > 0 && leap.to_ms <= append_ms_) self_.pass_leap(append_ms_);
         return answer({});
     }
@@ -290,7 +290,7 @@ class Applier::Sections {
     Status operator()(const log::Relayed& relayed) {
         const bool is_ours = self_.options_.start != 0 && relayed.start == self_.options_.start;
         if (is_ours && !relayed.outcome.empty()) {
-            self_.outputs_.relayed(relayed, self_.applied_, {});
+            self_.outputs_.relayed(relayed, self_.applied(), {});
         } else if (is_ours) {
             answers_.emplace_back([&outputs = self_.outputs_, relayed](
                                       LogIndex at, const Status& status) { outputs.relayed(relayed, at, status); },
@@ -353,7 +353,7 @@ class Applier::Sections {
     Status change_objects(Result<RowWrite> change) { return answer_or_stop(self_.change_objects(std::move(change))); }
 
     Status change_groups(Term decided_in, const std::function<Result<RowWrite>()>& make) {
-        if (decided_in != Term() && decided_in != self_.applied_term_)
+        if (decided_in != Term() && decided_in != self_.applied_term())
             return answer(Error{Errc::cancelled, "another node coordinates the group now"});
         Result<RowWrite> change = make();
         if (!change) return answer(change.error());
@@ -362,7 +362,7 @@ class Applier::Sections {
     }
 
     log::JournalRecord& add_record(Stream* stream, log::JournalKind kind) {
-        return journal_.emplace_back(stream->def->id, log::JournalRecord{self_.applied_, append_ms_, 0, kind, {}})
+        return journal_.emplace_back(stream->def->id, log::JournalRecord{self_.applied(), append_ms_, 0, kind, {}})
             .second;
     }
 
@@ -390,9 +390,7 @@ class Applier::Sections {
 
 Status Applier::apply_entry(const log::Entry& entry, const log::EntryBuffer* buffer,
                             std::vector<log::ControlDone>& done) {
-    if (last_append_ms_ != INT64_MIN && entry.append_time_ms - last_append_ms_ > limits::append_gap_ms)
-        after_gap_ms_ = entry.append_time_ms;
-    last_append_ms_ = std::max(last_append_ms_, entry.append_time_ms);
+    position_.advance_time(entry.append_time_ms);
     Sections sections(*this, entry.append_time_ms, done);
     for (std::size_t i = 0; i < entry.sections.size(); i++)
         TRY(sections.apply(entry.sections[i],

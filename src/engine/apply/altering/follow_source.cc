@@ -140,7 +140,8 @@ Status Applier::Flows::inherit_misfits(const View& old, const View& next) {
         for (ColumnMisfit& misfit : binding.misfits)
             std::ranges::replace(misfit.flows, old.id, next.id);
         if (binding.misfits == before) continue;
-        TRY(self_.change_objects(self_.objects_.put({name.first, name.second, binding.body()}, self_.last_append_ms_)));
+        TRY(self_.change_objects(
+            self_.objects_.put({name.first, name.second, binding.body()}, self_.last_append_ms())));
     }
     return {};
 }

@@ -238,7 +238,7 @@ Status Applier::Flows::hand_over(View& old, View& next, const std::vector<log::R
                                                TRY(sql::stored_view(next.statement)), self_.format())));
         if (old.readers.empty()) return {};
         TRY(make_seed(next_rows, next));
-        TRY(restate(restated, self_.last_append_ms_));
+        TRY(restate(restated, self_.last_append_ms()));
         for (View* reader : std::exchange(old.readers, {}))
             TRY(move_reader(*reader, old, next, old_rows, next_rows));
         for (View* reader : next.readers)

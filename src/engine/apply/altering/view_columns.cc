@@ -269,7 +269,7 @@ Status Applier::Flows::rename(const log::RenameView& rename) {
     self_.tell_view(view);
     for (View* reader : view.readers)
         if (reader->joins) reader->joins->rename_columns(*view.as_table);
-    return restate(rename.readers, self_.last_append_ms_);
+    return restate(rename.readers, self_.last_append_ms());
 }
 
 }  // namespace weir::apply

@@ -216,7 +216,7 @@ Status Applier::alter_stream(Stream& stream, const log::DefineStream& sent) {
     record_change(def->id, def->name, define.author);
     tell_stream(def);
     if (recovered_ && outputs_.stream_altered) outputs_.stream_altered(facts_of(stream, false));
-    TRY(flows_->restate(define.readers, last_append_ms_));
+    TRY(flows_->restate(define.readers, last_append_ms()));
     TRY(flows_->pass_on_paths(stream, old.schema));
     return def->schema.last_number > old.schema.last_number ? flows_->extend_topic_tables(stream) : Status();
 }
@@ -517,7 +517,8 @@ Status Applier::drop_stream(ObjectId id, bool with_views) {
 
 void Applier::record_change(ObjectId stream, const std::string& object, const log::Author& author) {
     if (author.text.empty() || stream.is_null()) return;
-    write_later([id = stream.packed(), object, author, time_ms = last_append_ms_](store::Database& database) -> Status {
+    write_later([id = stream.packed(), object, author,
+                 time_ms = last_append_ms()](store::Database& database) -> Status {
         const std::string last = concat("(SELECT coalesce(max(number), 0) FROM _changes WHERE stream = ", id, ")");
         TRY(database.run(concat("INSERT INTO _changes VALUES (", id, ", ", last, " + 1, ?1, nullif(?2, ''), ?3, ?4)"),
                          time_ms, author.key, object, author.text));
@@ -579,7 +580,7 @@ void Applier::tell_gone(ObjectId id, const std::string& name) {
 
 void Applier::publish_definitions() {
     auto definitions = std::make_shared<Definitions>(present_);
-    definitions->index = applied_;
+    definitions->index = applied();
     definitions->objects = objects_.snapshot();
     definitions->loose = names_.loose();
     definitions_changed_ = false;

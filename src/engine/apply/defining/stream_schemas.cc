@@ -192,7 +192,7 @@ Status Applier::put_in_registry(const log::ObjectPut& put, std::int64_t append_m
     if (put.body.empty() || put.body[0] != (present ? present->body[0] : ""))
         return make_error(Errc::conflict, "the ", put.kind, " was changed concurrently; send the request again");
     log::ObjectPut next = put;
-    next.body[0] = std::to_string(applied_.value);
+    next.body[0] = std::to_string(applied().value);
     const bool is_empty =
         std::all_of(put.body.begin() + 1, put.body.end(), [](const auto& text) { return text.empty(); });
     if (is_empty && present == nullptr) return {};

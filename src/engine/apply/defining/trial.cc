@@ -27,7 +27,7 @@ std::map<ObjectId, CatalogRecord> catalog_entries_of(const Definitions& all) {
 }  // namespace
 
 Status Applier::adopt(const Definitions& all, const std::map<ObjectId, Past>& pasts) {
-    applied_ = all.index;
+    position_.advance(all.index, Term());
     present_.format = all.format;
     // Queries read these kinds from view.db.
     write_later(objects_.adopt(*all.objects, all.format,

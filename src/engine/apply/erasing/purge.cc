@@ -31,7 +31,7 @@ void Applier::Purge::recover() {
     if (!self_.options_.erases_leftovers) return;
     const Result<bool> is_clean = self_.disk_.exists(clean_marker_path());
     has_clean_marker_ = !is_clean || is_clean.value();
-    if (has_stale_state_ || (self_.applied_.value > 0 && (!is_clean || !is_clean.value()))) note_stale_state();
+    if (has_stale_state_ || (self_.applied().value > 0 && (!is_clean || !is_clean.value()))) note_stale_state();
     if (const auto has_leftovers = self_.disk_.exists(leftovers_path());
         !has_leftovers || has_leftovers.value() || erased < wanted_.value)
         note_removed_rows();
@@ -97,10 +97,10 @@ Status Applier::Purge::add(log::ObjectPut record, std::int64_t append_ms) {
     const CatalogKind& kind = *find_catalog_kind(deletion_kind_name);
     if (const auto records = objects_of(self_.objects_.all(), kind); records.size() >= kind.count_max)
         TRY(self_.change_objects(self_.objects_.drop({kind.name, std::string(records.front().first)})));
-    record.name = std::to_string(self_.applied_.value);
+    record.name = std::to_string(self_.applied().value);
     record.name.insert(0, deletion_name_digits - record.name.size(), '0');
     TRY(self_.change_objects(self_.objects_.put(record, append_ms)));
-    wanted_ = self_.applied_;
+    wanted_ = self_.applied();
     if (leading_number<std::uint64_t>(record.body[3]) > 0) note_removed_rows();
     if (!self_.writes_rows()) return {};
     self_.counters_.deletions++;
@@ -195,7 +195,7 @@ void Applier::Purge::begin_round(bool is_deletion) {
                  in_round_.in_log || left_.in_log};
     left_ = {};
     is_deletion_ = is_deletion;
-    round_ = is_deletion ? wanted_ : self_.applied_;
+    round_ = is_deletion ? wanted_ : self_.applied();
     retry_us_ = 0;
     self_.want_checkpoint();
     go_to(Step::segments);
@@ -274,8 +274,8 @@ Result<bool> Applier::Purge::take_step(std::int64_t now_us) {
             if (self_.unlinks_.has_files_through(round_)) return false;
             remove_old_column_files();
             copies_ = is_deletion_ ? copies_under_way() : std::vector<std::string>();
-            cleared_at_ = self_.applied_;
-            if (in_round_.in_log) log_from_ms_ = self_.last_append_ms_;
+            cleared_at_ = self_.applied();
+            if (in_round_.in_log) log_from_ms_ = self_.last_append_ms();
             break;
         case Step::log:
             if (in_round_.in_log && self_.outputs_.clear_log && !self_.outputs_.clear_log(cleared_at_, is_deletion_))

@@ -146,7 +146,7 @@ struct Applier::Rewrites::Compaction {
 
 Applier::Rewrites::Compaction Applier::Rewrites::compaction_of(const Stream& stream, std::int64_t now_ms) const {
     const sql::CompactionConfigs configs = sql::compaction_configs(stream.def->schema);
-    const log::Leaps leaps = log::followed(self_.leaps_, now_ms);
+    const log::Leaps leaps = log::followed(self_.leaps(), now_ms);
     const auto aged = [&](std::int64_t age_ms) {
         return log::older_than(*leaps, std::min(age_ms, record::retain_forever_ms), now_ms);
     };
@@ -202,7 +202,7 @@ Status Applier::Rewrites::remove(const log::Remove& remove, std::int64_t append_
     }
     if (partition == nullptr || end <= partition->start_offset()) return {};
     TRY(partition->seal());
-    add(stream, remove.partition, {0, self_.applied_, remove.offsets}, append_ms);
+    add(stream, remove.partition, {0, self_.applied(), remove.offsets}, append_ms);
     note_removal(remove.stream, remove.partition == dead_letter_partition);
     return {};
 }
@@ -214,7 +214,7 @@ Status Applier::Rewrites::remove_hidden(ObjectId stream, std::int64_t append_ms)
         if (segments.empty() || segments.front().base_offset >= start) continue;
         Stream& changed = *TRY(stream_to_change(stream));
         TRY(partition->seal());
-        add(changed, p, {0, self_.applied_, {{segments.front().base_offset, start}}}, append_ms);
+        add(changed, p, {0, self_.applied(), {{segments.front().base_offset, start}}}, append_ms);
     }
     return {};
 }
@@ -251,9 +251,9 @@ Status Applier::Rewrites::compact(const log::Compact& compact, std::int64_t appe
         const bool has_expired = compaction.has_expired(state);
         if (below == state.compacted_below && !has_expired) continue;
         if (has_expired) state.expired = state.expiring;
-        if (state.expiring.offset == state.expired.offset) state.expiring = {below, append_ms, self_.applied_};
+        if (state.expiring.offset == state.expired.offset) state.expiring = {below, append_ms, self_.applied()};
         state.compacted_below = below;
-        add(stream, p, {0, self_.applied_, {}, below, state.expired.offset}, append_ms);
+        add(stream, p, {0, self_.applied(), {}, below, state.expired.offset}, append_ms);
     }
     return {};
 }
@@ -570,7 +570,7 @@ void Applier::Rewrites::settle() {
 }
 
 void Applier::Rewrites::publish() {
-    std::uint64_t through = self_.applied_.value, waiting = 0;
+    std::uint64_t through = self_.applied().value, waiting = 0;
     for (const auto& [place, due] : due_) {
         for (const log::Removal& removal : find(place)->rewrites().waiting) {
             through = std::min(through, removal.index.value - 1);
@@ -593,7 +593,7 @@ void Applier::Rewrites::note_removal(ObjectId relation, bool is_of_letters) {
     if (is_of_letters)
         last.has_waiting_letters = true;
     else
-        last = {self_.applied_, true, last.has_waiting_letters};
+        last = {self_.applied(), true, last.has_waiting_letters};
     last_removals_.set(std::move(all));
     has_waiting_removals_ = true;
 }

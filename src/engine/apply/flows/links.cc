@@ -137,7 +137,7 @@ Status Applier::Flows::open(View& view, FlowPlan plan) {
 
 Status Applier::Flows::prepare(View& view, FlowPlan plan) {
     TRY(check_inputs(view, plan));
-    view.history.created = self_.applied_;
+    view.history.created = self_.applied();
     return open(view, std::move(plan));
 }
 

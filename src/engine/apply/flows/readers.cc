@@ -55,7 +55,7 @@ Status Applier::Flows::open_follower(View& view, FlowPlan& plan) {
         });
     } else if (!plan.followed.empty()) {
         const auto waits_at = [this, &view] {
-            return view.build && seeded_ != &view ? std::optional(self_.applied_) : std::nullopt;
+            return view.build && seeded_ != &view ? std::optional(self_.applied()) : std::nullopt;
         };
         view.joined_views =
             TRY(JoinedViews::open(plan.followed, timeline_options(view, joined_views_letter), self_.drafts_, waits_at));
@@ -177,7 +177,7 @@ Status Applier::Flows::publish(View& source) {
 }
 
 std::string Applier::Flows::seed_name(const View& view) const {
-    return concat(seed_prefix, self_.applied_.value, "_", view_table(view.id));
+    return concat(seed_prefix, self_.applied().value, "_", view_table(view.id));
 }
 
 Status Applier::Flows::make_seed(const std::string& name, View& source) {

@@ -25,13 +25,13 @@ std::vector<Applier::View*> Applier::Flows::queriers_of(ObjectId input) const {
 
 Status Applier::Flows::put_refresh_state(const View& view, const RefreshState& state) {
     const ObjectName name = RefreshState::name_of(view.id);
-    return self_.change_objects(self_.objects_.put({name.first, name.second, state.body()}, self_.last_append_ms_));
+    return self_.change_objects(self_.objects_.put({name.first, name.second, state.body()}, self_.last_append_ms()));
 }
 
 Status Applier::Flows::ask_for_first_run(const View& view, bool was_erased) {
-    return put_refresh_state(view, {.barrier = self_.applied_,
-                                    .asked = self_.applied_,
-                                    .emptied_at_ms = self_.last_append_ms_,
+    return put_refresh_state(view, {.barrier = self_.applied(),
+                                    .asked = self_.applied(),
+                                    .emptied_at_ms = self_.last_append_ms(),
                                     .was_erased = was_erased});
 }
 
@@ -44,7 +44,7 @@ Status Applier::Flows::refuse_earlier_runs(ObjectId erased) {
         if (std::ranges::none_of(view->queried, [&below](const View::Queried& one) { return below.contains(one.id); }))
             continue;
         RefreshState state = RefreshState::of(self_.objects_.all(), id);
-        state.barrier = self_.applied_;
+        state.barrier = self_.applied();
         TRY(put_refresh_state(*view, state));
     }
     return {};
@@ -81,7 +81,7 @@ Status Applier::Flows::end_run(View& view, const log::Refresh& run, RefreshState
         state.behind_since_ms = run.time_ms;
     }
     state.failure = run.failure;
-    state.barrier = self_.applied_;
+    state.barrier = self_.applied();
     state.began = run.began;
     TRY(put_refresh_state(view, state));
     if (view.replaces == nullptr) return {};
@@ -103,10 +103,10 @@ Status Applier::Flows::refresh(const log::Refresh& refresh) {
     if (refresh.step == Step::erase) return as_failure_of_node(erase_result(view), doing);
     RefreshState state = RefreshState::of(self_.objects_.all(), view.id);
     if (refresh.step == Step::ask) {
-        state.asked = self_.applied_;
+        state.asked = self_.applied();
         return put_refresh_state(view, state);
     }
-    if (refresh.term != self_.applied_term_ || refresh.began < state.barrier ||
+    if (refresh.term != self_.applied_term() || refresh.began < state.barrier ||
         refresh.checksum != crc32c(0, view.statement))
         return refuse(Errc::cancelled, "the run is outdated");
     if (refresh.step == Step::result) return as_failure_of_node(end_run(view, refresh, std::move(state)), doing);

@@ -47,7 +47,7 @@ Status Applier::Flows::end_entry(std::int64_t append_ms) {
     if (due_.empty()) return {};
     StoredBatches stored(self_.disk_, self_.options_.dir, limits::partitions_max);
     Entry entry = std::exchange(live_, {});
-    entry.index = self_.applied_;
+    entry.index = self_.applied();
     entry.append_ms = append_ms;
     entry.stored = &stored;
     // Ends: a step makes only later flows due.
@@ -73,7 +73,7 @@ Status Applier::Flows::step(View& view, Entry& entry) {
 void Applier::Flows::note_overlong_texts(View& view) {
     if (!view.op || std::exchange(view.overflows.texts, 0) == 0) return;
     const record::Schema& schema = view.inputs.at(0)->def->schema;
-    const std::int64_t append_ms = self_.last_append_ms_;
+    const std::int64_t append_ms = self_.last_append_ms();
     // An event from an untrusted clock may be ahead of the times that the operator keeps.
     std::int64_t until_ms = schema.trusts_clocks ? INT64_MIN : append_ms + schema.future_allowed_ms();
     for (const auto& partition : view.op->partitions())
@@ -86,7 +86,7 @@ void Applier::Flows::note_overlong_texts(View& view) {
 Status Applier::Flows::write_unknown_zones(View& view) {
     constexpr std::int64_t zone_hour_ms = 3'600'000;
     if (std::exchange(view.overflows.zones, 0) == 0) return {};
-    const std::int64_t from_ms = self_.last_append_ms_ / zone_hour_ms * zone_hour_ms;
+    const std::int64_t from_ms = self_.last_append_ms() / zone_hour_ms * zone_hour_ms;
     if (std::exchange(view.unknown_zone_ms, from_ms) == from_ms) return {};
     self_.tell_view(view);
     return self_.database_->run("REPLACE INTO _unknown_zones VALUES (?1, ?2)", view.id.packed(), from_ms);
@@ -437,7 +437,7 @@ Status Applier::Flows::make_live(View& view) {
     if (view.op) view.op->release_rows();  // what it was made from is shown at once
     if (view.deferred && !view.stopped()) TRY(after_telling(view, tell_deferred(view)));
     if (view.rows && !view.stopped()) TRY(after_telling(view, view.rows->release()));
-    if (view.joined_views) TRY(view.joined_views->catch_up(self_.applied_));
+    if (view.joined_views) TRY(view.joined_views->catch_up(self_.applied()));
     if (view.rows || !view.followed.empty()) make_due(view);
     view.changed = view.touched = view.state_changed = true;
     end_build(view);

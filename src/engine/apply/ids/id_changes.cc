@@ -40,10 +40,10 @@ void Applier::DedupIds::change_key(Stream& stream, bool from_now) {
         stream.ids_told = false;
     IdChange& change = stream.id_change;
     change.forgotten.clear();
-    change.key_index = from_now || !has_events ? LogIndex() : self_.applied_;
-    change.until_ms = self_.last_append_ms_;
-    change.since_ms = log::older_than(*log::followed(self_.leaps_, self_.last_append_ms_),
-                                      stream.def->schema.dedup_within_ms, self_.last_append_ms_);
+    change.key_index = from_now || !has_events ? LogIndex() : self_.applied();
+    change.until_ms = self_.last_append_ms();
+    change.since_ms = log::older_than(*log::followed(self_.leaps(), self_.last_append_ms()),
+                                      stream.def->schema.dedup_within_ms, self_.last_append_ms());
     await_ids(stream);
     if (change.key_index.value == 0) end_id_change(stream);
 }
@@ -70,7 +70,7 @@ void Applier::DedupIds::reload_in_admission(Stream& stream) {
 
 void Applier::DedupIds::await_ids(Stream& stream) {
     self_.counters_.id_changes_waiting += stream.id_change.is_pending() ? 0 : 1;
-    stream.id_change.index = self_.applied_;
+    stream.id_change.index = self_.applied();
     stream.next_repair_us = stream.repair_pause_us = 0;
     self_.touch(stream);
     want_repair();

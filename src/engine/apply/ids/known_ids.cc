@@ -100,7 +100,7 @@ Status Applier::DedupIds::forget_missing_past_runs(Stream& stream) {
 
 void Applier::DedupIds::unlink_past_run(Stream& stream, std::uint64_t number) {
     const auto use = stream.past_uses.extract(number);
-    self_.unlinks_.add({self_.clock_.monotonic_us() + self_.options_.unlink_after_us, self_.applied_,
+    self_.unlinks_.add({self_.clock_.monotonic_us() + self_.options_.unlink_after_us, self_.applied(),
                         dedup::run_path(stream.dir + "/dedup", number), false,
                         use.empty() ? std::weak_ptr<const void>() : use.mapped()});
 }

@@ -79,7 +79,7 @@ Status Applier::DedupIds::begin_job() {
             }
             obs::log(obs::Level::warning, "dedup_run_damaged",
                      {{"stream", def.name}, {"file", run->path()}, {"what", "it is rebuilt from the events"}});
-            RepairJob job = repair_job(*stream, self_.applied_);
+            RepairJob job = repair_job(*stream, self_.applied());
             job.lost = lost;
             job.first_bucket = first_bucket;
             job.lacks_events =

@@ -109,7 +109,7 @@ Status PastShard::replay(Term term, std::optional<std::string_view> command) {
 Status PastShard::propose(const log::Section& section) {
     const auto answer = std::make_shared<Status>(Error{Errc::io, "the temporary copy gave no answer"});
     const log::Entry entry{moment_ms_, {section}};
-    TRY(apply(&entry, applier_->applied_term_, [answer](LogIndex, Status status) { *answer = std::move(status); }));
+    TRY(apply(&entry, applier_->applied_term(), [answer](LogIndex, Status status) { *answer = std::move(status); }));
     return *answer;
 }
 

@@ -85,7 +85,7 @@ Status Applier::Flows::fill_table(View& view, std::int64_t append_ms) {
     TRY(apply_batch());
     Status ended = view.table->end_entry(append_ms, self_.options_.groups_max);
     if (ended || ended.error().code != Errc::too_large) return ended;
-    view.history.stopped = self_.applied_;
+    view.history.stopped = self_.applied();
     self_.stop_view(view, ended.error().detail);
     return {};
 }

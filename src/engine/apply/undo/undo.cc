@@ -79,7 +79,7 @@ Status Applier::Undo::make_room_for_record() {
 
 Result<Applier::Undo::Resent> Applier::Undo::apply(const log::Undo& section) {
     const UndoStep step = TRY(UndoStep::decode(section.step));
-    if (step.moment >= self_.applied_)
+    if (step.moment >= self_.applied())
         return bad_undo_step("the copy has entries up to index ", step.moment.value,
                              ", which this shard has not reached");
     if (const auto* again = std::get_if<UndoResend>(&step.body)) {
@@ -102,7 +102,7 @@ Status Applier::Undo::begin(const UndoStep& step, const UndoBegin& begin) {
                              (earlier && self_.names_.contains(earlier->id))))
         return name_taken(named->kind, named->name, step.name);
     if (begin.columns > saved_columns_max) return bad_undo_step("its rows have too many columns");
-    const ObjectId id{self_.options_.shard, self_.applied_};
+    const ObjectId id{self_.options_.shard, self_.applied()};
     record::StreamPtr def;
     std::vector<std::int64_t> starts;
     if (!begin.stream.empty()) {
@@ -279,7 +279,7 @@ Status Applier::Undo::show_stream(const std::string& name, const UndoRecord& rec
                     record.progress.at(saved_columns_at) == (create.is_table ? std::ssize(def->schema.columns) : 0);
     for (PartitionNo p = dead_letter_partition; is_whole && p < def->schema.partitions; p++)
         is_whole = former.partition(p).end_offset == stream.partition(p).end_offset();
-    if (!is_whole || show.after >= self_.applied_ || show.binding.size() > CatalogKind::members_max)
+    if (!is_whole || show.after >= self_.applied() || show.binding.size() > CatalogKind::members_max)
         return bad_undo_step("the stream is not complete");
 
     const ObjectName binding_name = StreamBinding::name_of(record.id);
@@ -353,7 +353,7 @@ Status Applier::Undo::take_over(Stream& stream, const StreamRecord& former) {
     stream.cut_by_max_ms = std::max(stream.cut_by_max_ms, former.cut_by_max_ms);
     stream.key_version = std::min(former.key_version, stream.def->version);
     stream.removed_time_ms = former.removed_time_ms;
-    stream.arrivals = {former.first_arrival_ms, former.last_arrival_ms, log::followed(self_.leaps_, append_ms_)};
+    stream.arrivals = {former.first_arrival_ms, former.last_arrival_ms, log::followed(self_.leaps(), append_ms_)};
     stream.arrivals.last_ms.resize(stream.partitions.size(), INT64_MIN);
     self_.touch(stream);
     if (self_.writes_rows())
@@ -391,7 +391,7 @@ void Applier::Undo::restore_changes(ObjectId stream, const std::vector<UndoShow:
 Status Applier::Undo::show_flow(const std::string& name, UndoRecord& record, const UndoShow& show,
                                 const log::Undo& section) {
     CHECK(!self_.streams_.contains(record.id));  // it would stay hidden for ever
-    const ObjectId id{self_.options_.shard, self_.applied_};
+    const ObjectId id{self_.options_.shard, self_.applied()};
     const FlowStart start{show.after, show.kept_before_ms,
                           static_cast<std::size_t>(record.progress.at(saved_columns_at))};
     const bool is_view = show.type == NameType::view;
@@ -402,7 +402,7 @@ Status Applier::Undo::show_flow(const std::string& name, UndoRecord& record, con
         if (root == nullptr) return make_error(Errc::not_found, "there is no stream named ", create.stream);
         if (create.or_replace || create.name != name) return bad_undo_step("its statement is that of another view");
     }
-    if (show.after >= self_.applied_) return bad_undo_step("its flow begins later than this shard's log");
+    if (show.after >= self_.applied()) return bad_undo_step("its flow begins later than this shard's log");
     TRY(self_.put_catalog(
         {is_view ? log::ObjectKind::view : log::ObjectKind::stream, name, show.statement, section.claim_epoch}, id));
     Status defined = is_view

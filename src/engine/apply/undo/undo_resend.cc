@@ -67,7 +67,7 @@ Result<bool> Applier::Undo::note_resend(const UndoStep& step, const UndoResend& 
     done = resend.former.to;
     record->state = UndoRecord::State::resent;
     record->moment = step.moment;
-    record->resent_at = self_.applied_;
+    record->resent_at = self_.applied();
     record->steps++;
     TRY(save(name, *record));
     return true;
@@ -161,7 +161,7 @@ Result<Applier::Undo::Resent> Applier::Undo::resend(const UndoStep& step, const 
     section.base_offset = stream.partition(resend.partition).end_offset();
     section.min_time_ms = builder.min_timestamp_ms();
     section.max_time_ms = builder.max_timestamp_ms();
-    builder.finish(section.base_offset, static_cast<std::int32_t>(self_.applied_term_.value & INT32_MAX),
+    builder.finish(section.base_offset, static_cast<std::int32_t>(self_.applied_term().value & INT32_MAX),
                    record::Codec::none, batch.reader());
     std::string bytes = builder.take();
     if (schema.event_time < 0) record::mark_append_time(bytes);
