@@ -114,7 +114,7 @@ Status Applier::apply(log::Committed&& committed) {
     CHECK(committed.index.value == applied().value + 1);
     assert_indexes();
     counters_.entries.fetch_add(1, std::memory_order_relaxed);
-    busy_ = true;
+    flows_->note_entry();
     unwritten_bytes_ += committed.buffer ? committed.buffer->plain_bytes() : committed.place.length;
     const bool is_new_term = committed.term != applied_term();
     std::shared_ptr<std::string> bytes;  // of a command that is not in memory
@@ -151,7 +151,7 @@ Status Applier::apply(log::Committed&& committed) {
 
 // What is changed here goes with the entry. That is in the log already: a start applies it before anybody reads.
 Status Applier::look_ahead(const log::Committed& entry) {
-    if (builds_ == 0 || entry.done.empty()) return {};  // nobody asked for anything in it
+    if (!flows_->has_builds() || entry.done.empty()) return {};  // nobody asked for anything in it
     std::string bytes;
     if (!entry.buffer) bytes = TRY(log::read_entry(disk_, options_.wal_dir, entry.place));
     const auto decoded = TRY(entry.buffer ? log::decode_entry(*entry.buffer) : log::decode_entry(bytes));
@@ -211,7 +211,8 @@ std::uint64_t Applier::disk_space_wanted() const {
 
 bool Applier::must_wait() {
     if (disk_space_->gets_room_after(applied())) return false;
-    return is_full() || (builds_ > 0 && recovered_ && (build_is_behind_ || (!disk_space_->has_room() && !paused_)));
+    return is_full() || (flows_->has_builds() && recovered_ &&
+                         (flows_->is_build_behind() || (!disk_space_->has_room() && !paused_)));
 }
 
 Status Applier::apply_batch(const log::BatchSection& section, const log::EntryBuffer::Part* part,
@@ -305,11 +306,6 @@ void Applier::set_stopped(View& view, const std::string& why) {
     for (const View* reader : view.readers)
         flows_->make_due(*reader);
     if (auto it = streams_.find(view.stream); it != streams_.end()) touch(*it->second);
-}
-
-void Applier::count_builds() {
-    builds_ = static_cast<std::size_t>(
-        std::count_if(views_.begin(), views_.end(), [](const auto& item) { return item.second->build != nullptr; }));
 }
 
 void Applier::apply_tick(Stream& stream, std::int64_t append_ms) {
@@ -547,7 +543,8 @@ Result<std::int64_t> Applier::settle(bool force) {
         return fields_->sample_stored(*stream.def, disk_, options_.dir, stream.partitions);
     };
     if (recovered_ && !paused_ && std::erase_if(fields_->emptied(), is_sampled_again) > 0) unsettled_ = true;
-    const std::int64_t build_due_us = recovered_ && builds_ > 0 && has_room ? TRY(flows_->run_builds()) : INT64_MAX;
+    const std::int64_t build_due_us =
+        recovered_ && flows_->has_builds() && has_room ? TRY(flows_->run_builds()) : INT64_MAX;
     const bool is_migrating = recovered_ && has_room && !paused_ && TRY(flows_->migrate_slice());
     if (recovered_ && has_room && !paused_) TRY(upkeep_->step(true));
     const std::int64_t rows_every_us = !defers_rows() ? options_.rows_every_us
@@ -597,6 +594,15 @@ Result<std::int64_t> Applier::settle(bool force) {
 bool Applier::is_quiet() const {
     return options_.slows_when_quiet && small_checkpoints_ >= quiet_after_checkpoints &&
            log_bytes_ < deferred_bytes_max && !changed_beside_log_ && removed_.empty() && unlinks_.empty();
+}
+
+void Applier::pause() {
+    paused_ = true;
+    flows_->pause_builds();
+}
+
+bool Applier::rows_wait() const {
+    return recovered_ && unsettled_ && !flows_->has_builds();
 }
 
 bool Applier::defers_rows() const {

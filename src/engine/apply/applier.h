@@ -218,10 +218,7 @@ class Applier {
     LogIndex rewritten() const { return LogIndex(counters_.rewritten_index.load()); }
     // The node stops: views that are being built go on after the next start, from the last checkpoint, but for those
     // whose entry "view live" may be among what is still applied; a dedup run that is not made again yet begins anew.
-    void pause() {
-        paused_ = true;
-        build_is_behind_ = false;
-    }
+    void pause();
     void watch(log::Watch&& watch) { changes_.watch(std::move(watch), visible()); }
     // The next entry had better come after another settle(): memory is full until checkpoint_done(), or until there is
     // room on the disk; or a view's build is behind what comes in, or waits for room as its entry "view live" would.
@@ -253,7 +250,7 @@ class Applier {
     const log::Producers& producers() const { return producers_; }
     const log::Staging& staging() const { return staging_.table(); }
     // Rows were made that the next settle() or one after it writes: no reader sees anything new before.
-    bool rows_wait() const { return recovered_ && unsettled_ && builds_ == 0; }
+    bool rows_wait() const;
     bool recovered() const { return recovered_; }
     const ApplyCounters& counters() const { return counters_; }
     // Everything that the log decides, as SQLite has it, as text: equal on every replica and after every replay. For
@@ -330,7 +327,6 @@ class Applier {
     void apply_tick(Stream& stream, std::int64_t append_ms);
     void pass_leap(std::int64_t append_ms);
     Status apply_flush(View& view);
-    void count_builds();
     void tell_needs(Stream& stream);
     void begin_reads(std::int64_t now_us);
     void answer_leader();
@@ -440,9 +436,6 @@ class Applier {
     std::uint64_t log_bytes_ = 0;         // applied since the last checkpoint began
     std::uint64_t checkpoint_bytes_ = 0;  // of the state of views, that the running checkpoint writes
     std::size_t open_log_files_ = 0;      // to sync at the next checkpoint
-    std::size_t builds_ = 0;              // flows that are being built
-    bool build_is_behind_ = false;        // of one of them, after its last slice: entries wait
-    bool busy_ = false;                   // an entry was applied since the last slice of a build
     Unlinks unlinks_;
     std::deque<CopyOrder> copy_orders_;
 };

@@ -172,7 +172,7 @@ Status Applier::recover_views(const std::string& engine) {
         view.replaces = old->second.get();
         view.replaces->replacement = &view;
     }
-    count_builds();
+    flows_->count_builds();
     return {};
 }
 

@@ -208,7 +208,7 @@ class Applier::Sections {
         View* view = find_view(erase.flow);
         if (view == nullptr) return answer(Error{Errc::not_found, "the flow was dropped or replaced"});
         // A build reads tables and views as they were earlier, and how far it is differs between replicas.
-        if (self_.builds_ > 0) return answer(Error{Errc::building, "a flow is being built"});
+        if (self_.flows_->has_builds()) return answer(Error{Errc::building, "a flow is being built"});
         TRY(self_.flows_->erase(*view, erase));
         if (erase.step != log::Erase::Step::list_keys) TRY(self_.flows_->refuse_earlier_runs(erase.flow));
         return answer({});

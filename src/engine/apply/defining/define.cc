@@ -464,7 +464,7 @@ Status Applier::drop_view(ObjectId id) {
     flows_->overlong_texts.forget(id);
     tell_gone(id, view.name);
     views_.erase(id);
-    count_builds();
+    flows_->count_builds();
     return {};
 }
 

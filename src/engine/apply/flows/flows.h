@@ -140,6 +140,11 @@ class Applier::Flows {
     Status step(View& view, Entry& entry);
     Status fit(View& view);
     Result<std::int64_t> run_builds();
+    void count_builds();
+    bool has_builds() const { return builds_ > 0; }
+    bool is_build_behind() const { return build_is_behind_; }  // one of them, after its last slice: entries wait
+    void pause_builds() { build_is_behind_ = false; }
+    void note_entry() { busy_ = true; }
     Status make_live(View& view);
     Status catch_up_row_builds();  // before format 7 comes into force
 
@@ -309,6 +314,9 @@ class Applier::Flows {
     bool is_widening_ = false;             // a derived stream or a table is altered for that, and was checked before
     std::set<ObjectId> widened_in_entry_;  // by follow_schema()
     std::int64_t next_build_us_ = 0;       // when flows that are being built may go on
+    std::size_t builds_ = 0;               // their number
+    bool build_is_behind_ = false;
+    bool busy_ = false;  // an entry was applied since the last slice of a build
 };
 
 }  // namespace weir::apply

@@ -213,7 +213,7 @@ Status Applier::Flows::begin_build(View& view, LogIndex cursor) {
 
 void Applier::Flows::end_build(View& view) {
     view.build.reset();
-    self_.count_builds();
+    count_builds();
     for (Stream* table : view.tables) {
         std::erase(view.timelines, view.overlays.at(table->def->id).get());
         view.joins->look_up_in(table->def->id, *table->flow->table, nullptr);
@@ -238,7 +238,7 @@ Result<Applier::View*> Applier::Flows::add(std::unique_ptr<View> made, bool is_b
         view.state = FlowState::building();
         TRY(begin_build(view, after));
     }
-    self_.count_builds();
+    count_builds();
     for (Stream* stream : view.sources())
         self_.touch(*stream);
     if (!view.is_plain_view()) self_.exec_later(view.dependencies_sql());
@@ -322,6 +322,11 @@ ViewRecord Applier::Flows::record_of(const View& view) {
     record.history = view.history;
     record.sources = view.source_ids();
     return record;
+}
+
+void Applier::Flows::count_builds() {
+    builds_ = static_cast<std::size_t>(std::count_if(self_.views_.begin(), self_.views_.end(),
+                                                     [](const auto& item) { return item.second->build != nullptr; }));
 }
 
 }  // namespace weir::apply

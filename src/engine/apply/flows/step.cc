@@ -380,7 +380,7 @@ Result<std::int64_t> Applier::Flows::run_builds() {
         else if (!is_paused && !view->build->has_caught_up())
             others_wait = true;
     }
-    self_.build_is_behind_ = false;
+    build_is_behind_ = false;
     if (due.empty()) return others_wait ? next_build_us_ : INT64_MAX;
     TRY(self_.flush_logs());
     for (View* view : due) {
@@ -395,15 +395,15 @@ Result<std::int64_t> Applier::Flows::run_builds() {
             build.caught_up(left_max);
             if (self_.outputs_.view_caught_up) self_.outputs_.view_caught_up(view->id);
         }
-        self_.build_is_behind_ = self_.build_is_behind_ || is_behind(*view);
+        build_is_behind_ = build_is_behind_ || is_behind(*view);
         if (self_.late_bytes_ >= late_bytes_max) TRY(self_.spill_late());
     }
     const std::int64_t end_us = self_.clock_.monotonic_us();
     if (is_turn) {
-        next_build_us_ = self_.busy_ ? end_us + (end_us - begin_us) * 3 : end_us;
-        self_.busy_ = false;
+        next_build_us_ = busy_ ? end_us + (end_us - begin_us) * 3 : end_us;
+        busy_ = false;
     }
-    return self_.build_is_behind_ ? end_us : next_build_us_;
+    return build_is_behind_ ? end_us : next_build_us_;
 }
 
 // Build::feed(). Damage in old events ends the flow that needs them, and not the node: it would end each start, too.

@@ -125,10 +125,10 @@ Status PastShard::finish_work() {
         if (applier_->rewrites_->room_wanted() > 0)
             return make_error(Errc::disk_full, options_.dir, " has no room for the temporary copy: set TMPDIR");
         const ApplyCounters& counters = applier_->counters();
-        if (applier_->builds_ == 0 && counters.rewrites_waiting == 0 && counters.id_changes_waiting == 0 &&
+        if (!applier_->flows_->has_builds() && counters.rewrites_waiting == 0 && counters.id_changes_waiting == 0 &&
             !applier_->rewrites_->is_busy() && !applier_->ids_are_damaged())
             return applier_->flush_logs();
-        if (applier_->builds_ == 0) os::Bell().wait_for(std::chrono::milliseconds(1));
+        if (!applier_->flows_->has_builds()) os::Bell().wait_for(std::chrono::milliseconds(1));
     }
 }
 
