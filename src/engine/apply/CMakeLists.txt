@@ -1,5 +1,6 @@
 room(apply LEVEL 8
-  SOURCES applier.cc checkpointing.cc disk_space.cc queued_drops.cc recovery.cc rows.cc sections.cc log_position.cc names.cc unlinks.cc
+  SOURCES applier.cc checkpoint_schedule.cc checkpointing.cc disk_space.cc log_position.cc names.cc queued_drops.cc recovery.cc rows.cc
+          sections.cc unlinks.cc
           altering/alter.cc altering/follow_source.cc altering/gained_paths.cc altering/migrate.cc altering/replace.cc
           altering/view_columns.cc altering/widen.cc
           defining/claims.cc defining/decoding.cc defining/define.cc defining/stream_schemas.cc defining/topics.cc defining/trial.cc

@@ -28,7 +28,6 @@ namespace {
 
 constexpr std::int64_t rows_pause_us_max = 2'000'000;
 constexpr std::int64_t deferred_rows_us = 2'000'000, quiet_rows_us = 6'000'000, quiet_checkpoint_factor = 6;
-constexpr std::uint64_t quiet_after_checkpoints = 4;
 constexpr std::uint64_t deferred_bytes_max = 64 * limits::kib;
 constexpr std::int64_t rewrite_look_us = 20'000;
 constexpr std::uint64_t replay_entries_max = 200;
@@ -55,7 +54,8 @@ Applier::Applier(ApplyOptions options, os::Disk& disk, Clock& clock, stream::Sta
       rewrites_(std::make_unique<Rewrites>(*this)),
       purge_(std::make_unique<Purge>(*this)),
       upkeep_(std::make_unique<Upkeep>(*this)),
-      ids_(std::make_unique<DedupIds>(*this)) {
+      ids_(std::make_unique<DedupIds>(*this)),
+      checkpoints_(options_.checkpoint_log_bytes) {
     view_cache_->bytes_max = options_.views_cache_bytes;
 }
 
@@ -70,11 +70,11 @@ Result<std::unique_ptr<Applier>> Applier::open(ApplyOptions options, os::Disk& d
 
 // A checkpoint rests on a row commit, and a row commit on applied entries.
 void Applier::assert_indexes() const {
-    CHECK(checkpointed_ <= visible());
+    CHECK(checkpoints_.durable() <= visible());
     CHECK(visible() <= applied());
     CHECK(unsettled_ || visible() == applied());  // otherwise no row commit would bring readers up to date
-    CHECK(!checkpoint_running_ || checkpointed_ <= checkpointing_);
-    CHECK(checkpointing_ <= visible());
+    CHECK(!checkpoints_.is_running() || checkpoints_.durable() <= checkpoints_.newest());
+    CHECK(checkpoints_.newest() <= visible());
     CHECK(!recovered_ || database_->index() == visible());
 }
 
@@ -129,7 +129,7 @@ Status Applier::apply(log::Committed&& committed) {
     if (committed.is_command) {
         TRY(apply_entry(entry, committed.buffer.get(), committed.done));
         held_bytes_ += bytes ? bytes->size() : committed.buffer->bytes + committed.buffer->carried_bytes;
-        log_bytes_ += bytes ? bytes->size() : committed.buffer->bytes;
+        checkpoints_.add_log_bytes(bytes ? bytes->size() : committed.buffer->bytes);
         held_.push_back(bytes ? std::shared_ptr<const void>(std::move(bytes)) : std::move(committed.buffer));
     }
     if (present_.format >= Format::v4) position_.add_to_history(committed.is_command);
@@ -236,7 +236,8 @@ Status Applier::apply_batch(const log::BatchSection& section, const log::EntryBu
         log.append(section.batch, section.base_offset, static_cast<std::int32_t>(section.count), section.min_time_ms,
                    section.max_time_ms, append_ms, static_cast<std::int32_t>(section.count - records)),
         "appending to ", stream.def->name, ": "));
-    log_bytes_ += static_cast<std::uint64_t>(record::saved_bytes_of(section.batch));  // a replay inflates it
+    checkpoints_.add_log_bytes(
+        static_cast<std::uint64_t>(record::saved_bytes_of(section.batch)));  // a replay inflates it
     touch(stream);
     stream.touched_partitions.insert(section.partition);
     counters_.records.fetch_add(records, std::memory_order_relaxed);
@@ -265,7 +266,7 @@ Status Applier::spill_views() {
     const std::uint64_t most = free_memory_.is_tight() ? options_.checkpoint_dirty_bytes / 2 : dirty_bytes_max();
     if (dirty_bytes() < most || !has_disk_space()) return {};
     counters_.spills.fetch_add(1, std::memory_order_relaxed);
-    checkpoint_wanted_ = true;
+    checkpoints_.want();
     disk_space_->on_state_taken(unwritten().state_bytes);
     if (writes_rows()) TRY(database_->begin());
     for (auto& [id, view] : views_) {
@@ -511,10 +512,11 @@ Result<std::int64_t> Applier::settle(bool force) {
     const std::int64_t now_us = clock_.monotonic_us();
     const bool has_room = has_disk_space();
     // Without room, nobody waits for readers that may still want the files.
-    unlinks_.run_due(disk_, has_room ? now_us : INT64_MAX, checkpointed_);
-    const bool makes_room = disk_space_->gets_room_after(checkpointed_) && !disk_space_->gets_room_after(applied());
+    unlinks_.run_due(disk_, has_room ? now_us : INT64_MAX, checkpoints_.durable());
+    const bool makes_room =
+        disk_space_->gets_room_after(checkpoints_.durable()) && !disk_space_->gets_room_after(applied());
     const bool room = has_room || makes_room;
-    checkpoint_wanted_ = checkpoint_wanted_ || makes_room;
+    if (makes_room) checkpoints_.want();
     // Rows need less room than a checkpoint. Their commit lets SQLite's log be emptied, and lets a start end.
     if (!room && unsettled_ && disk_space_->has_room_for_rows() && (recovered_ || applied() >= options_.readable_from))
         TRY(commit_rows(false));
@@ -567,11 +569,9 @@ Result<std::int64_t> Applier::settle(bool force) {
     if (recovered_ && has_room && !paused_ && options_.measures_sizes) TRY(upkeep_->measure());
     TRY(ids_->begin_job());
     const bool is_purging = recovered_ && has_room && TRY(purge_->step(now_us));
-    if (recovered_ && !checkpoint_running_ && (!checkpoint_is_current() || is_copy_due())) {
-        if (checkpoint_wanted_ || reclaims || is_copy_due() || ids_->need_checkpoint() ||
-            database_->undo().needs_checkpoint() || dirty_bytes() >= options_.checkpoint_dirty_bytes ||
-            log_bytes_ >= options_.checkpoint_log_bytes || now_us - last_checkpoint_us_ >= checkpoint_every_us) {
-            small_checkpoints_ = !checkpoint_wanted_ && log_bytes_ < deferred_bytes_max ? small_checkpoints_ + 1 : 0;
+    if (recovered_ && !checkpoints_.is_running() && (!checkpoint_is_current() || is_copy_due())) {
+        if (checkpoints_.is_due(now_us, checkpoint_every_us) || reclaims || is_copy_due() || ids_->need_checkpoint() ||
+            database_->undo().needs_checkpoint() || dirty_bytes() >= options_.checkpoint_dirty_bytes) {
             TRY(begin_checkpoint());
         }
     }
@@ -585,15 +585,14 @@ Result<std::int64_t> Applier::settle(bool force) {
     if (unsettled_) return std::max<std::int64_t>(1000, last_rows_us_ + rows_every_us - now_us);
     if (rewrites_->is_busy() || is_purging) return rewrite_look_us;
     if (!checkpoint_is_current())
-        return std::clamp<std::int64_t>(last_checkpoint_us_ + checkpoint_every_us - now_us, 1000, 1'000'000);
+        return std::clamp<std::int64_t>(checkpoints_.began_us() + checkpoint_every_us - now_us, 1000, 1'000'000);
     return 1'000'000;
 }
 
 // Whether so few events arrive that checkpoints can be rarer. A checkpoint writes dozens of pages however little has
 // changed, and a few events are quick to replay.
 bool Applier::is_quiet() const {
-    return options_.slows_when_quiet && small_checkpoints_ >= quiet_after_checkpoints &&
-           log_bytes_ < deferred_bytes_max && !changed_beside_log_ && removed_.empty() && unlinks_.empty();
+    return options_.slows_when_quiet && checkpoints_.is_quiet() && removed_.empty() && unlinks_.empty();
 }
 
 void Applier::pause() {
@@ -619,9 +618,10 @@ void Applier::begin_reads(std::int64_t now_us) {
     outputs_.applied(applied());
     for (const auto& [id, stream] : streams_)
         if (!stream->ids_told) ids_->tell_known_ids(*stream);
-    last_checkpoint_us_ = last_rows_us_ = now_us;
+    last_rows_us_ = now_us;
+    checkpoints_.restart_timer(now_us);
     // A long replay must not be repeated by the next crash.
-    if (applied().value > checkpointed_.value + replay_entries_max) checkpoint_wanted_ = true;
+    if (applied().value > checkpoints_.durable().value + replay_entries_max) checkpoints_.want();
 }
 
 void Applier::answer_leader() {
@@ -665,7 +665,7 @@ StreamFacts Applier::facts_of(const Stream& stream, bool with_recent) const {
     if (!stream.recent.empty()) facts.oldest_bucket = std::min(facts.oldest_bucket, stream.recent.begin()->first);
     facts.recent_index = applied();
     if (!with_recent) return facts;
-    facts.sealed_index = checkpointing_;
+    facts.sealed_index = checkpoints_.newest();
     for (const auto& ids : stream.sealed)
         if (ids.bucket > stream.expired_bucket) facts.recent.push_back(ids);
     facts.sealed_count = facts.recent.size();

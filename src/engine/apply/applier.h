@@ -12,6 +12,7 @@
 // checkpoint_done() here. Owner: the apply thread.
 #pragma once
 
+#include "apply/checkpoint_schedule.h"
 #include "apply/log_position.h"
 #include "apply/names.h"
 #include "apply/unlinks.h"
@@ -194,7 +195,7 @@ class Applier {
     // Writes what is due: rows, checkpoint, unlinks. Returns microseconds until the next time. `force`: rows now.
     Result<std::int64_t> settle(bool force);
     void checkpoint_done(CheckpointDone&& done);
-    void want_checkpoint() { checkpoint_wanted_ = true; }
+    void want_checkpoint() { checkpoints_.want(); }
     void want_copy(CopyOrder&& order) { copy_orders_.push_back(std::move(order)); }  // each at a checkpoint of its own
     bool ids_are_damaged() const;
     // This node leads from the entry behind `after` on: once that is applied and may be read, recovered() says what the
@@ -235,9 +236,7 @@ class Applier {
     std::uint64_t disk_space_wanted() const;
     // The last act of a node that stops, once no entry and no checkpoint comes: what readers have not been told yet.
     Status finish() { return unsettled_ ? commit_rows(false) : Status(); }
-    bool checkpoint_is_current() const {
-        return checkpointed_ == applied() && !changed_beside_log_ && !checkpoint_running_;
-    }
+    bool checkpoint_is_current() const { return checkpoints_.is_current(applied()); }
 
     Format format() const { return present_.format; }  // in force as of applied()
     LogIndex applied() const { return position_.index(); }
@@ -411,31 +410,25 @@ class Applier {
     std::vector<stream::StateChange> removed_;  // keys to delete at the next checkpoint
 
     LogPosition position_;
-    LogIndex checkpointed_;
-    LogIndex checkpointing_;  // of the checkpoint under way, or the last one
+    CheckpointSchedule checkpoints_;
     std::atomic<std::uint64_t> visible_{0};
     bool recovered_ = false, definitions_changed_ = true;
     std::optional<LogIndex> leader_waits_;
     std::vector<PendingLate> late_;
     std::size_t late_bytes_ = 0;
     bool may_defer_rows_ = false;
-    std::uint64_t small_checkpoints_ = 0;  // consecutive checkpoints that only the timer had triggered
-    std::uint64_t unwritten_bytes_ = 0;    // of the entries since the last row commit
+    std::uint64_t unwritten_bytes_ = 0;  // of the entries since the last row commit
     std::size_t waiting_row_bytes_ = 0;
     std::vector<store::Value> row_columns_;  // scratch
     std::vector<std::pair<LogIndex, std::vector<std::pair<log::ControlDone, Status>>>>
         answers_;                                    // told after the next row commit
     std::vector<std::shared_ptr<const void>> held_;  // bytes that queued appends point into
     std::size_t held_bytes_ = 0;
-    std::int64_t last_rows_us_ = 0, last_checkpoint_us_ = 0;
-    bool unsettled_ = false, checkpoint_wanted_ = false, checkpoint_running_ = false;
-    // Builds moved, or runs were repaired, since the last checkpoint began: that adds nothing to the log.
-    bool changed_beside_log_ = false;
+    std::int64_t last_rows_us_ = 0;
+    bool unsettled_ = false;
     bool paused_ = false;
-    std::uint64_t fed_bytes_ = 0;         // to views since spill_views() last looked, as states at most
-    std::uint64_t log_bytes_ = 0;         // applied since the last checkpoint began
-    std::uint64_t checkpoint_bytes_ = 0;  // of the state of views, that the running checkpoint writes
-    std::size_t open_log_files_ = 0;      // to sync at the next checkpoint
+    std::uint64_t fed_bytes_ = 0;     // to views since spill_views() last looked, as states at most
+    std::size_t open_log_files_ = 0;  // to sync at the next checkpoint
     Unlinks unlinks_;
     std::deque<CopyOrder> copy_orders_;
 };

@@ -26,19 +26,13 @@ std::uint64_t Applier::dirty_bytes_max() {
 }
 
 bool Applier::is_full() {
-    if (!checkpoint_running_ && disk_space_->has_room()) return false;
-    return (checkpoint_running_ ? checkpoint_bytes_ : 0) + dirty_bytes() >= dirty_bytes_max();
+    if (!checkpoints_.is_running() && disk_space_->has_room()) return false;
+    return checkpoints_.running_bytes() + dirty_bytes() >= dirty_bytes_max();
 }
 
 Status Applier::begin_checkpoint() {
-    CHECK(!checkpoint_running_);
     CHECK(recovered_);
-    checkpoint_wanted_ = changed_beside_log_ = false;
-    log_bytes_ = 0;
-    checkpoint_running_ = true;
-    checkpointing_ = applied();
-    checkpoint_bytes_ = dirty_bytes();
-    last_checkpoint_us_ = clock_.monotonic_us();
+    checkpoints_.begin(applied(), dirty_bytes(), clock_.monotonic_us());
     outputs_.checkpoint_began();
     // SQLite first: durable at this index, whatever its readers do.
     TRY(commit_rows(true));
@@ -101,15 +95,12 @@ void Applier::begin_copy(CheckpointJob& job) {
 }
 
 void Applier::checkpoint_done(CheckpointDone&& done) {
-    CHECK(checkpoint_running_);
-    CHECK(done.applied.index == checkpointing_);
-    checkpoint_running_ = false;
-    checkpointed_ = done.applied.index;
+    checkpoints_.done(done.applied.index);
     drafts_.forget_sealed();
     disk_space_->on_checkpoint_done();
     counters_.checkpoints.fetch_add(1, std::memory_order_relaxed);
-    counters_.checkpoint_index = checkpointed_.value;
-    counters_.checkpoint_us.fetch_add(static_cast<std::uint64_t>(clock_.monotonic_us() - last_checkpoint_us_),
+    counters_.checkpoint_index = checkpoints_.durable().value;
+    counters_.checkpoint_us.fetch_add(static_cast<std::uint64_t>(clock_.monotonic_us() - checkpoints_.began_us()),
                                       std::memory_order_relaxed);
     for (auto& [id, view] : views_)
         view->checkpoint_done();

@@ -40,8 +40,8 @@ Status Applier::recover() {
     if (const auto applied = TRY(state_.get(applied_key))) {
         record = TRY(AppliedRecord::decode(*applied));
         position_.restore(record);
-        checkpointed_ = record.index;
-        counters_.checkpoint_index = checkpointed_.value;
+        checkpoints_.restore(record.index);
+        counters_.checkpoint_index = checkpoints_.durable().value;
         present_.format = record.format;
         engine = record.engine;
     }
@@ -62,11 +62,11 @@ Status Applier::recover() {
                    .wal_dir = options_.wal_dir,
                    .log_end = options_.last_at_start,
                    .log_checkpoint = options_.wal_checkpoint,
-                   .checkpoint = checkpointed_,
+                   .checkpoint = checkpoints_.durable(),
                    .rows = database_->index_at_start(),
                    .engine = engine,
                    .has_views = std::ranges::any_of(views_, [](const auto& view) { return !view.second->stopped(); }),
-                   .is_restored = is_restored_at(disk_, options_.dir, checkpointed_)}));
+                   .is_restored = is_restored_at(disk_, options_.dir, checkpoints_.durable())}));
     if (const std::string now = store::Database::engine_version(); engine != now) {
         obs::log(obs::Level::warning, "sqlite_version_changed",
                  {{"checkpoint", engine},

@@ -343,7 +343,7 @@ Status Applier::Flows::rewrite_rows(View& table, const record::StreamPtr& def) {
     if (table.table->stored_rows() == nullptr)
         self_.exec_later(concat("DROP TABLE ", store::quote_name(view_table(table.id)), "; ",
                                 rows_table_ddl(table.id, table.plan.columns, key)));
-    self_.checkpoint_wanted_ = true;  // or each start would repeat this
+    self_.checkpoints_.want();  // or each start would repeat this
     const record::StreamPtr topic = def->is_from_topic ? table.inputs[0]->def : nullptr;
     TRY(table.table->rewrite_rows(def, topic, self_.format(), [&](std::size_t bytes) -> Status {
         table.changed = table.touched = true;

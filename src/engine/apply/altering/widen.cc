@@ -105,7 +105,7 @@ Status Applier::Flows::open_in_place(View& view, FlowPlan plan) {
     unlink(view);
     view.followed.clear();
     view.timelines = view.table ? view.table->timelines() : std::vector<stream::Timeline*>();
-    self_.checkpoint_wanted_ = true;  // or each start would repeat the change
+    self_.checkpoints_.want();  // or each start would repeat the change
     TRY(open(view, std::move(plan)));
     return link(view);
 }

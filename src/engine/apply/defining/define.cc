@@ -448,7 +448,7 @@ Status Applier::drop_view(ObjectId id) {
     drop_later(saved_rows_table(id));
     if (view.table && view.table->stored_rows() != nullptr) {
         TRY(view.table->stored_rows()->drop());
-        checkpoint_wanted_ = checkpoint_wanted_ || format() >= Format::v7;  // its disk space is freed after that
+        if (format() >= Format::v7) checkpoints_.want();  // its disk space is freed after that
     } else {
         view.wide_rows.reset(*database_, view_table(id));
         drop_later(view_table(id));

@@ -255,7 +255,8 @@ Result<bool> Applier::Purge::take_step(std::int64_t now_us) {
             go_to(in_round_.in_rows ? Step::state : Step::old_files);
             return true;
         case Step::state:
-            self_.checkpoint_wanted_ = self_.changed_beside_log_ = true;
+            self_.checkpoints_.want();
+            self_.checkpoints_.note_change();
             return false;
         case Step::rows:
             if (!TRY(rewrite_rows())) return false;

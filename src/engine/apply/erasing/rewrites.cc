@@ -437,7 +437,7 @@ void Applier::Rewrites::replace(const Place& place, const std::vector<log::Segme
     self_.counters_.removed_records +=
         static_cast<std::uint64_t>(std::max<std::int64_t>(partition.state().removed() - removed_before, 0));
     show(place);
-    self_.changed_beside_log_ = true;
+    self_.checkpoints_.note_change();
 }
 
 Result<log::PartitionState> Applier::Rewrites::partition_state(ObjectId stream, PartitionNo partition) const {
@@ -482,7 +482,7 @@ Status Applier::Rewrites::adopt_healed(ObjectId stream, PartitionNo partition, c
     const std::string columns = columns_dir(self_.options_.dir, stream, partition);
     if (!remove_column_files(self_.disk_, columns, segments)) TRY(self_.disk_.remove_tree(columns));
     replace(place, segments, waiting.empty() ? LogIndex(0) : waiting.front().index);
-    self_.checkpoint_wanted_ = true;
+    self_.checkpoints_.want();
     return {};
 }
 
@@ -499,7 +499,7 @@ Status Applier::Rewrites::adopt_thinned() {
     }
     replaced_.push_back({stream.journal->adopt(job->journal), 0, next_checkpoint(), LogIndex(0), true});
     show(job->place);
-    self_.changed_beside_log_ = true;
+    self_.checkpoints_.note_change();
     return {};
 }
 
@@ -513,7 +513,7 @@ void Applier::Rewrites::unlink_replaced() {
             if (gone || gone.error().code == Errc::not_found) continue;
             obs::log(obs::Level::warning, "unlink_failed", {{"path", path}, {"error", gone.error().detail}});
             replaced_.front().checkpoints = self_.counters_.checkpoints + 1;
-            self_.changed_beside_log_ = true;
+            self_.checkpoints_.note_change();
             return;
         }
         if (!paths.empty()) (void)self_.disk_.sync_dir(os::parent_of(paths.front()));  // else a start removes them
@@ -554,8 +554,8 @@ void Applier::Rewrites::settle() {
     }
     const bool is_tight = job_ && job_->is_tight;
     const bool has_room = replaced_bytes < (is_tight ? 1 : log::RewriteOptions().step_bytes);
-    if ((is_awaited || !has_room || replaced_bytes >= replaced_bytes_kept) && self_.changed_beside_log_)
-        self_.checkpoint_wanted_ = true;
+    if ((is_awaited || !has_room || replaced_bytes >= replaced_bytes_kept) && self_.checkpoints_.has_change())
+        self_.checkpoints_.want();
     if (may_work && has_room && !job_) begin_thinning();
     if (may_work && has_room && !job_) begin_next();
     if (may_work && has_room && job_) {

@@ -76,7 +76,9 @@ class Applier::Rewrites {
     void replace(const Place& place, const std::vector<log::SegmentState>& segments, LogIndex removed_at);
     Status adopt_thinned();
     void on_failure(const Job& job, const Error& error);
-    std::uint64_t next_checkpoint() const { return self_.counters_.checkpoints + (self_.checkpoint_running_ ? 2 : 1); }
+    std::uint64_t next_checkpoint() const {
+        return self_.counters_.checkpoints + (self_.checkpoints_.is_running() ? 2 : 1);
+    }
     void unlink_replaced();
     void publish();
     void publish_removals();

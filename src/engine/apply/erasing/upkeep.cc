@@ -172,7 +172,8 @@ Result<bool> Applier::Upkeep::work_on_tables(std::uint64_t free_bytes) {
         if (self_.options_.measures_sizes) note_written(id);
         if (work == Work::erase_columns) {
             self_.purge_->note_removed_rows();
-            self_.checkpoint_wanted_ = self_.changed_beside_log_ = true;
+            self_.checkpoints_.want();
+            self_.checkpoints_.note_change();
         }
         return true;
     }

@@ -190,7 +190,7 @@ Status Applier::Flows::make_seed(const std::string& name, View& source) {
         TRY(self_.database_->exec(concat("CREATE TABLE IF NOT EXISTS ", name, " AS ", rows)));
     }
     seeds_.insert(name);
-    self_.checkpoint_wanted_ = true;
+    self_.checkpoints_.want();
     return {};
 }
 
@@ -225,7 +225,7 @@ Status Applier::Flows::seed(View& view) {
     for (View* source : sources) {
         const bool is_stored = source->table && source->table->stored_rows() != nullptr;
         const std::string name = (is_stored ? "" : seed_name(view)) + view_table(source->id);
-        if (is_stored) self_.checkpoint_wanted_ = true;  // or each start would read all rows again
+        if (is_stored) self_.checkpoints_.want();  // or each start would read all rows again
         if (seeded) seeded = is_stored ? self_.write_dirty_rows(*source) : make_seed(name, *source);
         if (seeded) seeded = tell_seed(view, *source, name, false);
         if (seeded && !view.stopped() && (self_.format() >= Format::v6 || source == sources.back()))
@@ -249,7 +249,8 @@ Status Applier::Flows::find_seeds() {
 void Applier::Flows::drop_seeds() {
     std::erase_if(seeds_, [this](const std::string& name) {
         const std::string_view rest = std::string_view(name).substr(seed_prefix.size());
-        if (number_from<std::uint64_t>(rest.substr(0, rest.find('_'))) > self_.checkpointed_.value) return false;
+        if (number_from<std::uint64_t>(rest.substr(0, rest.find('_'))) > self_.checkpoints_.durable().value)
+            return false;
         self_.database_->write_later([this, name](store::Database&) { return self_.database_->drop_table(name); });
         self_.unsettled_ = true;
         return true;

@@ -305,7 +305,7 @@ Status Applier::Flows::append_derived(Stream& stream, Entry& entry, DerivedBatch
                     entry.append_ms));
     self_.held_.push_back(bytes);
     self_.held_bytes_ += bytes->size();
-    self_.log_bytes_ += bytes->size();
+    self_.checkpoints_.add_log_bytes(bytes->size());
     self_.touch(stream);
     stream.touched_partitions.insert(place.partition);
     record.batches.push_back(place);
@@ -388,7 +388,8 @@ Result<std::int64_t> Applier::Flows::run_builds() {
         const std::int64_t share_us = slice_us / static_cast<std::int64_t>(due.size());
         const bool all = TRY(feed_build(*view, self_.clock_.monotonic_us() + share_us));
         view->changed = view->touched = view->state_changed = true;
-        self_.unsettled_ = self_.changed_beside_log_ = true;
+        self_.unsettled_ = true;
+        self_.checkpoints_.note_change();
         // What is left is fed when the entry comes, in one go: some slices' worth, however long an event takes.
         const std::uint64_t left_max = std::min<std::uint64_t>(16'000, 8 * build.just_fed());
         if (!build.has_caught_up() && (view->stopped() || all || build.left() <= left_max)) {

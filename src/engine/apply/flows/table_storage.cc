@@ -78,7 +78,7 @@ void Applier::Flows::follow_migration(View& view) {
         obs::log(obs::Level::info, "table_migrated", {{"table", view.name}});
         self_.purge_->note_stale_state();
         self_.removed_.push_back({timeline_options(view, table_letter).prefix + row_item, std::nullopt, true});
-        self_.checkpoint_wanted_ = true;
+        self_.checkpoints_.want();
     }
     std::erase(view.timelines, old_rows);
     view.table->forget_rows_in_state();
@@ -102,7 +102,8 @@ Result<bool> Applier::Flows::migrate_slice() {
     if (migrating_.empty()) return false;
     View& view = *self_.views_.at(*migrating_.begin());
     TRY(as_apply_failure(view.table->stored_rows()->migrate_slice(), view.name));
-    view.changed = self_.unsettled_ = self_.changed_beside_log_ = true;
+    view.changed = self_.unsettled_ = true;
+    self_.checkpoints_.note_change();
     follow_migration(view);
     return !migrating_.empty();
 }

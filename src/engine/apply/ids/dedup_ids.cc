@@ -166,7 +166,7 @@ StreamRuns Applier::DedupIds::seal(Stream& stream) {
 }
 
 void Applier::DedupIds::checkpoint_done(CheckpointDone& done) {
-    CHECK(!self_.checkpoint_running_);
+    CHECK(!self_.checkpoints_.is_running());
     self_.unlink_later(done.replaced_runs);
     for (CheckpointDone::Stream& result : done.streams) {
         // The folder of a stream that was dropped during the checkpoint is removed as a whole.
@@ -216,7 +216,7 @@ void Applier::DedupIds::want_repair() {
 }
 
 void Applier::DedupIds::start_job(RepairJob&& job) {
-    CHECK(!self_.checkpoint_running_);  // it numbers runs too
+    CHECK(!self_.checkpoints_.is_running());  // it numbers runs too
     move_to(job.purpose == RepairPurpose::damage ? Work::repairing : Work::changing_ids);
     next_look_us_ = 0;
     self_.outputs_.repair_run(std::move(job));

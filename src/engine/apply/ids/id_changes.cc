@@ -82,7 +82,9 @@ void Applier::DedupIds::end_id_change(Stream& stream) {
     CHECK(stream.id_change.is_pending());
     --self_.counters_.id_changes_waiting;
     stream.id_change = {};
-    stream.changed = self_.changed_beside_log_ = self_.checkpoint_wanted_ = true;
+    stream.changed = true;
+    self_.checkpoints_.note_change();
+    self_.checkpoints_.want();
     if (self_.recovered_ && self_.outputs_.stream_altered) self_.outputs_.stream_altered(self_.facts_of(stream, true));
 }
 
@@ -133,7 +135,8 @@ void Applier::DedupIds::adopt_changed_ids(Stream& stream, RepairDone&& done) {
         return;
     }
     stream.repair_pause_us = 0;
-    stream.changed = self_.changed_beside_log_ = true;
+    stream.changed = true;
+    self_.checkpoints_.note_change();
     if (done.purpose == RepairPurpose::new_key) {
         if (!is_current) return self_.unlink_later(done.runs);
         rebucket(done.runs, done.within_ms, within_ms);

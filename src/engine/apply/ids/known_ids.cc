@@ -79,7 +79,8 @@ void Applier::DedupIds::forget_past_runs(Stream& stream, std::int64_t through_ms
         known.from = std::max(known.from, later == state.segments.end() ? state.end_offset : later->base_offset);
         known.to = std::max(known.to, known.from);
     }
-    stream.changed = self_.changed_beside_log_ = true;
+    stream.changed = true;
+    self_.checkpoints_.note_change();
     obs::log(obs::Level::warning, "past_ids_lost",
              {{"stream", stream.def->name},
               {"what", "a file of expired dedup ids is damaged or missing: looking up older events by id is slower"}});

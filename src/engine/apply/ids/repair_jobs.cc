@@ -47,7 +47,7 @@ void Applier::DedupIds::postpone_repair(Stream& stream) const {
 
 // One run at a time, between checkpoints: those number runs too.
 Status Applier::DedupIds::begin_job() {
-    if (self_.paused_ || work_ != Work::due || self_.checkpoint_running_ || !self_.recovered_ ||
+    if (self_.paused_ || work_ != Work::due || self_.checkpoints_.is_running() || !self_.recovered_ ||
         !self_.outputs_.repair_run)
         return {};
     const std::int64_t now_us = self_.clock_.monotonic_us();
@@ -109,7 +109,7 @@ void Applier::DedupIds::give_up_run(Stream& stream, const dedup::RunState& lost,
 bool Applier::DedupIds::mend_run(ObjectId stream, std::uint64_t number) {
     const auto found = self_.streams_.find(stream);
     if (found == self_.streams_.end()) return true;
-    if (self_.paused_ || self_.checkpoint_running_) return false;  // that has its own lists of runs
+    if (self_.paused_ || self_.checkpoints_.is_running()) return false;  // that has its own lists of runs
     Stream& owner = *found->second;
     for (const dedup::RunPtr& run : owner.runs) {
         if (run->state().number != number) continue;
@@ -134,7 +134,7 @@ void Applier::DedupIds::job_done(RepairDone&& done) {
 
 // A checkpoint that is running has a list of runs of its own: after it.
 void Applier::DedupIds::adopt_repaired() {
-    if (!job_result_ || self_.checkpoint_running_) return;
+    if (!job_result_ || self_.checkpoints_.is_running()) return;
     RepairDone done = std::move(*job_result_);
     job_result_.reset();
     move_to(Work::due);
@@ -181,7 +181,9 @@ void Applier::DedupIds::adopt_repaired() {
     rebucket(done.runs, done.within_ms, stream.def->schema.dedup_within_ms);
     stream.runs.insert(stream.runs.end(), done.runs.begin(), done.runs.end());
     expire(stream);
-    stream.changed = self_.changed_beside_log_ = self_.checkpoint_wanted_ = true;
+    stream.changed = true;
+    self_.checkpoints_.note_change();
+    self_.checkpoints_.want();
     self_.outputs_.runs_adopted(self_.facts_of(stream, false), LogIndex(0));
 }
 

@@ -55,7 +55,7 @@ Result<std::string> Applier::Flows::take_saved_rows(const View& view) {
         TRY(self_.database_->exec(concat("ALTER TABLE ", saved_rows_table(view.id), " RENAME TO ", name)));
     }
     seeds_.insert(name);
-    self_.checkpoint_wanted_ = true;
+    self_.checkpoints_.want();
     return name;
 }
 
