@@ -29,6 +29,7 @@ if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
     target_include_directories(weir PRIVATE ${used_root})
   endforeach()
   target_link_libraries(weir PRIVATE weir_cli weir_flags Threads::Threads)
+  link_hot_objects_first(weir)
   set_target_properties(weir PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
   # `cmake --install build/release`: the program, and what it says about itself.
   install(TARGETS weir RUNTIME DESTINATION bin)

@@ -1,6 +1,7 @@
 #include "apply/names.h"
 
 #include "base/limits.h"
+#include "definitions/registry.h"
 
 #include <utility>
 
