@@ -9,6 +9,7 @@ import re
 import subprocess
 import sys
 
+from applier_members import check_applier_members
 from imported_tests import check_imported_tests
 from lost_tests import check_lost_tests
 
@@ -435,6 +436,7 @@ def main():
     for check in (lambda: check_sources(cmake), lambda: check_files(cmake), lambda: check_map(cmake),
                   check_tokenizers,
                   lambda: check_imported_tests(ROOT, walk, fail),
+                  lambda: check_applier_members(fail),
                   lambda: check_lost_tests(ROOT, fail),
                   lambda: check_tests_mirror(cmake), check_rules, check_error_text, check_top_level, check_format):
         before = len(failures)
