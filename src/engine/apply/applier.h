@@ -282,7 +282,7 @@ class Applier {
     Status apply_batch(const log::BatchSection& section, const log::EntryBuffer::Part* part, std::int64_t append_ms);
     Status spill_views();
     Status apply_retain(const log::Retain& retain);
-    // definitions.cc
+    // defining/define.cc
     Status change_objects(Result<RowWrite> change);
     Status put_catalog(const log::CatalogPut& put, ObjectId id);
     void drop_catalog(ObjectId id);
@@ -295,33 +295,33 @@ class Applier {
     Status alter_stream(Stream& stream, const log::DefineStream& define);
     Status rename_stream(const log::RenameStream& rename, std::int64_t append_ms);
     void change_within(Stream& stream, std::int64_t from_ms, std::int64_t to_ms);
-    // claims.cc
+    // defining/claims.cc
     Status check_new_name(const std::string& kind, const std::string& name, std::uint64_t claim_epoch) const;
     Status check_new_definition(const log::CatalogPut& put) const;  // its name, and those of its companions
     Status check_beside(const std::string& name, Companions wanted) const;
     Status put_object(const log::ObjectPut& put, std::int64_t append_ms);
     Status put_claim(const log::ObjectPut& put, std::int64_t append_ms);
     Status put_shard(const log::ObjectPut& put, std::int64_t append_ms);
-    // topics.cc
+    // defining/topics.cc
     Status trim(const log::Trim& trim, std::int64_t append_ms);
     Status trim_staging(std::int64_t append_ms, bool at_once = false);
     Status add_partitions(Stream& stream, const record::Stream& next);
-    // stream_schemas.cc
+    // defining/stream_schemas.cc
     Status put_in_registry(const log::ObjectPut& put, std::int64_t append_ms);
     Status bind_schemas(Stream& stream, std::int64_t append_ms, std::vector<std::string> other_subjects = {},
                         bool is_upgrade = false);
-    // undecoded.cc
+    // defining/decoding.cc
     Status count_undecoded(const Stream& stream, const log::BatchSection& section, std::int64_t append_ms);
     Status expire_undecoded(ObjectId id, std::int64_t append_ms);
     Status run_schema_command(const log::ObjectPut& put, std::int64_t append_ms);
     Status decode_again(Stream& stream, bool is_counted, std::int64_t append_ms);
-    // definitions.cc
+    // defining/define.cc
     Status define_view(const log::DefineView& define, std::int64_t append_ms, const FlowStart* start = nullptr);
     Status finish_replacement(View& view);
     Status drop_stream(ObjectId id, bool with_views);
     Status drop_view(ObjectId id);  // with the flows that read it
     Status check_unread(const View& view) const;
-    void record_change(ObjectId stream, const std::string& object, const log::Author& author);  // definitions.cc
+    void record_change(ObjectId stream, const std::string& object, const log::Author& author);  // defining/define.cc
 
     void apply_tick(Stream& stream, std::int64_t append_ms);
     void pass_leap(std::int64_t append_ms);

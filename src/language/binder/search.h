@@ -3,7 +3,7 @@
 //
 //   search/terms.cc       text to terms and operators
 //   search/conditions.cc  those to SQL
-//   search_calls.cc       the calls in a query or a flow
+//   search_calls.cc       the calls in a query or an expression
 #pragma once
 
 #include "base/result.h"

@@ -4,23 +4,17 @@
 // the order of their chains' lengths, so what one derives is there when the next reads it. Each reads its inputs in
 // order, and then ends the entry: it writes what it has derived, applies that to its table, and checks its limits.
 //
-//   links.cc        creating and dropping flows, and what they depend on
-//   replace.cc      a view that takes the place of another
-//   view_columns.cc other columns or names of a view
-//   revive.cc       readers that had stopped with it
-//   alter.cc        another definition of what flows read
-//   widen.cc        a wider type in what they read
-//   migrate.cc      any other columns, or another key, of a table that they read
-//   gained_paths.cc a further path of a column that derived streams copy
-//   follow_source.cc what streams take over from their schemas, and tables from their topics
-//   table_storage.cc where the rows of tables are stored
-//   step.cc         the step, and the turns of builds
-//   readers.cc      flows that follow the rows of tables and views
-//   row_times.cc    the clocks of row views, and the KEEP of rollups
-//   refreshed.cc    views whose rows the leader computes
-//   erase.cc        what DELETE takes out of them
-//   restored.cc     the saved rows of what an undo brings back
-//   build.cc        the entries that a new flow has missed
+//   links.cc          creating and dropping flows, and what they depend on
+//   step.cc           the step, and the turns of builds
+//   build.cc          the entries that a new flow has missed
+//   readers.cc        flows that follow the rows of tables and views
+//   revive.cc         readers that had stopped with a view that is replaced
+//   row_times.cc      the clocks of row views, and the KEEP of rollups
+//   refreshed.cc      views whose rows the leader computes
+//   table_storage.cc  where the rows of tables are stored
+//
+// The files of altering/ have its methods for changed definitions, erasing/erase.cc those for DELETE, and
+// undo/restored.cc those for the saved rows that an undo brings back.
 #pragma once
 
 #include "apply/applier.h"
