@@ -2,7 +2,7 @@
 # Builds targets in a folder that CMake has configured, with as many jobs as the cores and the free memory allow.
 set -euo pipefail
 
-job_mb=1100    # what the compiler needs for the largest step
+job_mb=1400    # what the compiler needs for the largest step
 tests_mb=2000  # what --beside-tests leaves free
 
 usage() {
