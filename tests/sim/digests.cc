@@ -1,8 +1,9 @@
 #include "sim/digests.h"
 
-#include "apply/checkpoint.h"
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "base/number_text.h"
+#include "durable/checkpoint.h"
 
 #include <cstdlib>
 #include <iostream>

@@ -1,6 +1,7 @@
 // Decides when a run of dedup ids is made again (durable/repair.h), and takes the result.
 #include "apply/detail/state.h"
 #include "apply/ids/dedup_ids.h"
+#include "base/check.h"
 #include "dedup/index.h"
 #include "definitions/tables.h"
 #include "durable/repair.h"
