@@ -41,9 +41,9 @@ step "1/5 install what the build needs (Debian packages)"
 [ "$deps_only" = 0 ] || exit 0
 
 cd "$root"
-if [ -x build/release/weir ]; then step "2/5 build"; else step "2/5 build (the first time takes 10 to 25 minutes on two cores)"; fi
-# tests/run.sh sets WEIR_IS_BUILT while it compiles in the same folder.
-if [ -z "${WEIR_IS_BUILT:-}" ]; then
+if [ -x build/release/weir ]; then step "2/5 build"; else step "2/5 build (the first time takes 10 to 20 minutes on two cores)"; fi
+# tests/run.sh sets QUICKSTART_IS_BUILT while it compiles in the same folder.
+if [ -z "${QUICKSTART_IS_BUILT:-}" ]; then
   said=$(cmake --preset release -DWEIR_TESTS=OFF 2>&1) || { printf '%s\nerror: CMake cannot configure the build\n' "$said" >&2; exit 1; }
   packaging/compile.sh build/release weir >&2 || exit
 fi

@@ -13,11 +13,11 @@ usage: packaging/compile.sh [--beside-tests] FOLDER TARGET...
   --beside-tests  at the lowest priority, and with memory left for running tests
   --jobs          only print the number of jobs, or fail if the memory is too small for one
 
-WEIR_JOBS=N sets the number of jobs, whatever memory is free.
+BUILD_JOBS=N sets the number of jobs, whatever memory is free.
 TEXT
 }
 
-system=${WEIR_SYSTEM_ROOT:-}  # for tests: the folder that has proc/ and sys/
+system=${BUILD_SYSTEM_ROOT:-}  # for tests: the folder that has proc/ and sys/
 
 # Prints what each limit of this process's cgroup and of its parents leaves, in MB. The kernel can reclaim the page cache.
 cgroup_free_mb() {
@@ -54,9 +54,9 @@ You can also build on another machine, and copy the portable program: see web-ui
 
 count_jobs() { # MB to leave free
   local free fitting cores
-  if [ -n "${WEIR_JOBS:-}" ]; then
-    [[ $WEIR_JOBS =~ ^[1-9][0-9]*$ ]] || { echo "error: WEIR_JOBS is '$WEIR_JOBS'. Set it to a number from 1, or unset it." >&2; return 2; }
-    echo "$WEIR_JOBS"
+  if [ -n "${BUILD_JOBS:-}" ]; then
+    [[ $BUILD_JOBS =~ ^[1-9][0-9]*$ ]] || { echo "error: BUILD_JOBS is '$BUILD_JOBS'. Set it to a number from 1, or unset it." >&2; return 2; }
+    echo "$BUILD_JOBS"
     return
   fi
   free=$(free_mb) cores=$(nproc)
@@ -65,7 +65,7 @@ count_jobs() { # MB to leave free
   if ((fitting < 1)); then
     echo "error: the build needs $((job_mb + $1)) MB of free memory, but only $free MB are free. Nothing was compiled.
 $remedy
-If this machine has swap space, WEIR_JOBS=1 builds anyway, slowly." >&2
+If this machine has swap space, BUILD_JOBS=1 builds anyway, slowly." >&2
     return 1
   fi
   echo $((fitting < cores ? fitting : cores))

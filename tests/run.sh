@@ -160,8 +160,8 @@ run_part() {
       script lint python3 tests/tidy/lint.py ;;
     unit) usual_programs && unit_tests release "${programs[@]}" ;;
     # One test runs the quickstart, which must not build in the folder where the unit tests are being compiled.
-    system) WEIR_IS_BUILT=1 script "system tests" python3 tests/system/run.py build/release/weir --quick ;;
-    slow) WEIR_IS_BUILT=1 script "slow system tests" python3 tests/system/run.py build/release/weir --slow ;;
+    system) QUICKSTART_IS_BUILT=1 script "system tests" python3 tests/system/run.py build/release/weir --quick ;;
+    slow) QUICKSTART_IS_BUILT=1 script "slow system tests" python3 tests/system/run.py build/release/weir --slow ;;
     interop) interop_tests ;;
     page) script page page_tests ;;
     # It needs only the commands of a build, and the list of files that the room page generates.

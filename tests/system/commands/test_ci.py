@@ -103,7 +103,7 @@ def test_ci_fails_if_an_optional_part_fails():
 
 def test_ci_runs_only_the_required_parts_after_the_deadline():
     with checkout(day=3) as tree:
-        code, said = tree.run(".ci/run", WEIR_CI_SECONDS="0")
+        code, said = tree.run(".ci/run", CI_DEADLINE_SECONDS="0")
         assert code == 0 and "Left out: clang-tidy asan-sim." in said, said
         assert said.endswith(f"\n{REQUIRED} passed, 0 failed\n"), said
 

@@ -48,8 +48,8 @@ def test_compile_has_no_more_jobs_than_cores_and_memory_allow():
         tree.machine(2, 1600)  # what Debian leaves of 2 GB
         assert jobs(tree) == 1
         tree.machine(2, 100)
-        assert jobs(tree, WEIR_JOBS="3") == 3
-        assert "WEIR_JOBS is '0'" in jobs(tree, WEIR_JOBS="0")
+        assert jobs(tree, BUILD_JOBS="3") == 3
+        assert "BUILD_JOBS is '0'" in jobs(tree, BUILD_JOBS="0")
 
 
 def test_compile_keeps_to_the_limits_of_its_cgroup_and_of_the_parents():

@@ -25,7 +25,7 @@ class Checkout:
         self.stand_in("packaging/install-deps.sh")
         self.stand_in("bin/cmake", 'mkdir -p "build/$2"')
         self.ninja()
-        self.env["WEIR_SYSTEM_ROOT"] = self.root
+        self.env["BUILD_SYSTEM_ROOT"] = self.root
         self.machine(cores=2, free_mb=8000)
 
     def __enter__(self):
