@@ -187,6 +187,7 @@ Unwritten Applier::unwritten() const {
         const std::uint64_t table_bytes = view->table ? view->table->dirty_bytes() : 0;
         all.table_bytes += table_bytes;
         all.state_bytes += view->dirty_bytes() - table_bytes;
+        if (view->touched && !view->build) all.fed_bytes += unwritten_bytes_;
     }
     return all;
 }

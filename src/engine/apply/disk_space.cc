@@ -9,6 +9,10 @@ namespace {
 
 constexpr std::uint64_t disk_copies_of_rows = 2;   // SQLite's log and view.db
 constexpr std::uint64_t disk_copies_of_state = 3;  // drafts and the state store, whose pages are two thirds full
+// Admission has left room for state of so many times the size of the events. Nobody has for more, and a write that
+// finds no room cannot be abandoned. So more state is expected to make the most wasteful rows, which overflow their
+// pages.
+constexpr std::uint64_t admitted_growth = 4, more_copies_of_unadmitted_rows = 4;
 constexpr std::int64_t reclaim_every_us = 100'000;
 
 }  // namespace
@@ -24,6 +28,7 @@ bool DiskSpace::look(const Unwritten& unwritten) {
     // Twice as much leaves room for a replay, which writes everything since the last checkpoint again.
     const std::uint64_t unsettled = owed_bytes(unwritten) + unwritten.log_bytes;
     is_short_ = unsettled >= options_.min_bytes / 4 && free_bytes_ < options_.reserve_bytes + 2 * unsettled;
+    has_room_to_spare_ = free_bytes_ >= options_.reserve_bytes + owed_bytes(unwritten);
     if (const bool room = free_bytes_ >= needed_bytes_; std::exchange(has_room_, room) != room) {
         obs::log(room ? obs::Level::info : obs::Level::error, room ? "apply_goes_on" : "apply_waits_for_disk",
                  {{"dir", options_.dir}, {"min_free_bytes", std::to_string(needed_bytes_)}});
@@ -34,7 +39,9 @@ bool DiskSpace::look(const Unwritten& unwritten) {
 // The rows of a view are about as large as its state.
 std::uint64_t DiskSpace::bytes_for_rows(const Unwritten& unwritten) const {
     const std::uint64_t view_bytes = unwritten.state_bytes - std::min(unwritten.state_bytes, state_with_rows_bytes_);
-    return unwritten.growth_bytes + disk_copies_of_rows * (unwritten.table_bytes + view_bytes);
+    const std::uint64_t unadmitted_bytes = view_bytes - std::min(view_bytes, admitted_growth * unwritten.fed_bytes);
+    return unwritten.growth_bytes + disk_copies_of_rows * (unwritten.table_bytes + view_bytes) +
+           more_copies_of_unadmitted_rows * unadmitted_bytes;
 }
 
 std::uint64_t DiskSpace::owed_bytes(const Unwritten& unwritten) const {

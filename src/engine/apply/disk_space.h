@@ -25,6 +25,7 @@ struct Unwritten {
     std::uint64_t state_bytes = 0;   // the state of views that is only in memory
     std::uint64_t growth_bytes = 0;  // what view.db grows by when SQLite's log is copied into it
     std::uint64_t log_bytes = 0;     // the size of that log
+    std::uint64_t fed_bytes = 0;     // of the entries since the last row commit, once for each view that they changed
 };
 
 class DiskSpace {
@@ -43,6 +44,8 @@ class DiskSpace {
     // These are as of the last look().
     bool has_room() const { return has_room_; }
     bool has_room_for_rows() const { return has_room_for_rows_; }
+    // For work that nobody was promised, such as a build. It ends where the node refuses events, so a DROP still fits.
+    bool has_room_to_spare() const { return has_room_to_spare_; }
     bool is_short() const { return is_short_; }
     std::uint64_t free_bytes() const { return free_bytes_; }
     std::uint64_t wanted_bytes() const { return has_room_ ? 0 : needed_bytes_; }
@@ -71,7 +74,8 @@ class DiskSpace {
 
     os::Disk& disk_;
     const Options options_;
-    bool has_room_ = true, has_room_for_rows_ = true, is_short_ = false, is_reclaim_wanted_ = false;
+    bool has_room_ = true, has_room_for_rows_ = true, has_room_to_spare_ = true;
+    bool is_short_ = false, is_reclaim_wanted_ = false;
     std::uint64_t needed_bytes_ = 0, free_bytes_ = 0;
     std::uint64_t state_with_rows_bytes_ = 0, taken_bytes_ = 0, storing_bytes_ = 0;
     std::int64_t next_reclaim_us_ = 0;

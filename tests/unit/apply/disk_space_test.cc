@@ -23,7 +23,9 @@ TEST_CASE("disk space: rows need less room than a checkpoint, and an entry can p
     CHECK(space.gets_room_after(LogIndex(6)));
     CHECK_FALSE(space.gets_room_after(LogIndex(7)));
 
-    CHECK_FALSE(space.look({.state_bytes = 300}));
+    CHECK_FALSE(space.look({.state_bytes = 300, .fed_bytes = 10}));  // the flow has multiplied its events
+    CHECK_FALSE(space.has_room_for_rows());
+    CHECK_FALSE(space.look({.state_bytes = 300, .fed_bytes = 300}));
     CHECK(space.has_room_for_rows());
     space.on_rows_written(300);
     CHECK(space.look({.state_bytes = 300}));

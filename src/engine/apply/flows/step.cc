@@ -1,3 +1,4 @@
+#include "apply/disk_space.h"
 #include "apply/erasing/rewrites.h"
 #include "apply/flows/build.h"
 #include "apply/flows/flows.h"
@@ -363,6 +364,10 @@ Status Applier::Flows::change_table(View& view, Entry& entry) {
 // one that is behind (Build::is_behind) has a slice at once, and entries wait until it is not: apply lags then, and
 // admission holds the intake back. Returns when the next slice is due; INT64_MAX: nothing is left to feed.
 Result<std::int64_t> Applier::Flows::run_builds() {
+    if (!self_.disk_space_->has_room_to_spare()) {
+        build_is_behind_ = false;  // the entry that frees space must not wait for it
+        return INT64_MAX;
+    }
     constexpr std::int64_t slice_us = 3'000;
     const std::int64_t begin_us = self_.clock_.monotonic_us();
     if (self_.is_full()) return begin_us + slice_us;
