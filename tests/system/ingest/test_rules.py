@@ -22,12 +22,16 @@ GATE_SOURCE = r"""
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 static void pass(const char* path) {
     const char* gate = getenv("WEIR_TEST_GATE");
     const size_t n = strlen(path);
     if (gate == NULL || n < 9 || strcmp(path + n - 9, "/shards/0") != 0) return;
+    char thread[16] = "";
+    prctl(PR_GET_NAME, thread);
+    if (strcmp(thread, "weir-apply") != 0) return;
     const int fd = open(gate, O_RDONLY | O_CLOEXEC);
     if (fd >= 0) close(fd);
 }
