@@ -263,14 +263,14 @@ void Admission::on_message(AdmissionMessage&& any) {
         void operator()(message::AppliedUpTo&& m) const {
             self.applied_ = std::max(self.applied_, m.index);
             self.unapplied_.reach(m.index);
+            const std::int64_t now_us = self.raw_clock_.monotonic_us();
             if (const std::uint64_t before = self.unwritten_.sum(); before > 0) {
-                const std::int64_t now_us = self.raw_clock_.monotonic_us();
                 self.look_at_disk(now_us);
                 self.unwritten_.reach(m.index);
                 if (const std::uint64_t bytes = before - self.unwritten_.sum(); bytes > 0)
                     self.disk_budget_.on_applied(bytes, now_us);
             }
-            self.throttle_.on_applied(m.index, self.raw_clock_.monotonic_us());
+            self.throttle_.on_applied(m.index, now_us);
             self.next_disk_look_us_ = 0;
         }
         void operator()(message::RunsAdopted&& m) const {
@@ -472,17 +472,23 @@ std::size_t Admission::ids_max() const {
     return options_.dedup_memory / table_bytes_an_id;
 }
 
+// Looking at what views read takes time, so it is done only for a request that would otherwise be refused.
 DiskCost Admission::disk_cost_of(const IngestRequest& request) const {
-    DiskCost cost;
-    const auto add = [&](const IngestRequest& one) {
-        if (one.dry_run) return;
-        cost.add(one.batch ? one.batch->reader.bytes().size() : one.body.size(),
-                 one.events ? one.events->raw.size() : 0,
-                 options_.readers_of ? options_.readers_of(one.stream->id) : Readers());
+    const auto estimate = [&](bool looks_at_views) {
+        DiskCost cost;
+        const auto add = [&](const IngestRequest& one) {
+            if (one.dry_run) return;
+            cost.add(one.batch ? one.batch->reader.bytes().size() : one.body.size(),
+                     one.events ? one.events->raw.size() : 0,
+                     options_.readers_of ? options_.readers_of(one.stream->id) : Readers(),
+                     looks_at_views ? options_.view_bytes_of(one) : std::vector<std::uint64_t>());
+        };
+        add(request);
+        if (request.source) std::ranges::for_each(request.source->others, add);
+        return cost;
     };
-    add(request);
-    if (request.source) std::ranges::for_each(request.source->others, add);
-    return cost;
+    const DiskCost rough = estimate(false);
+    return !options_.view_bytes_of || disk_budget_.fits(rough, 0, raw_clock_.monotonic_us()) ? rough : estimate(true);
 }
 
 // The events of a stream in one entry have one reader version.
@@ -629,7 +635,8 @@ void Admission::admit(IngestRequest&& request) {
     if (request.key && was_answered(request)) return;
     if (request.rows_read && refuses_outdated(*state, request)) return;
     const DiskCost cost = disk_cost_of(request);
-    if (const std::int64_t now_us = raw_clock_.monotonic_us(); !disk_budget_.fits(cost, 0, now_us))
+    if (const std::int64_t now_us = options_.disk_room ? raw_clock_.monotonic_us() : 0;
+        !disk_budget_.fits(cost, 0, now_us))
         return refuse(std::move(request),
                       make_error(Errc::disk_full, "the disk is nearly full, and these events may take ",
                                  disk_budget_.needed_bytes(cost, now_us) / limits::mib + 1,

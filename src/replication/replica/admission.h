@@ -193,6 +193,7 @@ struct AdmissionOptions {
     std::function<DiskRoom()> disk_room = nullptr;
     std::function<void()> reclaim_disk_space = nullptr;
     std::function<Readers(ObjectId stream)> readers_of = nullptr;
+    std::function<std::vector<std::uint64_t>(const IngestRequest&)> view_bytes_of = nullptr;  // see DiskCost::add()
     std::int64_t archive_keep_ms = 0;
     bool expires = true;  // false: events and dedup ids stay, whatever their age
     // Offers work to other threads, which need not do it. Null: admission compresses all batches itself.

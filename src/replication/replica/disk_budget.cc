@@ -22,11 +22,19 @@ constexpr std::int64_t largest_lasts_us = 600'000'000;
 
 // The write-ahead log, the stream and each derived stream get a copy. Rows go to SQLite's log and to view.db, either
 // with their earlier versions or in pages that are half empty. The state of a view goes to drafts and the state store.
-void DiskCost::add(std::uint64_t event_bytes, std::uint64_t events, Readers readers) {
-    const std::uint64_t copy = event_bytes + events * stored_bytes_beside;
-    const bool is_wide = event_bytes > events * narrow_row_bytes_max;
-    const std::uint64_t rows = copy + std::max(copy, is_wide ? events * row_page_bytes : 0);
-    bytes += (2 + readers.streams) * copy + (readers.tables + readers.views) * 2 * rows + readers.views * 4 * copy;
+void DiskCost::add(std::uint64_t event_bytes, std::uint64_t events, Readers readers,
+                   std::span<const std::uint64_t> view_bytes) {
+    const auto copy_of = [events](std::uint64_t size) { return size + events * stored_bytes_beside; };
+    const auto rows_of = [&](std::uint64_t size) {
+        const bool is_wide = size > events * narrow_row_bytes_max;
+        return copy_of(size) + std::max(copy_of(size), is_wide ? events * row_page_bytes : 0);
+    };
+    const auto view_of = [&](std::uint64_t size) { return 2 * rows_of(size) + 4 * copy_of(size); };
+    const std::uint64_t copy = copy_of(event_bytes);
+    bytes += (2 + readers.streams) * copy + readers.tables * 2 * rows_of(event_bytes);
+    bytes += (readers.views - std::min(readers.views, view_bytes.size())) * view_of(event_bytes);
+    for (const std::uint64_t size : view_bytes)
+        bytes += view_of(std::min(size, event_bytes));
     logged_bytes += copy;
     has_readers = has_readers || readers.streams + readers.tables + readers.views > 0;
 }

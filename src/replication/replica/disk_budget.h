@@ -10,6 +10,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 
 namespace weir::replica {
 
@@ -29,7 +30,9 @@ struct DiskCost {
     std::uint64_t logged_bytes = 0;  // the part of it in the write-ahead log
     bool has_readers = false;        // false: `bytes` is never too low
 
-    void add(std::uint64_t event_bytes, std::uint64_t events, Readers readers);
+    // `view_bytes`: for some of the views, how much of the events they read. The others are taken to keep all.
+    void add(std::uint64_t event_bytes, std::uint64_t events, Readers readers,
+             std::span<const std::uint64_t> view_bytes = {});
 };
 
 class DiskBudget {

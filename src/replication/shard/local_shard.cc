@@ -24,6 +24,7 @@
 #include "shard/scrubber.h"
 #include "shard/shard_metrics.h"
 #include "shard/stream_facts.h"
+#include "shard/view_bytes.h"
 
 #include <algorithm>
 #include <atomic>
@@ -264,6 +265,7 @@ class Shard final : public LocalShard {
     os::Snapshot<apply::Definitions> definitions_{nullptr};
     std::shared_ptr<const apply::Definitions> readers_as_of_;  // the admission thread's, as is the next
     std::map<ObjectId, replica::Readers> readers_;
+    ViewBytes view_bytes_;
     std::unique_ptr<os::Disk> apply_disk_, checkpoint_disk_;
     std::atomic<std::int64_t> next_disk_space_log_us_{0};
 
@@ -360,6 +362,9 @@ Status Shard::open(obs::Metrics& metrics,
         wake_apply(ApplyWork([](apply::Applier& applier) { applier.reclaim_disk_space(); }));
     };
     admission.readers_of = [this](ObjectId stream) { return readers_of(stream); };
+    admission.view_bytes_of = [this](const replica::IngestRequest& request) {
+        return view_bytes_.of(definitions_.get(), request, append_clock_ms());
+    };
     admission.archive_keep_ms = options_.archive_keep_ms;
     admission.expires = options_.expires;
     admission.offer_work = [this](std::function<void()> work) { (void)compressors_.post(std::move(work)); };

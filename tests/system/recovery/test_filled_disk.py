@@ -79,3 +79,52 @@ def test_filled_disk_table_in_the_largest_requests():
 def test_filled_disk_narrow_rows():
     counted = TABLE + ["CREATE MATERIALIZED VIEW v AS SELECT k, count(*) AS n FROM t GROUP BY k"]
     fills("260m", counted, "x", [80_000, 10_000], "v", "DROP TABLE t CASCADE")
+
+
+def keyed_events(count, key_bytes):
+    return "\n".join(f'{{"k":{k},"a":"{k:0{key_bytes}}"}}' for k in range(count))
+
+
+def is_ready(server):
+    return server.request("GET", "/readyz")[0] == 200
+
+
+def test_filled_disk_takes_a_large_request_whose_views_read_little_of_it():
+    with small_disk("400m") as point, Server(data=point) as server:
+        server.sql(STREAM)
+        for n in range(3):
+            server.sql(f"CREATE MATERIALIZED VIEW v{n} AS SELECT k % 10 AS digit, count(*) AS n FROM t GROUP BY 1")
+            wait_live(server, f"v{n}")
+        events = keyed_events(10_000, 3000)
+        assert server.post("t", events)[0] == 200
+        assert server.sql("SELECT sum(n) FROM v2") == [[10_000]]
+        server.sql("CREATE MATERIALIZED VIEW wide AS SELECT a, count(*) AS n FROM t GROUP BY a FROM NOW")
+        wait_live(server, "wide")
+        status, answer = server.post("t", events)
+        assert (status, answer["code"]) == (503, "disk_full"), answer
+
+
+def test_filled_disk_view_that_multiplies_one_request_can_be_dropped():
+    with small_disk("250m") as point, Server(data=point) as server:
+        server.sql(STREAM)
+        server.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start, a, count(*) AS n FROM HOP(t, 60m, 1m) GROUP BY 1, 2")
+        wait_live(server, "v")
+        assert server.post("t", keyed_events(1000, 900))[0] == 200
+        wait_for(lambda: not is_ready(server), "a full disk")
+        server.sql("DROP VIEW v")
+        wait_for(lambda: is_ready(server), "a ready node")
+        assert server.sql("SELECT count(*) FROM t") == [[1000]]
+
+
+def test_filled_disk_build_leaves_room_for_its_drop():
+    with small_disk("250m") as point, Server(data=point) as server:
+        server.sql(STREAM)
+        for part in range(6):
+            assert server.post("t", keyed_events(10_000, 900 + part))[0] == 200
+        server.sql("CREATE MATERIALIZED VIEW v AS SELECT a, count(*) AS n FROM t GROUP BY a")
+        wait_for(lambda: not is_ready(server), "a full disk")
+        server.kill()
+        server.start()
+        server.sql("DROP VIEW v")
+        wait_for(lambda: is_ready(server), "a ready node")
+        assert server.sql("SELECT count(*) FROM t") == [[60_000]]

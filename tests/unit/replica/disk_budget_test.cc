@@ -4,6 +4,8 @@
 
 #include <catch2/catch_test_macros.hpp>
 
+#include <array>
+
 namespace weir::replica {
 
 TEST_CASE("disk budget: tables, views, short events and rows that overflow a page cost more") {
@@ -18,6 +20,10 @@ TEST_CASE("disk budget: tables, views, short events and rows that overflow a pag
     CHECK(times(8000, {.views = 2}) == 18);
     CHECK(times(1100, {.tables = 1}) == 11);
     CHECK(times(8, {.tables = 1}) == 30);
+
+    DiskCost cost;  // one of two views reads a hundredth of the events
+    cost.add(8'000'000, 1000, {.views = 2}, std::array<std::uint64_t, 1>{80'000});
+    CHECK(cost.bytes / 8'000'000 == 10);
 }
 
 TEST_CASE("disk budget: the backlog of flows grows only with what was measured") {
