@@ -58,9 +58,10 @@ TEST_CASE("sys.nodes has the nodes as this one sees them now") {
     state.nodes[0].address = "127.0.0.1:8080";
     state.nodes[0].sqlite = "3.40.1";
     state.nodes.push_back({"n2", "", cluster::NodeRole::away, "", 0, 7, -1, -1, 0, false, "connection refused"});
-    CHECK(shown(table) ==
-          "n1|127.0.0.1:8080|leader|0.1|1431857104000|7|NULL|0|0|1|7|7|0|3.40.1|0|NULL|0|0|NULL|NULL|\n"
-          "n2||away||NULL|0|connection refused|7|NULL|0|NULL|NULL|0|NULL|0|NULL|0|0|NULL|NULL|\n");
+    const std::string newest = std::to_string(static_cast<int>(format_newest));
+    CHECK(shown(table) == "n1|127.0.0.1:8080|leader|0.1|1431857104000|7|NULL|0|0|1|" + newest + "|" + newest +
+                              "|0|3.40.1|0|NULL|0|0|NULL|NULL|\n"
+                              "n2||away||NULL|0|connection refused|7|NULL|0|NULL|NULL|0|NULL|0|NULL|0|0|NULL|NULL|\n");
     CHECK(shown(shards_table([&] { return std::vector{shard}; })) == "0|ready|NULL|2|1|0|0|0|NULL|\n");
 }
 
