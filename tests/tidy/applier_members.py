@@ -37,6 +37,6 @@ def check_applier_members(fail: Callable[[str, str], None]) -> None:
     touched = touched_members()
     for owner in sorted(allowed.keys() | touched.keys()):
         for member in sorted(touched[owner] - allowed.get(owner, set())):
-            fail("src/engine/apply", f"{owner} touches Applier::{member}, which {LIST} does not allow: pass it as an argument")
+            fail(LIST, f"does not let {owner} touch Applier::{member}: pass it as an argument")
         for member in sorted(allowed.get(owner, set()) - touched[owner]):
             fail(LIST, f"{owner} no longer touches {member}: remove it")

@@ -107,7 +107,8 @@ def test_filled_disk_takes_a_large_request_whose_views_read_little_of_it():
 def test_filled_disk_view_that_multiplies_one_request_can_be_dropped():
     with small_disk("250m") as point, Server(data=point) as server:
         server.sql(STREAM)
-        server.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start, a, count(*) AS n FROM HOP(t, 60m, 1m) GROUP BY 1, 2")
+        server.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start, a, count(*) AS n "
+                   "FROM HOP(t, 60m, 1m) GROUP BY 1, 2")
         wait_live(server, "v")
         assert server.post("t", keyed_events(1000, 900))[0] == 200
         wait_for(lambda: not is_ready(server), "a full disk")
