@@ -190,7 +190,7 @@ function(room name)
   set_property(GLOBAL APPEND PROPERTY WEIR_ROOMS ${name})
 endfunction()
 
-# Where it is installed, gold links the test programs, because it is several times as fast as ld.
+# Where it is installed, gold links the test programs, because it takes half of the time of ld.
 find_program(GOLD ld.gold)
 if(GOLD AND NOT CMAKE_EXE_LINKER_FLAGS MATCHES "-fuse-ld")
   set(quick_linker -fuse-ld=gold)
