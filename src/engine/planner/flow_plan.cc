@@ -79,7 +79,7 @@ Result<FlowPlan> plan_row_view(const sql::CreateView& statement, const sql::Find
     }
     plan.printed = rows.printed;
     plan.warnings = rows.warnings;
-    plan.warnings.insert(plan.warnings.end(), rows.wrong_results.begin(), rows.wrong_results.end());
+    add_all(plan.warnings, WarningCode::changed_meaning, rows.wrong_results);
     plan.view.aggregation.lateness_ms = stream::never_late_ms;
     plan.view.row_per_group = false;
     const sql::TableShape shape = sql::view_shape(statement, {});
@@ -237,7 +237,7 @@ class FlowPlanner {
                 if (sql::shape_type(own) == "JSON")
                     sql::look_up_json(look_up, own.name, table.view && table.view->groups_by_value);
             }
-            if (!look_up.warning.empty()) plan_.warnings.push_back(look_up.warning);
+            if (!look_up.warning.empty()) plan_.warnings.emplace_back(WarningCode::unmatched_key, look_up.warning);
             if (look_up.is_checked) checked.push_back(*gives);
             planned.is_strict = look_up.is_strict;
             planned.probes.push_back(TRY(input(look_up.value)));

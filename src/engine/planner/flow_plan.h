@@ -3,6 +3,7 @@
 
 #include "base/format.h"
 #include "base/result.h"
+#include "base/warning.h"
 #include "binder/reads.h"
 #include "planner/view_plan.h"
 #include "record/stream.h"
@@ -68,7 +69,7 @@ struct FlowPlan {
     std::vector<record::StreamPtr> followed;
     std::optional<std::vector<record::StreamPtr>> queried;  // the inputs of a refreshed view
     record::Stream as_table;                                // of a view: sql::view_as_table()
-    std::vector<std::string> warnings;                      // for whoever creates it
+    Warnings warnings;                                      // for whoever creates it
 
     bool events_wait() const { return stream_join || over; }  // in a stream::EventOperator
 };

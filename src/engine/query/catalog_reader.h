@@ -6,6 +6,7 @@
 #include "base/ids.h"
 #include "base/limits.h"
 #include "base/result.h"
+#include "base/warning.h"
 #include "binder/rewrite.h"
 #include "definitions/flow_state.h"
 #include "os/disk.h"
@@ -81,7 +82,7 @@ class CatalogReader {
     Status keep_joined_views(const std::string& sql, const std::vector<store::Value>& parameters);
 
     // A warning for each of these that the sample of its stream does not have. Errors: corrupt, io.
-    Result<std::vector<std::string>> unknown_members(const std::vector<sql::Member>& members);
+    Result<Warnings> unknown_members(const std::vector<sql::Member>& members);
 
     // A query over streams of more bytes than these leaves the page cache as it was (os::File::read_aside).
     void set_cached_bytes_max(std::uint64_t bytes) { cached_bytes_max_ = bytes; }

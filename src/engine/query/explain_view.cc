@@ -262,8 +262,8 @@ Status CatalogReader::explain_rows(ObjectId id, const sql::CreateView& view, std
          TRY(select_rows(reader_, "SELECT changes, rows FROM main._costs WHERE view = ?1", {id_value(id)})))
         lines.push_back(
             concat("expensive changes: ", row[0].integer, ", which have visited ", row[1].integer, " rows"));
-    for (const std::string& warning : plan.warnings)
-        lines.push_back("warning: " + warning);
+    for (const Warning& warning : plan.warnings)
+        lines.push_back("warning: " + warning.text);
     for (const std::string& why : plan.wrong_results)
         lines.push_back("warning: " + why);
     return {};

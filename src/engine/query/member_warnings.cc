@@ -13,15 +13,16 @@
 
 namespace weir::query {
 
-Result<std::vector<std::string>> CatalogReader::unknown_members(const std::vector<sql::Member>& members) {
-    std::vector<std::string> warnings, names;
+Result<Warnings> CatalogReader::unknown_members(const std::vector<sql::Member>& members) {
+    Warnings warnings;
+    std::vector<std::string> names;
     record::StreamPtr sampled;
     for (const sql::Member& member : members) {
         const record::StreamPtr stream = stream_named(member.stream);
         if (member.is_searched) {
             if (stream == nullptr || warnings.size() == sql::warnings_max) continue;
             if (auto unknown = unknown_field(*stream, TRY(sampled_fields(reader_, stream->id)), member.name))
-                warnings.push_back(std::move(unknown->warning));
+                warnings.emplace_back(WarningCode::unknown_member, std::move(unknown->warning));
             continue;
         }
         const int payload = stream == nullptr ? -1 : stream->schema.column("payload");
@@ -38,10 +39,11 @@ Result<std::vector<std::string>> CatalogReader::unknown_members(const std::vecto
         // The events have a member `payload` of their own, and the column of that name hides it.
         const bool is_hidden = std::ranges::count(names, "payload." + member.name) > 0;
         if (member.is_below_payload && is_hidden)
-            warnings.push_back(concat("no sampled event of ", member.stream, " has a member ", member.name,
-                                      ". The column payload is the whole event, so for the event's own member "
-                                      "payload, write payload.payload.",
-                                      member.name));
+            warnings.emplace_back(WarningCode::unknown_member,
+                                  concat("no sampled event of ", member.stream, " has a member ", member.name,
+                                         ". The column payload is the whole event, so for the event's own member "
+                                         "payload, write payload.payload.",
+                                         member.name));
         if (member.is_below_payload) continue;
         std::vector<std::string> candidates = names;
         for (const record::Column& column : stream->schema.columns)
@@ -52,7 +54,8 @@ Result<std::vector<std::string>> CatalogReader::unknown_members(const std::vecto
                                : is_hidden                       ? "payload." + member.name
                                                                  : nearest(member.name, candidates);
         if (proposed.starts_with("payload.")) proposed.insert(0, "payload.");
-        warnings.push_back(
+        warnings.emplace_back(
+            WarningCode::unknown_member,
             concat(member.name, " is no column of ", member.stream,
                    ", so it reads a member of payload, but no sampled event has that member",
                    proposed.empty() ? "; sys.fields lists the members" : "; did you mean " + proposed + "?"));

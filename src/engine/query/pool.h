@@ -7,6 +7,7 @@
 
 #include "base/ids.h"
 #include "base/result.h"
+#include "base/warning.h"
 #include "binder/time_bucket.h"
 #include "query/query_log.h"
 #include "query/tables.h"
@@ -63,7 +64,7 @@ struct QuerySummary {
     LogIndex applied_index;  // the index that was read
     bool truncated = false;
     std::int64_t rows = 0;
-    std::vector<std::string> warnings = {};    // where the answer may not be what the query's author meant
+    Warnings warnings = {};                    // where the answer may not be what the query's author meant
     std::vector<std::string> identities = {};  // as in sql::TableShape, if it reads or describes one table
 };
 

@@ -251,15 +251,15 @@ std::string scan_frame(ObjectId stream, bool searches_text) {
     });
 }
 
-std::string done_frame(LogIndex applied, bool truncated, const std::vector<std::string>& warnings,
-                       bool met_damaged_column_file, const std::vector<std::string>& identities) {
+std::string done_frame(LogIndex applied, bool truncated, const Warnings& warnings, bool met_damaged_column_file,
+                       const std::vector<std::string>& identities) {
     return frame_of(FrameType::done, [&](MessageWriter& out) {
         out(applied);
         const bool has_identities = !identities.empty();
         out.flags(truncated, met_damaged_column_file, has_identities);
         if (has_identities) identity_fields(out, identities);
-        for (const std::string& warning : warnings)
-            out(warning);
+        for (const Warning& warning : warnings)
+            out(sent_warning(warning));
     });
 }
 
@@ -272,8 +272,10 @@ Result<Done> read_done(std::string_view body) {
     if (has_identities) identity_fields(in, done.identities);
     in.require(has_identities != done.identities.empty());
     constexpr std::size_t count_max = 32, bytes_max = 512;
-    while (in.goes_on() && done.warnings.size() < count_max)
-        done.warnings.emplace_back(in.bytes().substr(0, bytes_max));
+    while (in.goes_on() && done.warnings.size() < count_max) {
+        Warning& warning = done.warnings.emplace_back(received_warning(in.bytes()).value());
+        warning.text.resize(std::min(warning.text.size(), bytes_max));
+    }
     if (!in.is_whole()) return broken("end of a result");
     return done;
 }

@@ -22,6 +22,7 @@
 
 #include "base/limits.h"
 #include "base/result.h"
+#include "base/warning.h"
 #include "base/wire.h"
 #include "query/pool.h"
 #include "store/value.h"
@@ -107,14 +108,14 @@ std::string query_frame(const QueryRequest& request);
 Result<QueryRequest> read_query(std::string_view body);
 std::string columns_frame(const std::vector<QueryColumn>& columns);
 Result<std::vector<QueryColumn>> read_columns(std::string_view body);
-std::string done_frame(LogIndex applied, bool truncated, const std::vector<std::string>& warnings = {},
+std::string done_frame(LogIndex applied, bool truncated, const Warnings& warnings = {},
                        bool met_damaged_column_file = false, const std::vector<std::string>& identities = {});
 std::string scan_frame(ObjectId stream, bool searches_text = false);
 std::string spill_frame(std::uint64_t bytes);  // 0: the question
 struct Done {
     LogIndex applied;
     bool truncated = false;
-    std::vector<std::string> warnings = {};
+    Warnings warnings = {};
     bool met_damaged_column_file = false;
     std::vector<std::string> identities = {};
 };

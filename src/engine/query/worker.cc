@@ -447,7 +447,7 @@ class QueryWorker {
     }
 
     // DESCRIBE's answer.
-    Done answer_columns(const std::vector<QueryColumn>& columns, const std::vector<std::string>& warnings) {
+    Done answer_columns(const std::vector<QueryColumn>& columns, const Warnings& warnings) {
         const std::vector<std::string> types;
         ChannelSink sink(channel_, types);
         sink.columns({{"name", "TEXT"}, {"type", "TEXT"}});
@@ -567,7 +567,7 @@ class QueryWorker {
         sink.finish();
         Done done{catalog_->applied(), ran.value(), TRY(catalog_->unknown_members(query.members))};
         done.warnings.insert(done.warnings.end(), query.warnings.begin(), query.warnings.end());
-        for (std::string& warning : reader_->warnings())
+        for (Warning& warning : reader_->warnings())
             done.warnings.push_back(std::move(warning));
         return done;
     }

@@ -572,6 +572,7 @@ class Binder {
         if (is_measured) time_of_day_to_interval(typed_, *key);
         if (is_measured && key->type.has(of::decimal)) {
             typed_.warn(
+                WarningCode::lost_digits,
                 "RANGE measures a DECIMAL as a REAL, so a row at its edge may be missed; order by whole units, such as "
                 "CAST(x * 100 AS INTEGER)");
             decimal_to_real(typed_, *key);
@@ -583,7 +584,8 @@ class Binder {
             Node& distance = expression(*bound.distance, scope, owner);
             decimal_to_real(typed_, distance);
             if (distance.kind == Kind::number && measure == Measure::date)
-                typed_.warn("a RANGE of dates does not count days; write RANGE INTERVAL '7 days' PRECEDING");
+                typed_.warn(WarningCode::assumed_unit,
+                            "a RANGE of dates does not count days; write RANGE INTERVAL '7 days' PRECEDING");
             if (measure < Measure::duration || !distance.calls({"weir_interval"}) || distance.args.empty()) continue;
             TypedTree::replace(distance, *typed_.detach(*distance.args[0]));
             if (key->type.measure() == Measure::date) typed_.apply(*key, "weir_timestamp($1)", of::timestamp);
@@ -694,6 +696,7 @@ class Binder {
         for (const Select* one : whole.selects) {
             if (one->compound == Compound::intersect && has_other)
                 typed_.warn(
+                    WarningCode::misleading_syntax,
                     "UNION, EXCEPT and INTERSECT are computed from left to right; to intersect first, write a UNION "
                     "SELECT * FROM (b INTERSECT c)");
             has_other = has_other || (one->compound != Compound::none && one->compound != Compound::intersect);
@@ -1015,7 +1018,8 @@ class Binder {
         if (table.end == table.span.last + 1 &&
             tree_.tokens[table.span.last].is_one_of({"ANY", "POSITIONAL", "PASTE"}) &&
             tree_.tokens[table.end].is_one_of({"JOIN", "LEFT", "INNER"}))
-            typed_.warn(concat("there is no ", upper_ascii(found.qualifier), " JOIN, so ", found.qualifier,
+            typed_.warn(WarningCode::misleading_syntax,
+                        concat("there is no ", upper_ascii(found.qualifier), " JOIN, so ", found.qualifier,
                                " is an alias, and the join is an ordinary one; if that is meant, write AS before it"));
         return found;
     }
@@ -1116,9 +1120,9 @@ class Binder {
                                 Errc::unsupported);
                 if (left->type.has(of::uuid) != column.type.has(of::uuid) || column.type.is(of::json) ||
                     (left->type.is_json() != column.type.is_json() && (left->type.is_text() || column.type.is_text())))
-                    typed_.warn(concat("USING and NATURAL compare column ", column.name,
-                                       " by its text; to compare its values, write ON a.", column.name, " = b.",
-                                       column.name));
+                    typed_.warn(WarningCode::mixed_types, concat("USING and NATURAL compare column ", column.name,
+                                                                 " by its text; to compare its values, write ON a.",
+                                                                 column.name, " = b.", column.name));
                 if (never_equal(left->type, column.type))
                     refuse_pair(word, concat(tree_.tokens[word].text, " ", column.name),
                                 concat("write ON a.", column.name, " = b.", column.name));
@@ -1151,7 +1155,8 @@ class Binder {
         };
         const auto has_it = [&name](const Source& source) { return source.find(name) != nullptr; };
         if (std::ranges::any_of(one.items, is_other) && std::ranges::any_of(scope.sources, has_it))
-            typed_.warn(concat("GROUP BY ", name, " groups by the table's column, not by the expression that is named ",
+            typed_.warn(WarningCode::misleading_syntax,
+                        concat("GROUP BY ", name, " groups by the table's column, not by the expression that is named ",
                                name, "; for that, write its number, such as GROUP BY 1"));
     }
 
@@ -1176,6 +1181,7 @@ class Binder {
             if (!column && term.bare().path.size() != 1) expression(term, scope, owner);
             if (column && first.columns[*column].type.is_json())
                 typed_.warn(
+                    WarningCode::mixed_types,
                     "ORDER BY after UNION sorts text from JSON as text, so '10' is before '9'; write CAST(x AS REAL)");
             return;
         }

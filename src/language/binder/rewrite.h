@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/result.h"
+#include "base/warning.h"
 #include "binder/places.h"
 #include "binder/semantics.h"
 #include "binder/time_bucket.h"
@@ -105,8 +106,8 @@ struct RewrittenQuery {
     std::vector<std::string> tables;
     // Per result column where the text tells (min(ts) -> "TIMESTAMP"), else ""; may be shorter than the result.
     std::vector<std::string> column_types;
-    Places positions;                   // of `sql` in the user's text, for error messages
-    std::vector<std::string> warnings;  // where the text may not mean what its author thinks
+    Places positions;   // of `sql` in the user's text, for error messages
+    Warnings warnings;  // where the text may not mean what its author thinks
     std::vector<Member> members;
     // Not 0: the text has so many parameters, but `sql` has literals for some. It numbers the rest, and may take fewer.
     std::size_t written_parameters = 0;

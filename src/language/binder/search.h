@@ -7,6 +7,7 @@
 #pragma once
 
 #include "base/result.h"
+#include "base/warning.h"
 #include "binder/rewrite.h"
 #include "record/stream.h"
 
@@ -51,7 +52,7 @@ std::string field_name(const std::vector<record::PathStep>& path);  // "items[0]
 struct ExpandedSearches {
     Placed text;  // its parameters have their numbers
     std::vector<Member> members = {};
-    std::vector<std::string> warnings = {};
+    Warnings warnings = {};
     std::vector<Member> excluded = {};  // the fields under NOT that are no columns
     bool has_parameter = false;         // as the text of a search
 };

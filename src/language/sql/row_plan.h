@@ -5,6 +5,7 @@
 #pragma once
 
 #include "base/result.h"
+#include "base/warning.h"
 #include "binder/rewrite.h"
 #include "record/stream.h"
 #include "sql/joined_row.h"
@@ -170,7 +171,7 @@ struct RowStep {
 struct RowPlan {
     std::vector<RowStep> steps;    // the last one gives the view's rows
     std::vector<Printed> printed;  // its expressions, columns and key, as the definition stores them
-    std::vector<std::string> warnings;
+    Warnings warnings;
     std::vector<record::Expiry> expiries = {};    // of the view's rows
     std::vector<std::string> wrong_results = {};  // warnings of its older SEMANTICS, which its readers get too
 };

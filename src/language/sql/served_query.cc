@@ -68,7 +68,7 @@ Status check_types_strictly(std::string_view query) {
     const FindShape no_tables = [](std::string_view) -> const TableShape* { return nullptr; };
     const Result<RewrittenQuery> bound = rewrite_query(query, no_tables);
     if (!bound) return Error{Errc::invalid_argument, bound.error().detail};
-    if (!bound.value().warnings.empty()) return Error{Errc::invalid_argument, bound.value().warnings.front()};
+    if (!bound.value().warnings.empty()) return Error{Errc::invalid_argument, bound.value().warnings.front().text};
     const auto for_sqlite = TRY(syntax::read_query(bound.value().sql, syntax::Grammar::sqlite));
     for (const syntax::Expr& expr : for_sqlite.tree.exprs)
         if (expr.kind == syntax::Kind::call && !expr.text.starts_with("weir_") &&

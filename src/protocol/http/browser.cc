@@ -37,7 +37,7 @@ constexpr std::string_view taken_fields =
 constexpr std::string_view told_fields =
     "Accept, Accept-Encoding, Allow, Date, Idempotency-Replayed, Retry-After, Weir-Append-Time, Weir-Event-Bytes, "
     "Weir-Health, Weir-Health-Since, Weir-Stale-Ms, WWW-Authenticate, X-Applied-Index, X-Behind, X-Truncated, "
-    "X-Warning";
+    "X-Warning, X-Warning-Code";
 
 bool is_attribute_field(std::string_view name) {
     return starts_with_text(name, "ce-") && name.size() > 3 && is_word_with(name.substr(3), "");

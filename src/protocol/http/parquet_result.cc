@@ -160,13 +160,15 @@ Status ParquetResult::end(std::string& out) {
     return {};
 }
 
-std::vector<std::string> ParquetResult::warnings() const {
-    std::vector<std::string> all;
+Warnings ParquetResult::warnings() const {
+    Warnings all;
     for (const query::QueryColumn& column : columns_)
         if (const auto digits = record::DecimalType::named(column.type);
             digits && digits->in_files().scale != digits->scale)
-            all.push_back(concat("column ", column.name, " is rounded to ", digits->in_files().scale,
-                                 " places, because Parquet needs a scale; CAST(x AS DECIMAL(38, 18)) chooses another"));
+            all.emplace_back(
+                WarningCode::lost_digits,
+                concat("column ", column.name, " is rounded to ", digits->in_files().scale,
+                       " places, because Parquet needs a scale; CAST(x AS DECIMAL(38, 18)) chooses another"));
     return all;
 }
 

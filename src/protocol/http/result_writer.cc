@@ -259,7 +259,7 @@ void ResultWriter::end(const ResultEnd& end, std::string& out) {
     if (has_only_rows(format_)) return;
     out += ']';
     if (format_ == ResultFormat::json_objects) append_member(out, "rows", rows_);
-    if (!end.warnings.empty()) out += ",\"warnings\":" + json_strings(end.warnings);
+    append_warnings(out, end.warnings);
     if (!end.notice.empty()) append_member(out, "notice", end.notice);
     append_flag(out, "truncated", end.truncated);
     if (end.behind) append_flag(out, "behind", true);
@@ -286,15 +286,30 @@ std::string end_fields(ResultFormat format, const ResultEnd& end) {
                   warning_fields(end.warnings));
 }
 
-std::string warning_fields(const std::vector<std::string>& warnings) {
+std::string warning_fields(const Warnings& warnings) {
     std::string fields;
-    for (const std::string& warning : warnings) {
+    for (const Warning& warning : warnings) {
         fields += "X-Warning: ";
-        for (const char c : warning)  // it quotes events
+        for (const char c : warning.text)  // it quotes events
             fields += c >= ' ' && c <= '~' ? c : '?';
-        fields += "\r\n";
+        append_all(fields, "\r\nX-Warning-Code: ", name_of(warning.code), "; class=", name_of(class_of(warning.code)),
+                   "\r\n");
     }
     return fields;
+}
+
+std::string json_warning_codes(const Warnings& warnings) {
+    std::string codes = "[";
+    for (const Warning& warning : warnings)
+        append_all(codes, codes.size() > 1 ? "," : "", R"({"code":")", name_of(warning.code), R"(","class":")",
+                   name_of(class_of(warning.code)), "\"}");
+    return codes + ']';
+}
+
+void append_warnings(std::string& out, const Warnings& warnings) {
+    if (warnings.empty()) return;
+    append_all(out, ",\"warnings\":", json_strings(texts_of(warnings)),
+               ",\"warning_codes\":", json_warning_codes(warnings));
 }
 
 Answer whole_answer(ResultFormat format, ResultWriter& writer, const ResultEnd& end, std::string text) {

@@ -340,8 +340,7 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
         for (const Problem& difference : differences)
             notify("NOTICE", "00000", difference.message);
     }
-    for (std::string& warning : answer.warnings)
-        notify("NOTICE", "00000", std::move(warning));
+    notify("NOTICE", "00000", answer.warnings);
     if (has_changed) note_done(command.is_insert() ? "INSERT" : tag, answer.changed);
     if (const std::size_t width = std::max<std::size_t>(portal.translation.columns.size(), 1); change.returns_rows)
         portal.rows = TRY(spooled(commons_.space, memory_, width, std::exchange(rows.returned, {})));
@@ -412,8 +411,7 @@ Checked<std::int64_t> Session::store_held(Engine& engine, const Job& job) {
         // A client repeats the transaction after 40001, and would repeat what is stored.
         if (!result && stored > 0 && result.error().state == "40001") result.error().state = "55000";
         Answer answer = TRY(std::move(result));
-        for (std::string& warning : answer.warnings)
-            notify("NOTICE", "00000", std::move(warning));
+        notify("NOTICE", "00000", answer.warnings);
         note_done(what, answer.changed);
         stored += answer.changed;
     }

@@ -126,11 +126,11 @@ Checked<> Session::store_copied(Copying& copying) {
     if (!copying.share.resize(copying.reader.held_bytes())) return out_of_memory();
     copying.is_due = false;
     if (!copying.has_ended) return {};
-    Result<std::vector<std::string>> warnings = copying.target->finish();
+    Result<Warnings> warnings = copying.target->finish();
     if (!warnings) return problem_of(warnings.error());
-    if (copying.reader.has_base64()) warnings.value().emplace_back(pgsql::base64_warning);
-    for (std::string& warning : warnings.value())
-        notify("WARNING", "01000", std::move(warning));
+    if (copying.reader.has_base64())
+        warnings.value().emplace_back(WarningCode::changed_values, std::string(pgsql::base64_warning));
+    notify("WARNING", "01000", warnings.value());
     put_texts(output, 'C', {concat("COPY ", copying.target->stored())});
     end_copy();
     return {};

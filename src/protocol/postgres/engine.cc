@@ -134,9 +134,8 @@ statement::Request request_for(const statement::Context& context, const Job& job
 
 // Returns the warnings. `is_translated`: the request is a query whose text the client has not written.
 // `change` is set for a change of rows.
-Checked<std::vector<std::string>> run_request(const statement::Context& context, const Job& job,
-                                              const statement::Request& request, JobSink& sink, bool is_translated,
-                                              const OwnStatement* change = nullptr) {
+Checked<Warnings> run_request(const statement::Context& context, const Job& job, const statement::Request& request,
+                              JobSink& sink, bool is_translated, const OwnStatement* change = nullptr) {
     statement::Outcome outcome = statement::execute(context, job.caller, request, sink);
     const bool is_insert = outcome.elsewhere && sql::same_word(sql::first_word(request.text), "INSERT");
     if (is_insert && change != nullptr && change->must_hold) {
@@ -161,8 +160,8 @@ Checked<std::vector<std::string>> run_request(const statement::Context& context,
     query::QuerySummary& summary = outcome.summary.value();
     sink.rows = summary.rows;
     if (summary.truncated) return Problem{"54000", "the result has too many rows; add a condition or a LIMIT"};
-    std::erase(summary.warnings, outcome.notice);
-    if (!outcome.notice.empty()) summary.warnings.push_back(std::move(outcome.notice));
+    if (!outcome.notice.empty() && std::ranges::count(summary.warnings, outcome.notice, &Warning::text) == 0)
+        summary.warnings.emplace_back(WarningCode::outcome, std::move(outcome.notice));
     return std::move(summary.warnings);
 }
 

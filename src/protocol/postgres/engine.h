@@ -4,6 +4,7 @@
 #pragma once
 
 #include "auth/authenticator.h"
+#include "base/warning.h"
 #include "pgsql/translate.h"
 #include "postgres/backends.h"
 #include "postgres/command.h"
@@ -39,7 +40,7 @@ struct Job {
 struct Answer {
     std::vector<pgsql::Column> columns = {};
     std::shared_ptr<Spool> rows = nullptr;  // null: the statement is no read
-    std::vector<std::string> warnings = {};
+    Warnings warnings = {};
     std::int64_t changed = 0;  // rows, of an INSERT, UPDATE or DELETE
 };
 

@@ -212,9 +212,9 @@ Checked<> Session::run_query(Portal& portal) {
     began_us_.reset();
     for (const auto& [variable, value] : portal.translation.settings)
         TRY(variables_.set(variable, value, false));
-    for (const std::vector<std::string>* notices : {&portal.translation.notices, &answer.warnings})
-        for (const std::string& notice : *notices)
-            notify("NOTICE", "00000", notice);
+    for (const std::string& notice : portal.translation.notices)
+        notify("NOTICE", "00000", notice);
+    notify("NOTICE", "00000", answer.warnings);
     if (!portal.held.is_complete) notify_of_held_rows();
     if (command.kind != Verb::declare) {
         portal.rows = std::move(answer.rows);

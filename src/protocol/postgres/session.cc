@@ -307,10 +307,22 @@ void Session::fail(Problem problem) {
     if (script_) put_ready();
 }
 
-void Session::notify(const char* severity, const char* state, std::string message) {
+bool Session::shows(std::string_view severity) const {
     const std::string least = variables_.value("client_min_messages");
-    if (least == "error" || (least == "warning" && std::string_view(severity) == "NOTICE")) return;
-    put_problem(output, severity, {state, std::move(message)});
+    return least != "error" && (least != "warning" || severity != "NOTICE");
+}
+
+void Session::notify(const char* severity, const char* state, std::string message) {
+    if (shows(severity)) put_problem(output, severity, {state, std::move(message)});
+}
+
+void Session::notify(const char* severity, const char* state, const Warnings& warnings) {
+    if (!shows(severity)) return;
+    for (const Warning& warning : warnings) {
+        // The field of the routine: drivers pass it on, and psql does not print it.
+        const std::string code = concat(name_of(class_of(warning.code)), '.', name_of(warning.code));
+        put_problem(output, severity, {.state = state, .message = warning.text, .routine = code.c_str()});
+    }
 }
 
 void Session::put_ready() {

@@ -140,7 +140,9 @@ class Session {
     Checked<> on_sync();
     Checked<> send_rows(Sending& sending);
     void fail(Problem problem);
+    bool shows(std::string_view severity) const;  // by client_min_messages
     void notify(const char* severity, const char* state, std::string message);
+    void notify(const char* severity, const char* state, const Warnings& warnings);
     std::int64_t timeout_ms() const;
     // Without an engine it fails with an empty problem, and the step is repeated. So call it before changing anything.
     Checked<Job> begin_job(bool needs_turn = false);

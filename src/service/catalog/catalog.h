@@ -8,6 +8,7 @@
 
 #include "base/ids.h"
 #include "base/result.h"
+#include "base/warning.h"
 #include "catalog/health.h"
 #include "definitions/definitions.h"
 #include "record/stream.h"
@@ -45,7 +46,7 @@ struct Changed {
     bool did = false;  // false: IF [NOT] EXISTS made it a no-op
     ObjectId id;
     LogIndex index;  // applied at
-    std::vector<std::string> warnings = {};
+    Warnings warnings = {};
 };
 
 // What a stream that nobody declared is made for: where its first event has its id.

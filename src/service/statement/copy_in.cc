@@ -203,18 +203,20 @@ Status CopyIn::store(const std::string& values) {
     duplicates_ += batch.duplicates;
     rejected_ += batch.rejected;
     for (const std::string& warning : batch.warnings)
-        if (warnings_.size() < copy_warnings_max && std::ranges::count(warnings_, warning) == 0)
-            warnings_.push_back(warning);
+        if (warnings_.size() < copy_warnings_max) add_once(warnings_, {WarningCode::changed_values, warning});
     return {};
 }
 
-Result<std::vector<std::string>> CopyIn::finish() {
-    if (duplicates_ > 0) warnings_.push_back("dropped as duplicates: " + people_count_of(duplicates_, "row"));
+Result<Warnings> CopyIn::finish() {
+    if (duplicates_ > 0)
+        warnings_.emplace_back(WarningCode::duplicates,
+                               "dropped as duplicates: " + people_count_of(duplicates_, "row"));
     if (rejected_ > 0)
-        warnings_.push_back(concat(people_count_of(rejected_, "row"), " of ", done(), " went to ", target_.stream,
-                                   "_dead_letters", first_rejection_));
+        warnings_.emplace_back(WarningCode::rejected_rows,
+                               concat(people_count_of(rejected_, "row"), " of ", done(), " went to ", target_.stream,
+                                      "_dead_letters", first_rejection_));
     if (rejected_ > 0 && rejected_ == done())
-        return with_reason(first_reason_, {Errc::invalid_argument, warnings_.back()});
+        return with_reason(first_reason_, {Errc::invalid_argument, warnings_.back().text});
     has_ended_ = true;
     TRY(listed_.end({}));
     return std::move(warnings_);

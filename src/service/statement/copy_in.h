@@ -7,6 +7,7 @@
 #include "auth/authenticator.h"
 #include "base/ids.h"
 #include "base/result.h"
+#include "base/warning.h"
 #include "query/query_log.h"
 #include "statement/context.h"
 
@@ -35,7 +36,7 @@ class CopyIn {
     // invalid_argument (ON ERROR REJECT has refused a row, and so the batch); cancelled; those of ingest.
     Status store(const std::string& values);
     // Returns the warnings. Errors: invalid_argument (all rows were rejected).
-    Result<std::vector<std::string>> finish();
+    Result<Warnings> finish();
     void fail(Error error);  // for the query log, if it has not ended yet
 
     std::int64_t done() const { return stored_ + duplicates_ + rejected_; }  // the rows of the committed batches
@@ -50,7 +51,7 @@ class CopyIn {
     std::int64_t stored_ = 0, duplicates_ = 0, rejected_ = 0;
     std::string first_rejection_;
     Reason first_reason_ = {};  // of that rejection
-    std::vector<std::string> warnings_;
+    Warnings warnings_;
     bool is_audited_ = false, has_ended_ = false;
 };
 

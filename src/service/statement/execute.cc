@@ -129,16 +129,16 @@ Result<RowFate> fate_of_rows(const Run& run, const sql::Statement& statement) {
 void announce(const Run& run, const catalog::CatalogSnapshot& before, const sql::Statement& statement, RowFate fate,
               Outcome& outcome) {
     outcome.notice = std::move(fate.notice);
-    std::vector<std::string>& warnings = outcome.summary.value().warnings;
+    Warnings& warnings = outcome.summary.value().warnings;
     warnings.insert(warnings.end(), fate.warnings.begin(), fate.warnings.end());
     if (const auto* alter = std::get_if<sql::AlterView>(&statement))
-        for (std::string& warning : partial_column_warnings(run, *alter))
+        for (Warning& warning : partial_column_warnings(run, *alter))
             warnings.push_back(std::move(warning));
     if (!run.caller.streams.is_limited()) add_source_warnings(run.context, statement, warnings);
     warn_of_wait(run, before, *run.context.catalog.snapshot(), statement, warnings);
     warn_of_protected_alias(run, statement, warnings);
     // A loss is also a warning, because some formats have no notice. A port that shows notices removes the warning.
-    if (fate.kind == RowFate::Kind::lost) warnings.push_back(outcome.notice);
+    if (fate.kind == RowFate::Kind::lost) warnings.emplace_back(WarningCode::lost_rows, outcome.notice);
 }
 
 // A query runs from the request's text, so that text must have the spelling that the parser has read.

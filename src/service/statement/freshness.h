@@ -4,6 +4,7 @@
 
 #include "base/ids.h"
 #include "base/result.h"
+#include "base/warning.h"
 #include "catalog/health.h"
 #include "shard/handle.h"
 #include "statement/context.h"
@@ -35,7 +36,7 @@ struct Freshness {
     std::optional<std::int64_t> stale_ms = std::nullopt;
     std::vector<std::string> missing = {};    // why shards are left out, where a read may do without them
     std::vector<catalog::Fault> faults = {};  // of what a query reads, the worst first; not for the caller to see
-    std::vector<std::string> warnings = {};   // about those. The query's summary begins with them
+    Warnings warnings = {};                   // about those. The query's summary begins with them
     // Whether this node has caught up. It says nothing about `faults`.
     bool is_current() const { return !is_behind && !stale_ms; }
 };

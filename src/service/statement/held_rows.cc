@@ -52,7 +52,8 @@ void insert_call_fields(auto& wire, auto& call) {
 }
 
 void insert_answer_fields(auto& wire, auto& summary, auto& rows) {
-    wire(summary.rows, summary.applied_index, summary.warnings);
+    wire(summary.rows, summary.applied_index);
+    warning_list(wire, summary.warnings);
     held_fields(wire, rows);
 }
 
@@ -115,6 +116,7 @@ Result<query::QuerySummary> change_rows_in_shard(const Context& context, ShardId
             query::QuerySummary summary = TRY(change_in_shard(*context.shards, shard, caller, text));
             if (is_insert && !request.time_zone.empty())
                 summary.warnings.emplace_back(
+                    WarningCode::assumed_unit,
                     "until data format 5 is in force, a stream of another shard reads a time without an offset as UTC");
             return summary;
         }

@@ -43,8 +43,8 @@ Result<std::string> answer_change(const Context& context, std::string_view bytes
     std::string answer;  // version 0.2 sends and reads none
     MessageWriter out(answer);
     out(summary.rows, summary.applied_index);
-    for (const std::string& warning : summary.warnings)
-        out.bytes(warning);
+    for (const Warning& warning : summary.warnings)
+        out.bytes(sent_warning(warning));
     return answer;
 }
 
@@ -107,7 +107,7 @@ Result<query::QuerySummary> change_on_node(cluster::Shards& shards, std::string_
     query::QuerySummary summary;
     in(summary.rows, summary.applied_index);
     while (in.goes_on())
-        summary.warnings.emplace_back(in.bytes());
+        summary.warnings.push_back(received_warning(in.bytes()).value());
     return summary;
 }
 

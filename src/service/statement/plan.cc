@@ -196,11 +196,13 @@ class Planner {
             stored_by_key_.erase(goal.object->key());
             goal.taken.clear();
         }
-        std::vector<std::string>& notes = outcome.summary.value().warnings;
+        Warnings& warnings = outcome.summary.value().warnings;
         // A trial has sampled no events. The statement gives these warnings when it is sent, if they are true.
-        std::erase_if(notes, [](const std::string& note) { return note.find("no sampled event") != note.npos; });
+        std::erase_if(warnings, [](const Warning& warning) { return warning.code == WarningCode::unknown_member; });
+        add_all(warnings, fate.warnings);
+        std::vector<std::string> notes = texts_of(warnings);
         if (!proposal.loss.empty()) notes.insert(notes.begin(), proposal.loss);
-        notes.insert(notes.end(), fate.warnings.begin(), fate.warnings.end());
+
         PlanStep& step = steps_.emplace_back(goal.step(proposal.action, proposal.statement, std::move(notes)));
         step.rows = fate.word();
         step.notice = std::move(fate.notice);
@@ -278,7 +280,7 @@ class Planner {
             warn_of_wait({running_, caller_, request, none}, *before, *context_.catalog.snapshot(), parsed,
                          outcome.summary.value().warnings);
         if (const auto* alter = std::get_if<sql::AlterStream>(&parsed); alter != nullptr && outcome.summary)
-            for (std::string& warning : warnings_of_new_paths({running_, caller_, request, none}, *alter))
+            for (Warning& warning : warnings_of_new_paths({running_, caller_, request, none}, *alter))
                 outcome.summary.value().warnings.push_back(std::move(warning));
         return outcome;
     }

@@ -204,17 +204,19 @@ class FateFinder {
         for (const apply::InputChange& change : others)
             if (change.kind == apply::InputChange::Kind::joined &&
                 sql::find_named(next.joins, change.name, &sql::Join::name))
-                fate.warnings.push_back(concat("earlier events are joined with ", change.name,
-                                               " as it is now, so their rows in ", view.name,
-                                               " may change or disappear. ALTER MATERIALIZED VIEW adds, renames and "
-                                               "drops columns without that"));
+                fate.warnings.emplace_back(WarningCode::changed_values,
+                                           concat("earlier events are joined with ", change.name,
+                                                  " as it is now, so their rows in ", view.name,
+                                                  " may change or disappear. ALTER MATERIALIZED VIEW adds, renames and "
+                                                  "drops columns without that"));
         const record::StreamPtr source = present_.source(next.stream);
         if (stored.is_row_view != next.is_row_view && !stored.joins.empty() && !next.joins.empty() &&
             source != nullptr && !source->is_table())
-            fate.warnings.push_back(concat("the meaning of ", view.name, " changes: from now on ",
-                                           next.is_row_view ? "all its events follow each change of "
-                                                            : "each event keeps what it found on arrival in ",
-                                           next.joins[0].name));
+            fate.warnings.emplace_back(WarningCode::changed_values,
+                                       concat("the meaning of ", view.name, " changes: from now on ",
+                                              next.is_row_view ? "all its events follow each change of "
+                                                               : "each event keeps what it found on arrival in ",
+                                              next.joins[0].name));
         const std::string rest = deletion_or_rollup(view);
         const bool is_rollup_cut = past_of_(view.id).has_expired;
         if (is_rollup_cut || (!missed.empty() && !next.keeps_history)) {
@@ -236,9 +238,10 @@ class FateFinder {
         append_all(fate.notice, ". Its older windows are kept as they are, because ", reasons_text(missed));
         if (const std::vector<std::string> names = unkept_columns(stored, next); !names.empty()) {
             fate.kind = FateKind::lost;
-            fate.warnings.push_back(concat("the older windows of ", view.name, " lose the values of ",
-                                           join_with(names, ", "),
-                                           ", because no new column has the same expression or name"));
+            fate.warnings.emplace_back(
+                WarningCode::lost_rows,
+                concat("the older windows of ", view.name, " lose the values of ", join_with(names, ", "),
+                       ", because no new column has the same expression or name"));
         }
         return fate;
     }

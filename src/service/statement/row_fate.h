@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/result.h"
+#include "base/warning.h"
 #include "catalog/catalog.h"
 #include "planner/view_inputs.h"
 #include "sql/statement.h"
@@ -17,8 +18,8 @@ struct RowFate {
     // `none`: the statement concerns no rows that exist. `same` and `may_differ`: they are computed again.
     enum class Kind : std::uint8_t { none, kept, same, may_differ, lost };
     Kind kind = Kind::none;
-    std::string notice = {};                 // says that, and why
-    std::vector<std::string> warnings = {};  // where its sender may not expect it
+    std::string notice = {};  // says that, and why
+    Warnings warnings = {};   // where its sender may not expect it
 
     const char* word() const;  // the name of its kind; empty for `none`
 };

@@ -51,7 +51,7 @@ Result<catalog::Changed> save_sql(const Context& context, const apply::CatalogKi
     const apply::StoredSql old = apply::StoredSql::find(check.objects(), kind.name, name).value_or(apply::StoredSql());
     apply::StoredSql as_before = next;  // gets the old spelling of each text that is unchanged
     bool keeps_meaning = true;
-    std::vector<std::string> warnings;
+    Warnings warnings;
     for (std::size_t i = 0; i < next.texts.size(); ++i) {
         apply::StoredText& text = next.texts[i];
         const std::string where = title_of(next, text);
@@ -66,14 +66,16 @@ Result<catalog::Changed> save_sql(const Context& context, const apply::CatalogKi
             if (version != &same->bound)
                 return make_error(Errc::conflict, where,
                                   " has followed a rename, and this is its old text: ", drift->error.detail);
-            warnings.push_back(concat(where, " still fails: ", drift->error.detail));
+            warnings.emplace_back(WarningCode::changed_meaning, concat(where, " still fails: ", drift->error.detail));
             continue;
         }
-        if (drift) warnings.push_back(concat(where, " now reads another column: ", drift->error.detail));
+        if (drift)
+            warnings.emplace_back(WarningCode::changed_meaning,
+                                  concat(where, " now reads another column: ", drift->error.detail));
         keeps_meaning = keeps_meaning && !drift;
         text.bound = check.relations.bind(text.bound);
-        for (const std::string& warning : text.bound.warnings())
-            warnings.push_back(concat(where, ": ", warning));
+        for (const Warning& warning : text.bound.warnings())
+            warnings.emplace_back(warning.code, concat(where, ": ", warning.text));
     }
     constexpr std::size_t parameters = apply::QueryMember::parameters;
     if (old.kind != nullptr && kind.name == log::saved_query_kind_name &&

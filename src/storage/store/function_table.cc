@@ -55,17 +55,20 @@ void Warnings::add(Kind kind, std::string_view value) {
     if ((seen_ >> number & 1) != 0) return;
     seen_ |= 1U << number;
     if (kind == Kind::seconds) {
-        texts_.push_back(concat("rfc3339() takes milliseconds, and ", value,
-                                " looks like seconds; for seconds write CAST(x AS TIMESTAMP)"));
+        all_.emplace_back(WarningCode::assumed_unit,
+                          concat("rfc3339() takes milliseconds, and ", value,
+                                 " looks like seconds; for seconds write CAST(x AS TIMESTAMP)"));
         return;
     }
     if (kind == Kind::digits) {
-        texts_.push_back(concat("a value has more digits than its CAST to DECIMAL allows, and kept them all, such as ",
-                                cut_utf8(value, 40)));
+        all_.emplace_back(WarningCode::lost_digits,
+                          concat("a value has more digits than its CAST to DECIMAL allows, and kept them all, such as ",
+                                 cut_utf8(value, 40)));
         return;
     }
     if (kind == Kind::rows) {
-        texts_.emplace_back(
+        all_.emplace_back(
+            WarningCode::several_rows,
             "a subquery that stands for one value gave several rows, and the first was taken; write IN (SELECT ...), "
             "an aggregate, or ORDER BY with LIMIT 1");
         return;
@@ -74,7 +77,7 @@ void Warnings::add(Kind kind, std::string_view value) {
     std::string text =
         concat("text that is not ", kinds[number], " was left out as NULL, such as '", cut_utf8(value, 40), "'");
     if (kind == Kind::number) text += advice_on_number(value);
-    texts_.push_back(std::move(text));
+    all_.emplace_back(WarningCode::unreadable_value, std::move(text));
 }
 
 Status register_scalars(sqlite3* db, std::span<const ScalarFunction> functions, void* user_data, int more_flags) {

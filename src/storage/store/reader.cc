@@ -256,7 +256,7 @@ class SqliteReader final : public Reader {
         return {};
     }
 
-    std::vector<std::string> warnings() const override { return warnings_.texts(); }
+    Warnings warnings() const override { return warnings_.all(); }
 
     void set_clock(const QueryClock& clock) override { clock_ = clock; }
 

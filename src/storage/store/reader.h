@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/result.h"
+#include "base/warning.h"
 #include "store/functions.h"
 #include "store/table_source.h"
 #include "store/value.h"
@@ -85,7 +86,7 @@ class Reader {
     virtual Result<bool> run(const std::string& sql, const std::vector<Value>& parameters, const ReadLimits& limits,
                              RowSink& sink) = 0;
     // About values that the last run could not use, for people.
-    virtual std::vector<std::string> warnings() const = 0;
+    virtual Warnings warnings() const = 0;
     // For a source that works for long before it has a row: whether the run in progress still has time, or deadline.
     virtual Status may_go_on() const = 0;
     virtual void set_clock(const QueryClock& clock) = 0;  // for the next run

@@ -48,7 +48,7 @@ TEST_CASE("Statuses that need no shard") {
     CHECK(f(request("GET", "/livez"), 200, "ok").field("Access-Control-Allow-Origin").empty());
     CHECK(has(f(request("GET", "/metrics", "Origin: https://app.example\r\n"), 200, "weir_")
                   .field("Access-Control-Expose-Headers"),
-              "X-Truncated, X-Warning"));
+              "X-Truncated, X-Warning, X-Warning-Code"));
     CHECK(has(f(request("OPTIONS", "/v1/streams/s/events",
                         "Origin: https://app.example\r\nAccess-Control-Request-Headers: ce-id,ce-shop\r\n"),
                 204, "")

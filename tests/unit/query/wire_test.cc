@@ -211,7 +211,8 @@ TEST_CASE("frames: golden bytes") {
     CHECK(query_frame(read_query(query_frame(request).substr(5)).value()) == query_frame(request));
     CHECK(to_hex(hello_frame({1, 2, 3})) == "15000000010100000000000000020000000000000003000000");
     CHECK(to_hex(columns_frame({{"k", "TEXT"}})) == "120000000301000000010000006b0400000054455854");
-    CHECK(to_hex(done_frame(LogIndex(1), false, {"w"}, true)) == "0f000000050100000000000000020100000077");
+    CHECK(to_hex(done_frame(LogIndex(1), false, {{WarningCode::behind, "w"}}, true)) ==
+          "18000000050100000000000000020a0000005b626568696e645d2077");
     Error error{Errc::conflict, "d"};
     error.position = 1;
     error.os_errno = 2;

@@ -137,7 +137,8 @@ class Comparisons {
         if (operands[0] == nullptr || node.kind == Kind::is_null || node.kind == Kind::quantified) return;
         if (is_comparison(node) && is_comparison(*operands[0]) && operands[0]->parentheses == 0 &&
             !operands[1]->type.is(of::boolean))
-            typed_.warn("a < b < c compares the answer of a < b, which is 1 or 0, with c; write a < b AND b < c");
+            typed_.warn(WarningCode::misleading_syntax,
+                        "a < b < c compares the answer of a < b, which is 1 or 0, with c; write a < b AND b < c");
         if (node.kind == Kind::in_query) return in_query(node, *operands[0]);
         if (node.kind == Kind::between || binding_of(node) == Binding::order) return compared(operands, Asks::order);
         if (node.kind == Kind::in_list) return compared(operands, Asks::equality, true);
@@ -261,7 +262,7 @@ class Comparisons {
             return std::ranges::any_of(parts, [type](const Node* part) { return part->type.is(type); });
         };
         const auto warn = [this](std::string_view pair) {
-            typed_.warn(concat(pair, "; these types do not compare, so CAST one of them"));
+            typed_.warn(WarningCode::mixed_types, concat(pair, "; these types do not compare, so CAST one of them"));
         };
         if (some(of::stamp) && some(of::interval)) warn("a TIMESTAMP is compared with a length of time");
         if (some(of::stamp) && some(of::boolean)) warn("a TIMESTAMP is compared with a condition");
@@ -303,8 +304,9 @@ class Comparisons {
         if (node.kind == Kind::number) {
             const double number = constant_of(node).value_or(0);
             if ((number > 2000 && number < 2100) || (number > 19000101 && number < 21000101))
-                typed_.warn("a TIMESTAMP is compared with " + node.text +
-                            ", which is milliseconds since 1970; write a date as '2026-03-01'");
+                typed_.warn(WarningCode::assumed_unit,
+                            "a TIMESTAMP is compared with " + node.text +
+                                ", which is milliseconds since 1970; write a date as '2026-03-01'");
             // Larger numbers than today's microseconds and nanoseconds stand for "no limit".
             const auto is_near = [number](double unit) { return number >= 1.1e12 * unit && number < 4.2e12 * unit; };
             if ((number >= 1e8 && number < 1e11) || is_near(1e3) || is_near(1e6)) convert(node, "weir_timestamp($1)");
@@ -396,7 +398,7 @@ class Comparisons {
             // In lower(payload->>'paid') and paid::text, true has become '1'.
             convert(*sides.texts[0], "weir_json_like(weir_json_order($1), $2)", {words_of(literals)});
         } else if (sides.has_date && sides.has_number) {
-            typed_.warn("a date is compared with a number; write a date as '2026-03-01'");
+            typed_.warn(WarningCode::mixed_types, "a date is compared with a number; write a date as '2026-03-01'");
         } else if (!sides.json.empty()) {
             json_values(sides, asks);
         } else if (sides.has_number && literals.empty()) {
@@ -413,9 +415,11 @@ class Comparisons {
     void warn_of_text(const Sides& sides, const Node& literal) {
         const std::string& text = literal.text;
         if (sides.has_date && text.size() > 4 && text[4] != '-' && !says_time(&literal))
-            typed_.warn("a date is compared as text, " + typed_.near(literal) + "; write a date as '2026-03-01'");
+            typed_.warn(WarningCode::mixed_types,
+                        "a date is compared as text, " + typed_.near(literal) + "; write a date as '2026-03-01'");
         if (sides.has_clock && text.find_first_not_of("0123456789:.") != std::string::npos)
-            typed_.warn("a time of day is compared as text, " + typed_.near(literal) + "; write it as '17:00'");
+            typed_.warn(WarningCode::mixed_types,
+                        "a time of day is compared as text, " + typed_.near(literal) + "; write it as '17:00'");
     }
 
     Node* words_of(const Nodes& literals) {
@@ -437,7 +441,8 @@ class Comparisons {
         for (Node* value : sides.json) {
             const std::string first = sides.literals.empty() ? "null" : sides.literals[0]->text;
             if (value->is(Op::member) && words.empty() && first.find_first_of("\"[{") != 0 && first != "null")
-                typed_.warn("-> gives JSON, in which text has quotes; use ->> to compare with text");
+                typed_.warn(WarningCode::mixed_types,
+                            "-> gives JSON, in which text has quotes; use ->> to compare with text");
             if (sides.has_truth) {
                 convert(*value, "weir_boolean($1)");
             } else if (orders && !sides.has_number && (!words.empty() || sides.json.size() > 1 || !texts.empty())) {
@@ -461,7 +466,8 @@ class Comparisons {
         if (const auto interval = record::parse_interval(text); interval && interval->months == 0)
             text = std::to_string(interval->ms);
         if (record::number_of_text(text)) return rewrite(literal, Kind::number, text);
-        typed_.warn("a number is compared with text that is not a number, " + typed_.near(literal));
+        typed_.warn(WarningCode::mixed_types,
+                    "a number is compared with text that is not a number, " + typed_.near(literal));
     }
 
     TypedTree& typed_;

@@ -166,20 +166,24 @@ class Conversions {
 
     void warn_of_times(Node& node, TypeSet first) {
         if (node.text == "avg" && first.is_pure_time() && !node.type.is(of::stamp) && node.converted_in == 0)
-            typed_.warn("avg() of times is a number of milliseconds; for a time, write avg(ts)::timestamp");
+            typed_.warn(WarningCode::mixed_types,
+                        "avg() of times is a number of milliseconds; for a time, write avg(ts)::timestamp");
         if (node.text == "bucket" && first.measure() == Measure::duration)
             typed_.warn(
+                WarningCode::mixed_types,
                 "date_trunc() and bucket() take a length of time for a time in 1970; for whole hours, write (b - a) / "
                 "3600000");
         if (node.text == "weir_local" && first.has(of::local)) {
             const std::string name(node.args[0]->kind == Kind::column ? node.args[0]->source : "x");
             typed_.warn(
+                WarningCode::mixed_types,
                 concat(name, " is already a local time, and AT TIME ZONE takes it for UTC; to convert it back, write ",
                        name, "::timestamp AT TIME ZONE ..."));
         }
         if (node.calls({"strftime", "weir_strftime"}) &&
             literal_of(*node.args[0]).value_or("").find("%S.%f") != std::string::npos)
-            typed_.warn("in strftime(), %f is the seconds with their fraction; write %f instead of %S.%f");
+            typed_.warn(WarningCode::misleading_syntax,
+                        "in strftime(), %f is the seconds with their fraction; write %f instead of %S.%f");
     }
 
     // A time is text for %s and milliseconds for %d.
@@ -199,7 +203,8 @@ class Conversions {
             ++next;
         }
         if (next == 1 && args.size() > 1)
-            typed_.warn("format() and printf() take %s, %d, %.2f and %Q; they do not know {}, %L, %I or %1$s");
+            typed_.warn(WarningCode::misleading_syntax,
+                        "format() and printf() take %s, %d, %.2f and %Q; they do not know {}, %L, %I or %1$s");
     }
 
     // `is_chosen`: the result is any of them, and not only the first.
@@ -273,6 +278,7 @@ class Conversions {
             typed_.add_argument(node, typed_.verbatim(event_order_, node));
         else if (!has_key)
             typed_.warn(
+                WarningCode::undefined_order,
                 "first() and last() found no time to go by, so they take the rows as they come; write first(x ORDER BY "
                 "ts)");
     }
@@ -281,13 +287,16 @@ class Conversions {
         for (Node* operand : operands) {
             if (node.is(Op::divide)) promote(typed_, *operand);
             if (operand->is(Op::concat) && operand->parentheses == 0 && !node.is(Op::negate))
-                typed_.warn("|| is computed before + - * and /; write (a * 100) || '%'");
+                typed_.warn(WarningCode::misleading_syntax,
+                            "|| is computed before + - * and /; write (a * 100) || '%'");
             if (operand->type.is(of::clock))
                 typed_.warn(
+                    WarningCode::mixed_types,
                     "a time of day is text, so only its hour is added or subtracted; compute with TIMESTAMPs and "
                     "INTERVALs, such as ts::date + INTERVAL '10:30:00'");
             if (operand->type.is(of::date) && !is_sum(node))
                 typed_.warn(
+                    WarningCode::mixed_types,
                     "a date is text, so only its year is computed with; for its milliseconds write epoch_ms(x)");
             if (!is_sum(node)) to_number(*operand, summed_products_.contains(&node));
         }
@@ -400,7 +409,8 @@ void check_milliseconds(TypedTree& typed, Node& number, std::string_view what) {
     const bool looks_like_days = ms % 86'400 == 0 && ms % 3'600'000 != 0;
     if ((ms % 5000 == 0 && !looks_like_days) || ms == 1000) return;
     const std::string text = std::to_string(ms);
-    typed.warn(concat("a number ", what, " is milliseconds, and so is ", text, "; for other units write INTERVAL '",
+    typed.warn(WarningCode::assumed_unit,
+               concat("a number ", what, " is milliseconds, and so is ", text, "; for other units write INTERVAL '",
                       text, " seconds' or INTERVAL '7 days'"));
 }
 

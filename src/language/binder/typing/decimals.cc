@@ -279,7 +279,8 @@ class Decimals {
         constexpr int real_digits = 15;
         if (function.name == "percentile_disc" && index == 0 &&
             (given.type.precision == 0 || given.type.precision > real_digits))
-            typed_.warn("percentile_disc() gives a DECIMAL as a REAL, so a value of more than 15 digits is rounded");
+            typed_.warn(WarningCode::lost_digits,
+                        "percentile_disc() gives a DECIMAL as a REAL, so a value of more than 15 digits is rounded");
         switch (function.parameters.at(index)) {
             case common:
             case ordered:

@@ -143,9 +143,10 @@ class GroupedColumns {
 };
 
 void warn_of_loose_column(TypedTree& typed, std::string_view name) {
-    typed.warn(concat(name,
-                      " is neither in GROUP BY nor in an aggregate, so its value comes from one row of each group; ",
-                      "add it to GROUP BY, or write any_value(", name, ")"));
+    typed.warn(
+        WarningCode::ungrouped_column,
+        concat(name, " is neither in GROUP BY nor in an aggregate, so its value comes from one row of each group; ",
+               "add it to GROUP BY, or write any_value(", name, ")"));
 }
 
 std::set<std::string> aggregates_in(const syntax::Tree& tree, const std::vector<const syntax::Expr*>& results,

@@ -305,7 +305,8 @@ class PlainForms {
         const auto longer = record::parse_interval("0.4995 ms " + interval);
         const auto shorter = record::parse_interval("-0.4995 ms " + interval);
         if (longer && shorter && longer->ms != shorter->ms)
-            typed_.warn("an INTERVAL has whole milliseconds, so a fraction of one is rounded here");
+            typed_.warn(WarningCode::lost_digits,
+                        "an INTERVAL has whole milliseconds, so a fraction of one is rounded here");
     }
 
     Plain interval_of(Node& node, const std::string& text, const Node& cause) {

@@ -60,7 +60,8 @@ class TimesOfDay {
         if (std::ranges::none_of(terms, is_time_of_day, &Term::value)) return;
         if (adds_time_to_date(node)) local_times_.insert(&node);
         if (has_number)
-            typed_.warn("a number beside a time of day is milliseconds; for other units write INTERVAL '2 hours'");
+            typed_.warn(WarningCode::assumed_unit,
+                        "a number beside a time of day is milliseconds; for other units write INTERVAL '2 hours'");
         Node* start = nullptr;
         if (added == 1 && !has_day) {  // it stays text, and so keeps its microseconds
             start = typed_.detach(*first);

@@ -229,9 +229,8 @@ void TypedTree::fail(std::size_t token, std::string why, Reason reason, std::str
     if (!fault_) fault_ = with_reason(reason, tree_.error(token, std::move(why)), subject);
 }
 
-void TypedTree::warn(std::string text) {
-    if (warnings_.size() < warnings_max && std::ranges::find(warnings_, text) == warnings_.end())
-        warnings_.push_back(std::move(text));
+void TypedTree::warn(WarningCode code, std::string text) {
+    if (warnings_.size() < warnings_max) add_once(warnings_, {code, std::move(text)});
 }
 
 Result<Placed> TypedTree::print(const Node& root) const {

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "base/result.h"
+#include "base/warning.h"
 #include "binder/places.h"
 #include "binder/rewrite.h"
 #include "binder/type_set.h"
@@ -127,8 +128,8 @@ class TypedTree {
     void fail(std::size_t token, std::string why, Errc code = Errc::invalid_argument);
     void fail(std::size_t token, std::string why, Reason reason, std::string_view subject = {});
     void fail_near(const Node& node, std::string_view why) { fail(node.token, concat(near(node), ": ", why)); }
-    void warn(std::string text);
-    const std::vector<std::string>& warnings() const { return warnings_; }
+    void warn(WarningCode code, std::string text);
+    const Warnings& warnings() const { return warnings_; }
     std::string near(const Node& node) const { return place_of(tree_.tokens[node.token]); }  // "near 'x'"
 
     // Errors: the first of fail(); too_large.
@@ -147,7 +148,7 @@ class TypedTree {
     int step_ = 1;
     bool numbers_parameters_ = false, has_spelled_parameters_ = false;
     std::optional<Error> fault_;
-    std::vector<std::string> warnings_;
+    Warnings warnings_;
 };
 
 Binding binding_of(const Node& node);

@@ -248,7 +248,7 @@ void RowViewPlanner::warn_of_kept_events(const Expr& value, std::int64_t length_
                        ? concat("days: WHERE ", time, "::date > current_date - ", length_ms / clock_day_ms)
                        : concat(length_ms > 2 * hour_ms ? "hours" : "minutes", ": WHERE bucket(", time,
                                 length_ms > 2 * hour_ms ? ", '1h')" : ", '1m')", " > now() - ", length));
-    plan_.warnings.push_back(std::move(warning));
+    plan_.warnings.emplace_back(WarningCode::unbounded_growth, std::move(warning));
 }
 
 Result<RowStep> RowViewPlanner::clock_step(RowScope& scope, const Exprs& conditions, Mapping& map, std::string& where) {
@@ -309,6 +309,7 @@ Status RowViewPlanner::plan_clock(RowScope& scope, const Exprs& conditions) {
     }
     if (keeps_forever)
         plan_.warnings.emplace_back(
+            WarningCode::unbounded_growth,
             "no event ever leaves the view, whatever RETAIN removes, so it grows until it stops at its limit. Add a "
             "lower bound, such as AND ts > now() - 7d");
     add_map(scope.rows, where, std::move(map));

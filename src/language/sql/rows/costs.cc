@@ -9,7 +9,7 @@ void RowViewPlanner::warn_of_cost(const std::string& why) {
     std::string warning = concat(why,
                                  ". With many thousands of rows that holds up all flows of the shard: watch "
                                  "expensive_changes in sys.views, or compute this part when you query the view");
-    if (std::ranges::count(plan_.warnings, warning) == 0) plan_.warnings.push_back(std::move(warning));
+    add_once(plan_.warnings, {WarningCode::slow_flow, std::move(warning)});
 }
 
 void RowViewPlanner::warn_of_costly_joins() {

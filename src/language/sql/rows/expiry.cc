@@ -66,7 +66,8 @@ void RowViewPlanner::follow_expiry(bool could_roll_up) {
         Expiries all = step.rollup ? Expiries() : expiries_of_inputs(step, by_step);
         std::erase_if(all, [&](const record::Expiry& expiry) {
             if (!covers_windows(step, expiry)) return leaves_earlier(step, expiry);
-            plan_.warnings.push_back(
+            plan_.warnings.emplace_back(
+                WarningCode::flow_behavior,
                 concat(step.calls.empty() ? "the groups of " : "the totals with OVER in ", view_.name,
                        " shrink when the KEEP of ", expiry.view, " removes windows, after ",
                        record::format_duration(expiry.keep_ms), ". To go on counting those, ",

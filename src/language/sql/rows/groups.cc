@@ -56,11 +56,13 @@ Result<RowViewPlanner::AggregateInputs> RowViewPlanner::plan_joined_values(RowSc
     const TypedTerm value = TRY(bind(scope.rows, argument));  // its errors have the right places
     if (call.is_distinct && made.order.empty()) made.order = {{place(map, in_order(value))}};
     if (made.order.empty() && scope.rows.is_sorted)
-        plan_.warnings.push_back(concat(
-            "in a view, ", call.text,
-            "() does not keep the order of the subquery that it reads. "
-            "Repeat the order in the call: ",
-            call.text, "(", cursor_.text({call.args[0]->span.first, call.args.back()->span.last}), " ORDER BY ...)"));
+        plan_.warnings.emplace_back(
+            WarningCode::undefined_order,
+            concat("in a view, ", call.text,
+                   "() does not keep the order of the subquery that it reads. "
+                   "Repeat the order in the call: ",
+                   call.text, "(", cursor_.text({call.args[0]->span.first, call.args.back()->span.last}),
+                   " ORDER BY ...)"));
     const TypedTerm text = TRY(
         bind(scope.rows, {made.is_array ? "json_quote(" + argument.sql + ")" : "CAST(" + argument.sql + " AS TEXT)"}));
     return AggregateInputs{text, text, std::string(made.is_array ? some_document : some_text)};

@@ -96,7 +96,7 @@ void RowViewPlanner::warn_of_growth() {
                     concat("each key that joins the events of ", left.stream, " and ", right.stream),
                     "Join them within an interval of time in CREATE STREAM ... AS SELECT, and group that stream");
         }
-        if (!warning.empty()) plan_.warnings.push_back(warning + or_refresh);
+        if (!warning.empty()) plan_.warnings.emplace_back(WarningCode::unbounded_growth, warning + or_refresh);
     }
 }
 

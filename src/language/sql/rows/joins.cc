@@ -98,7 +98,7 @@ Result<bool> RowViewPlanner::add_join_key(JoinSides& sides, const Placed& left, 
     const std::string type = type_of_side(key);
     KeyLookUp look_up = key_look_up(*texts[1 - key], terms[1 - key].type, "=", name, type);
     if (stored_type(type) == "JSON") look_up_json(look_up, name, true);
-    if (!look_up.warning.empty()) plan_.warnings.push_back(look_up.warning);
+    if (!look_up.warning.empty()) plan_.warnings.emplace_back(WarningCode::unmatched_key, look_up.warning);
     if (expressions_.semantics() < 7 && compares_any_with_text(terms))
         plan_.wrong_results.push_back(concat(
             "the join on ", name, " compares values from JSON with TEXT, and with SEMANTICS ", expressions_.semantics(),

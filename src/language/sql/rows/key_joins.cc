@@ -23,7 +23,7 @@ Status RowViewPlanner::take_key(RowScope& left, RowScope& right, std::optional<i
                 if (stored_type(key.type) == "JSON") look_up_json(look_up, key.name, true);
                 probe = TRY(bind(left.rows, look_up.value));
             }
-            if (!look_up.warning.empty()) plan_.warnings.push_back(look_up.warning);
+            if (!look_up.warning.empty()) plan_.warnings.emplace_back(WarningCode::unmatched_key, look_up.warning);
             join.keys.push_back(place(probes, probe));
             join.right_keys.push_back(static_cast<std::size_t>(column));
             if (look_up.is_checked) checked.push_back(*test);

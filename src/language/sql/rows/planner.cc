@@ -49,10 +49,12 @@ Result<RowPlan> RowViewPlanner::plan(const syntax::Query& query) {
         note(concat(printed_key, name, is_taken ? concat("_key", part + 1) : ""),
              is_shown ? std::to_string(shown - rows.columns.begin()) : "");
     }
-    for (auto* texts : {&plan_.warnings, &plan_.wrong_results}) {  // a subquery may be planned several times
-        std::ranges::sort(*texts);
-        texts->erase(std::unique(texts->begin(), texts->end()), texts->end());
-    }
+    // A subquery may be planned several times.
+    std::ranges::sort(plan_.warnings, {}, &Warning::text);
+    plan_.warnings.erase(std::unique(plan_.warnings.begin(), plan_.warnings.end()), plan_.warnings.end());
+    std::vector<std::string>& wrong = plan_.wrong_results;
+    std::ranges::sort(wrong);
+    wrong.erase(std::unique(wrong.begin(), wrong.end()), wrong.end());
     plan_.printed.insert(plan_.printed.end(), expressions_.used().begin(), expressions_.used().end());
     return std::move(plan_);
 }

@@ -105,6 +105,7 @@ Result<RowRelation> RowViewPlanner::plan_union(const syntax::Query& query, const
                       "for the first rows, write SELECT * FROM (... UNION ALL ...) ORDER BY x LIMIT n");
     if (!query.order_by.empty())
         plan_.warnings.emplace_back(
+            WarningCode::undefined_order,
             "ORDER BY is ignored, because the rows of a view have no order: sort when you query it");
     std::vector<std::string> united(all[0].columns.size());
     for (std::size_t c = 0; c < united.size(); ++c)

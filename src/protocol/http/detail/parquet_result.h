@@ -4,6 +4,7 @@
 #pragma once
 
 #include "base/result.h"
+#include "base/warning.h"
 #include "parquet/writer.h"
 #include "query/pool.h"
 #include "query/tables.h"
@@ -23,7 +24,7 @@ class ParquetResult {
     Status row(const std::vector<store::Value>& values, std::string& out);
     Status part(const query::RowPart& part, std::string& out);
     Status end(std::string& out);
-    std::vector<std::string> warnings() const;
+    Warnings warnings() const;
 
   private:
     using Row = std::vector<query::OwnedValue>;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/ids.h"
+#include "base/warning.h"
 #include "http/detail/problem.h"
 #include "query/pool.h"
 #include "store/value.h"
@@ -31,7 +32,7 @@ struct ResultEnd {
     std::string applied_index;  // "0:17"
     double elapsed_ms = 0;
     bool behind = false;  // the result lacks events that were acknowledged before the query came
-    std::vector<std::string> warnings = {};
+    Warnings warnings = {};
     std::string_view health = {};  // of what the query has read, unless that is current. The first warning says why
     std::string notice = {};       // of a statement that changes something; only JSON has it
 };
@@ -40,7 +41,10 @@ struct ResultEnd {
 // where it is known by then, else behind it if there were more rows. Other formats say it themselves: "".
 std::string_view end_field_names(ResultFormat format);  // "A, B"
 std::string end_fields(ResultFormat format, const ResultEnd& end);
-std::string warning_fields(const std::vector<std::string>& warnings);  // an X-Warning for each
+std::string warning_fields(const Warnings& warnings);  // an X-Warning and an X-Warning-Code for each
+std::string json_warning_codes(const Warnings& warnings);
+// The members `warnings` and `warning_codes`, behind a comma, if there are any.
+void append_warnings(std::string& out, const Warnings& warnings);
 
 // One value as JSON, shown by its column's type: TIMESTAMP as RFC 3339, BOOLEAN as true or false, BLOB as base64,
 // JSON as itself where it is valid, else as text.

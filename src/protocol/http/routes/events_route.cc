@@ -136,7 +136,8 @@ Result<Answer> handle_events(const RouteContext& context, const Call& call, cons
     Answer answer;
     if (const catalog::Fault fault = context.parts.catalog.health()->worst_of(stream->name);
         fault.health != catalog::Health::current)
-        answer.headers = health_fields(fault) + warning_fields({fault.message_for(call.caller.streams)});
+        answer.headers =
+            health_fields(fault) + warning_fields({{WarningCode::not_current, fault.message_for(call.caller.streams)}});
     answer.headers += behind;
     std::string& out = answer.body;
     out.reserve(answer_head_bytes + room_for(page.events));

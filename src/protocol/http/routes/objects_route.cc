@@ -8,6 +8,7 @@
 #include "http/detail/call.h"
 #include "http/detail/json_object.h"
 #include "http/detail/read_wait.h"
+#include "http/detail/result_writer.h"
 #include "record/time.h"
 #include "statement/stored_sql.h"
 #include "statement/visible.h"
@@ -72,7 +73,9 @@ Answer object_changed(const RouteContext& context, const Call& call, const catal
     return json_answer(
         {{"name", call.parameter},
          {"applied_index", index_text(context.parts.catalog.home().id(), changed.index)},
-         JsonMember("warnings", RawJson{json_strings(changed.warnings)}).only_if(!changed.warnings.empty())});
+         JsonMember("warnings", RawJson{json_strings(texts_of(changed.warnings))}).only_if(!changed.warnings.empty()),
+         JsonMember("warning_codes", RawJson{json_warning_codes(changed.warnings)})
+             .only_if(!changed.warnings.empty())});
 }
 
 }  // namespace

@@ -78,10 +78,11 @@ class AnswerSink : public query::ResultSink {
         end.behind = is_behind_;
         end.health = health_;
         end.warnings.erase(end.warnings.begin(), end.warnings.begin() + warnings_in_head_);
-        if (end_field_names(format_).empty()) std::erase(end.warnings, end.notice);  // JSON has the notice itself
+        if (end_field_names(format_).empty())  // JSON has the notice itself
+            std::erase(end.warnings, Warning(WarningCode::lost_rows, end.notice));
         if (format_ == ResultFormat::parquet) {
             TRY(parquet_.end(text_));
-            for (std::string& warning : parquet_.warnings())
+            for (Warning& warning : parquet_.warnings())
                 end.warnings.push_back(std::move(warning));
         }
         if (!is_read_ && !reply_.began()) {

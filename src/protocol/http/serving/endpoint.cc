@@ -188,11 +188,10 @@ Answer rows_answer(ResultFormat format, std::string text, const ResultEnd& end) 
         return answer;
     }
     answer.body += ']';
-    append_members(answer.body,
-                   {JsonMember("warnings", RawJson{json_strings(end.warnings)}).only_if(!end.warnings.empty()),
-                    {"truncated", end.truncated},
-                    JsonMember("behind", true).only_if(end.behind),
-                    JsonMember("health", end.health).only_if(!end.health.empty())});
+    append_warnings(answer.body, end.warnings);
+    append_members(answer.body, {{"truncated", end.truncated},
+                                 JsonMember("behind", true).only_if(end.behind),
+                                 JsonMember("health", end.health).only_if(!end.health.empty())});
     answer.body += "}\n";
     return answer;
 }

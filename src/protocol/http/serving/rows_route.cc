@@ -87,11 +87,12 @@ Problem problem_for_holder(const Error& error) {
             .detail = "the query failed; the server's operator can see why in the query log"};
 }
 
-std::vector<std::string> warnings_for_holder(const ResultEnd& end) {
-    if (!end.health.empty()) return {concat("these rows are not current: their health is '", end.health, '\'')};
-    if (end.behind) return {"the result may lack the newest events"};
+Warnings warnings_for_holder(const ResultEnd& end) {
+    if (!end.health.empty())
+        return {{WarningCode::not_current, concat("these rows are not current: their health is '", end.health, '\'')}};
+    if (end.behind) return {{WarningCode::behind, "the result may lack the newest events"}};
     if (end.warnings.empty()) return {};
-    return {"the query has a warning, which a caller with an API key can see"};
+    return {{WarningCode::withheld, "the query has a warning, which a caller with an API key can see"}};
 }
 
 Answer answer_of_failed_run(Error error, bool is_holder, const std::string& text) {

@@ -5,6 +5,7 @@
 #include "alert/detail/messages.h"
 #include "alert/detail/model.h"
 #include "base/result.h"
+#include "base/warning.h"
 #include "connection/webhook.h"
 #include "os/bell.h"
 #include "os/thread.h"
@@ -51,7 +52,7 @@ QueryOutcome check_query(const Parts& parts, const Definition& definition, const
 Status compile_query(const Parts& parts, const Definition& definition);
 // Returns a warning if the query has groups and the alert has no EACH. Errors: invalid_argument (a column of EACH is
 // not in the result).
-Result<std::vector<std::string>> validate_groups(const Parts& parts, const Definition& definition);
+Result<Warnings> validate_groups(const Parts& parts, const Definition& definition);
 
 // One attempt to send a message. The destructor cancels it.
 class Delivery {

@@ -49,12 +49,12 @@ Grouping grouping_of(const Parts& parts, const Definition& definition) {
 }
 
 // Returns the warnings of a run without rows. The others quote values of events, which an alert must not keep.
-std::vector<std::string> warnings_about_text(const Parts& parts, Definition definition, query::Pool& pool) {
+Warnings warnings_about_text(const Parts& parts, Definition definition, query::Pool& pool) {
     definition.binding.clear();
     ResultRows sink({}, parts.statements.stopping);
     const auto summary =
         run_as_author(parts, definition, concat("SELECT 1 FROM (", definition.said.query, "\n) LIMIT 0"), pool, sink);
-    return summary ? summary.value().warnings : std::vector<std::string>();
+    return summary ? summary.value().warnings : Warnings();
 }
 
 }  // namespace
@@ -70,7 +70,7 @@ QueryOutcome check_query(const Parts& parts, const Definition& definition, const
     if (found) {
         const bool has_warnings = is_current && !summary.value().warnings.empty();
         return {std::move(found).value(), is_current,
-                has_warnings ? join_with(warnings_about_text(parts, definition, parts.slot), "\n") : ""};
+                has_warnings ? join_with(texts_of(warnings_about_text(parts, definition, parts.slot)), "\n") : ""};
     }
     const Error& error = found.error();
     if (is_stopping || error.code == Errc::building || error.code == Errc::shutting_down) return {};
@@ -91,10 +91,11 @@ Status compile_query(const Parts& parts, const Definition& definition) {
     return error;
 }
 
-Result<std::vector<std::string>> validate_groups(const Parts& parts, const Definition& definition) {
+Result<Warnings> validate_groups(const Parts& parts, const Definition& definition) {
     const Grouping grouping = grouping_of(parts, definition);
     const std::vector<std::string> unselected = key_of_result(parts, definition).unselected;
-    std::vector<std::string> names, warnings = warnings_about_text(parts, definition, parts.statements.own_queries);
+    std::vector<std::string> names;
+    Warnings warnings = warnings_about_text(parts, definition, parts.statements.own_queries);
     ResultRows sink({}, parts.statements.stopping);
     // A view that is being built has no columns to show yet. Each check validates EACH too.
     if (!grouping.columns.empty() &&
@@ -107,10 +108,12 @@ Result<std::vector<std::string>> validate_groups(const Parts& parts, const Defin
     const std::string advice =
         unselected.empty() ? concat("write EACH (", join_with(names, ", "), ") after the query")
                            : concat("select ", join_with(unselected, ", "), " and name the columns in EACH (...)");
-    warnings.push_back(concat("alert ", definition.said.name,
-                              " is one incident for all its groups, and resolves only when none is left. To hear when "
-                              "each group fires and resolves, ",
-                              advice));
+    warnings.emplace_back(
+        WarningCode::ungrouped_column,
+        concat("alert ", definition.said.name,
+               " is one incident for all its groups, and resolves only when none is left. To hear when "
+               "each group fires and resolves, ",
+               advice));
     return warnings;
 }
 

@@ -81,7 +81,7 @@ Changed create_alert(const Parts& parts, const sql::ChangeAlert& said, const aut
     if (!said.connection.empty()) TRY(find_webhook(*parts.reloadable().connections, said.connection));
     Definition definition{said, catalog::random_id(), caller.name, caller.streams, {}};
     TRY(compile_query(parts, definition));
-    const std::vector<std::string> warnings = TRY(validate_groups(parts, definition));
+    const Warnings warnings = TRY(validate_groups(parts, definition));
     definition.reads = relations_read(*parts.statements.catalog.snapshot(), said.query);
     definition.silence_id = definition.id;
     // The state has values of events, so it only passes to a replacement that the same keys see.

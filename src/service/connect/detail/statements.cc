@@ -530,7 +530,7 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
             TRY(parts.catalog.drop_object(*apply::find_catalog_kind(definition_kind), statement.name));
         // The slot of a restored copy's source may still be production's.
         if (!definition.slot.empty() && !is_held && !parts.is_trial) TRY(release_slot(parts, ask, definition));
-        dropped.warnings = warnings_of_drop(*catalog->objects, definition);
+        add_all(dropped.warnings, WarningCode::affects_connector, warnings_of_drop(*catalog->objects, definition));
         return dropped;
     } else if (statement.verb == Change::Verb::verify) {
         return request_verification(parts, definition);
@@ -566,16 +566,17 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
     }
     catalog::Changed changed = TRY(put_revised(parts.catalog, definition_kind, statement.name,
                                                {definition.revision, definition.id, encode_definition(definition)}));
-    changed.warnings = std::move(warnings);
+    const auto warn = [&changed](const std::vector<std::string>& texts) {
+        add_all(changed.warnings, WarningCode::affects_connector, texts);
+    };
+    warn(warnings);
     if (statement.verb == Change::Verb::create) {
         TRY(join_earlier_slot(parts, ask, definition));
-        if (!is_held && !parts.is_trial)
-            for (std::string& warning : warnings_of_target(parts, definition))
-                if (std::ranges::count(changed.warnings, warning) == 0) changed.warnings.push_back(std::move(warning));
-        std::ranges::move(warnings_of_tombstones(parts, statement), std::back_inserter(changed.warnings));
-        std::ranges::move(warnings_of_rounding(parts, definition), std::back_inserter(changed.warnings));
-        std::ranges::move(warnings_of_record_parts(parts, definition), std::back_inserter(changed.warnings));
-        std::ranges::move(warnings_of_placeholders(parts, definition), std::back_inserter(changed.warnings));
+        if (!is_held && !parts.is_trial) warn(warnings_of_target(parts, definition));
+        warn(warnings_of_tombstones(parts, statement));
+        warn(warnings_of_rounding(parts, definition));
+        warn(warnings_of_record_parts(parts, definition));
+        warn(warnings_of_placeholders(parts, definition));
     }
     if (statement.is_source && statement.from == Change::From::now && !parts.is_trial)
         TRY(await_position(parts, definition));

@@ -274,7 +274,8 @@ Result<catalog::Changed> promote_topics(const Parts& parts, const Definition& so
                           " s. Stop the producers in Kafka, wait until sys.source_topics shows no lag, and try again");
     for (const MirroredTopic& topic : topics_of(*parts.catalog.snapshot()->objects, source))
         if (topic.state == TopicState::skipped && matches_topic(patterns, topic.name))
-            changed.warnings.push_back(concat("topic ", topic.name, " was not copied: ", topic.error));
+            changed.warnings.emplace_back(WarningCode::affects_connector,
+                                          concat("topic ", topic.name, " was not copied: ", topic.error));
     return changed;
 }
 

@@ -58,7 +58,7 @@ void warn_of_members(const Run& run, const std::vector<std::string>& expressions
     if (!query || query.value().members.empty()) return;
     EachRow none;
     if (const auto ran = read_rows(run, run.context.own_queries, std::move(text), none))
-        for (const std::string& warning : ran.value().warnings)
+        for (const Warning& warning : ran.value().warnings)
             outcome.summary.value().warnings.push_back(warning);
 }
 
@@ -91,7 +91,8 @@ void warn_of_arrival(const sql::CreateView& view, Outcome& outcome) {
     if (!outcome.summary || !outcome.has_changed || silent == view.joins.end()) return;
     const bool can_follow = !view.lateness_ms && view.keep_ms < 0 && view.emit == sql::EmitMode::changes &&
                             !view.from_now && view.window.kind != sql::WindowKind::session;
-    outcome.summary.value().warnings.push_back(
+    outcome.summary.value().warnings.emplace_back(
+        WarningCode::flow_behavior,
         concat("each event is joined with ", silent->name,
                " as it is when the event arrives, so later changes of it do not change ", view.name, ". ",
                can_follow ? "To follow them, end the statement with FOLLOW TABLES"
@@ -120,17 +121,18 @@ void warn_of_plan(const Run& run, const std::string& name, Outcome& outcome) {
         if (const record::StreamPtr root = present->root_stream(create->stream))
             plan = apply::plan_flow(*root, *create, find);
     if (!plan) return;
-    std::vector<std::string>& warnings = outcome.summary.value().warnings;
+    Warnings& warnings = outcome.summary.value().warnings;
     std::ranges::copy(plan.value().warnings, std::back_inserter(warnings));
     if (std::string wait = catalog::endless_wait_warning(plan.value()); !wait.empty())
-        warnings.push_back(std::move(wait));
+        warnings.emplace_back(WarningCode::flow_behavior, std::move(wait));
 }
 
 // A DECIMAL or a TIMESTAMP(6) column that is created before format 5 stays a REAL or a TIMESTAMP.
 void warn_of_lost_digits(const record::Column& column, Format in_force, Outcome& outcome) {
     if (!outcome.summary || !outcome.has_changed || in_force >= Format::v5 || !column.loses_digits()) return;
     const bool is_decimal = column.subtype == record::Subtype::decimal;
-    outcome.summary.value().warnings.push_back(
+    outcome.summary.value().warnings.emplace_back(
+        WarningCode::lost_digits,
         concat("column ", column.name,
                is_decimal ? " is held as a REAL with about 15 digits, because an exact DECIMAL needs "
                           : " is held as milliseconds, because an exact TIMESTAMP(6) needs ",
@@ -361,15 +363,18 @@ Outcome perform(const Run& run, const sql::CreateStream& as_written) {
     warn_of_hidden_fields(run, create.name, outcome);
     if (const record::StreamPtr source = present->stream(create.query->stream);
         outcome.summary && create.is_table && source != nullptr && source->schema.needs_keys()) {
-        outcome.summary.value().warnings.push_back(concat(
-            source->name,
-            " is compacted, and this table can differ from what its consumers see: here the latest "
-            "event time wins, not the last record, and a column is also NULL if it cannot read its key or value. "
-            "For the last record of each key, use CREATE TABLE ",
-            sql::quoted_if_needed(create.name), " FROM TOPIC ", sql::quoted_if_needed(source->name)));
+        outcome.summary.value().warnings.emplace_back(
+            WarningCode::flow_behavior,
+            concat(
+                source->name,
+                " is compacted, and this table can differ from what its consumers see: here the latest "
+                "event time wins, not the last record, and a column is also NULL if it cannot read its key or value. "
+                "For the last record of each key, use CREATE TABLE ",
+                sql::quoted_if_needed(create.name), " FROM TOPIC ", sql::quoted_if_needed(source->name)));
     }
     if (outcome.summary && create.is_table && !as_written.query->where.sql.empty()) {
-        outcome.summary.value().warnings.push_back(
+        outcome.summary.value().warnings.emplace_back(
+            WarningCode::flow_behavior,
             concat("WHERE leaves changes out, so a row stays in ", create.name,
                    " after it has stopped matching. If it should go, create the table without WHERE, and then CREATE "
                    "MATERIALIZED VIEW ... AS SELECT * FROM ",
@@ -391,8 +396,7 @@ Outcome perform(const Run& run, const sql::CreateView& as_written) {
     catalog::Catalog& catalog = run.context.catalog;
     const bool writes = !create.if_not_exists || catalog.snapshot()->views.find(create.name) == nullptr;
     if (writes) TRY(check_disk_space(run.context));
-    std::vector<std::string> of_sinks =
-        create.or_replace ? replaced_view_warnings(run, create.name) : std::vector<std::string>();
+    Warnings of_sinks = create.or_replace ? replaced_view_warnings(run, create.name) : Warnings();
     Outcome outcome = changed(run, catalog.create(create));
     if (outcome.has_changed) outcome.summary.value().warnings = std::move(of_sinks);
     warn_if_stopped(run, create.name, outcome);
@@ -409,13 +413,14 @@ Outcome perform(const Run& run, const sql::CreateView& as_written) {
     warn_of_arrival(create, outcome);
     warn_of_members(run, as_written, outcome);
     if (outcome.summary && !create.window.warning.empty())
-        outcome.summary.value().warnings.push_back(create.window.warning);
+        outcome.summary.value().warnings.emplace_back(WarningCode::flow_behavior, create.window.warning);
     const auto is_percentile = [](const sql::ViewItem& item) {
         return item.aggregate >= sql::AggregateKind::percentile_cont;
     };
     if (outcome.summary && (std::ranges::any_of(create.items, is_percentile) ||
                             std::ranges::any_of(create.inner_aggregates, is_percentile)))
-        outcome.summary.value().warnings.push_back(
+        outcome.summary.value().warnings.emplace_back(
+            WarningCode::flow_behavior,
             concat("in a view, medians and percentiles are exact while a group has at most ",
                    limits::percentile_values_max, " distinct numbers, and within 1 % beyond that"));
     return outcome;
@@ -429,7 +434,7 @@ Outcome perform(const Run& run, const sql::RebuildView& as_written) {
     if (const auto view = run.context.catalog.snapshot()->flow(rebuild.name); view != nullptr && view->is_refreshed)
         return rebuild_refreshed_view(run, *view, rebuild.sent);
     TRY(check_disk_space(run.context));
-    std::vector<std::string> of_sinks = replaced_view_warnings(run, rebuild.name);
+    Warnings of_sinks = replaced_view_warnings(run, rebuild.name);
     Outcome outcome = changed(run, run.context.catalog.rebuild(rebuild));
     if (outcome.has_changed) outcome.summary.value().warnings = std::move(of_sinks);
     return outcome;
@@ -440,7 +445,7 @@ Outcome perform(const Run& run, const sql::AlterView& as_written) {
     sql::AlterView alter = as_written;
     if (auto absent = check_visible(run, "materialized view", alter.name, alter.if_exists)) return std::move(*absent);
     if (auto refused = check_dependents(run, alter.name, "changing ")) return std::move(*refused);
-    Result<std::vector<std::string>> warnings = check_column_changes(run, alter);
+    Result<Warnings> warnings = check_column_changes(run, alter);
     if (!warnings)
         return {warnings.error(), warnings.error().code == Errc::forbidden ? Cause::access : Cause::statement};
     if (alter.changes_columns()) {
@@ -473,9 +478,9 @@ Outcome perform(const Run& run, const sql::AlterStream& as_written) {
                            ? std::nullopt
                            : check_dependents(run, alter.name, "changing the columns of "))
         return std::move(*refused);
-    std::vector<std::string> warnings = warnings_of_new_paths(run, alter);
+    Warnings warnings = warnings_of_new_paths(run, alter);
     std::ranges::move(add_paths_of_new_names(run, alter), std::back_inserter(warnings));
-    Result<std::vector<std::string>> checked = check_column_changes(run, alter);
+    Result<Warnings> checked = check_column_changes(run, alter);
     if (!checked) return {checked.error(), checked.error().code == Errc::forbidden ? Cause::access : Cause::statement};
     std::ranges::move(checked.value(), std::back_inserter(warnings));
     std::ranges::move(warnings_of_missed_values(run, alter), std::back_inserter(warnings));
@@ -490,7 +495,8 @@ Outcome perform(const Run& run, const sql::AlterStream& as_written) {
     if (outcome.has_changed && alter.trusts_clocks && alter.trusts_clocks->value == 0) {
         const auto visible = catalog::within(run.context.catalog.snapshot(), run.caller.streams);
         if (const std::string rest = catalog::trusted_clocks_warning(*visible, alter.name); !rest.empty())
-            warnings.push_back("existing derived streams keep their own setting, so " + rest);
+            warnings.emplace_back(WarningCode::flow_behavior,
+                                  "existing derived streams keep their own setting, so " + rest);
     }
     if (outcome.summary) outcome.summary.value().warnings = std::move(warnings);
     if (!alter.new_name.empty() && !alter.is_swap) {
@@ -512,7 +518,8 @@ Outcome perform(const Run& run, const sql::DropObject& as_written) {
     (void)wait_visible(run.context, home, run.request.committed, last_events_wait_ms);
     std::string warning = running_sender_warning(run, drop.name);
     Result<catalog::Changed> dropped = drop_object(run, drop);
-    if (dropped && dropped.value().did && !warning.empty()) dropped.value().warnings.push_back(std::move(warning));
+    if (dropped && dropped.value().did && !warning.empty())
+        dropped.value().warnings.emplace_back(WarningCode::affects_connector, std::move(warning));
     return changed(run, dropped);
 }
 
@@ -548,7 +555,7 @@ Outcome perform(const Run& run, const sql::ChangeAlert& change) {
     Outcome outcome = changed(run, result);
     if (!outcome.summary || change.verb != sql::ChangeAlert::Verb::create) return outcome;
     // Nobody reads the warnings of its checks, so its author gets those that the text alone gives.
-    std::vector<std::string>& warnings = outcome.summary.value().warnings;
+    Warnings& warnings = outcome.summary.value().warnings;
     if (const auto query = sql::rewrite_query(change.query, [](std::string_view) { return nullptr; }))
         warnings.insert(warnings.begin(), query.value().warnings.begin(), query.value().warnings.end());
     return outcome;

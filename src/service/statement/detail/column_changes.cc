@@ -125,9 +125,10 @@ class ColumnChangeCheck {
                 const auto has_it = [&is_it](const auto& named) { return is_it(named.first); };
                 if (is_it(call.body) || std::ranges::any_of(call.path, is_it) ||
                     std::ranges::any_of(call.query, has_it) || std::ranges::any_of(call.members, has_it))
-                    warnings_.push_back(concat(run_.caller.streams.is_limited() ? "a sink" : "sink " + sink->name,
-                                               " stops, because its requests use column ", name,
-                                               ". Create the sink again without that column"));
+                    warnings_.emplace_back(WarningCode::affects_connector,
+                                           concat(run_.caller.streams.is_limited() ? "a sink" : "sink " + sink->name,
+                                                  " stops, because its requests use column ", name,
+                                                  ". Create the sink again without that column"));
             }
         }
     }
@@ -136,8 +137,9 @@ class ColumnChangeCheck {
         for (const sql::AlterStream::ColumnChange& change : alter_.changes) {
             if (change.kind != ColumnChangeKind::default_value || change.from_now || stream_.is_table()) continue;
             if (ask_for_warning("SELECT 'a', 'b' FROM " + sql::quoted_name(stream_.name) + " LIMIT 1").empty()) return;
-            warnings_.push_back(concat("this also changes the stored events that have no value for ", change.name,
-                                       ". With FROM NOW, a DEFAULT applies only to new events"));
+            warnings_.emplace_back(WarningCode::changed_values,
+                                   concat("this also changes the stored events that have no value for ", change.name,
+                                          ". With FROM NOW, a DEFAULT applies only to new events"));
         }
     }
 
@@ -158,11 +160,12 @@ class ColumnChangeCheck {
                 if (sql::is_wider(sql::column_of_type(column.name, type), column))
                     warn_of_wider_sinks(stream_.name, names_of(sinks));
                 else
-                    warnings_.push_back(concat("sink ", sink, " stops, because it has written a dropped column ",
-                                               column.name, " as ", type, ", and the new one is ",
-                                               column.declared_type(),
-                                               ". Drop or change that column in its target, then use RESUME SINK ",
-                                               sql::quoted_if_needed(sink)));
+                    warnings_.emplace_back(
+                        WarningCode::affects_connector,
+                        concat("sink ", sink, " stops, because it has written a dropped column ", column.name, " as ",
+                               type, ", and the new one is ", column.declared_type(),
+                               ". Drop or change that column in its target, then use RESUME SINK ",
+                               sql::quoted_if_needed(sink)));
             }
         }
     }
@@ -178,7 +181,8 @@ class ColumnChangeCheck {
             const std::string sinks = names_of(ask_for_warning(sinks_of(stream_.name) + stopping));
             if (sinks.empty()) return;
             if (stream_.is_table() && present_.format >= Format::v6) {
-                warnings_.push_back(
+                warnings_.emplace_back(
+                    WarningCode::affects_connector,
                     concat("a PostgreSQL or ClickHouse sink that has not created its table stops at the new type of ",
                            column.name, ": change that table, then use RESUME SINK. The sinks of ", stream_.name,
                            " are ", sinks));
@@ -188,9 +192,10 @@ class ColumnChangeCheck {
                 warn_of_wider_sinks(stream_.name, sinks);
                 continue;
             }
-            warnings_.push_back(concat("a sink that writes typed columns stops at the new type of ", column.name,
-                                       ": change its target, then use RESUME SINK. The sinks of ", stream_.name,
-                                       " are ", sinks));
+            warnings_.emplace_back(
+                WarningCode::affects_connector,
+                concat("a sink that writes typed columns stops at the new type of ", column.name,
+                       ": change its target, then use RESUME SINK. The sinks of ", stream_.name, " are ", sinks));
         }
     }
 
@@ -201,7 +206,7 @@ class ColumnChangeCheck {
             "SINK. The "
             "sinks of ",
             relation, " are ", sinks);
-        if (std::ranges::count(warnings_, warning) == 0) warnings_.push_back(std::move(warning));
+        add_once(warnings_, {WarningCode::affects_connector, std::move(warning)});
     }
 
     Status check_widened_flows() {
@@ -214,10 +219,11 @@ class ColumnChangeCheck {
         for (std::size_t c = 0; c < fates.size() && !stream_.is_table(); ++c) {
             const record::Column& old = stream_.schema.columns[c];
             if (fates[c].is_widened && fates[c].is_changed && old.rounds())
-                warnings_.push_back(concat("flows keep the values of ", old.name, " that they have read as ",
-                                           old.declared_type(),
-                                           ", but a query now gets more places from stored events that have them. "
-                                           "ALTER MATERIALIZED VIEW ... REBUILD reads those events again"));
+                warnings_.emplace_back(
+                    WarningCode::changed_values,
+                    concat("flows keep the values of ", old.name, " that they have read as ", old.declared_type(),
+                           ", but a query now gets more places from stored events that have them. "
+                           "ALTER MATERIALIZED VIEW ... REBUILD reads those events again"));
         }
         for (const log::Restated& reader : readers.value()) {
             if (reader.flow.is_null()) continue;
@@ -287,12 +293,12 @@ class ColumnChangeCheck {
     const record::Schema& next_;
     auth::Caller unlimited_;
     sql::Renaming renaming_;
-    std::vector<std::string> warnings_;
+    Warnings warnings_;
 };
 
 }  // namespace
 
-Result<std::vector<std::string>> check_column_changes(const Run& run, const sql::AlterStream& alter) {
+Result<Warnings> check_column_changes(const Run& run, const sql::AlterStream& alter) {
     const auto present = run.context.catalog.snapshot();
     const record::StreamPtr stream = present->stream(alter.name);
     if (stream == nullptr || (alter.changes.empty() && alter.columns.empty() && !alter.is_table))
@@ -304,7 +310,7 @@ Result<std::vector<std::string>> check_column_changes(const Run& run, const sql:
     return ColumnChangeCheck(run, alter, *present, *stream, next.value().schema).run();
 }
 
-Result<std::vector<std::string>> check_column_changes(const Run& run, const sql::AlterView& alter) {
+Result<Warnings> check_column_changes(const Run& run, const sql::AlterView& alter) {
     const auto present = run.context.catalog.snapshot();
     const record::StreamPtr view = present->source(alter.name);
     if (view == nullptr || !view->view) return std::vector<std::string>();  // the catalog says why

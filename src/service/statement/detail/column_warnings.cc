@@ -47,7 +47,7 @@ std::string advice_on_unread(const record::Column& column, const std::string& ex
 
 // A path does not lead into a string, and a JSON column keeps a string as one. Only the first events are checked.
 void warn_of_json_in_strings(const Run& run, const Request& request, const record::Stream& stream,
-                             const record::Column& column, std::vector<std::string>& warnings) {
+                             const record::Column& column, Warnings& warnings) {
     if (column.source != record::ColumnSource::value) return;
     std::string path = "$";
     for (const record::PathStep& step : column.path) {
@@ -63,23 +63,25 @@ void warn_of_json_in_strings(const Run& run, const Request& request, const recor
         EachRow rows([&is_found](const std::vector<store::Value>& /*row*/) { is_found = true; });
         if (!read_rows({run.context, run.caller, request, rows}, run.context.queries, text, rows) || !is_found)
             continue;
-        warnings.push_back(concat("stored events have a string at ", path, " whose text is JSON. ",
-                                  is_last ? "As JSON it stays a string, so ->> finds no member in column "
-                                          : "A path does not lead into a string, so these events have NULL in column ",
-                                  column.name,
-                                  ". Read the string as a TEXT column, and write x ->> 'member' in a query or a view"));
+        warnings.emplace_back(
+            WarningCode::unreadable_value,
+            concat("stored events have a string at ", path, " whose text is JSON. ",
+                   is_last ? "As JSON it stays a string, so ->> finds no member in column "
+                           : "A path does not lead into a string, so these events have NULL in column ",
+                   column.name, ". Read the string as a TEXT column, and write x ->> 'member' in a query or a view"));
         return;
     }
 }
 
 // A serializer of the registry puts the schema's id in front of a key, so such a key is neither JSON nor text.
 void warn_of_encoded_keys(const Run& run, const Request& request, const record::Stream& stream,
-                          const record::Column& column, std::vector<std::string>& warnings) {
+                          const record::Column& column, Warnings& warnings) {
     if (column.source != record::ColumnSource::key || column.header.empty()) return;
     const std::string subject = stream.name + "-key";
     EachRow rows([&](const std::vector<store::Value>& /*row*/) {
-        warnings.push_back(concat("column ", column.name, " is NULL for keys that are encoded with the subject ",
-                                  subject, ", because keys are not decoded; read that field from the value"));
+        warnings.emplace_back(WarningCode::unreadable_value,
+                              concat("column ", column.name, " is NULL for keys that are encoded with the subject ",
+                                     subject, ", because keys are not decoded; read that field from the value"));
     });
     const std::string text =
         concat("SELECT 1 FROM sys.schemas WHERE subject = ", sql::quote_string(subject), " LIMIT 1");
@@ -89,7 +91,7 @@ void warn_of_encoded_keys(const Run& run, const Request& request, const record::
 // A changed column can hide values that it showed, so they are counted in all events. For a new column only the first
 // and the recent events are read, so that the statement stays quick on a large stream.
 void warn_of_misfits(const Run& run, const Request& request, const record::Stream& stream, const record::Column& column,
-                     bool is_new, std::vector<std::string>& warnings) {
+                     bool is_new, Warnings& warnings) {
     const std::string sent = sent_value_of(column), name = sql::quoted_if_needed(column.name);
     if (sent.empty() || column.type == record::ColumnType::json) return;
     const std::string from = " FROM " + sql::quoted_if_needed(stream.name);
@@ -102,24 +104,27 @@ void warn_of_misfits(const Run& run, const Request& request, const record::Strea
         const std::int64_t count = row.at(0).integer;
         if (count == 0 && is_new && column.declared_type() == "INTEGER" &&
             (stream.schema.lenient || stream.schema.keeps_all()))
-            warnings.push_back(concat("stream ", stream.name, " rejects no event for its values, so column ",
-                                      column.name,
-                                      " will be NULL for a number such as 0.5. If a sender may write one, use REAL"));
+            warnings.emplace_back(
+                WarningCode::unreadable_value,
+                concat("stream ", stream.name, " rejects no event for its values, so column ", column.name,
+                       " will be NULL for a number such as 0.5. If a sender may write one, use REAL"));
         if (count == 0) return;
         const std::string example(cut_utf8(row.at(1).text, 40));
-        warnings.push_back(concat("column ", column.name, " cannot read ", is_new ? "some" : std::to_string(count),
-                                  count == 1 && !is_new ? " stored value" : " stored values", " as ",
-                                  column.declared_type(), ", such as '", example, "', and is NULL there. ",
-                                  advice_on_unread(column, example), "The events have not changed: SELECT _value",
-                                  events));
+        warnings.emplace_back(
+            WarningCode::unreadable_value,
+            concat("column ", column.name, " cannot read ", is_new ? "some" : std::to_string(count),
+                   count == 1 && !is_new ? " stored value" : " stored values", " as ", column.declared_type(),
+                   ", such as '", example, "', and is NULL there. ", advice_on_unread(column, example),
+                   "The events have not changed: SELECT _value", events));
     });
     const std::string text =
         concat("SELECT count(*), min(CAST(sent AS TEXT)) FROM (", read, ") WHERE got IS NULL AND sent <> ''");
     const auto ran = read_rows({run.context, run.caller, request, rows},
                                is_new ? run.context.own_queries : run.context.queries, text, rows);
     if (!ran && !is_new)
-        warnings.push_back(concat("the values that column ", column.name, " cannot read were not counted (",
-                                  ran.error().detail, "); to count them, run SELECT count(*)", events));
+        warnings.emplace_back(WarningCode::unreadable_value,
+                              concat("the values that column ", column.name, " cannot read were not counted (",
+                                     ran.error().detail, "); to count them, run SELECT count(*)", events));
 }
 
 bool reads_same_values(const record::Column& a, const record::Column& b) {
@@ -132,8 +137,8 @@ bool reads_same_values(const record::Column& a, const record::Column& b) {
 
 }  // namespace
 
-std::vector<std::string> warnings_of_columns(const sql::CreateStream& create, const record::Stream& stream) {
-    std::vector<std::string> warnings;
+Warnings warnings_of_columns(const sql::CreateStream& create, const record::Stream& stream) {
+    Warnings warnings;
     const record::Schema& schema = stream.schema;
     for (std::size_t c = 0; c < schema.columns.size(); ++c) {
         const record::Column& column = schema.columns[c];
@@ -143,31 +148,35 @@ std::vector<std::string> warnings_of_columns(const sql::CreateStream& create, co
         const bool is_canonical = create.query && c < create.query->items.size() &&
                                   sql::same_word(sql::first_word(create.query->items[c].value.sql), "json_canonical");
         if (is_key && column.declared_type() == "JSON" && !is_canonical)
-            warnings.push_back(concat("column ", column.name,
-                                      " is JSON, and as a key it is compared by its text, so a blank or another order "
-                                      "of members makes a second "
-                                      "key; use its members as the key, or json_canonical() in a table AS SELECT"));
+            warnings.emplace_back(
+                WarningCode::unmatched_key,
+                concat("column ", column.name,
+                       " is JSON, and as a key it is compared by its text, so a blank or another order "
+                       "of members makes a second "
+                       "key; use its members as the key, or json_canonical() in a table AS SELECT"));
         // A Kafka producer cannot be warned of such a value, so the author of the stream is.
         if (is_key && !create.query && column.is_exact() && column.precision != 0 && column.scale > 0)
-            warnings.push_back(concat("column ", column.name, " is a key, so it does not round to the scale of ",
-                                      column.declared_type(), ". A value with more places keeps them all"));
+            warnings.emplace_back(WarningCode::unmatched_key,
+                                  concat("column ", column.name, " is a key, so it does not round to the scale of ",
+                                         column.declared_type(), ". A value with more places keeps them all"));
         if (c < create.schema.columns.size() && create.schema.columns[c].names_uuid &&
             column.subtype != record::Subtype::uuid)
-            warnings.push_back(
+            warnings.emplace_back(
+                WarningCode::unmatched_key,
                 concat("column ", column.name, " is held as TEXT, so a UUID in capitals is another value. With ",
                        format_text(Format::v5), ", a new column or ALTER COLUMN ... TYPE UUID mends that"));
     }
     return warnings;
 }
 
-std::vector<std::string> warnings_of_missed_values(const Run& run, const sql::AlterStream& alter) {
+Warnings warnings_of_missed_values(const Run& run, const sql::AlterStream& alter) {
     const auto present = run.context.catalog.snapshot();
     const record::StreamPtr stream = present->stream(alter.name);
     if (stream == nullptr || alter.is_table) return {};
     Request request = run.request;
     request.parameters.clear();
     request.on_read = nullptr;
-    std::vector<std::string> warnings;
+    Warnings warnings;
     for (const sql::AlterStream::ColumnChange& change : alter.changes) {
         const int index = stream->schema.column(change.name);
         if (change.kind != sql::AlterStream::ColumnChange::Kind::type || index < 0) continue;
@@ -184,7 +193,8 @@ std::vector<std::string> warnings_of_missed_values(const Run& run, const sql::Al
             continue;
         for (const auto& [name, flow] : present->views) {
             if (std::ranges::count(readers, flow->id) == 0) continue;
-            warnings.push_back(
+            warnings.emplace_back(
+                WarningCode::left_out,
                 concat(name, " has read values of column ", column.name, " such as '", example,
                        "' as NULL, and keeps those results. To include them, ",
                        flow->kind == apply::FlowKind::view
@@ -210,7 +220,7 @@ void warn_of_unread_values(const Run& run, const record::StreamPtr& before, cons
     request.parameters.clear();
     request.on_read = nullptr;
     request.min_index = {{run.context.catalog.home().id(), outcome.summary.value().applied_index}};
-    std::vector<std::string>& warnings = outcome.summary.value().warnings;
+    Warnings& warnings = outcome.summary.value().warnings;
     std::set<std::size_t> changed_columns;
     for (std::size_t c = 0; c < columns.size(); ++c) {
         if (earlier[c] != nullptr && reads_same_values(*earlier[c], columns[c])) continue;

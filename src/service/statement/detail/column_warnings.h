@@ -1,6 +1,7 @@
 // What CREATE and ALTER tell about columns that may not hold what their author expects.
 #pragma once
 
+#include "base/warning.h"
 #include "statement/detail/run.h"
 
 #include <string>
@@ -9,9 +10,9 @@
 namespace weir::statement {
 
 // Warns of JSON and DECIMAL columns in a key, and of UUID columns that are held as TEXT. `stream` is the new one.
-std::vector<std::string> warnings_of_columns(const sql::CreateStream& create, const record::Stream& stream);
+Warnings warnings_of_columns(const sql::CreateStream& create, const record::Stream& stream);
 // Before an ALTER that changes a column's type: warns of the flows that have read some of its stored values as NULL.
-std::vector<std::string> warnings_of_missed_values(const Run& run, const sql::AlterStream& alter);
+Warnings warnings_of_missed_values(const Run& run, const sql::AlterStream& alter);
 // Warns of stored values that the stream's new or changed columns read as NULL. Every statement that gives a column a
 // type or a path calls it after it has run. `before` is null if the stream is new.
 void warn_of_unread_values(const Run& run, const record::StreamPtr& before, const std::string& name, Outcome& outcome);

@@ -70,7 +70,8 @@ class Deletion {
             const Reason reason = checked.error().reason;
             if (!statement_.is_explained || (reason != Reason::no_such_column && reason != Reason::ambiguous_column))
                 return checked.error();
-            warnings_.push_back("this DELETE would be refused: " + checked.error().detail);
+            warnings_.emplace_back(WarningCode::would_be_refused,
+                                   "this DELETE would be refused: " + checked.error().detail);
             std::string& note = parts_[0].doomed.note;
             append_all(note, note.empty() ? "this" : ". This", " DELETE would be refused: see the warning");
         }
@@ -86,6 +87,7 @@ class Deletion {
         note_stopped_views();
         if (statement_.forgets_ids && parts_[0].doomed.count == 0)
             warnings_.emplace_back(
+                WarningCode::outcome,
                 "no event matches, so no id is forgotten. The ids of events that an earlier DELETE removed stay until "
                 "DEDUP WITHIN is over");
         add_note("backups", "backup", "not reached: earlier backups keep the data. Delete again after a restore");
@@ -698,14 +700,16 @@ class Deletion {
         query::QuerySummary summary{.applied_index = index, .warnings = search_.warnings()};
         summary.warnings.insert(summary.warnings.end(), warnings_.begin(), warnings_.end());
         if (has_changed_ && listed_.is_cancelled())
-            summary.warnings.emplace_back("CANCEL QUERY came after the search, when the DELETE could not be stopped");
+            summary.warnings.emplace_back(WarningCode::outcome,
+                                          "CANCEL QUERY came after the search, when the DELETE could not be stopped");
         const auto text = [](std::string_view one) { return one.empty() ? store::Value() : store::Value::of(one); };
         if (run_.request.has_no_rows) {
             summary.rows = parts_[0].doomed.count.value_or(0);
             for (const Part& part : parts_) {
                 const Doomed& of = part.doomed;
                 const std::string count = of.count ? std::to_string(*of.count) : "";
-                summary.warnings.push_back(
+                summary.warnings.emplace_back(
+                    WarningCode::outcome,
                     concat(of.name, " (", of.kind, "): ", count, of.count && !of.note.empty() ? "; " : "", of.note));
             }
             return summary;
@@ -734,7 +738,7 @@ class Deletion {
     std::optional<log::Trim> trim_;       // frees whole files of dead letters, where a rewrite may have no room
     std::vector<std::string> streams_;    // that lose events or dead letters
     std::string mark_;                    // for the next entry
-    std::vector<std::string> warnings_;
+    Warnings warnings_;
     bool has_changed_ = false;
 };
 

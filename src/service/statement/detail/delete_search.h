@@ -1,6 +1,7 @@
 // The first half of DELETE: queries that find what the condition names. They change no data.
 #pragma once
 
+#include "base/warning.h"
 #include "binder/rewrite.h"
 #include "definitions/definitions.h"
 #include "record/fingerprint.h"
@@ -73,7 +74,7 @@ class DeleteSearch {
 
     bool is_wanted() const { return !listed_.is_cancelled() && run_.sink.wanted(); }
     // Those of the first search, which is the target's. A SELECT with this condition has the same.
-    std::vector<std::string> warnings() const { return warnings_.value_or(std::vector<std::string>()); }
+    Warnings warnings() const { return warnings_.value_or(Warnings()); }
     // Binds USING as a join. Within the EXISTS of the searches, an ambiguous name would pass, and match too much.
     Status check_join() const;
     // Refuses a condition whose names probably match more than was meant (delete_guard.h).
@@ -129,7 +130,7 @@ class DeleteSearch {
     const sql::DeleteRows& deletion_;
     const query::QueryLog::Running& listed_;
     Request request_;
-    std::optional<std::vector<std::string>> warnings_;
+    std::optional<Warnings> warnings_;
     std::set<std::string> names_, paths_, values_;  // the names in lower case
     std::vector<std::string> texts_;                // of the condition alone
     std::map<ObjectId, FlowCondition> flow_conditions_;

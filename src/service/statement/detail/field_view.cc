@@ -173,7 +173,8 @@ Outcome create_field_view(const Run& run, sql::CreatePlainView create) {
         return {std::move(error), outcome.cause};
     }
     if (left_out > 0)
-        outcome.summary.value().warnings.push_back(
+        outcome.summary.value().warnings.emplace_back(
+            WarningCode::left_out,
             concat("the view has no room for the ", left_out, " rarest members, which are left out"));
     return outcome;
 }

@@ -188,7 +188,7 @@ class Inserter {
         if (!lines) return outcome_of(listed_.end(lines.error()));
         Outcome outcome = merge_into_table(run_, insert_, std::move(lines).value(), listed_);
         if (outcome.summary)
-            for (std::string& warning : summary_.warnings)
+            for (Warning& warning : summary_.warnings)
                 outcome.summary.value().warnings.push_back(std::move(warning));
         return outcome;
     }
@@ -208,7 +208,8 @@ class Inserter {
         // Storing the held rows gives the other warnings.
         if (run_.request.held != nullptr && run_.request.held->count > 0) return {std::move(summary_)};
         if (duplicates_ > 0)
-            summary_.warnings.push_back("dropped as duplicates: " + people_count_of(duplicates_, "row"));
+            summary_.warnings.emplace_back(WarningCode::duplicates,
+                                           "dropped as duplicates: " + people_count_of(duplicates_, "row"));
         if (rejected_ == 0) return {std::move(summary_), Cause::statement, has_changed};
         const std::string text =
             concat(people_count_of(rejected_, "row"), " of ", done(),
@@ -216,7 +217,7 @@ class Inserter {
                    is_dry_run_ ? ", so none was" : "", ". The first: ", first_rejection_);
         if (!are_kept() || rejected_ == done())
             return {with_reason(first_reason_, {Errc::invalid_argument, text}), Cause::statement, has_changed};
-        summary_.warnings.push_back(text);
+        summary_.warnings.emplace_back(WarningCode::rejected_rows, text);
         return {std::move(summary_), Cause::statement, has_changed};
     }
 
@@ -275,7 +276,7 @@ class Inserter {
         if (result && result.value().truncated) return Error{Errc::too_large, "the query has too many rows"};
         if (result && purpose != Purpose::look && !has_query_warnings_) {
             has_query_warnings_ = !result.value().warnings.empty();  // each page of a copy would repeat them
-            for (std::string& warning : result.value().warnings)
+            for (Warning& warning : result.value().warnings)
                 summary_.warnings.push_back(std::move(warning));
         }
         if (result) return {};
@@ -366,10 +367,12 @@ class Inserter {
             if (const int same = schema.column(given[i].name); same >= 0 && static_cast<std::size_t>(same) != i)
                 append_all(moved, moved.empty() ? "" : ", ", schema.columns[i].name, " gets ", given[i].name);
         if (!moved.empty())
-            summary_.warnings.push_back("this INSERT is no copy, so its columns go by position and not by name: " +
-                                        moved);
+            summary_.warnings.emplace_back(
+                WarningCode::misleading_syntax,
+                "this INSERT is no copy, so its columns go by position and not by name: " + moved);
         else if (!source->empty() && can_copy_from(*source))
             summary_.warnings.emplace_back(
+                WarningCode::left_out,
                 "this INSERT is no copy, so it leaves out the events' keys, headers and members that are no column. "
                 "To keep them, write only SELECT * FROM stream, with or without WHERE");
     }
@@ -478,9 +481,7 @@ class Inserter {
         duplicates_ += outcome.duplicates;
         rejected_ += outcome.rejected;
         // After a dry run, storing the rows gives these warnings.
-        for (const std::string& warning : outcome.warnings)
-            if (!is_dry_run && std::ranges::count(summary_.warnings, warning) == 0)
-                summary_.warnings.push_back(warning);
+        if (!is_dry_run) add_all(summary_.warnings, WarningCode::changed_values, outcome.warnings);
         summary_.applied_index = std::max(summary_.applied_index, outcome.applied_index);
         if (first_rejection_.empty() && !outcome.errors.empty()) {
             first_rejection_ = outcome.errors[0].message;

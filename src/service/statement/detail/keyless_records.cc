@@ -12,7 +12,8 @@ namespace {
 void add_keyless_warning(const Run& run, const std::string& table, bool only_if_empty, query::QuerySummary& summary) {
     EachRow rows([&](const std::vector<store::Value>& row) {
         const auto count = row.at(1).integer;
-        summary.warnings.push_back(
+        summary.warnings.emplace_back(
+            WarningCode::left_out,
             concat("table ", table, " leaves out ", count, count == 1 ? " record" : " records",
                    " without a key, because FROM TOPIC keeps the last record of each key. For a key from the value, "
                    "use CREATE TABLE ... AS SELECT ... FROM ",

@@ -149,19 +149,20 @@ std::string warning_of_revealed_values(const StoredPaths& stored, const record::
 }
 
 // A renamed column goes on reading the member of its old name, and a new column of that name reads it too.
-std::vector<std::string> warnings_of_shared_members(const record::Stream& stream, const sql::AlterStream& alter,
-                                                    const record::Schema& next) {
-    std::vector<std::string> warnings;
+Warnings warnings_of_shared_members(const record::Stream& stream, const sql::AlterStream& alter,
+                                    const record::Schema& next) {
+    Warnings warnings;
     for (const sql::AlterStream::NewColumn& added : alter.columns) {
         const record::ColumnPath path = sql::member_path(added.column.name);
         if (stream.schema.column(added.column.name) >= 0 || !added.column.has_path(path.steps)) continue;
         for (const record::Column& other : next.columns) {
             if (other.name == added.column.name || !other.has_path(path.steps)) continue;
-            warnings.push_back(concat("column ", added.column.name, " reads ", sql::quote_string(path.text),
-                                      " as column ", other.name,
-                                      " does, so both show the same values. For a separate column, run ALTER STREAM ",
-                                      sql::quoted_if_needed(stream.name), " ALTER COLUMN ",
-                                      sql::quoted_if_needed(added.column.name), " SET FROM '$.another_member'"));
+            warnings.emplace_back(
+                WarningCode::changed_values,
+                concat("column ", added.column.name, " reads ", sql::quote_string(path.text), " as column ", other.name,
+                       " does, so both show the same values. For a separate column, run ALTER STREAM ",
+                       sql::quoted_if_needed(stream.name), " ALTER COLUMN ", sql::quoted_if_needed(added.column.name),
+                       " SET FROM '$.another_member'"));
             break;
         }
     }
@@ -180,7 +181,7 @@ bool is_mirror(const Run& run, const record::Stream& table) {
     return sources && sources.value() > 0;
 }
 
-std::vector<std::string> add_paths_of_new_names(const Run& run, sql::AlterStream& alter) {
+Warnings add_paths_of_new_names(const Run& run, sql::AlterStream& alter) {
     const auto present = run.context.catalog.snapshot();
     const record::StreamPtr stream = present->stream(alter.name);
     if (stream == nullptr || present->format < Format::v6 ||
@@ -188,7 +189,7 @@ std::vector<std::string> add_paths_of_new_names(const Run& run, sql::AlterStream
         return {};
     const std::optional<record::Schema> next = schema_after(*stream, alter);
     if (!next) return {};
-    std::vector<std::string> warnings;
+    Warnings warnings;
     for (const record::Column& column : next->columns) {
         const int old = stream->schema.numbered(column.number);
         const record::ColumnPath path = sql::member_path(column.name);
@@ -196,13 +197,15 @@ std::vector<std::string> add_paths_of_new_names(const Run& run, sql::AlterStream
             column.path.empty() || column.has_path(path.steps))
             continue;
         if (const std::string why = obstacle_to_path(run, *stream, *next, column, path); !why.empty()) {
-            warnings.push_back(concat("column ", column.name, " goes on reading ", sql::source_text(column),
-                                      ", and not ", sql::quote_string(path.text), ", because ", why));
+            warnings.emplace_back(WarningCode::changed_values,
+                                  concat("column ", column.name, " goes on reading ", sql::source_text(column),
+                                         ", and not ", sql::quote_string(path.text), ", because ", why));
             if (sql::is_masked(next->masks, column) && count_masks_at(*next, path) == 0 && !is_mirror(run, *stream))
-                warnings.push_back(concat("the MASK of column ", column.name, " does not cover ",
-                                          sql::quote_string(path.text),
-                                          ", so values that are sent under the new name are stored in clear text. To "
-                                          "mask them, add that path with ADD FROM, or list it in SET MASK"));
+                warnings.emplace_back(
+                    WarningCode::unmasked_values,
+                    concat("the MASK of column ", column.name, " does not cover ", sql::quote_string(path.text),
+                           ", so values that are sent under the new name are stored in clear text. To "
+                           "mask them, add that path with ADD FROM, or list it in SET MASK"));
             continue;
         }
         PathChange& added = alter.changes.emplace_back(PathChange{PathChange::Kind::path, column.name});
@@ -211,7 +214,7 @@ std::vector<std::string> add_paths_of_new_names(const Run& run, sql::AlterStream
     return warnings;
 }
 
-std::vector<std::string> warnings_of_new_paths(const Run& run, const sql::AlterStream& alter) {
+Warnings warnings_of_new_paths(const Run& run, const sql::AlterStream& alter) {
     const auto present = run.context.catalog.snapshot();
     const record::StreamPtr stream = present->stream(alter.name);
     const auto changes_path = [](const PathChange& change) {
@@ -220,7 +223,7 @@ std::vector<std::string> warnings_of_new_paths(const Run& run, const sql::AlterS
     if (stream == nullptr || (alter.columns.empty() && std::ranges::none_of(alter.changes, changes_path))) return {};
     const std::optional<record::Schema> next = schema_after(*stream, alter);
     if (!next) return {};
-    std::vector<std::string> warnings;
+    Warnings warnings;
     if (!stream->is_table()) warnings = warnings_of_shared_members(*stream, alter, *next);
     if (std::ranges::none_of(alter.changes, changes_path)) return warnings;
     const auto reads_it = [&stream](const auto& flow) {
@@ -234,14 +237,15 @@ std::vector<std::string> warnings_of_new_paths(const Run& run, const sql::AlterS
         if (index < 0) continue;
         const record::Column& now = next->columns[static_cast<std::size_t>(index)];
         if (!sql::keeps_paths(old, now))
-            warnings.push_back(warning_of_hidden_values(stored, old, now));
+            warnings.emplace_back(WarningCode::changed_values, warning_of_hidden_values(stored, old, now));
         else if (has_flows && sql::gains_paths(old, now))
-            warnings.push_back(warning_of_revealed_values(stored, *stream, old, now));
+            warnings.emplace_back(WarningCode::unmasked_values, warning_of_revealed_values(stored, *stream, old, now));
         for (const record::ColumnPath& path : now.paths())
             if (!old.has_path(path.steps) && count_masks_at(*next, path) > count_masks_at(stream->schema, path))
-                warnings.push_back(warning_of_clear_values(stored, *stream, now, path));
+                warnings.emplace_back(WarningCode::unmasked_values,
+                                      warning_of_clear_values(stored, *stream, now, path));
     }
-    std::erase(warnings, "");
+    std::erase_if(warnings, [](const Warning& warning) { return warning.text.empty(); });
     return warnings;
 }
 

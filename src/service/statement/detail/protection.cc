@@ -96,7 +96,7 @@ Status check_protection(const Run& run, const std::string& plain_view, PlainView
     return allowed;
 }
 
-void warn_of_protected_alias(const Run& run, const sql::Statement& statement, std::vector<std::string>& warnings) {
+void warn_of_protected_alias(const Run& run, const sql::Statement& statement, Warnings& warnings) {
     const auto* view = std::get_if<sql::CreateView>(&statement);
     const auto* stream = std::get_if<sql::CreateStream>(&statement);
     if (view == nullptr && (stream == nullptr || !stream->query)) return;
@@ -104,8 +104,9 @@ void warn_of_protected_alias(const Run& run, const sql::Statement& statement, st
     if (!sql::same_word(alias, "PROTECTED") && !sql::names_in(run.request.text).back().is_word("PROTECTED")) return;
     const record::StreamPtr made = run.context.catalog.snapshot()->source(view != nullptr ? view->name : stream->name);
     if (made != nullptr && !made->is_protected)
-        warnings.push_back(concat("PROTECTED is only a name here, because that clause stands before AS. To protect ",
-                                  made->name, ", run ", sql::protect_sql(*made)));
+        warnings.emplace_back(WarningCode::misleading_syntax,
+                              concat("PROTECTED is only a name here, because that clause stands before AS. To protect ",
+                                     made->name, ", run ", sql::protect_sql(*made)));
 }
 
 }  // namespace weir::statement

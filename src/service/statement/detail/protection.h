@@ -1,6 +1,7 @@
 // The checks of PROTECTED that need a statement as it was sent (sql/protection.h).
 #pragma once
 
+#include "base/warning.h"
 #include "statement/detail/run.h"
 
 #include <cstdint>
@@ -19,6 +20,6 @@ enum class PlainViewChange : std::uint8_t { replace, drop, rename };
 Status check_protection(const Run& run, const std::string& plain_view, PlainViewChange change);
 
 // After `FROM orders`, the word PROTECTED is a valid alias.
-void warn_of_protected_alias(const Run& run, const sql::Statement& statement, std::vector<std::string>& warnings);
+void warn_of_protected_alias(const Run& run, const sql::Statement& statement, Warnings& warnings);
 
 }  // namespace weir::statement

@@ -72,7 +72,7 @@ Error not_current(std::string why) {
 
 // A DELETE cannot be taken back, so it must not decide by a relation that lacks rows. Its own target may have any
 // health, because deleting from it is often the cure.
-Status check_fault(const Run& run, const Fault& fault, std::vector<std::string>& warnings) {
+Status check_fault(const Run& run, const Fault& fault, Warnings& warnings) {
     const sql::DeleteRows* deletion = run.request.deletion;
     if (deletion != nullptr && same_text(catalog::relation_of_table(deletion->name), fault.relation)) return {};
     if (fault.has_no_rows || fault.health > run.request.worst_health) return not_current(message_for(run, fault));
@@ -81,7 +81,7 @@ Status check_fault(const Run& run, const Fault& fault, std::vector<std::string>&
     const std::string why =
         concat(message_for(run, fault), ". To delete by its rows as they are, add ALLOW STALE after the condition");
     if (!deletion->is_explained) return not_current("nothing was deleted: " + why);
-    if (warnings.empty()) warnings.push_back("this DELETE would be refused: " + why);
+    if (warnings.empty()) warnings.emplace_back(WarningCode::would_be_refused, "this DELETE would be refused: " + why);
     return {};
 }
 
@@ -137,8 +137,8 @@ Status check_health(const Run& run, const query::QueryRequest& query, Freshness&
     for (const Fault& fault : faults) {
         if (fault.health == Health::current && !fault.column.empty() && run.request.hides_causes) continue;
         std::string message = message_for(run, fault);
-        if (freshness.warnings.size() < health_warnings_max && std::ranges::count(freshness.warnings, message) == 0)
-            freshness.warnings.push_back(std::move(message));
+        if (freshness.warnings.size() < health_warnings_max)
+            add_once(freshness.warnings, {WarningCode::not_current, std::move(message)});
     }
     std::erase_if(faults, [](const Fault& fault) { return fault.health == Health::current; });
     return {};
@@ -147,7 +147,7 @@ Status check_health(const Run& run, const query::QueryRequest& query, Freshness&
 void warn_if_stopped(const Run& run, const std::string& name, Outcome& outcome) {
     if (!outcome.summary || !outcome.has_changed) return;
     if (const Fault fault = run.context.catalog.health()->worst_of(name); fault.health == Health::stopped)
-        outcome.summary.value().warnings.push_back(message_for(run, fault));
+        outcome.summary.value().warnings.emplace_back(WarningCode::not_current, message_for(run, fault));
 }
 
 void warn_of_hidden_fields(const Run& run, const std::string& name, Outcome& outcome) {
@@ -157,7 +157,7 @@ void warn_of_hidden_fields(const Run& run, const std::string& name, Outcome& out
     const auto reads = apply::reads_of(*flow, [&present](std::string_view source) { return present->source(source); });
     if (!reads) return;
     for (Fault& note : catalog::hidden_field_notes(*present, reads.value()))
-        outcome.summary.value().warnings.push_back(std::move(note.why));
+        outcome.summary.value().warnings.emplace_back(WarningCode::flow_behavior, std::move(note.why));
 }
 
 }  // namespace weir::statement

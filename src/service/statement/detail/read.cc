@@ -90,7 +90,8 @@ Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::st
     }
     TRY(check_health(run, query, freshness));
     if (!freshness.is_current() && (run.request.worst_health || run.shows))
-        freshness.warnings.emplace_back("this node is behind, so the result may lack the newest events");
+        freshness.warnings.emplace_back(WarningCode::behind,
+                                        "this node is behind, so the result may lack the newest events");
     if (run.request.on_read) run.request.on_read(freshness, deadline_us);
     auto summary = result ? query::replay_rows(*result, sink) : pool.run(query, sink);
     // To the pool, a client that is not waited for any longer looks like one that has gone.
@@ -98,10 +99,10 @@ Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::st
         return Error{Errc::deadline, "the query ran out of time while its client read the result"};
     if (!summary && expanded) return expanded->in_own_text(std::move(summary).error());
     if (!summary) return summary;
-    std::vector<std::string>& warnings = summary.value().warnings;
+    Warnings& warnings = summary.value().warnings;
     warnings.insert(warnings.begin(), freshness.warnings.begin(), freshness.warnings.end());
     for (std::string& why : freshness.missing)
-        warnings.push_back(std::move(why));
+        warnings.emplace_back(WarningCode::left_out, std::move(why));
     return summary;
 }
 

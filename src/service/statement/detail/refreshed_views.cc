@@ -57,7 +57,7 @@ class RefreshedDefinition {
         return stored;
     }
 
-    std::vector<std::string> warnings;
+    Warnings warnings;
 
   private:
     Status describe() {
@@ -121,10 +121,11 @@ class RefreshedDefinition {
     void warn_of_retention(const record::Stream& input) {
         const bool has_age = input.retain_ms != record::retain_forever_ms;
         if (input.is_table() || (!has_age && input.retain_bytes < 0)) return;
-        warnings.push_back(concat(input.name, " has ",
-                                  has_age ? "RETAIN " + record::format_duration(input.retain_ms) : "a MAX size",
-                                  ", and each refresh reads only the events that are left. Unlike other views, ",
-                                  view_.name, " loses the results of expired events"));
+        warnings.emplace_back(
+            WarningCode::flow_behavior,
+            concat(input.name, " has ", has_age ? "RETAIN " + record::format_duration(input.retain_ms) : "a MAX size",
+                   ", and each refresh reads only the events that are left. Unlike other views, ", view_.name,
+                   " loses the results of expired events"));
     }
 
     // A file or a script may still have the text from before a column was renamed or dropped.
@@ -142,7 +143,9 @@ class RefreshedDefinition {
             texts, [this](const sql::BoundSql& text) { return sql::is_same_query(text.sql, view_.query.sql); });
         const std::optional<sql::Drift> drift = same != texts.end() ? check_.relations.drift(*same) : std::nullopt;
         if (drift && !drift->is_within_table) return Error{Errc::conflict, drift->error.detail};
-        if (drift) warnings.push_back(concat(view_.name, " now reads another column: ", drift->error.detail));
+        if (drift)
+            warnings.emplace_back(WarningCode::changed_meaning,
+                                  concat(view_.name, " now reads another column: ", drift->error.detail));
         return {};
     }
 
@@ -230,7 +233,7 @@ Outcome create_refreshed_view(const Run& run, const sql::CreateView& create) {
     if (!made || !made.value().did) return changed(run, made);
     const Status ran = finish_creation(run, create.name, made.value());
     if (!ran && ran.error().code != Errc::deadline) return ran.error();
-    if (!ran) definition.warnings.push_back(ran.error().detail);
+    if (!ran) definition.warnings.emplace_back(WarningCode::not_current, ran.error().detail);
     return changed(run, catalog::Changed{true, made.value().id, {}, std::move(definition.warnings)});
 }
 

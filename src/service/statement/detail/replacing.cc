@@ -17,8 +17,6 @@
 namespace weir::statement {
 namespace {
 
-using Warnings = std::vector<std::string>;
-
 // The first column of a query's rows, with commas between them. Nothing: the query failed.
 std::optional<std::string> listed_by(const Run& run, const auth::Caller& caller, const std::string& text) {
     std::string list;
@@ -79,10 +77,11 @@ void warn_of_defaults(const record::Stream& target, const record::Stream& source
         const auto old = std::ranges::find_if(source.schema.columns, is_same);
         column.earlier_defaults.clear();
         if (old == source.schema.columns.end() || default_text(*old) == default_text(column)) continue;
-        warnings.push_back(concat("a copy keeps each event's bytes, and the column ", column.name, " has ",
-                                  default_text(column), " in ", target.name, ", but ", default_text(*old), " in ",
-                                  source.name, ", so events without a value change. To copy the values, list the ",
-                                  "columns after INSERT INTO ", sql::quoted_if_needed(target.name)));
+        warnings.emplace_back(WarningCode::changed_values,
+                              concat("a copy keeps each event's bytes, and the column ", column.name, " has ",
+                                     default_text(column), " in ", target.name, ", but ", default_text(*old), " in ",
+                                     source.name, ", so events without a value change. To copy the values, list the ",
+                                     "columns after INSERT INTO ", sql::quoted_if_needed(target.name)));
     }
 }
 
@@ -109,19 +108,22 @@ void warn_of_columns(const record::Stream& target, const std::string& source, co
         const record::Column* old = same < 0 ? nullptr : &schema.columns[static_cast<std::size_t>(same)];
         const auto is_read = [&column](const record::Column& shown) { return reads_part_of(column, shown); };
         if (old != nullptr && !is_read(*old))  // after RENAME COLUMN, for example
-            warnings.push_back(concat(keeps, "the column ", column.name, " is FROM ", paths_text(*old), " in ", source,
-                                      ", but FROM ", paths_text(column), " in ", target.name));
+            warnings.emplace_back(WarningCode::changed_values,
+                                  concat(keeps, "the column ", column.name, " is FROM ", paths_text(*old), " in ",
+                                         source, ", but FROM ", paths_text(column), " in ", target.name));
         else if (old != nullptr && !reads_times_alike(column, *old))
-            warnings.push_back(concat(keeps, "the column ", column.name, " has another FORMAT or ZONE in ", target.name,
-                                      " than in ", source));
+            warnings.emplace_back(WarningCode::changed_values,
+                                  concat(keeps, "the column ", column.name, " has another FORMAT or ZONE in ",
+                                         target.name, " than in ", source));
         else if (std::ranges::none_of(schema.columns, is_read))
             append_all(unshown, unshown.empty() ? "" : ", ", column.name, " (FROM ", column.path_text, ")");
     }
     if (unshown.empty()) return;
-    warnings.push_back(concat(keeps, "these columns of ", target.name, " read what no column of ", source,
-                              " shows, so they may be NULL: ", unshown,
-                              ". To fill columns by their position, list them after INSERT INTO ",
-                              sql::quoted_if_needed(target.name)));
+    warnings.emplace_back(WarningCode::changed_values,
+                          concat(keeps, "these columns of ", target.name, " read what no column of ", source,
+                                 " shows, so they may be NULL: ", unshown,
+                                 ". To fill columns by their position, list them after INSERT INTO ",
+                                 sql::quoted_if_needed(target.name)));
 }
 
 Warnings warnings_of_swap(const Run& run, const record::Stream& first, const record::Stream& second) {
@@ -130,13 +132,16 @@ Warnings warnings_of_swap(const Run& run, const record::Stream& first, const rec
     // Senders use the name of the stream that has events.
     const auto check_name = [&](const record::Stream& old, const record::Stream& next, bool is_old_used) {
         if (const std::string paths = sql::lost_masks(old.schema, next.schema); !paths.empty())
-            warnings.push_back(concat("the stream that is now named ", old.name, " lacks the MASK of ", paths,
-                                      ", so new events are stored with these values; add it with ALTER STREAM"));
+            warnings.emplace_back(WarningCode::unmasked_values,
+                                  concat("the stream that is now named ", old.name, " lacks the MASK of ", paths,
+                                         ", so new events are stored with these values; add it with ALTER STREAM"));
         if (is_old_used && next.schema.needs_keys())
-            warnings.push_back(concat(old.name,
-                                      " is compacted, and a copy stores the old events after the new ones, so the old "
-                                      "value of a key wins for good. Stop the producers until the copy is done, or "
-                                      "leave out the keys that they have written since the SWAP"));
+            warnings.emplace_back(
+                WarningCode::changed_values,
+                concat(old.name,
+                       " is compacted, and a copy stores the old events after the new ones, so the old "
+                       "value of a key wins for good. Stop the producers until the copy is done, or "
+                       "leave out the keys that they have written since the SWAP"));
     };
     if (is_first_used || !is_second_used) check_name(first, second, is_first_used);
     if (is_second_used || !is_first_used) check_name(second, first, is_second_used);
@@ -148,7 +153,8 @@ Warnings warnings_of_swap(const Run& run, const record::Stream& first, const rec
                   "detail LIKE '%DROP SINK%' LIMIT 10")
             .value_or("");
     if (!dropped.empty())
-        warnings.push_back(
+        warnings.emplace_back(
+            WarningCode::affects_connector,
             concat("a sink that you create again writes the copied events to its target a second time: "
                    "empty the target first, or give the sink a KEY. Sinks that were dropped within a day: ",
                    dropped));
@@ -163,18 +169,21 @@ Warnings copy_warnings(const Run& run, const record::Stream& target, const std::
     const auto visible = catalog::within(run.context.catalog.snapshot(), run.caller.streams);
     const record::StreamPtr here = visible->stream(visible->declared_name(source));
     if (here != nullptr && target.retain_ms < here->retain_ms)
-        warnings.push_back(concat(target.name, " keeps events for a shorter time than ", here->name,
-                                  ": if the copy replaces the original, raise its RETAIN"));
+        warnings.emplace_back(WarningCode::lost_rows,
+                              concat(target.name, " keeps events for a shorter time than ", here->name,
+                                     ": if the copy replaces the original, raise its RETAIN"));
     warn_of_columns(target, here != nullptr ? here->name : source,
                     here != nullptr ? here->schema : schema_by_names(shown), warnings);
     if (here != nullptr) warn_of_defaults(target, *here, warnings);
     if (const std::string paths = here != nullptr ? sql::lost_masks(here->schema, target.schema) : ""; !paths.empty())
-        warnings.push_back(concat(target.name, " lacks the MASK that ", here->name, " has for ", paths,
-                                  ": the copied values stay masked, but new events are stored with theirs"));
+        warnings.emplace_back(WarningCode::unmasked_values,
+                              concat(target.name, " lacks the MASK that ", here->name, " has for ", paths,
+                                     ": the copied values stay masked, but new events are stored with theirs"));
     if (target.schema.needs_keys() && may_have_events(run, target))
-        warnings.push_back(concat(target.name,
-                                  " is compacted and already had events. The copied ones come after them, so where "
-                                  "both have a key, the copied value wins: send the newer values again"));
+        warnings.emplace_back(WarningCode::changed_values,
+                              concat(target.name,
+                                     " is compacted and already had events. The copied ones come after them, so where "
+                                     "both have a key, the copied value wins: send the newer values again"));
     const std::string sinks =
         listed_by(
             run, without_scope(run.caller),
@@ -182,10 +191,11 @@ Warnings copy_warnings(const Run& run, const record::Stream& target, const std::
             .value_or("");
     // The names of sinks are for keys without a scope.
     if (!sinks.empty())
-        warnings.push_back(concat("the sinks of ", target.name,
-                                  run.caller.streams.is_limited() ? "" : " (" + sinks + ")",
-                                  " write the copied events as new ones, so a target that has them from before gets "
-                                  "every row twice, unless its sink has a KEY"));
+        warnings.emplace_back(
+            WarningCode::affects_connector,
+            concat("the sinks of ", target.name, run.caller.streams.is_limited() ? "" : " (" + sinks + ")",
+                   " write the copied events as new ones, so a target that has them from before gets "
+                   "every row twice, unless its sink has a KEY"));
     return warnings;
 }
 
@@ -203,10 +213,11 @@ Warnings replaced_view_warnings(const Run& run, const std::string& name) {
             .value_or("");
     if (sinks.empty()) return {};
     // The names of sinks are for keys without a scope.
-    return {concat("the sinks that append the windows of ", view->name, " to files",
-                   run.caller.streams.is_limited() ? "" : " (" + sinks + ")",
-                   " keep the rows that they have written, and get only later windows from the new view. To have all "
-                   "rows written again, create a sink with another target")};
+    return {{WarningCode::affects_connector,
+             concat("the sinks that append the windows of ", view->name, " to files",
+                    run.caller.streams.is_limited() ? "" : " (" + sinks + ")",
+                    " keep the rows that they have written, and get only later windows from the new view. To have all "
+                    "rows written again, create a sink with another target")}};
 }
 
 Warnings swap_warnings(const Run& run, const sql::AlterStream& alter) {
@@ -226,12 +237,13 @@ Warnings partial_column_warnings(const Run& run, const sql::AlterView& alter) {
         const std::optional<std::int64_t> since_ms =
             stored ? sql::history_of(stored.value(), added.name).since_ms : std::nullopt;
         if (!since_ms) continue;
-        warnings.push_back(concat(
-            "the column ", added.name,
-            apply::groups_by_buckets(*present, stored.value())    ? " is NULL in the buckets that start before "
-            : stored.value().window.kind == sql::WindowKind::none ? " counts only the events that have arrived since "
-                                                                  : " is NULL in the windows that start before ",
-            record::format_rfc3339(*since_ms)));
+        warnings.emplace_back(WarningCode::left_out, concat("the column ", added.name,
+                                                            apply::groups_by_buckets(*present, stored.value())
+                                                                ? " is NULL in the buckets that start before "
+                                                            : stored.value().window.kind == sql::WindowKind::none
+                                                                ? " counts only the events that have arrived since "
+                                                                : " is NULL in the windows that start before ",
+                                                            record::format_rfc3339(*since_ms)));
     }
     return warnings;
 }

@@ -3,6 +3,7 @@
 // statement.
 #pragma once
 
+#include "base/warning.h"
 #include "record/stream.h"
 #include "statement/detail/run.h"
 
@@ -12,14 +13,14 @@
 namespace weir::statement {
 
 // `shown` are the columns of SELECT * FROM `source`, which may be in another shard.
-std::vector<std::string> copy_warnings(const Run& run, const record::Stream& target, const std::string& source,
-                                       const std::vector<query::QueryColumn>& shown);
+Warnings copy_warnings(const Run& run, const record::Stream& target, const std::string& source,
+                       const std::vector<query::QueryColumn>& shown);
 
-std::vector<std::string> swap_warnings(const Run& run, const sql::AlterStream& alter);
+Warnings swap_warnings(const Run& run, const sql::AlterStream& alter);
 
-std::vector<std::string> replaced_view_warnings(const Run& run, const std::string& name);
+Warnings replaced_view_warnings(const Run& run, const std::string& name);
 
 // This one is asked afterwards, because apply decides from when on a new column counts.
-std::vector<std::string> partial_column_warnings(const Run& run, const sql::AlterView& alter);
+Warnings partial_column_warnings(const Run& run, const sql::AlterView& alter);
 
 }  // namespace weir::statement

@@ -252,8 +252,7 @@ Outcome with_result(const Run& run, const sql::RowChange& change, const char* co
     const std::string values = std::move(held.returned);
     if (held.count > 0) {  // store_rows() writes its own audit row
         query::QuerySummary stored = TRY(store_rows(run, std::move(held)).summary);
-        for (std::string& warning : summary.warnings)
-            if (std::ranges::count(stored.warnings, warning) == 0) stored.warnings.push_back(std::move(warning));
+        add_all(stored.warnings, summary.warnings);
         summary = std::move(stored);
     }
     std::vector<store::Value> row(columns.size());

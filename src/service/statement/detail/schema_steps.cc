@@ -42,11 +42,12 @@ Status count_undecoded(const Run& run, const std::string& name, sql::AlterStream
     return {};
 }
 
-void warn_after_decoding(const Run& run, const record::Stream& stream, std::vector<std::string>& warnings) {
+void warn_after_decoding(const Run& run, const record::Stream& stream, Warnings& warnings) {
     const auto present = run.context.catalog.snapshot();
     const auto visible = catalog::within(present, run.caller.streams);
     const auto binding = apply::StreamBinding::of(*present->objects, stream.id);
-    if (!binding.undecoded.empty()) warnings.push_back(catalog::undecoded_text(*present, stream, binding));
+    if (!binding.undecoded.empty())
+        warnings.emplace_back(WarningCode::left_out, catalog::undecoded_text(*present, stream, binding));
     std::set<ObjectId> outdated;
     for (const apply::ColumnMisfit& misfit : binding.misfits)
         if (misfit.kind == apply::ColumnMisfit::Kind::undecoded)
@@ -58,8 +59,10 @@ void warn_after_decoding(const Run& run, const record::Stream& stream, std::vect
         if (!loses_source && !outdated.contains(flow->id)) continue;
         if (loses_source || flow->kind != apply::FlowKind::view) dropped.insert(flow->id);
         if (visible->flow(flow->name) == nullptr) continue;
-        warnings.push_back(concat(flow->name, " lacks the values of the records that are decoded now. ",
-                                  loses_source ? "Create it again after its source" : catalog::rebuild_advice(*flow)));
+        warnings.emplace_back(
+            WarningCode::left_out,
+            concat(flow->name, " lacks the values of the records that are decoded now. ",
+                   loses_source ? "Create it again after its source" : catalog::rebuild_advice(*flow)));
     }
 }
 
@@ -86,11 +89,12 @@ Outcome perform_schema_step(const Run& run, sql::AlterStream alter) {
     if (counted && !step.counted.empty()) counted = count_undecoded(run, alter.name, step);
     if (counted && !step.counted.empty())
         if (const auto noted = catalog.alter(alter); !noted) counted = noted.error();
-    std::vector<std::string>& warnings = outcome.summary.value().warnings;
+    Warnings& warnings = outcome.summary.value().warnings;
     warn_after_decoding(run, *stream, warnings);
     if (!counted)
-        warnings.push_back(concat(
-            alter.name, " was not searched for records that do not fit their schemas: ", counted.error().detail));
+        warnings.emplace_back(WarningCode::left_out,
+                              concat(alter.name, " was not searched for records that do not fit their schemas: ",
+                                     counted.error().detail));
     return outcome;
 }
 

@@ -1,6 +1,7 @@
 // Adds the warnings that sources have about a new flow, sink or source (Declared::warnings).
 #pragma once
 
+#include "base/warning.h"
 #include "sql/statement.h"
 #include "statement/context.h"
 
@@ -11,8 +12,7 @@
 
 namespace weir::statement {
 
-inline void add_source_warnings(const Context& context, const sql::Statement& statement,
-                                std::vector<std::string>& warnings) {
+inline void add_source_warnings(const Context& context, const sql::Statement& statement, Warnings& warnings) {
     std::string created;
     if (const auto* view = std::get_if<sql::CreateView>(&statement)) created = view->name;
     if (const auto* stream = std::get_if<sql::CreateStream>(&statement); stream && stream->query)
@@ -22,7 +22,7 @@ inline void add_source_warnings(const Context& context, const sql::Statement& st
     if (created.empty() || !context.declared) return;
     for (const Declared& source : context.declared(*context.catalog.snapshot()))
         for (const auto& [name, warning] : source.warnings)
-            if (name == created && std::ranges::count(warnings, warning) == 0) warnings.push_back(warning);
+            if (name == created) add_once(warnings, {WarningCode::affects_connector, warning});
 }
 
 }  // namespace weir::statement

@@ -267,15 +267,18 @@ void SqlWatch::finish(Outcome& outcome) {
         else
             breaks_hidden = true;
     }
-    std::vector<std::string>& warnings = outcome.summary.value().warnings;
+    Warnings& warnings = outcome.summary.value().warnings;
     for (auto& [why, titles] : broken) {
         if (const std::size_t count = titles.size(); count > named_readers_max) {
             titles.resize(named_readers_max);
             titles.push_back(concat("and ", count - named_readers_max, " more"));
         }
-        warnings.push_back(concat("this breaks ", join_with(titles, ", "), ": ", why));
+        warnings.emplace_back(WarningCode::breaks_stored_sql,
+                              concat("this breaks ", join_with(titles, ", "), ": ", why));
     }
-    if (breaks_hidden) warnings.emplace_back("this breaks stored SQL, which an unlimited key finds in sys.alerts");
+    if (breaks_hidden)
+        warnings.emplace_back(WarningCode::breaks_stored_sql,
+                              "this breaks stored SQL, which an unlimited key finds in sys.alerts");
 }
 
 }  // namespace weir::statement

@@ -10,7 +10,7 @@
 namespace weir::statement {
 
 void warn_of_stored_members(const Run& run, const record::Stream& stream, const std::set<std::size_t>& changed_columns,
-                            std::vector<std::string>& warnings) {
+                            Warnings& warnings) {
     const record::Schema& schema = stream.schema;
     std::map<std::size_t, std::string> paths;  // by column
     EachRow rows([&](const std::vector<store::Value>& row) {
@@ -28,10 +28,11 @@ void warn_of_stored_members(const Run& run, const record::Stream& stream, const 
     const char* const clause = run.context.catalog.snapshot()->format >= Format::v6 ? " ADD FROM " : " SET FROM ";
     for (const auto& [index, path] : paths) {
         const record::Column& column = schema.columns[index];
-        warnings.push_back(concat("column ", column.name, " reads ", column.path_text, ", but stored events have ",
-                                  path, ", so it is NULL for them. To read that member, run ALTER STREAM ",
-                                  sql::quoted_if_needed(stream.name), " ALTER COLUMN ",
-                                  sql::quoted_if_needed(column.name), clause, sql::quote_string(path)));
+        warnings.emplace_back(WarningCode::unknown_member,
+                              concat("column ", column.name, " reads ", column.path_text, ", but stored events have ",
+                                     path, ", so it is NULL for them. To read that member, run ALTER STREAM ",
+                                     sql::quoted_if_needed(stream.name), " ALTER COLUMN ",
+                                     sql::quoted_if_needed(column.name), clause, sql::quote_string(path)));
     }
 }
 

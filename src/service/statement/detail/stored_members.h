@@ -1,6 +1,7 @@
 // The warning of a new or changed column that misses a member of the stored events only by its spelling.
 #pragma once
 
+#include "base/warning.h"
 #include "statement/detail/run.h"
 
 #include <cstddef>
@@ -12,6 +13,6 @@ namespace weir::statement {
 
 // Looks at the first stored events, and at those of the last hour.
 void warn_of_stored_members(const Run& run, const record::Stream& stream, const std::set<std::size_t>& changed_columns,
-                            std::vector<std::string>& warnings);
+                            Warnings& warnings);
 
 }  // namespace weir::statement

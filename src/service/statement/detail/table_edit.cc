@@ -110,8 +110,10 @@ class TableEditor {
             return std::move(out_);
         }
         for (const std::size_t c : newly_masked_)
-            out_.warnings.push_back(concat("column ", column(c).name, " had values from before its MASK. They are now ",
-                                           "masked in the rows that this statement has changed"));
+            out_.warnings.emplace_back(
+                WarningCode::changed_values,
+                concat("column ", column(c).name, " had values from before its MASK. They are now ",
+                       "masked in the rows that this statement has changed"));
         if (changes_keys()) TRY(replace_keys(stored.rows));
         out_.rows.count = std::ssize(intended_);
         return std::move(out_);

@@ -3,6 +3,7 @@
 // and loses no other client's change (table_rows.h).
 #pragma once
 
+#include "base/warning.h"
 #include "statement/detail/run.h"
 
 #include <cstdint>
@@ -27,7 +28,7 @@ struct TableEdit {
 struct EditedRows {
     record::StreamPtr table;
     HeldRows rows = {};
-    std::vector<std::string> warnings = {};
+    Warnings warnings = {};
 };
 Result<EditedRows> compute_edit(const Run& run, const TableEdit& edit, record::StreamPtr table, LogIndex read_at,
                                 const query::QueryLog::Running& listed);

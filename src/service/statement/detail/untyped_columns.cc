@@ -39,7 +39,8 @@ void warn_of_untyped_columns(const Run& run, const std::string& name, const std:
     });
     if (!read_rows(run, run.context.own_queries, "DESCRIBE " + sql::quoted_name(name), described) || columns.empty())
         return;
-    outcome.summary.value().warnings.push_back(
+    outcome.summary.value().warnings.emplace_back(
+        WarningCode::untyped_column,
         concat("a member of JSON has no single type, so Grafana and other PostgreSQL clients get text for ", columns,
                "; for a number, write ", example));
 }

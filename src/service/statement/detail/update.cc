@@ -90,7 +90,7 @@ Result<query::QuerySummary> store_edit(const Run& run, const TableEdit& edit, qu
         for (std::uint32_t i = 0; i < outcome.accepted; ++i)
             listed.count_row();
         summary.applied_index = outcome.applied_index;
-        summary.warnings.insert(summary.warnings.end(), outcome.warnings.begin(), outcome.warnings.end());
+        add_all(summary.warnings, WarningCode::changed_values, outcome.warnings);
         return summary;
     }
 }
@@ -137,6 +137,7 @@ Outcome delete_table_rows(const Run& run, const sql::DeleteRows& deletion) {
         with_result(run, deletion, "deleted", [&edit](const Run& writing) { return run_listed_edit(writing, edit); });
     if (outcome.summary && outcome.summary.value().rows > 0 && !deletion.keeps_history)
         outcome.summary.value().warnings.emplace_back(
+            WarningCode::kept_rows,
             "this DELETE erases no history: the table's earlier changes still have the rows. To erase those, use "
             "DELETE ... CASCADE, outside a transaction and without RETURNING");
     return outcome;

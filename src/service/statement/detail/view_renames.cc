@@ -118,7 +118,8 @@ void follow_rename(const Run& run, const std::string& name, const std::string& n
     }
     query::QuerySummary& summary = outcome.summary.value();
     if (!followed.empty()) {
-        summary.warnings.push_back(concat("these plain views now read ", new_name, ": ", followed));
+        summary.warnings.emplace_back(WarningCode::outcome,
+                                      concat("these plain views now read ", new_name, ": ", followed));
         summary.applied_index = std::max(summary.applied_index, run.context.catalog.home().visible());
     }
 }

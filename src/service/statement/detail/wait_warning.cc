@@ -50,7 +50,7 @@ std::set<std::string> visited_relations(const catalog::CatalogSnapshot& after, c
 }  // namespace
 
 void warn_of_wait(const Run& run, const catalog::CatalogSnapshot& before, const catalog::CatalogSnapshot& after,
-                  const sql::Statement& statement, std::vector<std::string>& warnings) {
+                  const sql::Statement& statement, Warnings& warnings) {
     std::set<std::string> names = visited_relations(after, statement);
     if (std::holds_alternative<sql::AlterStream>(statement) || std::holds_alternative<sql::CreateStream>(statement)) {
         for (const auto& [name, table] : after.streams) {
@@ -67,10 +67,11 @@ void warn_of_wait(const Run& run, const catalog::CatalogSnapshot& before, const 
     if (!read_rows({run.context, run.caller, request, each}, run.context.own_queries, request.text, each) ||
         rows < visited_rows_a_second)
         return;
-    warnings.push_back(wait_text(people_count_of(rows, "row"), rows / visited_rows_a_second));
+    warnings.emplace_back(WarningCode::delays_others,
+                          wait_text(people_count_of(rows, "row"), rows / visited_rows_a_second));
 }
 
-void warn_of_erasing_wait(const Run& run, const std::set<ObjectId>& flows, std::vector<std::string>& warnings) {
+void warn_of_erasing_wait(const Run& run, const std::set<ObjectId>& flows, Warnings& warnings) {
     if (flows.empty()) return;
     const auto present = run.context.catalog.snapshot();
     std::int64_t wait_ms = 0;
@@ -89,7 +90,8 @@ void warn_of_erasing_wait(const Run& run, const std::set<ObjectId>& flows, std::
         tables.value()->query_internal("SELECT name, row_count, open_groups FROM _views JOIN _objects ON id = view",
                                        add) &&
         wait_ms >= 1000)
-        warnings.push_back(
+        warnings.emplace_back(
+            WarningCode::delays_others,
             wait_text("all rows and groups of " + people_count_of(std::ssize(flows), "flow"), wait_ms / 1000));
 }
 

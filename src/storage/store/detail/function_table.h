@@ -1,6 +1,7 @@
 // What the SQL functions share: how they are registered, read their arguments, and warn. Private to store/.
 #pragma once
 
+#include "base/warning.h"
 #include "store/detail/sqlite.h"
 #include "store/functions.h"
 
@@ -19,11 +20,11 @@ class Warnings {
     enum class Kind : std::uint8_t { number, time, boolean, seconds, rows, digits };
     // Only the first value of each kind is kept.
     void add(Kind kind, std::string_view value);
-    const std::vector<std::string>& texts() const { return texts_; }
+    const std::vector<Warning>& all() const { return all_; }
 
   private:
     unsigned seen_ = 0;  // a bit for each kind
-    std::vector<std::string> texts_;
+    std::vector<Warning> all_;
 };
 
 struct SourceRegistry;
