@@ -1,8 +1,12 @@
 """A node that fills its own disk can apply all that it has acknowledged."""
 import json
+import pathlib
+import shutil
 
 from support.disks import small_disk
 from support.harness import Server, noise, wait_for, wait_live
+from support.kafka import batch, produce
+from support.kafka_port import KafkaServer
 
 PATIENCE = 120
 TABLE = ["CREATE TABLE t (k INTEGER PRIMARY KEY, a TEXT)"]
@@ -102,6 +106,42 @@ def test_filled_disk_takes_a_large_request_whose_views_read_little_of_it():
         wait_live(server, "wide")
         status, answer = server.post("t", events)
         assert (status, answer["code"]) == (503, "disk_full"), answer
+
+
+def test_filled_disk_counts_only_the_members_that_views_and_joins_read():
+    with small_disk("250m") as point, KafkaServer(data=point) as server:
+        server.sql("CREATE TABLE names (k INTEGER PRIMARY KEY, name TEXT)")
+        assert server.post("t", '{"k": 0}')[0] == 200
+        for n in range(40):
+            joined = "LEFT JOIN names ON names.k = t.k" if n % 2 else ""
+            server.sql(f"CREATE MATERIALIZED VIEW v{n} AS SELECT t.k % 10 AS digit, count(*) AS n "
+                       f"FROM t {joined} GROUP BY 1")
+            wait_live(server, f"v{n}")
+        events = keyed_events(100, 9000)
+        assert server.post("t", events)[0] == 200
+        assert produce(server.kafka, "t", batch([(None, line.encode()) for line in events.split()]))[0] == 0
+        assert server.sql("SELECT sum(n) FROM v0") == [[201]]
+
+
+def test_filled_disk_refuses_a_new_type_for_which_the_table_is_too_large():
+    with small_disk("600m") as point, Server(data=point) as server:
+        server.sql("CREATE TABLE t (k INTEGER PRIMARY KEY, n INTEGER, a TEXT)")
+        for part in range(12):
+            assert server.post("t", keyed_events(10_000, 900).replace('"k":', f'"n":1,"k":{part + 1}0000'))[0] == 200
+        assert server.sql("SELECT count(*) FROM t") == [[120_000]]
+        wait_for(lambda: server.sql("SELECT bytes FROM sys.views")[0][0] > 100 << 20, "the table's size")
+        server.stop()
+        server.start()
+        ballast = pathlib.Path(point, "ballast")
+        ballast.write_bytes(bytes(shutil.disk_usage(point).free - (110 << 20)))
+        alter = "ALTER TABLE t ALTER COLUMN n TYPE TEXT"
+        status, _, answer = server.sql_answer(alter)
+        assert status == 503 and b"rewrites all rows of t" in answer, answer
+        assert is_ready(server)
+        ballast.write_bytes(bytes(ballast.stat().st_size - (70 << 20)))
+        server.sql(alter, timeout_ms=60_000)
+        assert server.sql("SELECT count(*) FROM t WHERE n = '1'", timeout_ms=60_000) == [[120_000]]
+        wait_for(lambda: is_ready(server), "a ready node")
 
 
 def test_filled_disk_view_that_multiplies_one_request_can_be_dropped():

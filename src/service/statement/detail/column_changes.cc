@@ -3,10 +3,13 @@
 //   SELECT name, sql FROM sys.plain_views
 #include "statement/detail/column_changes.h"
 
+#include "base/limits.h"
+#include "base/number_text.h"
 #include "base/text.h"
 #include "binder/reads.h"
 #include "binder/tokens.h"
 #include "cluster/shard_calls.h"
+#include "os/disk.h"
 #include "planner/restate.h"
 #include "sql/alter_columns.h"
 #include "sql/flow_reads.h"
@@ -33,7 +36,7 @@ class ColumnChangeCheck {
         unlimited_.streams = {};
     }
 
-    Result<std::vector<std::string>> run() {
+    Result<Warnings> run() {
         warn_of_defaults();
         warn_of_reused_names();
         std::vector<std::string> dropped;
@@ -47,12 +50,13 @@ class ColumnChangeCheck {
         };
         if (stream_.is_table() && (!alter_.columns.empty() || std::ranges::any_of(alter_.changes, moves_rows)))
             TRY(check_disk_space(run_.context));
+        TRY(check_room_for_new_types());
         warn_of_types();
         TRY(check_widened_flows());
         return check_new_names();
     }
 
-    Result<std::vector<std::string>> check_new_names() {
+    Result<Warnings> check_new_names() {
         renaming_ = apply::renaming_in_queries(stream_, next_);
         if (renaming_.columns.empty()) return std::move(warnings_);
         TRY(check_plain_views());
@@ -209,6 +213,23 @@ class ColumnChangeCheck {
         add_once(warnings_, {WarningCode::affects_connector, std::move(warning)});
     }
 
+    // Apply converts all rows in one transaction, which it cannot abandon. SQLite's log gets a copy of the table.
+    Status check_room_for_new_types() const {
+        const std::vector<sql::ColumnFate> fates = sql::column_fates(stream_.schema, next_, present_.format);
+        const auto is_converted = [](const sql::ColumnFate& fate) { return fate.index >= 0 && fate.is_changed; };
+        if (!stream_.is_table() || run_.context.disk == nullptr || std::ranges::none_of(fates, is_converted)) return {};
+        const auto free_bytes = run_.context.disk->free_bytes(run_.context.catalog.home().data_dir());
+        auto sizes = ask(unlimited_, "SELECT name, CAST(bytes AS TEXT) FROM sys.views WHERE name = " +
+                                         sql::quote_string(stream_.name));
+        if (!free_bytes || !sizes) return {};
+        const auto table_bytes = leading_number<std::uint64_t>(sizes.value()[stream_.name]);
+        const std::uint64_t needed_bytes = table_bytes + table_bytes / 4 + limits::disk_reserve_bytes / 3;
+        if (needed_bytes <= free_bytes.value()) return {};
+        return make_error(Errc::disk_full, "a new type rewrites all rows of ", stream_.name, ", which takes about ",
+                          needed_bytes / limits::mib + 1, " MiB, but only ", free_bytes.value() / limits::mib,
+                          " MiB are free; nothing was changed: free space, then send it again");
+    }
+
     Status check_widened_flows() {
         const std::vector<sql::ColumnFate> fates = sql::column_fates(stream_.schema, next_, present_.format);
         if (std::ranges::none_of(fates, &sql::ColumnFate::is_widened)) return {};
@@ -301,19 +322,18 @@ class ColumnChangeCheck {
 Result<Warnings> check_column_changes(const Run& run, const sql::AlterStream& alter) {
     const auto present = run.context.catalog.snapshot();
     const record::StreamPtr stream = present->stream(alter.name);
-    if (stream == nullptr || (alter.changes.empty() && alter.columns.empty() && !alter.is_table))
-        return std::vector<std::string>();
+    if (stream == nullptr || (alter.changes.empty() && alter.columns.empty() && !alter.is_table)) return Warnings();
     const sql::Statement stored = TRY(sql::parse(stream->statement));
     const auto* create = std::get_if<sql::CreateStream>(&stored);
     const Result<sql::CreateStream> next = create == nullptr ? sql::CreateStream() : sql::altered(*create, alter);
-    if (!next) return std::vector<std::string>();  // the catalog says why
+    if (!next) return Warnings();  // the catalog says why
     return ColumnChangeCheck(run, alter, *present, *stream, next.value().schema).run();
 }
 
 Result<Warnings> check_column_changes(const Run& run, const sql::AlterView& alter) {
     const auto present = run.context.catalog.snapshot();
     const record::StreamPtr view = present->source(alter.name);
-    if (view == nullptr || !view->view) return std::vector<std::string>();  // the catalog says why
+    if (view == nullptr || !view->view) return Warnings();  // the catalog says why
     record::Schema next = view->schema;
     for (const sql::AlterView::Renamed& renamed : alter.renamed)
         if (const int c = next.column(renamed.from); c >= 0)
