@@ -28,12 +28,13 @@ std::optional<ReadParts> parts_of_view(const apply::Definitions& present, const 
     ReadParts parts;
     for (const sql::ColumnRead& read : reads.value()) {
         if (read.table != stream.name) continue;
-        if (const int column = stream.schema.column(read.column); column >= 0)
-            parts.columns.insert(static_cast<std::size_t>(column));
-        else if (!read.member.empty())
+        const int found = stream.schema.column(read.column);
+        if (found < 0) return std::nullopt;
+        const auto column = static_cast<std::size_t>(found);
+        if (!read.member.empty() && stream.schema.columns[column].path_text == "$")
             parts.members.insert({read.member, read.member.substr(0, read.member.find('.'))});
-        else if (read.column == "payload" || read.by == sql::ColumnRead::By::star)
-            return std::nullopt;
+        else
+            parts.columns.insert(column);
     }
     return parts;
 }
@@ -119,7 +120,7 @@ std::map<std::string, std::size_t> bytes_of_members(std::string_view json) {
 std::vector<std::uint64_t> ViewBytes::of(const std::shared_ptr<const apply::Definitions>& present,
                                          const replica::IngestRequest& request, std::int64_t now_ms) {
     const record::Stream& stream = *request.stream;
-    if ((!request.batch && !request.events) || !stream.schema.reads_only_value()) return {};
+    if (!request.batch && !request.events) return {};
     const record::StreamPtr current = present->stream(stream.name);
     if (current == nullptr || current->id != stream.id || current->version != stream.version) return {};
     if (present != present_) parts_.clear();

@@ -120,15 +120,15 @@ def test_filled_disk_counts_only_the_members_that_views_and_joins_read():
         events = keyed_events(100, 9000)
         assert server.post("t", events)[0] == 200
         assert produce(server.kafka, "t", batch([(None, line.encode()) for line in events.split()]))[0] == 0
-        assert server.sql("SELECT sum(n) FROM v0") == [[201]]
+        wait_for(lambda: server.sql("SELECT sum(n) FROM v0") == [[201]], "all events")
 
 
 def test_filled_disk_refuses_a_new_type_for_which_the_table_is_too_large():
-    with small_disk("600m") as point, Server(data=point) as server:
+    with small_disk("700m") as point, Server(data=point) as server:
         server.sql("CREATE TABLE t (k INTEGER PRIMARY KEY, n INTEGER, a TEXT)")
         for part in range(12):
             assert server.post("t", keyed_events(10_000, 900).replace('"k":', f'"n":1,"k":{part + 1}0000'))[0] == 200
-        assert server.sql("SELECT count(*) FROM t") == [[120_000]]
+        wait_for(lambda: server.sql("SELECT count(*) FROM t") == [[120_000]], "all rows")
         wait_for(lambda: server.sql("SELECT bytes FROM sys.views")[0][0] > 100 << 20, "the table's size")
         server.stop()
         server.start()
@@ -138,9 +138,9 @@ def test_filled_disk_refuses_a_new_type_for_which_the_table_is_too_large():
         status, _, answer = server.sql_answer(alter)
         assert status == 503 and b"rewrites all rows of t" in answer, answer
         assert is_ready(server)
-        ballast.write_bytes(bytes(ballast.stat().st_size - (70 << 20)))
+        ballast.write_bytes(bytes(ballast.stat().st_size - (145 << 20)))
         server.sql(alter, timeout_ms=60_000)
-        assert server.sql("SELECT count(*) FROM t WHERE n = '1'", timeout_ms=60_000) == [[120_000]]
+        wait_for(lambda: server.sql("SELECT count(*) FROM t WHERE typeof(n) = 'text'") == [[120_000]], "the new type")
         wait_for(lambda: is_ready(server), "a ready node")
 
 

@@ -18,14 +18,14 @@ def codes_of(server, statement):
 def test_warning_codes_reach_http_clients():
     with Server() as server:
         server.sql("CREATE STREAM s (id TEXT, n INTEGER, ts TIMESTAMP, EVENT TIME ts, DEDUP KEY (id) WITHIN 1h)")
-        assert codes_of(server, "INSERT INTO s (id, n) VALUES ('a', 1), ('a', 2)") == ["notice.duplicates"]
+        assert codes_of(server, "INSERT INTO s VALUES ('a', 1, now()), ('a', 2, now())") == ["notice.duplicates"]
         assert codes_of(server, "SELECT 1") == []
         assert codes_of(server, "SELECT 1 < 2 < 3") == ["doubt.misleading_syntax"]
         assert codes_of(server, "SELECT (SELECT 1 UNION ALL SELECT n FROM s)") == ["doubt.several_rows"]
         growing = "CREATE MATERIALIZED VIEW v AS SELECT id, count(*) AS n FROM s WHERE ts < now() - 1d GROUP BY id"
         assert "cost.unbounded_growth" in codes_of(server, growing)
         _, headers, _ = server.request("POST", "/v1/sql?format=csv", "SELECT 1 < 2 < 3")
-        assert headers["X-Warning-Code"] == "misleading_syntax; class=doubt"
+        assert headers["x-warning-code"] == "misleading_syntax; class=doubt"
 
 
 def test_warning_codes_are_all_in_the_manual():
