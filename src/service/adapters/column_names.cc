@@ -10,12 +10,6 @@
 namespace weir::adapters {
 namespace {
 
-// A note has " RELATION:NUMBER=NAME" for each column, with the name in hexadecimal. Another stream that has taken the
-// name of the sink's has other columns under the same numbers.
-std::string note_key(const Sink& sink, std::size_t column) {
-    return concat(' ', sink.origin.substr(0, sink.origin.rfind('-')), ':', sink.relation.columns[column].number, '=');
-}
-
 std::optional<std::string> noted_name(const std::string& note, const std::string& key) {
     const std::size_t at = note.find(key);
     if (at == std::string::npos) return std::nullopt;
@@ -29,8 +23,15 @@ bool has_name(const std::vector<std::string>& names, const std::string& name) {
 
 }  // namespace
 
+// A note has " RELATION:NUMBER=NAME" for each column, with the name in hexadecimal. Another stream that has taken the
+// name of the sink's has other columns under the same numbers.
+std::string note_key(const Sink& sink, std::size_t column) {
+    return concat(' ', sink.origin.substr(0, sink.origin.rfind('-')), ':', sink.relation.columns[column].number, '=');
+}
+
 FollowedNames follow_names(const Sink& sink, const std::vector<NameChoice>& choices,
-                           const std::vector<std::string>& present, const std::string& note, bool may_rename) {
+                           const std::vector<std::string>& present, const std::string& note, bool may_rename,
+                           const std::vector<FoundColumn>& found) {
     const std::size_t count = choices.size();
     std::vector<std::string> noted(count), now(count);  // `now` is empty where the table lacks the column
     for (std::size_t c = 0; c < count; c++)
@@ -40,11 +41,19 @@ FollowedNames follow_names(const Sink& sink, const std::vector<NameChoice>& choi
             now[c] = noted[c].empty() ? choices[c].first : noted[c];
         if (!has_name(present, now[c])) now[c].clear();
     }
+    for (std::size_t c = 0; c < count && !found.empty(); c++) {
+        const std::string& name = found[c].name;
+        const auto has_taken_it = [&](const FoundColumn& other) { return same_text(other.name, now[c]); };
+        if (name.empty() && (found[c].is_removed || std::ranges::any_of(found, has_taken_it))) now[c].clear();
+        if (!name.empty() && !same_text(name, now[c]))
+            now[c] = same_text(name, choices[c].wanted) ? choices[c].wanted : name;
+    }
     FollowedNames followed;
     std::vector<std::string>& names = followed.names = now;
     std::vector<bool> moves(count);
     for (std::size_t c = 0; c < count; c++)
-        moves[c] = may_rename && !now[c].empty() && now[c] != choices[c].wanted;
+        moves[c] = may_rename && !now[c].empty() && now[c] != choices[c].wanted &&
+                   (found.empty() || !found[c].has_owners_name);
     // A name is free if its column moves too. Ends: each turn but the last holds one more back.
     for (bool has_held = true; std::exchange(has_held, false);) {
         std::vector<std::string> staying = present;

@@ -16,6 +16,13 @@ struct NameChoice {
     std::string wanted;  // now
 };
 
+// Where a column that the sink has filled before is now (known_columns.h).
+struct FoundColumn {
+    std::string name;              // empty: it is removed, or was never filled
+    bool is_removed = false;       // by the table's owner, so the sink must not add it again
+    bool has_owners_name = false;  // so the sink must not rename it
+};
+
 struct FollowedNames {
     std::vector<std::string> names;                            // one for each column of the relation
     std::vector<std::pair<std::string, std::string>> renames;  // from and to; they take place all at once
@@ -24,9 +31,12 @@ struct FollowedNames {
 };
 
 // `present`: the columns that the table has. A column keeps its name if the wanted one is taken, or unless
-// `may_rename`.
+// `may_rename`. `found` overrules the note, and may be empty.
 FollowedNames follow_names(const Sink& sink, const std::vector<NameChoice>& choices,
-                           const std::vector<std::string>& present, const std::string& note, bool may_rename);
+                           const std::vector<std::string>& present, const std::string& note, bool may_rename,
+                           const std::vector<FoundColumn>& found = {});
+// Identifies a column of the relation that has a number.
+std::string note_key(const Sink& sink, std::size_t column);
 
 // Returns the warning for the columns whose `names` in the target are not the wanted ones. Empty: there are none.
 std::string old_names_warning(const std::vector<NameChoice>& choices, const std::vector<std::string>& names);

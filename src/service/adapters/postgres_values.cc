@@ -116,7 +116,64 @@ PostgresType PostgresType::named(std::string_view name) {
     if (is_one_of({"bool"})) return {boolean, of_array};
     if (is_one_of({"timestamp", "timestamptz", "date"})) return {time, of_array};
     if (is_one_of({"json", "jsonb"})) return {json, of_array};
+    if (name == "name" || name == "char") return {other, false, name == "name" ? 63U : 1U};
     return {is_one_of({"bytea"}) ? bytes : other, of_array};
+}
+
+TargetType postgres_target_type(std::string_view name, std::int32_t modifier) {
+    using enum Domain;
+    const auto is_one_of = [name](std::initializer_list<std::string_view> names) {
+        return std::ranges::count(names, name) > 0;
+    };
+    // The modifier of an interval also has a bit for each of its fields, and that of a numeric its precision.
+    constexpr std::int32_t interval_seconds_bit = 1 << 28;
+    const int time_places = std::min(modifier & 0xffff, 6), scale = (((modifier - 4) & 0x7ff) ^ 0x400) - 0x400;
+    if (is_one_of({"text", "varchar", "bpchar", "citext"})) return {text};
+    if (is_one_of({"anyenum", "name", "char"})) return {label};
+    if (is_one_of({"int2", "int4", "int8", "oid"})) return {number};
+    if (name == "numeric") return {number, "", modifier < 0 ? std::nullopt : std::optional(scale)};
+    if (name == "money") return {number, "", 2};
+    if (is_one_of({"float4", "float8"})) return {number, "", std::nullopt, name == "float4" ? 24 : 53};
+    if (is_one_of({"timestamp", "timestamptz"})) return {instant, "", time_places};
+    if (is_one_of({"time", "timetz"})) return {time_of_day, "", time_places};
+    if (name == "interval" && (modifier & interval_seconds_bit) != 0) return {duration, "", time_places};
+    if (is_one_of({"json", "jsonb"})) return {json};
+    return {name == "bool" ? boolean : name == "date" ? date : name == "bytea" ? bytes : name == "uuid" ? uuid : other};
+}
+
+std::string postgres_reading(const std::string& name, const Column& from, const TargetType& type) {
+    using enum Domain;
+    switch (type.domain) {
+        case number:
+            return type.name == "money" ? name + "::numeric" : name;
+        case boolean:
+            return name + "::boolean::int";
+        case instant:  // a date begins at midnight in the session's zone
+            return concat("extract(epoch FROM ", name, from.subtype == record::Subtype::date ? "::timestamp)" : ")");
+        case time_of_day:
+            return concat("extract(epoch FROM ", name, "::time)");
+        case date:
+        case duration:
+            return concat("extract(epoch FROM ", name, ')');
+        case bytes:
+            return concat("encode(", name, ", 'hex')");
+        case other:
+            return "''";
+        default:
+            return name;
+    }
+}
+
+void append_postgres_interval(std::string& out, const store::Value& ms) {
+    constexpr std::int64_t hour_ms = 3'600'000;
+    constexpr double ms_max = 9e18;
+    // PostgreSQL refuses this text.
+    if (!(std::abs(ms.as_double()) < ms_max)) return append_all(out, "out of range");
+    const bool is_real = ms.type == store::ValueType::real;
+    const std::int64_t whole = std::abs(is_real ? static_cast<std::int64_t>(ms.real) : ms.integer);
+    const auto us = static_cast<int>(is_real ? std::fmod(std::abs(ms.real), 1) * 1000 : 0);
+    const std::string clock = record::format_rfc3339(whole % hour_ms).substr(13, 10);  // :MM:SS.mmm
+    append_all(out, ms.as_double() < 0 ? "-" : "", whole / hour_ms, clock, std::to_string(1000 + us).substr(1));
 }
 
 bool has_nul_escape(std::string_view json) {

@@ -3,7 +3,8 @@
 // Over HTTP, the client first repeats a request that met a passing error.
 //
 // An existing table is a contract. begin() reads it, and then either honours its types, required columns and
-// partitions, or fails with `unsupported` before it has changed anything, and says what would work.
+// partitions, or fails with `unsupported` before it has changed anything, and says what would work. If its
+// owner alters it later, the target notices that before it commits, and fails with `recovering`.
 //
 // With these errors write() refuses rows. The runner splits the batch, down to the row that is at fault:
 //   invalid_argument, too_large   its data is wrong; it becomes a dead letter
@@ -12,6 +13,7 @@
 // The others mean the same in all calls:
 //   unsupported                   somebody has to act; the sink stops
 //   conflict                      this run cannot go on, for example because another has taken over
+//   recovering                    the next run begins at once, and reads the table again
 //   any other                     try again later
 //
 // Calls block. Owner: the one thread of a connector's process.
@@ -134,6 +136,9 @@ struct Sink {
     int timeout_s = 30;                                     // TIMEOUT of a webhook
     connection::OnRetry on_retry = {};
     std::string relation_name = {};
+    std::int64_t revision = 0;  // of the sink's definition; RESUME raises it
+    // The target changes this text, and the runner keeps it for the next run (known_columns.h).
+    std::shared_ptr<std::string> known_columns = std::make_shared<std::string>();
 };
 
 struct Traits {
@@ -141,7 +146,7 @@ struct Traits {
     bool repeats_ranges = false;   // a batch's range is logged first, and a retry has the same rows
     bool collects_files = false;   // write() only collects, until commit()
     bool replaces_files = false;   // write() collects one file, until replace_range(); commit() shows those files
-    bool notes_keys = false;       // sweep() knows only the keys that this run has written or recalled
+    bool notes_keys = false;       // sweep() goes by keep(), so it can come before the rows of its pass
     bool reads_columns = false;
     bool widens_decimals = false, widens_integers = false;  // begin() follows Column::is_widened, or fails
     bool retypes_keyed = false;                             // and Column::new_type
@@ -168,6 +173,8 @@ inline constexpr const char* after_all_keys = "~";  // sorts after every cursor
 // A row in the form in which its target stores it. `key` is for people too. Equal rows have equal contents.
 using OnContent = std::function<Status(std::string_view key, std::string_view content)>;
 
+class MeaningCheck;
+
 class Target {
   public:
     virtual ~Target() = default;
@@ -185,8 +192,8 @@ class Target {
     virtual WriteNumber newest_write() const { return {}; }
     // True: it renames its columns where it can, and warning() names the others (column_names.h).
     virtual bool follows_names() const { return false; }
-    // With Traits::notes_keys: an earlier run has written or refused these rows in this pass.
-    virtual Status recall(std::span<const Row> /*rows*/) { return {}; }
+    // With Traits::notes_keys: the next sweep() leaves these rows. That sweep may also fail as write() refuses a row.
+    virtual Status keep(std::span<const Row> /*rows*/) { return {}; }
     virtual std::size_t held_bytes() const { return 0; }  // of memory, until commit()
     virtual bool is_full() const { return false; }        // commit() is due
     virtual Status commit(const std::string& /*id*/, const Position& /*after*/) { return {}; }
@@ -202,9 +209,15 @@ class Target {
         return false;
     }
 
-    // With Traits::can_verify(); neither changes it. describe() shows what it would have of these
-    // rows, all or none, and refuses rows as write() does. Of a deleted row only the key counts.
-    virtual Status describe(std::span<const Row> /*rows*/, const OnContent& /*on_row*/) { return cannot_verify(); }
+    // Errors: recovering, if the table's definition is no longer the one that begin() has read.
+    virtual Status check_unaltered() { return {}; }
+
+    // With Traits::can_verify(); neither changes it. describe() shows what it would have of these rows, all or none,
+    // and refuses rows as write() does. Of a deleted row only the key counts. It also reads each value back by its
+    // column's type, and marks the content of a row unless `check` agrees with all of them (meaning.h).
+    virtual Status describe(std::span<const Row> /*rows*/, MeaningCheck& /*check*/, const OnContent& /*on_row*/) {
+        return cannot_verify();
+    }
     // Shows what it has, without the rows of a view whose window starts before `from_ms`.
     virtual Status scan(std::int64_t /*from_ms*/, const OnContent& /*on_row*/) { return cannot_verify(); }
     // False: an event's key is not place_of() it, so that an old event looks like a row of somebody else.

@@ -32,12 +32,12 @@ def has_written(server, sink, count):
 
 
 def verify(server, sink):
-    """The counts that are not 0, without those of all rows, and the differences."""
+    """The counts that are not 0, without those of all rows, and the differences. It leaves out the notes."""
     done = server.cli("sink", "verify", sink, "-o", "json")
     assert done.returncode in (0, 7), done.stdout + done.stderr
     found = json.loads(done.stdout)
     assert (done.returncode == 7) == bool(found["differences"])
-    return {name: value for name, value in found.items() if value and "rows" not in name}
+    return {name: value for name, value in found.items() if value and "rows" not in name and name != "notes"}
 
 
 def send_rows(server):
@@ -111,11 +111,10 @@ def respects_its_table(target, table):
         has(range(70))
         warns(False)
 
-        # The sink goes on, so the gap is in the middle.
+        # The sink may go on without a look, so the gap is in the middle. The next start finds it.
         restore()
         server.post("s", events(range(70, 90)))
         has(range(50), range(70, 90))
-        warns(True)
         server.kill()
         server.start()
         server.post("s", events(range(90, 100)))

@@ -121,8 +121,8 @@ Exit run_sink_discard(const Asking& ask, const std::string& name) {
     return print_object(ask.console, json_object({{"discarded", before->kept}}), ask.format);
 }
 
-// Waits for as long as the connector runs. Exit::partial: there are differences.
-Exit run_verify(const Asking& ask, const std::string& noun, const std::string& name) {
+// Waits for as long as the connector runs. Exit::partial: there are differences, or unchecked rows if `is_strict`.
+Exit run_verify(const Asking& ask, const std::string& noun, const std::string& name, bool is_strict) {
     ConnectorCommand connector(ask, noun, name);
     auto before = connector.verification();
     if (!before || !connector.alter("VERIFY")) return connector.failure;
@@ -152,11 +152,14 @@ Exit run_verify(const Asking& ask, const std::string& noun, const std::string& n
     for (const char* count : {"rows", "target_rows", "missing", "extra", "changed", "unchecked"})
         totals[count] = leading_number<std::int64_t>(now[count]);
     const bool is_json = ask.format == OutputFormat::json;
-    if (is_json) totals["differences"] = Json::array();
-    std::istringstream lines(now["differences"]);
-    for (std::string line; std::getline(lines, line);)
-        is_json ? totals["differences"].push_back(line) : ask.console.say(printable(line));
+    for (const char* list : {"differences", "notes"}) {
+        if (is_json) totals[list] = Json::array();
+        std::istringstream lines(now[list]);
+        for (std::string line; std::getline(lines, line);)
+            is_json ? totals[list].push_back(line) : ask.console.say(printable(line));
+    }
     print_object(ask.console, to_text(totals), ask.format);
+    if (is_strict && totals["unchecked"] != 0) return Exit::partial;
     return outcome == VerificationState::equal ? Exit::ok : Exit::partial;
 }
 
@@ -164,7 +167,7 @@ Exit run_verify(const Asking& ask, const std::string& noun, const std::string& n
 
 void declare_sink(Command& weir) {
     Command& sink = weir.add("sink", "verify a sink's target, or resend its refused rows");
-    sink.help = {"verify NAME | resend NAME | discard NAME",
+    sink.help = {"verify [--strict] NAME | resend NAME | discard NAME",
                  "  weir sink verify orders_pg\n"
                  "  weir sql 'SELECT sink, data, error FROM sys.sink_dead_letters'\n"
                  "  weir sink resend orders_pg\n",
@@ -173,14 +176,17 @@ void declare_sink(Command& weir) {
                  "After verify, it means that the target differs.\n"};
     sink.is_minor = true;
     auto& name = sink.keep<std::string>();
+    auto& is_strict = sink.keep<bool>();
 
     const auto add = [&](const char* part, const char* summary, Effect effect, auto run) {
         Command& command = sink.add(part, summary, effect);
         command.required("NAME", &name, "name of the sink");
         command.with_output().asks([&name, run](const Asking& ask) { return run(ask, name); });
+        return &command;
     };
     add("verify", "compare a sink's target with its stream, view or table", Effect::write,
-        [](const Asking& ask, const std::string& of) { return run_verify(ask, "sink", of); });
+        [&is_strict](const Asking& ask, const std::string& of) { return run_verify(ask, "sink", of, is_strict); })
+        ->flag("--strict", &is_strict, "also exit with 7 if rows were unchecked");
     add("resend", "write a sink's dead letters to its target again", Effect::write, run_sink_resend);
     add("discard", "delete a sink's dead letters", Effect::destroy, run_sink_discard);
 }
@@ -195,7 +201,7 @@ void declare_source(Command& weir) {
 
     Command& verify = source.add("verify", "compare a source's mirrors with their tables in PostgreSQL", Effect::write);
     verify.required("NAME", &name, "name of the source");
-    verify.with_output().asks([&name](const Asking& ask) { return run_verify(ask, "source", name); });
+    verify.with_output().asks([&name](const Asking& ask) { return run_verify(ask, "source", name, false); });
 }
 
 }  // namespace weir::cli

@@ -1,6 +1,7 @@
 #include "adapters/clickhouse/table.h"
 
 #include "adapters/column_names.h"
+#include "adapters/known_columns.h"
 #include "base/ascii.h"
 #include "base/encodings.h"
 #include "base/number_text.h"
@@ -51,6 +52,10 @@ class TableOpener {
         table_.name = concat(clickhouse_name(database), '.', clickhouse_name(sink.target.substr(dot + 1)));
         place_ = concat(" WHERE database = ", clickhouse_text(database),
                         " AND table = ", clickhouse_text(sink.target.substr(dot + 1)));
+        table_.definition_query = concat(
+            "SELECT name, type, toString(default_kind), default_expression, toString(is_in_sorting_key OR "
+            "is_in_partition_key), ifNull((SELECT toString(any(uuid)) FROM system.tables",
+            place_, "), '') FROM system.columns", place_, " ORDER BY position");
         for (NameChoice& choice : choices_)
             choice = {unreserved(choice.first), unreserved(choice.wanted)};
     }
@@ -58,6 +63,11 @@ class TableOpener {
     Result<ClickHouseTable> open() {
         TRY(check_version());
         TRY(read_columns());
+        std::vector<std::string> added_names;
+        for (const AddedColumn& column : added_)
+            added_names.emplace_back(column.name);
+        KnownColumns known(sink_, choices_, added_names);
+        if (present_.empty()) known.forget();
         if (present_.empty()) TRY(create());
         const std::vector<std::string> facts = TRY(client_.texts(
             "SELECT toString(uuid), engine, engine_full, comment, ifNull((SELECT value FROM "
@@ -70,14 +80,19 @@ class TableOpener {
         table_.keeps_rows =
             facts[1] == "MergeTree" || facts[1] == "ReplicatedMergeTree" || facts[1] == "SharedMergeTree";
         table_.has_ttl = facts[2].find(" TTL ") != std::string::npos;
+        Result<std::vector<FoundColumn>> found = known.find_by_name(table_columns());
+        if (!found) return of_table(found.error());
+        found_ = std::move(found).value();
         TRY(follow_renames(table_.is_own ? facts[3].substr(mark_.size()) : ""));
         for (std::size_t c = 0; c < columns_.size(); c++)
-            TRY(follow_column(c));
+            if (!found_[c].is_removed) TRY(follow_column(c));
         TRY(find_fields());
+        TRY(check_pairs());
         if (is_keyed_) TRY(check_replacing(facts[1], facts[2]));
         if (!is_keyed_) check_deduplication(facts[1], facts[2], facts[4]);
         TRY(ask_for_ranges_and_blanks());
         TRY(ask_for_defaults());
+        known.remember(table_columns(), names_.names);
         return std::move(table_);
     }
 
@@ -91,6 +106,8 @@ class TableOpener {
             own.insert(0, "_own");
         return own;
     }
+
+    Error of_table(const Error& why) const { return make_error(why.code, "the table ", table_.name, ' ', why.detail); }
 
     Error unusable(const std::string& why) const {
         return make_error(Errc::unsupported, "the table ", table_.name, ' ', why, "; change it, then use RESUME SINK");
@@ -108,14 +125,18 @@ class TableOpener {
     }
 
     Status read_columns() {
-        const std::vector<std::string> cells =
-            TRY(client_.texts("SELECT name, type, toString(default_kind), default_expression, "
-                              "toString(is_in_sorting_key OR is_in_partition_key) FROM system.columns" +
-                              place_ + " ORDER BY position"));
+        const std::vector<std::string>& cells = table_.definition = TRY(client_.texts(table_.definition_query));
         present_.clear();
-        for (std::size_t at = 0; at + 4 < cells.size(); at += 5)
+        for (std::size_t at = 0; at + 5 < cells.size(); at += 6)
             present_.push_back({cells[at], cells[at + 1], cells[at + 2], cells[at + 3], cells[at + 4] == "1"});
         return {};
+    }
+
+    TableColumns table_columns() const {
+        TableColumns table{table_.uuid, {}};
+        for (const PresentColumn& column : present_)
+            table.columns.push_back({column.name, column.type});
+        return table;
     }
 
     const PresentColumn* find(const std::string& name) const {
@@ -159,11 +180,7 @@ class TableOpener {
     }
 
     FollowedNames names_for(const std::string& note, bool may_rename) const {
-        std::vector<std::string> names;
-        names.reserve(present_.size());
-        for (const PresentColumn& column : present_)
-            names.push_back(column.name);
-        return follow_names(sink_, choices_, names, note, may_rename);
+        return follow_names(sink_, choices_, table_columns().names(), note, may_rename, found_);
     }
 
     Status follow_renames(const std::string& note) {
@@ -225,7 +242,7 @@ class TableOpener {
     Status find_fields() {
         std::vector<std::string> left_out;
         for (std::size_t c = 0; c < columns_.size(); c++) {
-            if (add_field(names_.names[c], FieldSource::column, c)) continue;
+            if (!found_[c].is_removed && add_field(names_.names[c], FieldSource::column, c)) continue;
             for (const std::string& name : nested_columns(c))
                 if (add_field(name, FieldSource::column, c))
                     table_.fields.back().type.member = name.substr(names_.names[c].size() + 1);
@@ -243,6 +260,16 @@ class TableOpener {
                 table_.warnings.push_back(concat("ClickHouse converts the values of ", field.name,
                                                  ", and may store NULL if one does not fit. To have such rows "
                                                  "refused, remove Nullable from its type"));
+        return {};
+    }
+
+    Status check_pairs() {
+        for (const ClickHouseField& field : table_.fields) {
+            if (field.source != FieldSource::column) continue;
+            Result<std::string> doubt = check_pair(sink_, columns_[field.column], field.name, field.type.meaning());
+            if (!doubt) return of_table(doubt.error());
+            if (!doubt.value().empty()) table_.warnings.push_back(std::move(doubt).value());
+        }
         return {};
     }
 
@@ -376,6 +403,7 @@ class TableOpener {
     const std::string mark_;
     std::string place_;  // a WHERE clause for ClickHouse's system tables
     std::vector<NameChoice> choices_;
+    std::vector<FoundColumn> found_;
     FollowedNames names_;
     std::vector<PresentColumn> present_;
     ClickHouseTable table_;
@@ -385,6 +413,11 @@ class TableOpener {
 
 Result<ClickHouseTable> ClickHouseTable::open(const Sink& sink, ClickHouseClient& client) {
     return TableOpener(sink, client).open();
+}
+
+Status ClickHouseTable::check_unaltered(ClickHouseClient& client) const {
+    if (TRY(client.texts(definition_query)) == definition) return {};
+    return Error{Errc::recovering, "the table was altered"};
 }
 
 const ClickHouseField* ClickHouseTable::field_of(ClickHouseField::Source source, std::size_t column) const {

@@ -33,6 +33,8 @@ struct ClickHouseTable {
     // Errors: unsupported (somebody has to change the table), io.
     static Result<ClickHouseTable> open(const Sink& sink, ClickHouseClient& client);
 
+    // Errors: recovering (its definition has changed since open()), io.
+    Status check_unaltered(ClickHouseClient& client) const;
     // Null: the table lacks it.
     const ClickHouseField* field_of(ClickHouseField::Source source, std::size_t column = 0) const;
 
@@ -43,6 +45,8 @@ struct ClickHouseTable {
     bool has_ttl = false;
     std::vector<ClickHouseField> fields;
     std::vector<std::string> warnings;
+    std::string definition_query;
+    std::vector<std::string> definition;  // its answer when the fields were found
 };
 
 }  // namespace weir::adapters

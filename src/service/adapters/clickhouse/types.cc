@@ -1,6 +1,7 @@
 #include "adapters/clickhouse/types.h"
 
 #include "adapters/values.h"
+#include "base/encodings.h"
 #include "base/json_cursor.h"
 #include "base/number_text.h"
 #include "base/text.h"
@@ -292,6 +293,58 @@ bool append_json_element(std::string& out, std::string_view json, const ClickHou
 
 bool ClickHouseType::hides_bad_values() const {
     return (is_converted() && is_nullable) || std::ranges::any_of(parts, &ClickHouseType::hides_bad_values);
+}
+
+TargetType ClickHouseType::meaning() const {
+    switch (kind) {
+        case Kind::integer:
+            return {Domain::number, sent_name};
+        case Kind::real:
+            return {Domain::number, sent_name, std::nullopt, bytes == 4 ? 24 : 53};
+        case Kind::decimal:
+            return {Domain::number, sent_name, scale};
+        case Kind::boolean:
+            return {Domain::boolean, sent_name};
+        case Kind::date:
+            return {Domain::date, sent_name};
+        case Kind::time:
+            return {Domain::instant, sent_name, scale};
+        case Kind::uuid:
+            return {Domain::uuid, sent_name};
+        case Kind::string:
+            return {Domain::text, sent_name};
+        case Kind::collection:
+        case Kind::tuple:
+        case Kind::other:
+            break;
+    }
+    std::string_view name = declared_name;
+    unwrap_type(name, "LowCardinality");
+    unwrap_type(name, "Nullable");
+    name = name.substr(0, name.find('('));
+    constexpr auto labels = std::to_array<std::string_view>({"Enum8", "Enum16", "FixedString", "Dynamic", "Variant"});
+    return {std::ranges::count(labels, name) > 0 ? Domain::label
+            : name == "Time" || name == "Time64" ? Domain::time_of_day
+            : name == "BFloat16"                 ? Domain::number
+                                                 : Domain::other,
+            declared_name};
+}
+
+std::string ClickHouseType::read(std::string_view value) const {
+    using record::ExactNumber;
+    if (kind == Kind::string) return std::string(value);
+    if (kind == Kind::uuid)
+        return to_hex(std::string(value.rbegin() + 8, value.rend()) + std::string(value.rbegin(), value.rbegin() + 8));
+    std::string text;
+    if (kind == Kind::real) {
+        WireReader in(value);
+        append_real(text, bytes == 4 ? double{std::bit_cast<float>(in.u32())} : std::bit_cast<double>(in.u64()));
+        return text;
+    }
+    ExactNumber number(is_signed && (value.back() & 0x80) != 0 ? -1 : 0);
+    for (auto byte = value.rbegin(); byte != value.rend(); ++byte)
+        number = number * ExactNumber(256) + ExactNumber(static_cast<unsigned char>(*byte));
+    return (number * (kind == Kind::date ? ExactNumber(86'400) : ExactNumber(1, -scale))).digits();
 }
 
 ClickHouseType ClickHouseType::named(std::string_view name) {

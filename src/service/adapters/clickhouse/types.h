@@ -4,6 +4,7 @@
 // converted and checked here, for the type that the column has. Pure functions.
 #pragma once
 
+#include "adapters/meaning.h"
 #include "adapters/target.h"
 #include "record/session_zone.h"
 #include "store/value.h"
@@ -55,6 +56,9 @@ struct ClickHouseType {
     bool is_collection() const { return kind == Kind::collection || kind == Kind::tuple; }
     // ClickHouse stores NULL if it cannot convert a value to a Nullable type.
     bool hides_bad_values() const;
+    TargetType meaning() const;
+    // Returns a value that is neither converted nor a collection in the form of meaning.h, from its binary form.
+    std::string read(std::string_view value) const;
 };
 
 // The type that a table of the sink's own gets, as system.columns spells it.

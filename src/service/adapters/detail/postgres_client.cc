@@ -189,14 +189,15 @@ Result<PostgresClient::Texts> PostgresClient::finish(PGresult* result) {
     return outcome;
 }
 
-Error PostgresClient::failure(const PGresult* result) const {
+Error PostgresClient::failure(const PGresult* result) {
     const auto field = [result](int code) {
         const char* const text = CLIENT(PQresultErrorField)(result, code);
         return std::string(text != nullptr ? text : "");
     };
     std::string message = field(PG_DIAG_MESSAGE_PRIMARY);
     if (message.empty()) message = CLIENT(PQerrorMessage)(link_);
-    return {errc_of_sqlstate(field(PG_DIAG_SQLSTATE), !field(PG_DIAG_CONSTRAINT_NAME).empty()),
+    error_state_ = field(PG_DIAG_SQLSTATE);
+    return {errc_of_sqlstate(error_state_, !field(PG_DIAG_CONSTRAINT_NAME).empty()),
             "PostgreSQL: " + message.substr(0, message.find('\n'))};
 }
 

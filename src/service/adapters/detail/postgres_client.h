@@ -32,7 +32,9 @@ class PostgresClient {
     // These return all cells of the result, row by row.
     Result<Texts> run(const std::string& text, const Texts& parameters = {});
     Result<Texts> run_script(const std::string& statements);
-    Status execute(const std::string& text, const Texts& parameters = {});  // run(), without its result
+    Status execute(const std::string& text, const Texts& parameters = {});    // run(), without its result
+    bool has_broken_unique_index() const { return error_state_ == "23505"; }  // with the last error
+    void forget_error() { error_state_.clear(); }
 
     // COPY ... FROM STDIN: run() it, send() its text, then end_copy(), which also reports a failure to send.
     void send(std::string_view text);
@@ -52,12 +54,13 @@ class PostgresClient {
     Result<bool> wait_for_socket(short events, int timeout_ms);
     Result<Texts> await_results();
     Result<Texts> finish(pg_result* result);
-    Error failure(const pg_result* result) const;
+    Error failure(const pg_result* result);
 
     pg_conn* link_ = nullptr;
     char* received_ = nullptr;
     connection::Connection to_;
     std::string statement_;                          // the beginning of the last one
+    std::string error_state_;                        // the SQLSTATE of the last error
     std::int64_t sent_bytes_ = 0;                    // for that statement
     std::int64_t silent_ms_ = 0, probed_at_ms_ = 0;  // the second is silent_ms_ at the last probe
     Copy copy_ = Copy::none;

@@ -111,6 +111,8 @@ DataFiles::DataFiles(const Sink& sink, std::vector<parquet::Field> fields, std::
     : sink_(sink), fields_(std::move(fields)), spec_(std::move(spec)), columns_(sink.relation.columns) {
     for (const Type type : {Type::integer, Type::integer, Type::timestamp})
         if (columns_.size() < fields_.size()) columns_.push_back({fields_[columns_.size()].name, type});
+    for (std::size_t c = 0; c < fields_.size(); c++)
+        if (fields_[c].id != left_out_id) written_.push_back(c);
 }
 
 store::Value DataFiles::value_of(const Row& row, std::size_t field) const {
@@ -127,8 +129,8 @@ std::optional<store::Value> DataFiles::stored(const Row& row, std::size_t field)
 
 Status DataFiles::add(std::span<const Row> rows) {
     const bool is_parquet = sink_.format != FileFormat::ndjson;
-    for (const Row& row : rows) {
-        for (std::size_t c = 0; is_parquet && c < fields_.size(); c++)
+    for (const Row& row : is_parquet ? rows : std::span<const Row>()) {
+        for (const std::size_t c : written_)
             if (!stored(row, c)) return value_misfit(columns_[c].name, fields_[c], value_of(row, c));
     }
     if (mixes_ && !rows.empty()) open_main_day(rows);
@@ -170,7 +172,10 @@ void DataFiles::open_main_day(std::span<const Row> rows) {
 parquet::Writer& DataFiles::next_row_of(const Partition& partition) {
     Open& open = open_[partition];
     open.file.rows++;
-    if (!open.parquet) open.parquet = std::make_unique<parquet::Writer>(fields_);
+    if (open.parquet) return *open.parquet;
+    std::vector<parquet::Field> fields = fields_;
+    std::erase_if(fields, [](const parquet::Field& field) { return field.id == left_out_id; });
+    open.parquet = std::make_unique<parquet::Writer>(std::move(fields));
     return *open.parquet;
 }
 
@@ -179,14 +184,15 @@ void DataFiles::add_plain(std::span<const parquet::PlainValue> values) {
     const parquet::PlainValue when = values[time];
     parquet::Writer& writer =
         next_row_of({when ? floor_divided(plain_time_ms(fields_[time], *when), ms_a_day) : PartitionValue()});
-    for (std::size_t c = 0; c < fields_.size(); c++) {
-        const parquet::PlainValue& value = values[c];
+    for (std::size_t c = 0; c < written_.size(); c++) {
+        const parquet::PlainValue& value = values[written_[c]];
+        const parquet::Type type = fields_[written_[c]].type;
         if (!value) continue;
-        if (parquet::physical_of(fields_[c].type) >= parquet::Physical::bytes)
+        if (parquet::physical_of(type) >= parquet::Physical::bytes)
             writer.add_bytes(c, *value);
-        else if (fields_[c].type == parquet::Type::real)
+        else if (type == parquet::Type::real)
             writer.add_real(c, std::bit_cast<double>(plain_integer(*value)));
-        else if (fields_[c].type == parquet::Type::real32)
+        else if (type == parquet::Type::real32)
             writer.add_real(c, double{std::bit_cast<float>(WireReader(*value).u32())});
         else
             writer.add_integer(c, plain_integer(*value));
@@ -195,8 +201,8 @@ void DataFiles::add_plain(std::span<const parquet::PlainValue> values) {
 }
 
 void DataFiles::add_parquet_row(parquet::Writer& writer, const Row& row) {
-    for (std::size_t c = 0; c < fields_.size(); c++) {
-        const store::Value value = stored(row, c).value_or(store::Value());
+    for (std::size_t c = 0; c < written_.size(); c++) {
+        const store::Value value = stored(row, written_[c]).value_or(store::Value());
         if (value.type == store::ValueType::integer)
             writer.add_integer(c, value.integer);
         else if (value.type == store::ValueType::real)
@@ -234,7 +240,10 @@ std::vector<DataFile> DataFiles::take() {
         if (open.parquet) {
             open.parquet->finish();
             open.file.bytes = open.parquet->take();
-            open.file.statistics = open.parquet->statistics();
+            const std::vector<parquet::ColumnStatistics>& statistics = open.parquet->statistics();
+            open.file.statistics.resize(fields_.size());
+            for (std::size_t c = 0; c < written_.size(); c++)
+                open.file.statistics[written_[c]] = statistics.at(c);
         }
         open.file.size = std::ssize(open.file.bytes);
         files.push_back(std::move(open.file));

@@ -73,8 +73,9 @@ class DataFiles {
     const Sink& sink_;
     const std::vector<parquet::Field> fields_;
     const std::optional<PartitionSpec> spec_;
-    std::vector<Column> columns_;     // one for each field
-    std::map<Partition, Open> open_;  // the mixed file has the empty partition
+    std::vector<std::size_t> written_;  // the fields that files get, which are those without left_out_id
+    std::vector<Column> columns_;       // one for each field
+    std::map<Partition, Open> open_;    // the mixed file has the empty partition
     Partition partition_;
     std::string scratch_;
     bool mixes_ = false;

@@ -1,11 +1,15 @@
 #include "adapters/files/field_values.h"
 
+#include "adapters/files/data_file.h"
 #include "adapters/values.h"
+#include "base/encodings.h"
+#include "base/number_text.h"
 #include "parquet/writer.h"
 #include "record/exact_number.h"
 #include "record/subtypes.h"
 #include "record/time.h"
 
+#include <bit>
 #include <cmath>
 #include <limits>
 #include <utility>
@@ -69,6 +73,59 @@ StoredValue stored_time(const Column& from, const store::Value& value, parquet::
 }
 
 }  // namespace
+
+TargetType meaning_of(const parquet::Field& field) {
+    using enum parquet::Type;
+    switch (field.type) {
+        case boolean:
+            return {Domain::boolean};
+        case int32:
+        case int64:
+            return {Domain::number};
+        case real:
+        case real32:
+            return {Domain::number, "", std::nullopt, field.type == real ? 53 : 24};
+        case decimal:
+            return {Domain::number, "", field.scale};
+        case date:
+            return {Domain::date};
+        case timestamp_ms:
+        case timestamp_us:
+        case local_timestamp_us:
+            return {Domain::instant, "", field.type == timestamp_ms ? 3 : 6};
+        case time_us:
+            return {Domain::time_of_day, "", 6};
+        case uuid:
+            return {Domain::uuid};
+        case blob:
+            return {Domain::bytes};
+        case text:
+        case json:
+            break;
+    }
+    return {Domain::text};
+}
+
+std::string read_value(const parquet::Field& field, std::string_view plain) {
+    using record::ExactNumber;
+    if (field.type == parquet::Type::uuid) return to_hex(plain);
+    if (field.type == parquet::Type::decimal) {  // big-endian, in two's complement
+        ExactNumber units(!plain.empty() && (plain.front() & 0x80) != 0 ? -1 : 0);
+        for (const char byte : plain)
+            units = units * ExactNumber(256) + ExactNumber(static_cast<unsigned char>(byte));
+        return (units * ExactNumber(1, -field.scale)).digits();
+    }
+    if (parquet::physical_of(field.type) >= parquet::Physical::bytes) return std::string(plain);
+    const std::int64_t number = plain_integer(plain);
+    const TargetType type = meaning_of(field);
+    if (type.domain == Domain::date) return std::to_string(number * 86'400);
+    if (type.significant_bits == 0) return ExactNumber(number, -type.places.value_or(0)).digits();
+    std::string digits;
+    append_real(digits, field.type == parquet::Type::real
+                            ? std::bit_cast<double>(number)
+                            : double{std::bit_cast<float>(static_cast<std::int32_t>(number))});
+    return digits;
+}
 
 bool can_fill(parquet::Type own, parquet::Type other) {
     using enum parquet::Type;

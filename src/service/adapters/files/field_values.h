@@ -1,14 +1,24 @@
 // A row's values in the types of a Parquet file's fields, which an existing Iceberg table dictates. Pure functions.
 #pragma once
 
+#include "adapters/meaning.h"
 #include "adapters/target.h"
 #include "parquet/format.h"
 #include "store/value.h"
 
+#include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 namespace weir::adapters {
+
+// In place of its id: the table's owner has dropped this field, so no file gets it.
+inline constexpr std::int32_t left_out_id = -2;
+
+TargetType meaning_of(const parquet::Field& field);  // without a name
+// Returns a value that a file has in Parquet's plain encoding, in the form of meaning.h.
+std::string read_value(const parquet::Field& field, std::string_view plain);
 
 // Whether a column that a new table would give the type `own` can fill a field of the type `other`.
 bool can_fill(parquet::Type own, parquet::Type other);

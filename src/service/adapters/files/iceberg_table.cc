@@ -3,6 +3,7 @@
 #include "adapters/column_names.h"
 #include "adapters/files/avro_file.h"
 #include "adapters/files/data_file.h"
+#include "adapters/files/field_values.h"
 #include "adapters/sinks/sinks.h"
 #include "base/encodings.h"
 #include "base/limits.h"
@@ -106,6 +107,12 @@ class VersionFiles {
     const std::string folder_;
 };
 
+TargetType named_meaning_of(const parquet::Field& field) {
+    TargetType type = meaning_of(field);
+    type.name = iceberg_type(field);
+    return type;
+}
+
 std::string key_text(const parquet::Field& field, const parquet::PlainValue& value) {
     if (!value) return "NULL";
     if (field.type == parquet::Type::uuid) return record::uuid_of_text(to_hex(*value)).value_or("");
@@ -144,7 +151,8 @@ Error IcebergTable::busy() const {
 }
 
 std::string IcebergTable::warning(const std::string& own) const {
-    std::vector<std::string> all{store_warning_, snapshots_warning_, own, names_warning_};
+    std::vector<std::string> all{store_warning_, snapshots_warning_, own,
+                                 names_warning_, dropped_warning_,   types_warning_};
     std::erase(all, "");
     return join_with(all, "; ");
 }
@@ -232,7 +240,7 @@ Status IcebergTable::read_newest_version() {
     return {};
 }
 
-bool IcebergTable::follow_renames() {
+Result<bool> IcebergTable::follow_renames() {
     const auto is_in_table = [this](const std::string& name) { return table_.has_column(name); };
     fields_ = fields_of(sink_, is_in_table);
     Sink renamed = sink_;
@@ -243,18 +251,55 @@ bool IcebergTable::follow_renames() {
     for (std::size_t c = 0; c < choices.size(); c++)
         choices[c] = {fields_[c].name, wanted[c].name};
     const std::string property = "weir.columns." + sink_.id, note = table_.property(property);
-    const FollowedNames followed = follow_names(sink_, choices, table_.column_names(), note, true);
-    for (std::size_t c = 0; c < choices.size(); c++)
-        fields_[c].name = followed.names[c];
+    std::vector<std::string> added, dropped;
+    for (std::size_t c = choices.size(); c < fields_.size(); c++)
+        added.push_back(fields_[c].name);
+    known_.emplace(sink_, choices, added);
+    if (version_ == 0) known_->forget();
+    const TableColumns present = table_.columns();
+    const std::vector<FoundColumn> found = known_->find_by_number(present);
+    const FollowedNames followed = follow_names(sink_, choices, present.names(), note, true, found);
+    for (std::size_t c = 0; c < fields_.size(); c++) {
+        parquet::Field& field = fields_[c];
+        field.name = c < choices.size() ? followed.names[c] : found[c].name.empty() ? field.name : found[c].name;
+        if (!found[c].is_removed) continue;
+        if (c >= choices.size() || c == sink_.relation.time_column || std::ranges::count(sink_.relation.key, c) > 0)
+            return unusable(concat("no longer has the column ", field.name,
+                                   ", which places the sink's rows. Add it "
+                                   "again with the type ",
+                                   iceberg_type(field), ", then use RESUME SINK ", sink_.name));
+        field.id = left_out_id;
+        dropped.push_back(field.name);
+    }
+    dropped_warning_ = dropped.empty() ? ""
+                                       : concat("the table has no column for ", join_with(dropped, ", "),
+                                                ", so these values are left out. To write them, add the columns again");
     names_warning_ = old_names_warning(choices, followed.names);
     table_.rename_columns(followed.renames);
     if (followed.note != note) table_.set_property(property, followed.note);
     return followed.note != note;
 }
 
+void IcebergTable::remember_columns() {
+    std::vector<std::string> names;
+    names.reserve(fields_.size());
+    for (const parquet::Field& field : fields_)
+        names.push_back(field.name);
+    if (known_) known_->remember(table_.columns(), names);
+}
+
 Result<bool> IcebergTable::match_schema() {
     const Result<bool> is_changed = table_.match_schema(sink_, fields_);
-    return is_changed ? is_changed : unusable(is_changed.error().detail);
+    if (!is_changed) return unusable(is_changed.error().detail);
+    types_warning_.clear();
+    for (std::size_t c = 0; c < sink_.relation.columns.size(); c++) {
+        if (fields_[c].id == left_out_id) continue;
+        const Result<std::string> doubt =
+            check_pair(sink_, sink_.relation.columns[c], fields_[c].name, named_meaning_of(fields_[c]));
+        if (!doubt) return unusable(doubt.error().detail);
+        if (types_warning_.empty()) types_warning_ = doubt.value();
+    }
+    return is_changed;
 }
 
 bool IcebergTable::is_rolled_back() const {
@@ -491,11 +536,34 @@ Result<bool> IcebergTable::commit_snapshot(std::int64_t snapshot, Json summary, 
     return true;
 }
 
-Status IcebergTable::describe(std::span<const Row> rows, const OnContent& on_row) {
+// Without partitions, the rows make one file and keep their order.
+Status IcebergTable::describe(std::span<const Row> rows, MeaningCheck& check, const OnContent& on_row) {
+    const std::vector<Column>& columns = sink_.relation.columns;
+    std::vector<TargetType> meanings;
+    for (std::size_t c = 0; c < columns.size(); c++) {
+        meanings.push_back(named_meaning_of(fields_[c]));
+        if (fields_[c].id == left_out_id) check.note_uncompared(columns[c], "the table lacks it");
+    }
+    bool agrees = true;
+    const OnContent on_content = [&](std::string_view key, std::string_view content) {
+        return agrees ? on_row(key, content) : on_row(key, concat(content, wrong_meaning_mark));
+    };
+    const OnPlainRow show = shower(INT64_MIN, on_content);
+    auto row = rows.begin();
+    const auto check_and_show = [&](std::span<const parquet::PlainValue> values) {
+        agrees = true;
+        for (std::size_t c = 0; c < columns.size(); c++) {
+            if (fields_[c].id == left_out_id) continue;
+            const auto read = values[c] ? std::optional(read_value(fields_[c], *values[c])) : std::nullopt;
+            agrees = check.agrees(columns[c], row->values[c], meanings[c], read) && agrees;
+        }
+        ++row;
+        return show(values);
+    };
     DataFiles files(sink_, fields_, PartitionSpec());
     TRY(files.add(rows));
     for (const DataFile& file : files.take())
-        TRY(read_data_file(file.bytes, fields_, shower(INT64_MIN, on_row)));
+        TRY(read_data_file(file.bytes, fields_, check_and_show));
     return {};
 }
 

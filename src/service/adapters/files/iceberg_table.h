@@ -66,7 +66,9 @@ class IcebergTable {
     Status read_newest_version();
     Result<bool> is_current();
     // Makes fields(), and renames the table's columns that the relation has renamed. True: the metadata has changed.
-    bool follow_renames();
+    // It follows the owner's renames by the columns' ids. A field that the owner has dropped gets left_out_id.
+    Result<bool> follow_renames();
+    void remember_columns();      // once the table has the schema that metadata() has
     Result<bool> match_schema();  // as that of TableMetadata, for fields()
     bool is_rolled_back() const;  // to before position()
     Status remove_hint_checksum();
@@ -84,7 +86,7 @@ class IcebergTable {
     Result<std::vector<OwnFile>> files_in(const Manifest& manifest);
     Status read_file(const OwnFile& file, const OnPlainRow& on_row);
     // These three work as those of Target do.
-    Status describe(std::span<const Row> rows, const OnContent& on_row);
+    Status describe(std::span<const Row> rows, MeaningCheck& check, const OnContent& on_row);
     Status scan(std::int64_t from_ms, const OnContent& on_row);
     Status scan_places(const OnContent& on_row);
 
@@ -137,7 +139,8 @@ class IcebergTable {
     std::int64_t checked_us_ = 0;  // when version_ was last known to be the newest
     std::int64_t next_removal_ms_ = 0, next_cleaning_ms_ = 0, next_expiry_ms_ = 0;
     std::string position_;
-    std::string store_warning_, snapshots_warning_, names_warning_;
+    std::optional<KnownColumns> known_;  // as follow_renames() has found them
+    std::string store_warning_, snapshots_warning_, names_warning_, dropped_warning_, types_warning_;
 };
 
 }  // namespace weir::adapters

@@ -1,6 +1,7 @@
 #include "adapters/files/manifests.h"
 
 #include "adapters/files/avro_file.h"
+#include "adapters/files/field_values.h"
 #include "base/encodings.h"
 #include "base/text.h"
 #include "base/wire.h"
@@ -199,7 +200,7 @@ void ManifestWriter::add(const DataFile& file, const std::string& uri, const std
     for (const auto count : {&Statistics::values, &Statistics::nulls}) {
         entry.present();
         for (std::size_t c = 0; c < fields.size(); c++)
-            entry.number(1).number(fields[c].id).number(file.statistics[c].*count);
+            if (fields[c].id != left_out_id) entry.number(1).number(fields[c].id).number(file.statistics[c].*count);
         entry.number(0);
     }
     for (const auto bound : {&Statistics::min, &Statistics::max}) {

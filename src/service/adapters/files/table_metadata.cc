@@ -36,12 +36,6 @@ constexpr auto iceberg_types = std::to_array<IcebergType>({{parquet::Type::boole
                                                            {parquet::Type::uuid, "uuid"},
                                                            {parquet::Type::blob, "binary"}});
 
-std::string iceberg_type(const parquet::Field& field) {
-    if (field.type == parquet::Type::decimal) return concat("decimal(", field.precision, ", ", field.scale, ")");
-    const auto* const known = std::ranges::find(iceberg_types, field.type, &IcebergType::first);
-    return std::string(known == iceberg_types.end() ? "string" : known->second);
-}
-
 std::string type_name_of(const Json& column) {  // "list" for any list
     const Json& type = column.at("type");
     return (type.is_object() ? type.at("type") : type).get<std::string>();
@@ -107,6 +101,12 @@ std::string random_uuid() {
 }
 
 }  // namespace
+
+std::string iceberg_type(const parquet::Field& field) {
+    if (field.type == parquet::Type::decimal) return concat("decimal(", field.precision, ", ", field.scale, ")");
+    const auto* const known = std::ranges::find(iceberg_types, field.type, &IcebergType::first);
+    return std::string(known == iceberg_types.end() ? "string" : known->second);
+}
 
 std::string plain_uri(const std::string& uri) {
     if (uri.starts_with("s3a://") || uri.starts_with("s3n://")) return "s3" + uri.substr(3);
@@ -181,6 +181,7 @@ Result<bool> TableMetadata::match_schema(const Sink& sink, std::vector<parquet::
     bool has_match = columns.empty();
     for (std::size_t c = 0; c < fields.size(); c++) {
         parquet::Field& field = fields[c];
+        if (field.id == left_out_id) continue;
         Json* const column = column_for(field, fields, columns);
         if (column == nullptr) {
             field.id = json_.at("last-column-id").get<std::int32_t>() + 1;
@@ -264,6 +265,7 @@ bool TableMetadata::replace_schema(std::vector<parquet::Field>& fields) {
     const Json& present = schema().at("fields");
     Json columns = Json::array();
     for (parquet::Field& field : fields) {
+        if (field.id == left_out_id) continue;
         const auto same = std::find_if(present.begin(), present.end(), [&](const Json& one) {
             return one.at("name") == field.name &&
                    without_spaces(one.at("type")) == without_spaces(iceberg_type(field));
@@ -288,11 +290,11 @@ bool TableMetadata::has_partitions() const {
     return spec != nullptr && !spec->at("fields").empty();
 }
 
-std::vector<std::string> TableMetadata::column_names() const {
-    std::vector<std::string> names;
+TableColumns TableMetadata::columns() const {
+    TableColumns table{json_.value("table-uuid", ""), {}};
     for (const Json& column : schema().at("fields"))
-        names.push_back(column.at("name").get<std::string>());
-    return names;
+        table.columns.push_back({column.at("name"), type_name_of(column), column.at("id")});
+    return table;
 }
 
 void TableMetadata::rename_columns(const std::vector<std::pair<std::string, std::string>>& renames) {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "adapters/files/partitions.h"
+#include "adapters/known_columns.h"
 #include "adapters/target.h"
 #include "base/result.h"
 #include "parquet/format.h"
@@ -24,6 +25,8 @@ namespace weir::adapters {
 
 std::string plain_uri(const std::string& uri);  // writers differ in how they spell a scheme
 
+std::string iceberg_type(const parquet::Field& field);
+
 class TableMetadata {
   public:
     static TableMetadata of_new_table(const std::string& location);
@@ -39,7 +42,7 @@ class TableMetadata {
     void set_property(const std::string& name, const std::string& value) { json_["properties"][name] = value; }
 
     bool has_column(const std::string& name) const;
-    std::vector<std::string> column_names() const;
+    TableColumns columns() const;
     // Gives these columns their second names, all at once. They keep their ids.
     void rename_columns(const std::vector<std::pair<std::string, std::string>>& renames);
     // Gives each field the id, the type and the `required` flag of the column with its name, and adds the columns that

@@ -54,6 +54,7 @@ class ClickHouseTarget final : public Target {
 
     Status write(const Batch& batch) override {
         if (batch.rows.empty()) return {};
+        TRY(check_unaltered());  // ClickHouse would convert the values to a new type, and wrap those that do not fit
         if (is_keyed()) TRY(check_not_restored());
         if (is_keyed()) begin_step(batch.pass);
         std::string body = concat("INSERT INTO ", table_.name, " (", names_of(all_fields()), ") FORMAT Native\n");
@@ -65,6 +66,8 @@ class ClickHouseTarget final : public Target {
         newest_ = {version_.run, version_.step};
         return {};
     }
+
+    Status check_unaltered() override { return table_.check_unaltered(client_); }
 
     Status sweep(const std::string& pass, std::int64_t kept_before_ms) override {
         if (kept_before_ms == INT64_MAX) return {};
@@ -116,20 +119,42 @@ class ClickHouseTarget final : public Target {
     }
 
     // Encodes the rows as scan() gets them.
-    Status describe(std::span<const Row> rows, const OnContent& on_row) override {
+    Status describe(std::span<const Row> rows, MeaningCheck& check, const OnContent& on_row) override {
+        const std::vector<Column>& columns = sink_.relation.columns;
+        for (std::size_t c = 0; c < columns.size(); c++)
+            if (const char* const why = why_uncompared(table_.field_of(Source::column, c)))
+                check.note_uncompared(columns[c], why);
+        std::vector<TargetType> meanings;
+        meanings.reserve(compared_.size());
+        for (const ClickHouseField* field : compared_) {
+            meanings.push_back(field->type.meaning());
+            // A date begins at midnight in the column's zone.
+            if (field->type.zone && columns[field->column].subtype == record::Subtype::date)
+                meanings.back().domain = Domain::other;
+        }
         std::string encoded;
-        for (const Row& row : rows) {
+        std::vector<bool> agrees(rows.size(), true);
+        for (std::size_t r = 0; r < rows.size(); r++) {
+            const Row& row = rows[r];
             append_clickhouse_string(encoded += row_mark, has_places() ? place_of(row.partition, row.offset)
                                                           : has_keys() ? std::string(row.key.value_or(""))
                                                                        : "");
-            for (const ClickHouseField* field : compared_) {
-                const store::Value value = value_of(*field, row);
-                const bool is_null = value.type == store::ValueType::null && field->type.is_nullable;
-                encoded += static_cast<char>(is_null);
-                if (!is_null) TRY(append_value(encoded, *field, value));
+            for (std::size_t f = 0; f < compared_.size(); f++) {
+                const ClickHouseField& field = *compared_[f];
+                const store::Value value = value_of(field, row);
+                const bool is_null = value.type == store::ValueType::null;
+                const std::size_t value_at = (encoded += static_cast<char>(is_null && field.type.is_nullable)).size();
+                if (!is_null || !field.type.is_nullable) TRY(append_value(encoded, field, value));
+                if (is_null) continue;
+                WireReader in(std::string_view(encoded).substr(value_at));
+                if (!check.agrees(columns[field.column], value, meanings[f], field.type.read(take_value(in, field))))
+                    agrees[r] = false;
             }
         }
-        return show_rows(encoded, on_row);
+        std::size_t shown = 0;
+        return show_rows(encoded, [&](std::string_view key, std::string_view content) {
+            return agrees[shown++] ? on_row(key, content) : on_row(key, concat(content, wrong_meaning_mark));
+        });
     }
 
     Status scan(std::int64_t from_ms, const OnContent& on_row) override {
@@ -177,13 +202,22 @@ class ClickHouseTarget final : public Target {
         return names;
     }
 
-    // Only ClickHouse knows what a conversion or a default gives.
+    // Only ClickHouse knows what a conversion or a default gives. Null: a verification compares the field.
+    static const char* why_uncompared(const ClickHouseField* field) {
+        if (field == nullptr) return "the table lacks it, or computes it";
+        if (field->type.is_converted() || field->type.is_collection()) return "the sink cannot read its type back";
+        return field->has_default && !field->type.is_nullable ? "a default may have filled it" : nullptr;
+    }
+
     void choose_compared_fields() {
         compared_ = all_fields();
         std::erase_if(compared_, [](const ClickHouseField* field) {
-            return field->source != Source::column || field->type.is_converted() || field->type.is_collection() ||
-                   (field->has_default && !field->type.is_nullable);
+            return field->source != Source::column || why_uncompared(field) != nullptr;
         });
+    }
+
+    static std::string_view take_value(WireReader& in, const ClickHouseField& field) {
+        return in.take(field.type.bytes > 0 ? field.type.bytes : read_varint(in));
     }
 
     Result<RowVersion> read_newest_version() {
@@ -345,8 +379,7 @@ class ClickHouseTarget final : public Target {
             const std::size_t content_at = encoded.size() - in.left();
             for (const ClickHouseField* field : compared_) {
                 const bool is_null = in.u8() != 0;
-                const std::string_view value =
-                    is_null ? "" : in.take(field->type.bytes > 0 ? field->type.bytes : read_varint(in));
+                const std::string_view value = is_null ? "" : take_value(in, *field);
                 if (!is_named && names_row(*field))
                     append_all(key, key.empty() ? "" : ", ", is_null ? "NULL" : readable(field->type, value));
             }

@@ -98,8 +98,10 @@ class IcebergTarget final : public Target {
     bool follows_names() const override { return true; }
     std::string warning() const override { return lake_.warning(merge_warning_); }
 
-    Status describe(std::span<const Row> rows, const OnContent& on_row) override {
-        return lake_.describe(rows, on_row);
+    Status check_unaltered() override { return catch_up(); }
+
+    Status describe(std::span<const Row> rows, MeaningCheck& check, const OnContent& on_row) override {
+        return lake_.describe(rows, check, on_row);
     }
 
     Status scan(std::int64_t from_ms, const OnContent& on_row) override {
@@ -129,14 +131,16 @@ class IcebergTarget final : public Target {
     Status open_table() {
         for (int attempt = 0; attempt < IcebergTable::commit_attempts_max; attempt++) {
             TRY(lake_.read_newest_version());
-            const bool has_renamed = lake_.follow_renames();
+            const bool has_renamed = TRY(lake_.follow_renames());
             const bool is_changed = TRY(lake_.match_schema());
             Result<PartitionSpec> spec = lake_.metadata().match_spec(sink_, lake_.fields());
             if (!spec) return lake_.unusable(spec.error().detail);
             spec_ = std::move(spec).value();
             TRY(lake_.remove_hint_checksum());
-            if (!is_changed && !has_renamed) return lake_.write_hint();
-            if (TRY(lake_.publish())) return {};
+            const bool publishes = is_changed || has_renamed;
+            if (publishes && !TRY(lake_.publish())) continue;
+            lake_.remember_columns();
+            return publishes ? Status() : lake_.write_hint();
         }
         return lake_.busy();
     }

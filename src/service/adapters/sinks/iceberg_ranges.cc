@@ -7,6 +7,7 @@
 // and checksum. If the current snapshot lacks that, another program has changed the table, and all files are written
 // again. New columns and types are committed together with the files that have them.
 #include "adapters/files/data_file.h"
+#include "adapters/files/field_values.h"
 #include "adapters/files/iceberg_table.h"
 #include "adapters/sinks/sinks.h"
 #include "base/json.h"
@@ -64,6 +65,7 @@ class IcebergRangesTarget final : public Target {
             list_ = lake_.metadata().current_list();
             TRY(read_ranges());
             TRY(follow_columns());
+            if (!has_new_schema_) lake_.remember_columns();
             return {};
         }));
         rows_ = std::make_unique<DataFiles>(sink_, lake_.fields(), PartitionSpec());
@@ -114,7 +116,7 @@ class IcebergRangesTarget final : public Target {
                 if (!TRY(add_snapshot(after.text()))) continue;
                 list_ = lake_.metadata().current_list();
                 added_.clear();
-                has_new_schema_ = false;
+                if (std::exchange(has_new_schema_, false)) lake_.remember_columns();
                 return read_manifests();
             }
             return lake_.busy();
@@ -138,12 +140,17 @@ class IcebergRangesTarget final : public Target {
     bool follows_names() const override { return true; }
     std::string warning() const override { return lake_.warning(""); }
 
-    Status describe(std::span<const Row> rows, const OnContent& on_row) override {
-        return lake_.describe(rows, on_row);
+    Status check_unaltered() override {
+        TRY(lake_.guarded([this] { return follow_others(); }));
+        return is_outdated_ ? outdated() : Status();
+    }
+
+    Status describe(std::span<const Row> rows, MeaningCheck& check, const OnContent& on_row) override {
+        return lake_.describe(rows, check, on_row);
     }
 
     Status scan(std::int64_t from_ms, const OnContent& on_row) override {
-        TRY(lake_.guarded([this] { return follow_others(); }));
+        TRY(check_unaltered());
         return lake_.scan(from_ms, on_row);
     }
 
@@ -163,7 +170,7 @@ class IcebergRangesTarget final : public Target {
         row_bytes_.clear();
         for (std::size_t c = 0; c < fields.size(); c++) {
             const store::Value& value = row.values[c];
-            if (value.type == store::ValueType::null) continue;
+            if (value.type == store::ValueType::null || fields[c].id == left_out_id) continue;
             const bool is_real = value.type == store::ValueType::real;
             const bool is_integer = value.type == store::ValueType::integer;
             row_bytes_ += bytes_of(lei32(fields[c].id));
@@ -227,13 +234,13 @@ class IcebergRangesTarget final : public Target {
     // Changes the schema in memory only.
     Status follow_columns() {
         if (lake_.metadata().property(kept_schema_property) == "true" && !may_replace_schema()) {
-            has_new_schema_ |= lake_.follow_renames();
+            has_new_schema_ |= TRY(lake_.follow_renames());
             has_new_schema_ |= TRY(lake_.match_schema());
             return {};
         }
         // It takes two turns, because a column may get the name of one that is dropped.
         for (int turn = 0; turn < 2; turn++) {
-            has_new_schema_ |= lake_.follow_renames();
+            has_new_schema_ |= TRY(lake_.follow_renames());
             has_new_schema_ |= lake_.metadata().replace_schema(lake_.fields());
         }
         return {};

@@ -11,11 +11,14 @@
 // A time series collection has no unique index. There, events that may have been written are looked up first.
 #include "adapters/detail/bson.h"
 #include "adapters/detail/client_library.h"
+#include "adapters/meaning.h"
 #include "adapters/sinks/sinks.h"
 #include "base/encodings.h"
 #include "base/json.h"
 #include "base/json_cursor.h"
+#include "base/number_text.h"
 #include "os/clock.h"
+#include "record/exact_number.h"
 #include "record/json_syntax.h"
 #include "record/members.h"
 #include "record/time.h"
@@ -219,6 +222,43 @@ std::optional<std::string> object_id_of(Type type, std::string_view key, bool ta
     return from_hex(digits);
 }
 
+// Null: the document has nothing there.
+const nlohmann::json* member_at(const nlohmann::json& document, const std::vector<record::PathStep>& path) {
+    const nlohmann::json* at = &document;
+    for (const record::PathStep& step : path) {
+        const std::string name = at == &document ? mongo_field(step.name) : step.name;
+        const auto index = static_cast<std::size_t>(step.index);
+        if (step.index >= 0 ? !at->is_array() || index >= at->size() : !at->contains(name)) return nullptr;
+        at = step.index >= 0 ? &(*at)[index] : &(*at)[name];
+    }
+    return at;
+}
+
+struct BsonReading {
+    TargetType type;
+    std::optional<std::string> text = {};  // in the form of meaning.h
+};
+
+// `value` is in relaxed Extended JSON, which cannot be told from a JSON value with members of the same names.
+BsonReading reading_of(const nlohmann::json* value, Type from) {
+    const auto text_at = [value](const char* path) {
+        const nlohmann::json::json_pointer pointer(path);
+        const bool is_there = value->contains(pointer) && value->at(pointer).is_string();
+        return is_there ? std::optional(value->at(pointer).get<std::string>()) : std::nullopt;
+    };
+    if (value == nullptr || value->is_null()) return {{from == Type::json ? Domain::other : Domain::text, "BSON"}};
+    if (from == Type::json) return {{Domain::other, "BSON"}, ""};
+    if (value->is_string()) return {{Domain::text, "string"}, text_at("")};
+    if (value->is_boolean()) return {{Domain::boolean, "bool"}, *value == true ? "1" : "0"};
+    if (value->is_number()) return {{Domain::number, "number"}, json_text(*value)};
+    if (auto digits = text_at("/$numberDecimal")) return {{Domain::number, "decimal"}, std::move(digits)};
+    if (const auto base64 = text_at("/$binary/base64")) return {{Domain::bytes, "binData"}, bytes_of_base64(*base64)};
+    const auto digits = text_at("/$date/$numberLong");
+    const auto ms = digits ? number_from<std::int64_t>(*digits) : record::parse_rfc3339(text_at("/$date").value_or(""));
+    if (!ms) return {{Domain::other, "BSON"}, ""};
+    return {{Domain::instant, "date", 3}, record::ExactNumber(*ms, -3).digits()};
+}
+
 class MongoTarget final : public Target {
   public:
     explicit MongoTarget(const Sink& sink) : sink_(sink), run_(static_cast<std::int64_t>(sink.run)) {}
@@ -280,7 +320,7 @@ class MongoTarget final : public Target {
         return send(add_not_newer(remove));
     }
 
-    Status describe(std::span<const Row> rows, const OnContent& on_row) override {
+    Status describe(std::span<const Row> rows, MeaningCheck& check, const OnContent& on_row) override {
         Bson all;
         all.array("documents");
         for (const Row& row : rows) {
@@ -290,7 +330,10 @@ class MongoTarget final : public Target {
         }
         nlohmann::json read = Mongo::json_of(all.finish());
         if (!read.contains("documents")) return Error{Errc::invalid_argument, "the document is not valid BSON"};
-        return show(read["documents"], on_row);
+        nlohmann::json& documents = read["documents"];
+        for (std::size_t r = 0; r < rows.size() && r < documents.size(); r++)
+            if (!rows[r].is_deleted && !agrees(rows[r], documents[r], check)) documents[r][wrong_meaning_mark] = true;
+        return show(documents, on_row);
     }
 
     Status scan(std::int64_t from_ms, const OnContent& on_row) override {
@@ -315,6 +358,25 @@ class MongoTarget final : public Target {
 
   private:
     bool has_key() const { return sink_.relation.kind == Relation::Kind::keyed || !sink_.relation.key.empty(); }
+
+    // An event is copied as it was sent. Only its times and decimals are converted.
+    bool agrees(const Row& row, const nlohmann::json& document, MeaningCheck& check) const {
+        const bool is_event = sink_.relation.kind == Relation::Kind::events;
+        bool is_same = true;
+        for (std::size_t c = 0; c < sink_.relation.columns.size(); c++) {
+            const Column& column = sink_.relation.columns[c];
+            if (is_event &&
+                (!column.path || (column.type != Type::timestamp && column.subtype != record::Subtype::decimal)))
+                continue;
+            const nlohmann::json* const member =
+                member_at(document, is_event ? *column.path : std::vector{record::PathStep{column.name}});
+            if (is_event && (member == nullptr || !member->is_object() || row.values[c].type == store::ValueType::null))
+                continue;
+            const BsonReading read = reading_of(member, column.type);
+            is_same = check.agrees(column, row.values[c], read.type, read.text) && is_same;
+        }
+        return is_same;
+    }
 
     Status show(nlohmann::json& documents, const OnContent& on_row) const {
         const std::string own = sink_.id + '-' + sink_.origin + '-';

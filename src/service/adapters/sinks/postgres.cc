@@ -7,6 +7,8 @@
 #include "adapters/column_names.h"
 #include "adapters/detail/postgres_client.h"
 #include "adapters/files/descriptor.h"
+#include "adapters/known_columns.h"
+#include "adapters/meaning.h"
 #include "adapters/postgres_values.h"
 #include "adapters/sinks/sinks.h"
 #include "base/encodings.h"
@@ -38,19 +40,29 @@ constexpr std::size_t listed_keys_max = 500;  // in one statement, which becomes
 constexpr std::size_t copy_piece_bytes = 64 * limits::kib;
 
 // Name, type below its domains (of the elements, for an array), whether it needs its default for a missing value, and
-// how it is generated: 'c' is computed, 'a' is an identity that is GENERATED ALWAYS.
+// how it is generated: 'c' is computed, 'a' is an identity that is GENERATED ALWAYS. Then the type's modifier and its
+// full name.
 constexpr const char* postgres_columns = R"sql(
-WITH RECURSIVE c(name, type, prefix, fills, generation) AS (
+WITH RECURSIVE c(name, type, prefix, fills, generation, modifier) AS (
   SELECT attname, atttypid, '', (attnotnull OR typnotnull) AND (atthasdef OR attidentity <> '' OR typdefault IS NOT NULL),
-    CASE attgenerated WHEN '' THEN attidentity::text ELSE 'c' END
+    CASE attgenerated WHEN '' THEN attidentity::text ELSE 'c' END, atttypmod
   FROM pg_attribute JOIN pg_type t ON t.oid = atttypid
   WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped
   UNION ALL
   SELECT name, CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END, CASE typtype WHEN 'd' THEN prefix ELSE '_' END, fills,
-    generation
+    generation, greatest(modifier, typtypmod)
   FROM c JOIN pg_type t ON t.oid = type WHERE typtype = 'd' OR (typcategory = 'A' AND typelem <> 0))
-SELECT name, prefix || ltrim(typname, '_'), fills, generation FROM c JOIN pg_type t ON t.oid = type
+SELECT name, prefix || CASE typtype WHEN 'e' THEN 'anyenum' ELSE ltrim(typname, '_') END, fills, generation, modifier,
+  format_type(type, modifier) || replace(prefix, '_', '[]') FROM c JOIN pg_type t ON t.oid = type
 WHERE typtype <> 'd' AND (typcategory <> 'A' OR typelem = 0))sql";
+
+// Each column's name, type and number, the table's oid, and what else a start reads. TRUNCATE changes the relfilenode.
+constexpr std::size_t postgres_definition_cells = 5;
+constexpr const char* postgres_definition = R"sql(
+SELECT attname, format_type(atttypid, atttypmod), attnum, attrelid,
+  ROW(attnotnull, atthasdef, attidentity, attgenerated, relfilenode, relrowsecurity)
+FROM pg_attribute JOIN pg_class c ON c.oid = attrelid
+WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped ORDER BY attnum)sql";
 
 // The columns that need a value from each INSERT. A rule or a BEFORE INSERT trigger may supply any of them.
 constexpr const char* postgres_required_columns = R"sql(
@@ -93,7 +105,7 @@ Status check_name_length(std::string_view name) {
                       " to 63 bytes; use a shorter one, with AS for a column");
 }
 
-// The keys that a pass has written, as COPY's text. There may be more than fit in memory.
+// The keys that a sweep leaves, as COPY's text. There may be more than fit in memory.
 class SeenKeys {
   public:
     Status add(const std::string& folder, std::string_view text) {
@@ -149,8 +161,10 @@ class PostgresTarget final : public Target {
     }
 
     Status write(const Batch& batch) override {
+        database_.forget_error();
         Status written = transaction(batch.after.text(), [&]() -> Status {
             if (batch.rows.empty()) return {};
+            TRY(check_not_cut(batch.rows));
             if (is_keyed_) TRY(remove(batch.rows));
             if (is_upsert()) {
                 const std::vector<Row> last = last_of_each_key(batch.rows);  // a statement changes a row only once
@@ -159,16 +173,14 @@ class PostgresTarget final : public Target {
             }
             return can_copy(batch.rows) ? copy(table_, batch.rows) : insert(batch.rows);
         });
-        if (!written && written.error().code == Errc::invalid_argument && batch.rows.size() == 1)
-            written = Error{Errc::invalid_argument, written.error().detail + nul_advice(batch.rows.front())};
-        if (!batch.is_snapshot) return written;
-        if (written) return note_seen(batch.rows, false);
-        // The sweep must not delete what the table has of a row that was refused.
-        const bool is_refused = written.error().code != Errc::io && written.error().code != Errc::conflict;
-        if (!is_refused || batch.rows.size() != 1) return written;
-        TRY(read_only(
-            [&]() -> Status { return TRY(has_key_of(batch.rows.front())) ? note_seen(batch.rows, true) : Status(); }));
-        return written;
+        if (written || written.error().code != Errc::invalid_argument || batch.rows.size() != 1) return written;
+        return Error{Errc::invalid_argument, written.error().detail + nul_advice(batch.rows.front()) + unique_advice()};
+    }
+
+    Status check_unaltered() override {
+        const Result<Texts> now = database_.run(postgres_definition, {table_});
+        if (!now) return Error{Errc::io, now.error().detail};
+        return now.value() == definition_ ? Status() : Error{Errc::recovering, "the table was altered"};
     }
 
     Status atomically(const std::function<Status()>& work) override {
@@ -191,7 +203,7 @@ class PostgresTarget final : public Target {
             return run_from_window(text, " AND t.", kept_before_ms);
         });
         if (swept || swept.error().code == Errc::conflict) return swept;
-        return make_error(Errc::io, swept.error().detail,
+        return make_error(swept.error().code, swept.error().detail,
                           ", while the sink deleted rows that the view or table does not have");
     }
 
@@ -200,17 +212,20 @@ class PostgresTarget final : public Target {
     std::string identity() const override { return identity_; }
 
     // A key that its column cannot hold is not in the table, and would fail the sweep. Such keys are found by halving.
-    Status recall(std::span<const Row> rows) override {
+    Status keep(std::span<const Row> rows) override {
         for (std::vector parts{rows}; !parts.empty();) {
             const std::span<const Row> part = parts.back();
             parts.pop_back();
+            std::string lines;
+            for (const Row& row : part)
+                append_copy_line(lines, row, key_);
             const Status fits = read_only([&]() -> Status {
                 TRY(begin_copy_of_keys());
-                database_.send(key_lines(part, true));
+                database_.send(lines);
                 return database_.end_copy();
             });
             if (fits)
-                TRY(note_seen(part, true));
+                TRY(seen_.add(sink_.scratch_dir, lines));
             else if (fits.error().code != Errc::invalid_argument)
                 return Error{Errc::io, fits.error().detail};
             else if (part.size() > 1)
@@ -220,24 +235,63 @@ class PostgresTarget final : public Target {
     }
 
     // PostgreSQL converts the rows itself, in a temporary table with the same types.
-    Status describe(std::span<const Row> rows, const OnContent& on_row) override {
-        return read_only([&]() -> Status {
-            TRY(database_.run(concat("CREATE TEMP TABLE weir_rows ON COMMIT DROP AS SELECT ", listed(fields_), " FROM ",
-                                     table_, " LIMIT 0")));
+    Status describe(std::span<const Row> rows, MeaningCheck& check, const OnContent& on_row) override {
+        Fields checked;
+        std::string readings;
+        for (std::size_t c = 0; c < sink_.relation.columns.size(); c++) {
+            const Field* const field = field_of(c);
+            if (field == nullptr) {
+                check.note_uncompared(sink_.relation.columns[c], "the table lacks it, or computes it");
+            } else if (field->fills_missing) {
+                check.note_uncompared(sink_.relation.columns[c], "a default may have filled it");
+            } else {
+                checked.push_back(*field);
+                // The client shows NULL as empty text.
+                append_all(readings, ", '=' || (", postgres_reading(field->name, columns_[c], field->meaning),
+                           ")::text");
+            }
+        }
+        Texts cells;
+        TRY(read_only([&]() -> Status {
+            TRY(database_.run_script(
+                concat("SET LOCAL extra_float_digits = 3; CREATE TEMP TABLE weir_rows ON COMMIT DROP AS SELECT ",
+                       listed(fields_), " FROM ", table_,
+                       " LIMIT 0; ALTER TABLE pg_temp.weir_rows ADD \"weir row\" int GENERATED ALWAYS AS IDENTITY")));
             TRY(copy("pg_temp.weir_rows", rows));
-            return show(TRY(database_.run(select_contents() + "pg_temp.weir_rows")), on_row);
-        });
+            cells = TRY(database_.run(
+                concat("SELECT ", key_and_checksum(), readings, " FROM pg_temp.weir_rows ORDER BY \"weir row\"")));
+            return {};
+        }));
+        const std::size_t width = 2 + checked.size();
+        if (cells.size() != rows.size() * width) return Error{Errc::io, "PostgreSQL's answer is incomplete"};
+        for (std::size_t r = 0; r < rows.size(); r++) {
+            std::string* const row = &cells[r * width];
+            for (std::size_t f = 0; f < checked.size(); f++) {
+                const Field& field = checked[f];
+                std::optional<std::string> read;
+                if (!row[2 + f].empty()) read = row[2 + f].substr(1);
+                if (read && field.meaning.domain == Domain::bytes) read = from_hex(*read);
+                if (!check.agrees(sink_.relation.columns[field.column], rows[r].values[field.column], field.meaning,
+                                  read))
+                    row[1] += wrong_meaning_mark;
+            }
+            TRY(on_row(row[0], row[1]));
+        }
+        return {};
     }
 
     Status scan(std::int64_t from_ms, const OnContent& on_row) override {
         if (from_ms == INT64_MAX) return {};
         return read_only([&]() -> Status {
-            const std::string text = "DECLARE weir_scan NO SCROLL CURSOR FOR " + select_contents() + table_;
+            const std::string text =
+                concat("DECLARE weir_scan NO SCROLL CURSOR FOR SELECT ", key_and_checksum(), " FROM ", table_);
+            TRY(database_.run("SET LOCAL extra_float_digits = 3"));
             TRY(run_from_window(text, " WHERE ", from_ms));
             while (true) {
                 const Texts cells = TRY(database_.run("FETCH 10000 FROM weir_scan"));
                 if (cells.empty()) return {};
-                TRY(show(cells, on_row));
+                for (std::size_t at = 0; at + 1 < cells.size(); at += 2)
+                    TRY(on_row(cells[at], cells[at + 1]));
             }
         });
     }
@@ -246,26 +300,19 @@ class PostgresTarget final : public Target {
         return key_.empty() && field_of(columns_.size() - 2) != nullptr && field_of(columns_.size() - 1) != nullptr;
     }
 
-    // A large table has no index for this, and the user may lack SELECT. Then this run does not ask again.
+    // A large table has no index for this, and the user may lack SELECT. Then it cannot tell.
     Result<bool> lacks_any(std::span<const EventPlace> written) override {
-        if (!may_copy_ || !may_search_ || written.empty()) return false;
+        if (!may_copy_ || written.empty()) return false;
         Texts found;
         const Status searched = transaction(position_, [&]() -> Status {
             TRY(database_.run("SET LOCAL statement_timeout = '1s'"));
             found = TRY(database_.run("SELECT count(*)" + from_places(table_, "_partition", "_offset", written)));
             return {};
         });
-        may_search_ = searched.has_value();
-        return may_search_ && leading_number<std::size_t>(found.at(0)) < written.size();
+        return searched && leading_number<std::size_t>(found.at(0)) < written.size();
     }
 
-    std::string warning() const override {
-        if (left_out_.empty()) return names_warning_;
-        return concat(
-            names_warning_, names_warning_.empty() ? "" : "; ", "the table ", table_, " has no column for ",
-            join_with(left_out_, ", "),
-            ", so these values are left out. Add the columns and use RESUME SINK, or rename them in a derived stream");
-    }
+    std::string warning() const override { return join_with(warnings_, "; "); }
 
   private:
     // A column of the table.
@@ -275,7 +322,8 @@ class PostgresTarget final : public Target {
         bool fills_missing = false;  // it is NOT NULL, and has a default
         bool is_computed = false;    // from other columns, so it takes no values
         bool is_fixed = false;       // an identity that is GENERATED ALWAYS, so only an INSERT can set it
-        std::size_t column = 0;      // whose values it gets
+        TargetType meaning = {};
+        std::size_t column = 0;  // whose values it gets
         bool operator==(const Field& other) const { return name == other.name; }
     };
     using Fields = std::vector<Field>;
@@ -310,24 +358,26 @@ class PostgresTarget final : public Target {
         return done;
     }
 
-    // A query for each row's key and checksum, without its table. It leaves out the columns that a default may have
+    // The SQL for a row's key and checksum. It leaves out the columns that a default may have
     // filled. A row without a key is named by its columns, except those that the table got after some of its events.
-    std::string select_contents() const {
+    std::string key_and_checksum() const {
         Fields compared = fields_;
         std::erase_if(compared, [](const Field& field) { return field.fills_missing; });
-        const std::string checksum = "hashtextextended(ROW(" + listed(compared) + ")::text, 0)";
+        // 1.5 and 1.50 mean the same, and so do 24 hours and one day.
+        Fields plain = compared;
+        for (Field& field : plain) {
+            if (field.meaning.domain == Domain::duration)
+                field.name = concat("extract(epoch FROM ", field.name, ')');
+            else if (field.meaning.name == "numeric")
+                field.name = concat(field.name, " < 0, hash_numeric_extended(", field.name, ", 0)");
+        }
+        const std::string checksum = "hashtextextended(ROW(" + listed(plain) + ")::text, 0)";
         std::erase_if(compared, [this](const Field& field) { return columns_[field.column].is_new; });
         const std::string row = "ROW(" + listed(compared) + ")::text";
         std::string key = listed(key_, key_.size() == 1 ? "%::text" : "ROW(%)::text", " || ':' || ");
         if (has_places()) key = "_partition::text || ':' || _offset::text";
         if (key.empty()) key = concat("left(", row, ", 80) || ' #' || hashtextextended(", row, ", 0)");
-        return concat("SELECT ", key, ", ", checksum, " FROM ");
-    }
-
-    static Status show(const Texts& cells, const OnContent& on_row) {
-        for (std::size_t at = 0; at + 1 < cells.size(); at += 2)
-            TRY(on_row(cells[at], cells[at + 1]));
-        return {};
+        return concat(key, ", ", checksum);
     }
 
     const Field* field_of(std::size_t column) const {  // null: the table lacks it
@@ -358,14 +408,24 @@ class PostgresTarget final : public Target {
                           {"weir " + sink_.id + " %", application_}));
         TRY(begin_transaction());
         TRY(database_.run("SELECT pg_advisory_xact_lock(hashtext('weir_sinks'))"));  // two sinks create one table
-        if (TRY(fields_in(positions_)).empty()) {
-            TRY(database_.run("CREATE TABLE " + positions_ +
-                              " (id text PRIMARY KEY, sink text, log bigint, run bigint, epoch text, position text)"));
-        }
-        const bool is_first_run =
-            TRY(database_.run("SELECT 1 FROM " + positions_ + " WHERE id = $1", {sink_.id})).empty();
+        if (TRY(fields_in(positions_)).empty()) TRY(create_positions());
+        const Texts last_run = TRY(database_.run("SELECT run FROM " + positions_ + " WHERE id = $1", {sink_.id}));
+        const bool is_first_run = last_run.empty();
         TRY(claim());
+        definition_ = TRY(database_.run(postgres_definition, {table_}));
+        Texts added;
+        for (std::size_t c = sink_.relation.columns.size(); c < columns_.size(); c++)
+            added.push_back(columns_[c].name);
+        KnownColumns known(sink_, choices(), added);
+        // A database that was restored has the columns of an earlier run, and nobody has removed the later ones.
+        if (definition_.empty() || (!is_first_run && leading_number<std::uint64_t>(last_run[0]) < known.run()))
+            known.forget();
+        Result<std::vector<FoundColumn>> found = known.find_by_name(table_columns());
+        if (!found) return of_table(found.error());
+        found_ = std::move(found).value();
         TRY(match_columns());
+        // Without a lock of our own, the owner may have changed it since. The first transaction then notices that.
+        if (has_altered_) definition_ = TRY(database_.run(postgres_definition, {table_}));
         if (is_keyed_ || is_upsert()) TRY(find_key());
         TRY(check_required_columns());
         if (is_keyed_) TRY(take_table(is_first_run && !sink_.overwrites));
@@ -378,16 +438,59 @@ class PostgresTarget final : public Target {
                 "row_security_active(oid)";
             may_copy_ = !TRY(database_.run(query, {table_})).empty();
         }
-        return database_.execute("COMMIT");
+        TRY(database_.execute("COMMIT"));
+        Texts names;
+        for (const Column& column : columns_)
+            names.push_back(column.name);
+        known.remember(table_columns(), names);
+        return {};
+    }
+
+    Status create_positions() {
+        const std::string statement =
+            concat("CREATE TABLE ", positions_,
+                   " (id text PRIMARY KEY, sink text, log bigint, run bigint, epoch text, position text)");
+        const Status created = database_.execute(statement);
+        if (created || created.error().code != Errc::forbidden) return created;
+        return make_error(Errc::forbidden, created.error().detail, ", while the sink created ", positions_,
+                          ", where it records how far it has written. Grant CREATE on the schema. Or run this, and "
+                          "grant SELECT, INSERT and UPDATE on that table: ",
+                          statement);
+    }
+
+    TableColumns table_columns() const {
+        TableColumns table;
+        for (std::size_t at = 0; at < definition_.size(); at += postgres_definition_cells) {
+            table.columns.push_back(
+                {definition_[at], definition_[at + 1], leading_number<std::int64_t>(definition_[at + 2])});
+            table.identity = definition_[at + 3];
+        }
+        return table;
+    }
+
+    std::vector<NameChoice> choices() const {
+        std::vector<NameChoice> all = name_choices(sink_.relation);
+        for (NameChoice& choice : all)
+            if (!check_name_length(choice.wanted)) choice.wanted = choice.first;
+        return all;
+    }
+
+    Status alter(const std::string& change) {
+        TRY(database_.execute(concat("ALTER TABLE ", table_, ' ', change)));
+        has_altered_ = true;
+        return {};
     }
 
     // None: there is no such table. CREATE IF NOT EXISTS would need the right to create, even if there is.
     Result<Fields> fields_in(const std::string& table) {
         const Texts cells = TRY(database_.run(postgres_columns, {table}));
         Fields fields;
-        for (std::size_t at = 0; at + 3 < cells.size(); at += 4)
+        for (std::size_t at = 0; at + 5 < cells.size(); at += 6) {
             fields.push_back({sql_name(cells[at]), PostgresType::named(cells[at + 1]), cells[at + 2] == "t",
-                              cells[at + 3] == "c", cells[at + 3] == "a"});
+                              cells[at + 3] == "c", cells[at + 3] == "a",
+                              postgres_target_type(cells[at + 1], leading_number<std::int32_t>(cells[at + 4]))});
+            fields.back().meaning.name = cells[at + 5];
+        }
         return fields;
     }
 
@@ -441,28 +544,25 @@ class PostgresTarget final : public Target {
         const bool is_own = is_new_table ? sink_.created_in >= Format::v5 : !noted.empty() && noted[0] == oid;
         is_own_ = is_own;
         const std::string note = is_new_table || noted.empty() ? "" : noted[1];
-        std::vector<NameChoice> choices = name_choices(sink_.relation);
-        for (NameChoice& choice : choices)
-            if (!check_name_length(choice.wanted)) choice.wanted = choice.first;
+        const std::vector<NameChoice> choices = this->choices();
         Texts present = TRY(database_.run(
             "SELECT attname FROM pg_attribute WHERE attrelid = to_regclass($1) AND NOT attisdropped", {table_}));
-        FollowedNames followed = follow_names(sink_, choices, present, note, is_own);
+        FollowedNames followed = follow_names(sink_, choices, present, note, is_own, found_);
         // A column that takes the name of a dropped one replaces it. The relation has all rows, so nothing is lost.
         for (std::size_t c = 0; follows_columns() && c < choices.size(); c++) {
             const std::string& wanted = choices[c].wanted;
             if (wanted == columns_.back().name || std::ranges::count(followed.names, wanted) > 0 ||
                 std::erase(present, wanted) == 0)
                 continue;
-            TRY(database_.run(concat("ALTER TABLE ", table_, " DROP COLUMN ", sql_name(wanted))));
-            followed = follow_names(sink_, choices, present, note, is_own);
+            TRY(alter("DROP COLUMN " + sql_name(wanted)));
+            followed = follow_names(sink_, choices, present, note, is_own, found_);
         }
         for (const bool is_second_half : {false, true}) {  // two columns may swap their names
             for (std::size_t r = 0; r < followed.renames.size(); r++) {
                 const auto& [from, to] = followed.renames[r];
                 const std::string between = sql_name(concat("weir renaming ", r));
-                TRY(database_.run(concat("ALTER TABLE ", table_, " RENAME COLUMN ",
-                                         is_second_half ? between : sql_name(from), " TO ",
-                                         is_second_half ? sql_name(to) : between)));
+                TRY(alter(concat("RENAME COLUMN ", is_second_half ? between : sql_name(from), " TO ",
+                                 is_second_half ? sql_name(to) : between)));
             }
         }
         for (std::size_t c = 0; c < followed.names.size(); c++)
@@ -473,7 +573,8 @@ class PostgresTarget final : public Target {
             // It may fill a column that the sink knows under an earlier name.
             if (follows_columns() && columns_[c].new_type.empty()) columns_[c].new_type = postgres_type(columns_[c]);
         }
-        names_warning_ = old_names_warning(name_choices(sink_.relation), followed.names);
+        if (std::string text = old_names_warning(name_choices(sink_.relation), followed.names); !text.empty())
+            warnings_.push_back(std::move(text));
         if (followed.note == note && !(is_new_table && is_own)) return {};
         return database_.execute(
             concat("INSERT INTO ", positions_, " (id, epoch, position) VALUES ($1, $2, $3) ON CONFLICT (id) ",
@@ -492,8 +593,7 @@ class PostgresTarget final : public Target {
         TRY(database_.run("SAVEPOINT weir_type"));
         Status altered;
         for (const std::string& value : {field.name, field.name + "::text", std::string("NULL")}) {
-            altered = database_.execute(concat("ALTER TABLE ", table_, " ALTER COLUMN ", field.name, " TYPE ", type,
-                                               " USING ", value, "::", type));
+            altered = alter(concat("ALTER COLUMN ", field.name, " TYPE ", type, " USING ", value, "::", type));
             if (altered) return {};
             TRY(database_.run("ROLLBACK TO weir_type"));
         }
@@ -510,8 +610,7 @@ class PostgresTarget final : public Target {
             "'\"' = $2 "
             "AND atttypid = 'bigint'::regtype";
         if (TRY(database_.run(is_bigint, {table_, field.name})).empty()) return {};
-        return database_.execute(
-            concat("ALTER TABLE ", table_, " ALTER COLUMN ", field.name, " TYPE ", postgres_type(column)));
+        return alter(concat("ALTER COLUMN ", field.name, " TYPE ", postgres_type(column)));
     }
 
     Status match_columns() {
@@ -527,12 +626,18 @@ class PostgresTarget final : public Target {
             if (is_upsert()) definitions.push_back("PRIMARY KEY (" + join_with(key, ", ") + ')');
             TRY(database_.run(concat("CREATE TABLE ", table_, " (", join_with(definitions, ", "),
                                      is_keyed_ ? " PRIMARY KEY)" : ")")));
+            has_altered_ = true;
         }
         TRY(follow_renames(is_new_table));
         present = TRY(fields_in(table_));
+        Texts left_out;
         for (std::size_t c = 0; c < columns_.size(); c++) {
+            if (found_[c].is_removed) {
+                left_out.push_back(columns_[c].name);
+                continue;
+            }
             if (columns_[c].is_new && find_field(present, columns_[c]) == nullptr) {
-                TRY(database_.run(concat("ALTER TABLE ", table_, " ADD COLUMN ", TRY(definition_of(columns_[c])))));
+                TRY(alter("ADD COLUMN " + TRY(definition_of(columns_[c]))));
                 present = TRY(fields_in(table_));
             }
             if (const Field* found = find_field(present, columns_[c]); found != nullptr && found->is_computed) continue;
@@ -544,9 +649,24 @@ class PostgresTarget final : public Target {
             if (const Field* found = find_field(present, columns_[c]))
                 fields_.emplace_back(*found).column = c;
             else if (c < sink_.relation.columns.size())
-                left_out_.push_back(columns_[c].name);
+                left_out.push_back(columns_[c].name);
         }
-        return fields_.empty() ? unusable("has no column of the same name as one of the sink's") : Status();
+        if (!left_out.empty())
+            warnings_.push_back(concat("the table ", table_, " has no column for ", join_with(left_out, ", "),
+                                       ", so these values are left out. Add the columns and use RESUME SINK, or "
+                                       "rename them in a derived stream"));
+        return fields_.empty() ? unusable("has no column of the same name as one of the sink's") : check_pairs();
+    }
+
+    Status check_pairs() {
+        for (const Field& field : fields_) {
+            if (field.column >= sink_.relation.columns.size()) continue;
+            Result<std::string> doubt =
+                check_pair(sink_, sink_.relation.columns[field.column], field.name, field.meaning);
+            if (!doubt) return of_table(doubt.error());
+            if (!doubt.value().empty()) warnings_.push_back(std::move(doubt).value());
+        }
+        return {};
     }
 
     Status check_required_columns() {
@@ -577,6 +697,8 @@ class PostgresTarget final : public Target {
         return make_error(Errc::io, planned.error().detail, ". With KEY, ", table_, " needs a unique index on ", key);
     }
 
+    Error of_table(const Error& why) const { return make_error(why.code, "the table ", table_, ' ', why.detail); }
+
     Error unusable(const std::string& why) const {
         return {Errc::unsupported, concat("the table ", table_, ' ', why, "; change it, then use RESUME SINK")};
     }
@@ -595,12 +717,17 @@ class PostgresTarget final : public Target {
             if (!moved) return Error{Errc::io, moved.error().detail};  // no row is at fault
             if (moved.value().empty()) return superseded();
             TRY(work());
+            TRY(check_unaltered());  // now, because the work's lock keeps ALTER TABLE out until the commit
             return database_.execute(is_nested_ ? "RELEASE weir_batch" : "COMMIT");
         };
         Status done = attempt();
-        if (done) position_ = std::move(after);
-        if (!done) (void)roll_back();  // if the connection is gone, the next statement says so
-        return done;
+        if (done) {
+            position_ = std::move(after);
+            return done;
+        }
+        // No row is at fault if it was written for another definition. If the connection is gone, `done` says so.
+        const Status unaltered = roll_back() ? check_unaltered() : Status();
+        return !unaltered && unaltered.error().code == Errc::recovering ? unaltered : done;
     }
 
     // False for NULL.
@@ -610,7 +737,33 @@ class PostgresTarget final : public Target {
             field.column < own ? row.values[field.column]
             : is_keyed_        ? store::Value::of(row.key.value_or(""))
                                : store::Value::of(field.column == own ? std::int64_t{row.partition} : row.offset);
-        return append_postgres_value(out, columns_[field.column].type, value, field.type);
+        const Column& column = columns_[field.column];
+        const bool is_duration = field.meaning.domain == Domain::duration && value.is_number();
+        if (!is_duration || column.subtype != record::Subtype::interval)
+            return append_postgres_value(out, column.type, value, field.type);
+        append_postgres_interval(out, value);
+        return true;
+    }
+
+    Status check_not_cut(std::span<const Row> rows) {
+        for (const Field& field : fields_) {
+            for (std::size_t r = 0; field.type.cut_after_bytes > 0 && r < rows.size(); r++) {
+                cell_.clear();
+                if (rows[r].is_deleted || !append_cell(cell_, rows[r], field) ||
+                    cell_.size() <= field.type.cut_after_bytes)
+                    continue;
+                return make_error(Errc::invalid_argument, "the value of ", field.name, " is too long for the type ",
+                                  field.meaning.name);
+            }
+        }
+        return {};
+    }
+
+    // The sink never deletes a row that stays, which would fire the owner's cascades. So it cannot free the value.
+    std::string unique_advice() const {
+        if (key_.empty() || !database_.has_broken_unique_index()) return "";
+        return ". If rows swap this value or pass it on, make the constraint DEFERRABLE INITIALLY DEFERRED. Then use "
+               "RESUME SINK, and resend the row";
     }
 
     // The end of a refused row's message. PostgreSQL's own names neither the character nor the column.
@@ -765,18 +918,6 @@ class PostgresTarget final : public Target {
         return database_.execute("COPY pg_temp.weir_seen FROM STDIN");
     }
 
-    std::string key_lines(std::span<const Row> rows, bool also_deleted) {
-        std::string text;
-        for (const Row& row : rows)
-            if (also_deleted || !row.is_deleted) append_copy_line(text, row, key_);
-        return text;
-    }
-
-    Status note_seen(std::span<const Row> rows, bool also_deleted) {
-        const Status noted = seen_.add(sink_.scratch_dir, key_lines(rows, also_deleted));
-        return noted ? noted : Error{Errc::conflict, noted.error().detail};  // the pass cannot go on
-    }
-
     const Sink& sink_;
     const bool is_keyed_;
     std::vector<Column> columns_;  // the relation's, then those that this target adds
@@ -784,13 +925,15 @@ class PostgresTarget final : public Target {
     std::string identity_;     // changes with DROP TABLE, TRUNCATE and the columns that get values
     std::string application_;  // the name of this run's transactions
     PostgresClient database_;
-    std::string position_;  // as the database has it
-    Fields fields_, key_;   // those that get values
-    Texts left_out_;
-    std::string names_warning_;
+    std::string position_;            // as the database has it
+    Fields fields_, key_;             // those that get values
+    Texts definition_;                // of the table, as this run knows it
+    std::vector<FoundColumn> found_;  // one for each of columns_
+    Texts warnings_;
     bool is_own_ = false;     // the sink has created its table
     bool is_nested_ = false;  // within atomically(), where savepoints stand in for transactions
-    bool may_copy_ = false, may_search_ = true;
+    bool may_copy_ = false;
+    bool has_altered_ = false;  // this run has created or altered the table
     SeenKeys seen_;
     std::string cell_;
 };

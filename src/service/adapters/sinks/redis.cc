@@ -8,6 +8,7 @@
 //
 // Redis may evict any of these. Going on without the position would write events twice, and going on without one of the
 // others would lose rows, so the sink stops. Only a database that was emptied is filled again.
+#include "adapters/meaning.h"
 #include "adapters/sinks/sinks.h"
 #include "adapters/values.h"
 #include "base/limits.h"
@@ -337,10 +338,11 @@ class RedisTarget final : public Target {
         return {};
     }
 
-    Status describe(std::span<const Row> rows, const OnContent& on_row) override {
+    Status describe(std::span<const Row> rows, MeaningCheck& check, const OnContent& on_row) override {
         for (const Row& row : rows) {
-            const std::vector<std::string> fields =
+            std::vector<std::string> fields =
                 is_keyed_ ? fields_in(row) : std::vector<std::string>{"event", std::string(row.json)};
+            if (is_keyed_ && !row.is_deleted && !agrees(row, fields, check)) fields.back() += wrong_meaning_mark;
             if (!fields.empty() || row.is_deleted) TRY(show(is_keyed_ ? name_of(row) : "", fields, on_row));
         }
         return {};
@@ -366,6 +368,19 @@ class RedisTarget final : public Target {
     bool has_places() const override { return false; }
 
   private:
+    // `fields`: the names and values of the row's hash, which leaves out NULL.
+    bool agrees(const Row& row, const std::vector<std::string>& fields, MeaningCheck& check) const {
+        const TargetType string{Domain::text, "string"};
+        bool is_same = true;
+        for (std::size_t c = 0, at = 0; c < sink_.relation.columns.size() && !fields.empty(); c++) {
+            const Column& column = sink_.relation.columns[c];
+            std::optional<std::string_view> read;
+            if (at < fields.size() && fields[at] == column.name) read = fields[std::exchange(at, at + 2) + 1];
+            is_same = check.agrees(column, row.values[c], string, read) && is_same;
+        }
+        return is_same;
+    }
+
     // An entry's id says nothing about its event, so its content is its key.
     Status show(const std::string& name, std::span<const std::string> fields, const OnContent& on_row) const {
         std::map<std::string_view, std::string_view> sorted;

@@ -116,6 +116,7 @@ void members_of_verification(auto& v, const auto& visit) {
     visit("number", v.number), visit("state", v.state), visit("error", v.error), visit("time_ms", v.time_ms);
     visit("rows", v.rows), visit("target_rows", v.target_rows), visit("missing", v.missing), visit("extra", v.extra);
     visit("changed", v.changed), visit("unchecked", v.unchecked), visit("differences", v.differences);
+    visit("notes", v.notes);
 }
 
 struct PutMember {

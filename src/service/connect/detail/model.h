@@ -10,6 +10,7 @@
 //                          cID.verified    the last Verification
 //                          cID.verify      the number of the last ALTER ... VERIFY, which writes it
 //                          cID.fixed_types  the types that a sink cannot widen (definitions/fixed_sinks.h)
+//                          cID.columns     what a sink remembers of its table (adapters/known_columns.h)
 //   kind sink_dead_letter  cID.NUMBER      a row that the target refused (dead_letter.h)
 #pragma once
 
@@ -38,6 +39,7 @@ inline constexpr const char* progress_part = "progress";
 inline constexpr const char* errors_part = "errors";
 inline constexpr const char* table_part_prefix = "table.";
 inline constexpr const char* request_part = "verify";
+inline constexpr const char* known_columns_part = "columns";
 inline constexpr const char* verification_part = "verified";
 inline constexpr const char* groups_part = "groups";
 inline constexpr std::size_t mirrored_topics_max = 2000;  // of one source
@@ -306,6 +308,7 @@ struct Verification {
     std::int64_t missing = 0, extra = 0, changed = 0;
     std::int64_t unchecked = 0;            // rows that may differ for a good reason
     std::vector<std::string> differences;  // the first ones, such as "missing KEY"
+    std::vector<std::string> notes = {};   // what was not checked, and why. They quote no row
 };
 std::string encode_verification(const Verification& verification);
 Verification decode_verification(std::string_view text);

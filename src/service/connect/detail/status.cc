@@ -426,6 +426,7 @@ query::OwnedRows verification_rows(const Parts& parts, bool of_sources) {
              {last.rows, last.target_rows, last.missing, last.extra, last.changed, last.unchecked})
             row.push_back(number_or_null(count));
         row.insert(row.end(), {text_or_null(join_with(last.differences, "\n")), text_or_null(last.error)});
+        row.push_back(text_or_null(join_with(last.notes, "\n")));
     }
     return rows;
 }
@@ -437,7 +438,7 @@ query::ServerTable verifications_table(const Parts& parts, bool of_sources) {
         query::typed_columns(concat(noun,
                                     " TEXT, relation TEXT, number INTEGER, state TEXT, time TIMESTAMP, rows INTEGER, "
                                     "target_rows INTEGER, missing INTEGER, extra INTEGER, changed INTEGER, unchecked "
-                                    "INTEGER, differences TEXT, error TEXT")),
+                                    "INTEGER, differences TEXT, error TEXT, notes TEXT")),
         [parts, of_sources] { return verification_rows(parts, of_sources); }};
 }
 

@@ -33,7 +33,8 @@ struct KeyTally {
     bool is_deleted = false;  // so no row of the target can be an old one that may stay
 };
 
-void judge_key(const std::string& key, const KeyTally& tally, const Comparison::Rules& rules, Verification& out) {
+void judge_key(const std::string& key, const KeyTally& tally, const Comparison::Rules& rules, Verification& out,
+               std::map<std::string_view, std::int64_t>& unchecked) {
     const std::int64_t lacking = tally.rows[0] - tally.rows[1], count = std::max<std::int64_t>(std::abs(lacking), 1);
     out.rows += tally.rows[0];
     out.target_rows += tally.rows[1];
@@ -42,8 +43,15 @@ void judge_key(const std::string& key, const KeyTally& tally, const Comparison::
     // Rows that share a key cannot be told apart.
     const bool is_earlier = lacking == 0 && !tally.earlier.empty() &&
                             (tally.rows[1] > 1 || std::ranges::count(tally.earlier, tally.sums[1]) > 0);
-    if (tally.rows[2] > 0 || is_old || is_earlier || (lacking > 0 && tally.time < rules.missing_before)) {
+    const bool may_be_gone = lacking > 0 && tally.time < rules.missing_before;
+    const char* const excuse = tally.rows[2] > 0 ? "changed during the verification"
+                               : is_old          ? "only in the target, and may be older than the stream's events"
+                               : is_earlier      ? "written before a column was added"
+                               : may_be_gone     ? "not in the target, where TTL or KEEP may be the cause"
+                                                 : nullptr;
+    if (excuse != nullptr) {
         out.unchecked += count;
+        unchecked[excuse] += count;
         return;
     }
     (lacking > 0 ? out.missing : lacking < 0 ? out.extra : out.changed) += count;
@@ -86,11 +94,13 @@ Status Comparison::finish(const Rules& rules, Verification& out) {
         file.reset();
     }
     std::ranges::sort(out.differences);
+    for (const auto& [excuse, count] : unchecked_)
+        out.notes.push_back(concat(count, count == 1 ? " row" : " rows", " unchecked: ", excuse));
     return {};
 }
 
 Status Comparison::compare_part(std::FILE* file, std::size_t part, std::size_t parts, const Rules& rules,
-                                Verification& out) const {
+                                Verification& out) {
     std::rewind(file);
     std::map<std::string, KeyTally> tallies;
     std::string key;
@@ -114,7 +124,7 @@ Status Comparison::compare_part(std::FILE* file, std::size_t part, std::size_t p
     }
     if (std::ferror(file) != 0) return failure();
     for (const auto& [name, tally] : tallies)
-        judge_key(name, tally, rules, out);
+        judge_key(name, tally, rules, out, unchecked_);
     return {};
 }
 

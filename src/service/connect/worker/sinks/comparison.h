@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <cstdio>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -40,20 +41,20 @@ class Comparison {
 
     // Errors of both: io.
     Status add(Side side, std::string_view key, std::string_view content, std::int64_t time = 0);
-    Status finish(const Rules& rules, Verification& out);  // adds to its counts and differences
+    Status finish(const Rules& rules, Verification& out);  // adds to its counts, differences and notes
 
   private:
     struct Close {
         void operator()(std::FILE* file) const { std::fclose(file); }
     };
-    Status compare_part(std::FILE* file, std::size_t part, std::size_t parts, const Rules& rules,
-                        Verification& out) const;
+    Status compare_part(std::FILE* file, std::size_t part, std::size_t parts, const Rules& rules, Verification& out);
     Error failure() const;
 
     const std::string scratch_dir_;
     const std::size_t part_bytes_max_;
     std::array<std::unique_ptr<std::FILE, Close>, 64> files_;
     std::size_t added_ = 0;
+    std::map<std::string_view, std::int64_t> unchecked_;  // rows, by the reason
 };
 
 }  // namespace weir::connect

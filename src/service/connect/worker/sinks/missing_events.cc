@@ -22,15 +22,10 @@ LossWatch::LossWatch(Job& job, adapters::Target& target) : job_(job), progress_(
 }
 
 void LossWatch::note_batch(const adapters::Row& last) {
-    needs_look_ = true;
     std::vector<adapters::EventPlace>& ends = progress_.batch_ends;
     const adapters::EventPlace place(last.partition, last.offset);
     if (!target_.has_places() || std::ranges::count(ends, place) > 0) return;
-    if (ends.size() >= batch_ends_max) {
-        for (std::size_t at = 1; at < batch_ends_max / 2; at++)
-            ends[at] = ends[2 * at];
-        ends.resize(batch_ends_max / 2);
-    }
+    if (ends.size() >= batch_ends_max) ends.erase(ends.begin());
     ends.push_back(place);
 }
 

@@ -114,8 +114,13 @@ class SinkRun {
                  .timeout_s = definition.said.call.timeout_s(),
                  .on_retry = [this](const connection::Retry& retry) { return pause_request(retry); }};
         sink_.relation_name = definition.said.relation;
+        sink_.revision = definition.revision;
+        *sink_.known_columns = saved_columns_ = TRY(job_.load(known_columns_part));
         target_ = adapters::make_target(sink_);
-        const std::optional<Position> stored = TRY(target_->begin());
+        const Result<std::optional<Position>> begun = target_->begin();
+        TRY(save_known_columns());  // also the conflict at which it stops
+        if (!begun) return begun.error();
+        const std::optional<Position>& stored = begun.value();
         // A position that was restored with the table brings its events back.
         if (traits_.stores_position && (!stored || stored->passed < progress_.position.passed))
             progress_.batch_ends.clear();
@@ -135,6 +140,20 @@ class SinkRun {
         }
         TRY(note_fixed_types());
         return letters_.load();
+    }
+
+    Status save_known_columns() {
+        if (*sink_.known_columns == saved_columns_) return {};
+        saved_columns_ = *sink_.known_columns;
+        return job_.save(known_columns_part, saved_columns_);
+    }
+
+    // A verification reads the target by its present types, so after an ALTER there it waits for the next run.
+    Result<bool> is_to_verify() {
+        if (!traits_.can_verify() || !TRY(verifier_.is_asked())) return false;
+        const Status unaltered = target_->check_unaltered();
+        if (unaltered || unaltered.error().code == Errc::io) return true;  // the verification reports an outage
+        return unaltered.error();
     }
 
     // Tells apply which columns it must not widen by itself, because this sink would stop.
@@ -161,6 +180,7 @@ class SinkRun {
     bool pause_request(const connection::Retry& retry) {
         if (is_told_to_skip() && !retry.is_asked && !has_files()) return false;
         has_met_failure_ = true;
+        if (losses_) losses_->note_failure();
         return job_.pause_request(retry);
     }
 
@@ -217,7 +237,7 @@ class SinkRun {
             TRY(pass_gaps());
             use_up_skip();
             const bool is_collecting = traits_.collects_files && position_ != progress_.position;
-            const bool verifies = traits_.can_verify() && TRY(verifier_.is_asked());
+            const bool verifies = TRY(is_to_verify());
             if (is_collecting && (verifies || is_commit_due())) {
                 TRY(commit());
             } else if (!is_collecting) {
@@ -365,6 +385,7 @@ class SinkRun {
         if (is_uncommitted_) return job_.report();
         progress_.position = position_;
         TRY(target_->maintain());
+        TRY(save_known_columns());
         if (losses_) losses_->look_if_due();
         // A new pass may be on its way to the row that ended the last one.
         if (!is_snapshot_ || has_met_failure_) job_.mark_healthy();
@@ -445,8 +466,6 @@ class SinkRun {
         has_met_failure_ = true;
         TRY(view.seek(*progress_.start));
         if (!pass_.is_swept) {
-            if (traits_.notes_keys) TRY(recall_pass(view));
-            view.skip_to(pass_.cursor);
             TRY(finish_pass(view));
         } else if (traits_.stores_position && !traits_.notes_keys) {
             // A sweep does not move the position, so nothing shows whether a crash of the target has undone it.
@@ -455,25 +474,29 @@ class SinkRun {
         return {};
     }
 
-    // Shows the target the rows that earlier runs have written or refused, without writing them.
-    Status recall_pass(ViewReader& view) {
-        for (bool is_done = false; !is_done;) {
+    // Deletes the target's rows that the view lacks, before the pass has written any. Dead letters keep theirs, which
+    // the target has refused to delete.
+    Status delete_absent_rows(ViewReader& view) {
+        TRY(view.seek(*progress_.start));
+        do {
             const std::size_t bytes_max = TRY(batch_bytes());
             TRY(view.read(traits_.rows_max, bytes_max, rows_));
-            std::size_t count = rows_.rows.size();
-            while (count > 0 && view.cursor_after(count - 1) > pass_.cursor)
-                count--;
-            if (count > 0) TRY(target_->recall(std::span(rows_.rows).first(count)));
-            is_done = rows_.is_last || count < rows_.rows.size();
-        }
+            if (!rows_.rows.empty()) TRY(target_->keep(rows_.rows));
+        } while (!rows_.is_last);
         rows_.clear();
         for (const auto& [number, letter] : letters_.by_number())
-            if (number >= pass_.first_letter && letter.is_deleted) letters_.add_row(letter, rows_);
+            if (letter.is_deleted) letters_.add_row(letter, rows_);
         rows_.point_rows_at_cells();
-        return rows_.rows.empty() ? Status() : target_->recall(rows_.rows);
+        if (!rows_.rows.empty()) TRY(target_->keep(rows_.rows));
+        return target_->sweep(pass_.name, TRY(view.kept_before_ms()));
     }
 
     Status finish_pass(ViewReader& view) {
+        // An old row may have a unique value that a new row needs, so it goes first. If rows still refer to it, it goes
+        // last, when the pass has changed them.
+        const Status deleted = traits_.notes_keys ? delete_absent_rows(view) : Status();
+        if (!deleted && !is_refusal(deleted.error().code)) return deleted;
+        view.skip_to(pass_.cursor);
         is_snapshot_ = is_reading_pass_ = true;
         do {
             const std::size_t bytes_max = TRY(batch_bytes());
@@ -484,7 +507,8 @@ class SinkRun {
         is_reading_pass_ = false;
         const std::int64_t kept_before_ms = TRY(view.kept_before_ms());
         TRY(write_left_letters(pass_.first_letter, kept_before_ms));
-        TRY(target_->sweep(pass_.name, kept_before_ms));
+        if (!deleted) TRY(delete_absent_rows(view));
+        if (!traits_.notes_keys) TRY(target_->sweep(pass_.name, kept_before_ms));
         is_snapshot_ = false;
         pass_.is_swept = true;
         use_up_skip();
@@ -535,7 +559,7 @@ class SinkRun {
     }
 
     Result<Message> next_changes() {
-        const bool verifies = traits_.can_verify() && TRY(verifier_.is_asked());
+        const bool verifies = TRY(is_to_verify());
         return verifies ? verifier_.verify(sink_, *target_, position_) : wait_for_news();
     }
 
@@ -573,7 +597,7 @@ class SinkRun {
         progress_.lag = std::max<std::int64_t>(progress_.lag, 1);  // nobody knows yet how many rows differ
         TRY(job_.save_progress());
         for (std::int64_t due_ms = 0; true;) {
-            const bool verifies = TRY(verifier_.is_asked());
+            const bool verifies = TRY(is_to_verify());
             const std::int64_t began_ms = job_.clock.monotonic_us() / 1000;
             if (changed.any() && (verifies || began_ms >= due_ms)) {
                 const std::int64_t retries = progress_.retries;
@@ -808,6 +832,7 @@ class SinkRun {
     std::unique_ptr<RowReader> reader_;
     adapters::Sink sink_;
     std::unique_ptr<adapters::Target> target_;
+    std::string saved_columns_;  // Sink::known_columns, as the log has it
     DeadLetters letters_;
     Verifier verifier_;
     std::optional<LossWatch> losses_;
@@ -876,6 +901,7 @@ adapters::Column column_of(const Job& job, const std::string& name, std::string_
         column.type = timestamp;
         column.subtype = record::Subtype::microseconds;
     }
+    if (sql_type == "INTERVAL") column.subtype = record::Subtype::interval;
     // The targets of older sinks have text there.
     if (sql_type == "DATE" && job.definition.created_in >= Format::v5) column.subtype = record::Subtype::date;
     if (sql_type == "TIME" && job.definition.created_in >= Format::v5) column.subtype = record::Subtype::time;

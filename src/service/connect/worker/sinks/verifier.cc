@@ -1,5 +1,6 @@
 #include "connect/worker/sinks/verifier.h"
 
+#include "adapters/meaning.h"
 #include "base/number_text.h"
 #include "base/reason.h"
 #include "connect/worker/sinks/comparison.h"
@@ -29,6 +30,8 @@ class VerifyRun {
         const bool has_files = traits_.collects_files || traits_.replaces_files;  // they can have a key twice
         rules_.has_unique_keys = !has_files && (job_.definition.is_keyed || !sink_.relation.key.empty());
         TRY(job_.definition.is_keyed ? compare_view(end, changed) : compare_stream(end));
+        for (const std::string& note : meanings_.take_notes())
+            out.notes.push_back(job_.shown(note));
         return comparison_.finish(rules_, out);
     }
 
@@ -157,7 +160,7 @@ class VerifyRun {
         for (std::vector parts{rows}; !parts.empty();) {
             const std::span<const adapters::Row> part = parts.back();
             parts.pop_back();
-            const Status described = part.empty() ? Status() : target_.describe(part, add);
+            const Status described = part.empty() ? Status() : target_.describe(part, meanings_, add);
             if (described) continue;
             if (described.error().code != Errc::invalid_argument) return described.error();
             if (part.size() > 1)
@@ -182,6 +185,7 @@ class VerifyRun {
     const adapters::Traits traits_;
     Comparison comparison_;
     Comparison::Rules rules_;
+    adapters::MeaningCheck meanings_;
     Rows rows_;
     std::map<std::int32_t, std::int64_t> first_offsets_;  // by partition: from here on, no event is gone
 };

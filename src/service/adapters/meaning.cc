@@ -1,0 +1,195 @@
+#include "adapters/meaning.h"
+
+#include "base/json.h"
+#include "base/number_text.h"
+#include "base/text.h"
+#include "record/exact_number.h"
+#include "record/subtypes.h"
+
+#include <array>
+#include <cmath>
+#include <limits>
+#include <utility>
+
+namespace weir::adapters {
+namespace {
+
+enum class Verdict : std::uint8_t { same, rounded, unknown, different };
+
+Domain domain_of(const Column& column) {
+    if (column.subtype == record::Subtype::date) return Domain::date;
+    if (column.subtype == record::Subtype::time) return Domain::time_of_day;
+    if (column.subtype == record::Subtype::interval) return Domain::duration;
+    constexpr std::array by_type{Domain::text,    Domain::number,  Domain::number, Domain::number,
+                                 Domain::boolean, Domain::instant, Domain::json,   Domain::bytes};
+    return by_type.at(static_cast<std::size_t>(column.type));
+}
+
+// Returns the relation's kind of value as SQL users know it, or null if the pair is sound. Text and JSON can spell a
+// value of any type, so there the target decides for each value.
+const char* misfitting_kind(const Column& column, Domain to) {
+    if (to == Domain::text || to == Domain::label || to == Domain::json) return nullptr;
+    const bool is_calendar = to == Domain::instant || to == Domain::date;
+    const bool is_counted = to == Domain::number || to == Domain::boolean;
+    switch (domain_of(column)) {
+        case Domain::number:  // its size gives the unit of a time, but not that of a duration
+            return is_counted || is_calendar ? nullptr : "a number";
+        case Domain::boolean:
+            return is_counted ? nullptr : "a BOOLEAN";
+        case Domain::instant:
+            if (column.subtype == record::Subtype::microseconds) return is_calendar ? nullptr : "a TIMESTAMP(6)";
+            return is_calendar || to == Domain::number ? nullptr : "a TIMESTAMP";
+        case Domain::date:
+            return is_calendar ? nullptr : "a DATE";
+        case Domain::time_of_day:
+            return to == Domain::time_of_day || to == Domain::duration ? nullptr : "a TIME";
+        case Domain::duration:
+            return to == Domain::duration || to == Domain::number ? nullptr : "an INTERVAL";
+        case Domain::bytes:
+            return to == Domain::bytes ? nullptr : "a BLOB";
+        default:
+            return nullptr;
+    }
+}
+
+// Returns the value as a number. A time or a duration counts milliseconds.
+std::optional<record::ExactNumber> quantity_of(Domain domain, const store::Value& value) {
+    using record::ExactNumber;
+    if (value.type == store::ValueType::integer) return ExactNumber(value.integer);
+    if (value.type == store::ValueType::real) return ExactNumber::of_real(value.real);
+    const std::string_view text = value.text;
+    if (domain == Domain::instant || domain == Domain::date) {
+        const std::optional<std::int64_t> us = record::parse_microseconds(text);
+        return us ? std::optional(ExactNumber(*us, -3)) : std::nullopt;
+    }
+    if (domain == Domain::time_of_day) {
+        const std::optional<ExactNumber> seconds = text.size() > 6 ? ExactNumber::parse(text.substr(6)) : std::nullopt;
+        if (!seconds) return std::nullopt;
+        const std::int64_t minutes = leading_number<std::int64_t>(text) * 60 + leading_number<int>(text.substr(3));
+        return (ExactNumber(minutes * 60) + *seconds) * ExactNumber(1000);
+    }
+    return ExactNumber::parse(text == "true" ? "1" : text == "false" ? "0" : text);
+}
+
+Verdict compare_numbers(const record::ExactNumber& own, const std::optional<record::ExactNumber>& read,
+                        const TargetType& to) {
+    using record::ExactNumber;
+    if (!read) return Verdict::different;
+    const ExactNumber excess = own - *read, distance = excess.sign() < 0 ? -excess : excess;
+    if (excess.sign() == 0) return Verdict::same;
+    bool is_near = to.places && (distance - ExactNumber(1, -*to.places)).sign() < 0;
+    if (to.domain == Domain::date) is_near = excess.sign() > 0 && (distance - ExactNumber(86'400)).sign() < 0;
+    if (to.significant_bits > 0) {
+        is_near = distance.real() <= std::ldexp(std::abs(own.real()), 1 - to.significant_bits) +
+                                         double{std::numeric_limits<float>::denorm_min()};
+    }
+    return is_near ? Verdict::rounded : Verdict::different;
+}
+
+Verdict verdict_of(bool is_same) {
+    return is_same ? Verdict::same : Verdict::different;
+}
+
+// Columns of a fixed width pad their text with spaces, or drop those at its end.
+std::string_view without_padding(std::string_view text) {
+    return text.substr(0, text.find_last_not_of(' ') + 1);
+}
+
+Verdict compare_as_text(Domain from, const store::Value& value, std::string_view read) {
+    if (value.type == store::ValueType::blob) return value.text == read ? Verdict::same : Verdict::unknown;
+    if (!value.is_number()) return verdict_of(without_padding(value.text) == without_padding(read));
+    const std::optional<record::ExactNumber> own = quantity_of(from, value);
+    if (!own) return Verdict::unknown;
+    return compare_numbers(*own, quantity_of(from, store::Value::of(without_padding(read))), {});
+}
+
+Verdict compare_as_json(Domain from, const store::Value& value, std::string_view read) {
+    const nlohmann::json theirs = nlohmann::json::parse(read, nullptr, false);
+    if (theirs.is_discarded()) return Verdict::unknown;  // a number is beyond a double
+    if (value.type == store::ValueType::text) {
+        const nlohmann::json own = nlohmann::json::parse(value.text, nullptr, false);
+        if (!own.is_discarded()) return verdict_of(own == theirs);
+    }
+    return compare_as_text(from, value, theirs.is_string() ? theirs.get_ref<const std::string&>() : read);
+}
+
+Verdict compare_meanings(const Column& column, const store::Value& value, const TargetType& to,
+                         std::optional<std::string_view> read) {
+    const Domain from = domain_of(column);
+    if (value.type == store::ValueType::null) return verdict_of(!read);
+    const bool is_parsed = from == Domain::json && to.domain != Domain::json && to.domain != Domain::text;
+    if (is_parsed || to.domain == Domain::other || misfitting_kind(column, to.domain) != nullptr)
+        return Verdict::unknown;
+    std::optional<record::ExactNumber> own;
+    switch (to.domain) {
+        case Domain::text:
+        case Domain::label:
+            return read ? compare_as_text(from, value, *read) : Verdict::different;
+        case Domain::json:
+            if (value.type == store::ValueType::real && !std::isfinite(value.real)) return Verdict::unknown;
+            return read ? compare_as_json(from, value, *read) : Verdict::different;
+        case Domain::bytes:  // text may spell its bytes
+            return read == value.text ? Verdict::same : from == Domain::bytes ? Verdict::different : Verdict::unknown;
+        case Domain::uuid:
+            if (!record::uuid_of_text(value.text)) return Verdict::unknown;
+            return verdict_of(read && record::uuid_of_text(value.text) == record::uuid_of_text(*read));
+        case Domain::number:
+        case Domain::boolean:
+            // A large double has more digits as an integer than in its shortest form.
+            if (value.type == store::ValueType::real && number_from<double>(read.value_or("")) == value.real)
+                return Verdict::same;
+            own = quantity_of(from, value);
+            break;
+        default:  // only the target knows the unit of a number, and the zone of a text
+            if (from != Domain::text && from != Domain::number) own = quantity_of(from, value);
+            if (own) own = *own * record::ExactNumber(1, -3);
+    }
+    return own ? compare_numbers(*own, record::ExactNumber::parse(read.value_or("")), to) : Verdict::unknown;
+}
+
+const std::string& present_name_of(const Column& column) {
+    return column.new_name.empty() ? column.name : column.new_name;
+}
+
+}  // namespace
+
+Result<std::string> check_pair(const Sink& sink, const Column& from, const std::string& name, const TargetType& to) {
+    const char* const kind = misfitting_kind(from, to.domain);
+    const bool rounds = from.subtype == record::Subtype::decimal && !from.has_any_scale &&
+                        to.domain == Domain::number && to.places && *to.places < from.scale;
+    if (rounds) return concat("the column ", name, " has the type ", to.name, ", so its values are rounded");
+    if (kind == nullptr) return std::string();
+    const std::string text = concat("has the type ", to.name, " in the column ", name, ", where ", kind,
+                                    " would be refused or misread. Change that type, or cast ", present_name_of(from),
+                                    " in a derived stream or a view");
+    if (sink.created_in < Format::v8) return "the table " + text;
+    return make_error(Errc::unsupported, text, ". Then use RESUME SINK ", sink.name);
+}
+
+bool MeaningCheck::agrees(const Column& from, const store::Value& value, const TargetType& to,
+                          std::optional<std::string_view> read) {
+    const Verdict verdict = compare_meanings(from, value, to, read);
+    if (verdict == Verdict::rounded) note(from, "compared only as exactly as the type " + to.name + " holds values");
+    if (verdict == Verdict::unknown) note(from, "compared only after the sink's own conversion to the type " + to.name);
+    if (verdict == Verdict::different)
+        note(from, "values change their meaning in the type " + to.name + ", so their rows count as changed");
+    return verdict != Verdict::different;
+}
+
+void MeaningCheck::note_uncompared(const Column& column, const std::string& why) {
+    note(column, "not compared, because " + why);
+}
+
+void MeaningCheck::note(const Column& column, const std::string& text) {
+    columns_[text].insert(present_name_of(column));
+}
+
+std::vector<std::string> MeaningCheck::take_notes() {
+    std::vector<std::string> notes;
+    for (const auto& [text, names] : std::exchange(columns_, {}))
+        notes.push_back(concat(names.size() == 1 ? "column " : "columns ",
+                               join_with(std::vector(names.begin(), names.end()), ", "), ": ", text));
+    return notes;
+}
+
+}  // namespace weir::adapters
