@@ -33,7 +33,7 @@ expect "the cluster is highly available" true cluster highly_available
 
 step "Create the pipeline. Watch it at http://127.0.0.1:18083/pipeline"
 weir schema register orders-value "$here/order.avsc"
-weir apply "$here/shop.sql"
+weir apply "$here/shop.sql" --careful
 expect "the source has copied the customers" "$(customers)" rows 'SELECT * FROM customers ORDER BY id'
 
 step "Morning: trade, and kill the leader in the middle of it"
@@ -50,7 +50,7 @@ step "Noon: orders get a coupon, ten customers move, and Germany changes its reg
 jq '.fields += [{name: "coupon", type: ["null", "string"], default: null}]' "$here/order.avsc" > order-v2.avsc
 weir schema register orders-value order-v2.avsc
 sed 's/cents INTEGER, ts TIMESTAMP,/& coupon TEXT,/; s/o.cents, c.country$/&, o.coupon/' "$here/shop.sql" > shop-v2.sql
-weir apply shop-v2.sql
+weir apply shop-v2.sql --careful
 pg "UPDATE customers SET country = 'FR' WHERE id <= 10"
 pg "UPDATE countries SET region = 'west' WHERE code = 'DE'"
 expect "the source has read the moves" "$(customers)" rows 'SELECT * FROM customers ORDER BY id'

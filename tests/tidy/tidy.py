@@ -231,6 +231,7 @@ TOKENIZERS = {
     "protocol/postgres/command.cc": "parses the commands of a session",
     "app/cli/test/test_file.cc": "parses the statements of `weir test`, and the comments between them",
     "language/sql/definition_text.cc": "lays out stored definitions",
+    "service/statement/detail/name_doubts.cc": "parses a change for the binder, because a statement keeps no tree",
     "service/statement/detail/plain_views.cc": "puts views in front of a query that may not parse",
     "protocol/http/routes/dashboards_route.cc": "numbers the variables of a query that may not parse",
     "language/pgsql/detail/mistakes.cc": "explains statements that have failed",

@@ -28,6 +28,7 @@ const sqlOptions = [
   query("max_rows", "The row limit. A JSON body has it as a member instead.", count(1)),
   query("min_index", "Waits until the server has applied this applied_index. A JSON body has it as a member instead."),
   query("require_current", "Fails with 409 instead of warning if the rows are not current.", flag()),
+  query("careful", "Refuses a change or a definition that has a doubt.", flag()),
   query("time_zone", "The zone of days, hours and times without an offset, such as Europe/Berlin. The default is UTC."),
 ];
 const sqlResult = {
@@ -275,7 +276,7 @@ export const dataPaths: Paths = {
       summary: "Find the statements that make a shard match a file",
       about: "The body has CREATE statements in any order, up to 16 MiB. Nothing is changed. A key that is limited to some streams is refused.",
       role: "admin",
-      parameters: [shard, query("allow_drop", "The objects in which something may be lost, with commas between them.")],
+      parameters: [shard, query("allow_drop", "The objects in which something may be lost, with commas between them."), query("careful", "Refuses a step that has a doubt.", flag())],
       body: { "text/plain": text() },
       responses: ok(
         object({

@@ -122,6 +122,7 @@ export const schemas: Record<string, Part> = {
     "timeout_ms?": count(1, undefined, 10_000),
     "max_rows?": count(1, undefined, 10_000),
     "require_current?": flag("Fails with 409 instead of warning if the rows are not current."),
+    "careful?": flag("Refuses a change or a definition that has a doubt."),
     "binding?": text("Of the saved query or tile that this query was made from. It then fails if a name has changed its meaning."),
     "time_zone?": text("The zone of days, hours and times without an offset. The default is UTC.", { examples: ["Europe/Berlin"] }),
   }),

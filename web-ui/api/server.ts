@@ -89,6 +89,7 @@ export const serverPaths: Paths = {
         query("per_address", "A public key's events per second from one address.", count(1, 1e6, 20)),
         query("expires", "A duration such as 90d, or a date.", text(), "90d"),
         query("strict", "Begins its PostgreSQL sessions with weir.strict on.", flag()),
+        query("careful", "Refuses its changes, definitions and tokens' queries if they have a doubt.", flag()),
       ],
       responses: ok(ref("NewKey")),
       fails: [404, 409, 504],

@@ -48,6 +48,7 @@ test("the SQL screen asks before a DELETE, and keeps no copy of it", async () =>
   const page = await tab(`${node.url}/sql`);
   await page.locator("main textarea").fill("DELETE FROM orders WHERE customer = 'c10'");
   await page.keyboard.press("Control+Enter");
+  await page.getByRole("dialog").getByText(/^This removes 3 of 6 rows of orders/).waitFor();
   await page.getByRole("button", { name: "Run it" }).click();
   await page.locator(".grid-table td").first().waitFor();
   assert.deepEqual(await rows("SELECT DISTINCT customer FROM orders"), [["c9"]]);

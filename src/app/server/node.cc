@@ -433,6 +433,7 @@ void Node::make_services(const Opening& opening) {
         [this](const sql::ChangeConnector& change) { return connectors_->change(change); },
         [this](const sql::ChangeAlert& change, const auth::Caller& caller) { return alerts_->change(change, caller); },
         shards(), disk_.get()});
+    statements_->is_careful = now->settings.is_careful;
     statements_->insert = [this](const record::StreamPtr& stream, std::string body, std::span<const PartitionNo> from,
                                  bool is_dry_run) {
         return intake::insert({*catalog_, *metrics_, clock()}, stream, std::move(body), from, is_dry_run);

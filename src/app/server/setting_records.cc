@@ -480,6 +480,8 @@ constexpr std::array records{
                   apply_text<is_address, &Settings::http_listen>, [](const Settings& s) { return s.http_listen; }},
     switch_record<&Settings::insecure>("", "insecure", "--insecure", "false",
                                        "allow a non-loopback address without API keys"),
+    switch_record<&Settings::is_careful>("", "careful", "", "false",
+                                         "refuse changes, definitions and tokens' queries that have a doubt"),
     SettingRecord{"http", "hosts", SettingType::list, "", "", "",
                   "host names that clients may use, besides localhost and IP addresses", "host names, without http://",
                   apply_hosts, [](const Settings& s) { return list_text(s.door.hosts); }, true},

@@ -88,6 +88,7 @@ struct Settings {
     std::int64_t default_retain_ms = 7LL * 86'400'000;
     bool spreads_streams = false;
     bool insecure = false;
+    bool is_careful = false;
 
     // A node that lists only itself is alone, unless it advertises an address for others to join it.
     bool is_clustered() const {

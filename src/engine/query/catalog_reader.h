@@ -84,6 +84,9 @@ class CatalogReader {
     // A warning for each of these that the sample of its stream does not have. Errors: corrupt, io.
     Result<Warnings> unknown_members(const std::vector<sql::Member>& members);
 
+    // The doubts of a query's names (binder/names.h), as far as the samples show them. Errors: the same.
+    Result<Warnings> name_doubts(std::string_view query);
+
     // A query over streams of more bytes than these leaves the page cache as it was (os::File::read_aside).
     void set_cached_bytes_max(std::uint64_t bytes) { cached_bytes_max_ = bytes; }
 

@@ -1,17 +1,52 @@
 // A bare name that is no column reads a member, so a slip of the pen gives NULLs. The sample behind sys.fields tells
 // which names to doubt. Each node has its own sample, so nothing but a warning may depend on it.
 #include "base/text.h"
+#include "binder/names.h"
 #include "binder/tokens.h"
 #include "query/catalog_reader.h"
 #include "query/sampled_fields.h"
 #include "query/view_db.h"
 
 #include <algorithm>
+#include <map>
 #include <string>
 #include <utility>
 #include <vector>
 
 namespace weir::query {
+namespace {
+
+// The members of the stream's `payload`, such as "user.id".
+Result<std::vector<std::string>> members_in_sample(store::Reader& reader, const record::Stream& stream) {
+    std::vector<std::string> names;
+    const int payload = stream.schema.column("payload");
+    if (payload < 0) return names;
+    const std::string within = stream.schema.columns[static_cast<std::size_t>(payload)].path_text + ".";
+    constexpr const char* fields = "SELECT DISTINCT field FROM main._fields WHERE stream = ?1";
+    for (const OwnedRow& row : TRY(select_rows(reader, fields, {id_value(stream.id)})))
+        if (row[0].text.starts_with(within)) std::erase(names.emplace_back(row[0].text.substr(within.size())), '"');
+    return names;
+}
+
+}  // namespace
+
+Result<Warnings> CatalogReader::name_doubts(std::string_view query) {
+    Warnings doubts;
+    std::map<std::string, std::vector<std::string>> sampled;  // by relation
+    for (sql::DoubtfulName& name : sql::doubtful_names(query, [this](std::string_view table) { return find(table); })) {
+        // This doubt refuses a statement, so it needs all events. Its name also has the doubt hidden_member.
+        if (name.warning.code == WarningCode::unbound_condition) continue;
+        if (!name.relation.empty()) {
+            const auto [members, is_new] = sampled.try_emplace(name.relation);
+            if (const record::StreamPtr stream = is_new ? stream_named(name.relation) : nullptr)
+                members->second = TRY(members_in_sample(reader_, *stream));
+            if (std::ranges::count(members->second, name.member) == 0) continue;
+        }
+        if (std::ranges::count(doubts, name.warning.code, &Warning::code) < std::ptrdiff_t{sql::warnings_max})
+            doubts.push_back(std::move(name.warning));
+    }
+    return doubts;
+}
 
 Result<Warnings> CatalogReader::unknown_members(const std::vector<sql::Member>& members) {
     Warnings warnings;
@@ -27,14 +62,7 @@ Result<Warnings> CatalogReader::unknown_members(const std::vector<sql::Member>& 
         }
         const int payload = stream == nullptr ? -1 : stream->schema.column("payload");
         if (payload < 0 || warnings.size() == sql::warnings_max) continue;
-        if (std::exchange(sampled, stream) != stream) {
-            const std::string within = stream->schema.columns[static_cast<std::size_t>(payload)].path_text + ".";
-            names.clear();
-            constexpr const char* fields = "SELECT DISTINCT field FROM main._fields WHERE stream = ?1";
-            for (const OwnedRow& row : TRY(select_rows(reader_, fields, {id_value(stream->id)})))
-                if (row[0].text.starts_with(within))
-                    std::erase(names.emplace_back(row[0].text.substr(within.size())), '"');
-        }
+        if (std::exchange(sampled, stream) != stream) names = TRY(members_in_sample(reader_, *stream));
         if (std::ranges::count(names, member.name) > 0) continue;
         // The events have a member `payload` of their own, and the column of that name hides it.
         const bool is_hidden = std::ranges::count(names, "payload." + member.name) > 0;

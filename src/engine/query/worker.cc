@@ -484,7 +484,9 @@ class QueryWorker {
             explain ? explain->text : request.sql, [this](std::string_view name) { return catalog_->find(name); },
             arguments_of(request), request.time_zone);
         TRY(Status(catalog_->status()));
-        const sql::RewrittenQuery query = TRY(std::move(rewritten));
+        sql::RewrittenQuery query = TRY(std::move(rewritten));
+        if (!query.tables.empty())
+            add_all(query.warnings, TRY(catalog_->name_doubts(explain ? explain->text : request.sql)));
         if (query.tables.size() == 1) identify(request, query.tables[0]);
         TRY(catalog_->add_tables(query.tables));
         std::vector<store::Value> parameters;

@@ -9,6 +9,7 @@
 #include "binder/typing/grouping.h"
 #include "binder/typing/inference.h"
 #include "binder/typing/microseconds.h"
+#include "binder/typing/name_uses.h"
 #include "binder/typing/scope.h"
 #include "binder/typing/steps.h"
 #include "binder/typing/time_of_day.h"
@@ -197,12 +198,12 @@ class Binder {
         return print_in_place(expr, *import(expr.bare(), scope));
     }
 
-    Reads reads_of(const Query& whole, bool is_view) {
+    Reads reads_of(const Query& whole, bool is_view, bool forgets_stars = true) {
         reads_.emplace();
         is_view_ = is_view;
         Outputs outputs;
         query(whole, nullptr, outputs);
-        forget_stars_of_exists();
+        if (forgets_stars) forget_stars_of_exists();
         return std::move(*reads_);
     }
 
@@ -238,8 +239,28 @@ class Binder {
         return std::move(*meanings_);
     }
 
+    std::vector<NameUse> uses_of(const Query& whole, bool is_view) {
+        uses_.emplace();
+        converts_ = false;
+        const Reads reads = reads_of(whole, is_view, false);
+        std::vector<NameUse> uses;
+        uses.reserve(uses_->size());
+        for (auto& [token, noted] : *uses_) {
+            auto& [use, read] = noted;
+            if (read < reads.columns.size()) use.member = reads.columns[read].member;
+            uses.push_back(std::move(use));
+        }
+        return uses;
+    }
+
   private:
     // What names mean.
+
+    // `read`: its place among the reads, which a later -> can narrow to a member.
+    void note_use(const Expr& written, const Resolved& found, const Scope& scope, std::size_t read) {
+        std::optional<NameUse> use = use_of(scope, written, result_names_.contains(&written) ? Resolved() : found);
+        if (use) uses_->try_emplace(written.span.first, std::move(*use), found.column != nullptr ? read : SIZE_MAX);
+    }
 
     static Meaning meaning_of(const Column& column) {
         if (column.entry == 0) return {Meaning::Kind::alias};
@@ -253,7 +274,6 @@ class Binder {
         const Scope* scope = &inner;
         while (std::ranges::none_of(scope->sources, [&found](const Source& one) { return &one == found.source; }))
             scope = scope->parent;
-        meaning.is_outer = scope != &inner;
         const auto has_it = [&found](const Source& source) {
             const Column* column = source.find(found.column->name);
             return column != nullptr && !column->is_merged && !source.only_filters;
@@ -306,9 +326,9 @@ class Binder {
         };
         const bool is_named = table.form == Table::Form::name;
         if (meanings_ && is_named) assign_columns_to(source.table);
-        if (source.series_name.empty() && (meanings_ || !is_named))
+        if (source.series_name.empty() && (meanings_ || uses_ || !is_named))
             rename_by_position(table.span.first, table.columns, source);
-        if (!meanings_) return;
+        if (!meanings_ && !uses_) return;
         source.only_filters = table.keeps != syntax::Keeps::pairs;
         assign_columns_to("");
     }
@@ -510,6 +530,7 @@ class Binder {
         if (node.kind != Kind::column) return;
         const Resolved found = resolve(typed_, scope, node, reads_members_);
         const std::optional<Member>& member = found.member;
+        if (uses_) note_use(written, found, scope, reads_->columns.size());
         note_name(node, written, found, scope);
         if (meanings_)
             note_meaning(written.span.first, dotted_name(written.path),
@@ -529,7 +550,7 @@ class Binder {
         for (std::size_t c = 0; c < outputs.values.size(); ++c)
             node.columns.push_back(outputs.columns[c].type);
         Node* filling = node.query;
-        if (const Select& first = *inner.selects[0]; first.rows.empty() && first.items[0].span.empty()) {  // IN name
+        if (const Select& first = *inner.selects[0]; !first.items.empty() && first.items[0].span.empty()) {  // IN name
             node.query = typed_.verbatim("SELECT * FROM $1", node, {node.query});
             filling = typed_.verbatim("($1)", node, {node.query});
         }
@@ -608,7 +629,7 @@ class Binder {
         std::deque<Scope> scopes;
         for (const Select* one : whole.selects) {
             const std::size_t first = branches.size();
-            select(*one, scopes.emplace_back(Scope{parent}), owner, branches);
+            select(*one, scopes.emplace_back(Scope{.parent = parent, .select = one}), owner, branches);
             warn_of_ungrouped(typed_, scopes.back(), *one,
                               std::span(whole.order_by).first(whole.selects.size() > 1 ? 0 : whole.order_by.size()),
                               &whole == outermost_, is_aggregate);
@@ -675,6 +696,8 @@ class Binder {
         Source source = source_from(outputs, table.name);
         for (Column& column : source.columns)
             if (is_first_select && column.type.is_null()) column.type = of::unknown;
+        for (Column& column : source.columns)
+            if (is_first_select) column.value = nullptr;  // later SELECTs give it other values
         if (!table.columns.empty()) {
             source.columns.resize(outputs.values.size());
             source.columns.resize(table.columns.size());
@@ -830,6 +853,8 @@ class Binder {
     // Brings the branches to their common types. The types of the outermost query come last, and so stay in `shown_`.
     Outputs combined(std::vector<Outputs>& branches) {
         Outputs all = branches[0];
+        for (Column& column : all.columns)
+            if (branches.size() > 1) column.value = nullptr;
         for (const Outputs& branch : branches)
             if (!branch.is_whole) all.values.resize(std::min(all.values.size(), branch.values.size()));
         shown_.clear();
@@ -957,6 +982,7 @@ class Binder {
         owner.holes.push_back({whole->source, whole, Binding::loosest, one.alias ? "" : column.name});
         if (one.alias) column.name = *one.alias;
         column.bucket = bucket_of(node);
+        column.value = &value;
         outputs.add(std::move(column), &node);
     }
 
@@ -978,9 +1004,10 @@ class Binder {
                 if (column.is_hidden || (column.is_merged && qualifier.empty()) ||
                     outputs.columns.size() >= outputs_max)
                     continue;
-                outputs.add(
-                    {column.name, column.type, false, false, column.stream, column.bucket, column.entry, column.table},
-                    nullptr);
+                Column shown = column;
+                shown.is_merged = false;
+                if (uses_ && shown.stream.empty() && &column == event_of(source)) shown.stream = source.table;
+                outputs.add(std::move(shown), nullptr);
                 note_read(source, column, ColumnRead::By::star, one.span);
                 if (reads_ && qualifier.empty())
                     reads_->columns.back().is_sure = std::ranges::all_of(scope.sources, &Source::is_known);
@@ -1014,7 +1041,7 @@ class Binder {
                 "an alias cannot name columns of a function: write (SELECT key, value FROM json_each(x)) AS t(a, b)",
                 Errc::unsupported);
         if (table.alias) found.qualifier = *table.alias;
-        if (reads_ && !is_view_) name_columns(table, found);
+        if (reads_ && (!is_view_ || uses_)) name_columns(table, found);
         if (table.end == table.span.last + 1 &&
             tree_.tokens[table.span.last].is_one_of({"ANY", "POSITIONAL", "PASTE"}) &&
             tree_.tokens[table.end].is_one_of({"JOIN", "LEFT", "INNER"}))
@@ -1208,8 +1235,9 @@ class Binder {
     std::size_t mentions_ = 0, forward_reads_ = 0;
     std::vector<std::string> shown_;
     RewrittenQuery out_;
-    std::optional<Reads> reads_;        // set: it only finds what is read
-    std::optional<Meanings> meanings_;  // only with reads_
+    std::optional<Reads> reads_;                                                  // set: it only finds what is read
+    std::optional<Meanings> meanings_;                                            // only with reads_
+    std::optional<std::map<std::size_t, std::pair<NameUse, std::size_t>>> uses_;  // by token; only with reads_
     bool is_view_ = false;
     std::map<const Node*, std::size_t> read_of_;  // the nodes that are a column or a member of one: which of reads_
     SearchCalls searches_;
@@ -1254,6 +1282,10 @@ TableShape query_shape(const syntax::Tree& tree, const Query& query, const FindS
 
 Meanings query_meanings(const syntax::Tree& tree, const Query& query, const FindShape& find) {
     return Binder(tree, view_semantics, &find).meanings_of(query);
+}
+
+std::vector<NameUse> name_uses(const syntax::Tree& tree, const Query& query, const FindShape& find, bool is_view) {
+    return Binder(tree, view_semantics, &find).uses_of(query, is_view);
 }
 
 std::vector<TimeBucket> query_buckets(const syntax::Tree& tree, const Query& query, const FindShape& find) {

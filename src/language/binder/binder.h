@@ -48,7 +48,6 @@ struct Meaning {
     std::string table = {};   // empty: a subquery or a function
     std::string column = {};  // of a member: the one that has it. Of USING and NATURAL: all that they compare
     bool is_ambiguous = false;
-    bool is_outer = false;  // it belongs to a SELECT around that of the name
 };
 // By token and name. Where a star's columns get names by their positions, those names are included.
 using Meanings = std::map<std::pair<std::size_t, std::string>, Meaning>;

@@ -35,7 +35,7 @@ Outline outline_in(const Result<std::vector<syntax::Token>>& tokens, syntax::Gra
             .has_conflict_clause = change.on_conflict != syntax::Change::OnConflict::unsaid,
             .deletes_all = (change.verb == Verb::deletion || change.verb == Verb::truncate) && change.where == nullptr,
             .must_erase = change.cascades || change.forgets_ids,
-            .returns_rows = !change.returning.empty() || change.verb == Verb::select,
+            .returns_rows = (!change.returning.empty() && !change.is_explained) || change.verb == Verb::select,
             .returning_position = tree.tokens[change.returning_token].position};
 }
 

@@ -342,25 +342,6 @@ std::string BoundSql::meanings() const {
     return text;
 }
 
-Warnings BoundSql::warnings() const {
-    Warnings all;
-    if (std::ranges::any_of(tables, [](const Table& table) { return table.columns.empty(); })) return all;
-    for (const std::string& query : queries_in(*this)) {
-        const auto parsed = syntax::read_query(query, syntax::Grammar::weir);
-        if (!parsed) continue;
-        const binder::Meanings found = meanings_in(query, *this);
-        for (const syntax::SelectedName& selected : syntax::names_selected_as_values(parsed.value().tree)) {
-            const auto at = found.find({selected.name->span.first, syntax::dotted_name(selected.name->path)});
-            if (at == found.end() || !at->second.is_outer || all.size() == warnings_max) continue;
-            all.emplace_back(
-                WarningCode::outer_name,
-                concat("a subquery selects ", at->first.second, ", which its own tables do not have, so it means ",
-                       meaning_words(at->second), ". If that is intended, qualify the name"));
-        }
-    }
-    return all;
-}
-
 std::optional<TableShape> BoundSql::result_shape(const FindShape& find) const {
     const std::vector<std::string> queries = queries_in(*this);
     if (queries.size() != 1) return std::nullopt;

@@ -6,7 +6,6 @@
 #pragma once
 
 #include "base/result.h"
-#include "base/warning.h"
 #include "binder/reads.h"
 #include "binder/rewrite.h"
 #include "record/stream.h"
@@ -59,7 +58,6 @@ struct BoundSql {
 
     bool has_replaced_column(const BoundSql& present) const;  // in bound_to(), a name has another identity
     std::string meanings() const;                             // what each name means, as text for comparisons
-    Warnings warnings() const;  // of subqueries that select a column of the query around them
     // Returns the columns of its result. Nothing: a table is unknown, or it is no query.
     std::optional<TableShape> result_shape(const FindShape& find) const;
 };

@@ -192,7 +192,7 @@ class Parser {
     Result<Change> whole_change(InsertedRows rows) {
         Change out;
         out.is_explained = take("EXPLAIN");
-        if (out.is_explained || sees_keyword("DELETE"))
+        if ((out.is_explained && !sees_keyword("UPDATE")) || sees_keyword("DELETE"))
             deletion(out);
         else if (take_keyword("INSERT"))
             insertion(out, rows);
@@ -518,9 +518,8 @@ class Parser {
             out.allows_stale = out.allows_stale || take_both("ALLOW", "STALE");
             out.keeps_history = out.keeps_history || take_both("KEEP", "HISTORY");
         }
-        if (out.keeps_history && (out.cascades || out.forgets_ids || out.is_explained))
-            fail(at_, "KEEP HISTORY only removes rows, so it cannot be combined with CASCADE, FORGET IDS or EXPLAIN");
-        if (out.is_explained && sees("RETURNING")) fail(at_, "EXPLAIN DELETE has no RETURNING");
+        if (out.keeps_history && (out.cascades || out.forgets_ids))
+            fail(at_, "KEEP HISTORY only removes rows, so it cannot be combined with CASCADE or FORGET IDS");
         returning(out);
     }
 

@@ -1,7 +1,5 @@
 #include "syntax/tree.h"
 
-#include "base/concat.h"
-
 namespace weir::syntax {
 namespace {
 
@@ -122,26 +120,6 @@ const Expr* window_time_column(const Table& table) {
     const Expr* const time = table.args[1];
     const Expr* const name = time->is_call("descriptor") && time->args.size() == 1 ? time->args[0] : time;
     return name->path.empty() ? nullptr : name;
-}
-
-std::vector<SelectedName> names_selected_as_values(const Tree& tree) {
-    std::vector<SelectedName> names;
-    for (const Expr& expr : tree.exprs) {
-        if (expr.query == nullptr || expr.kind == Kind::exists) continue;
-        for (const Select* select : expr.query->selects)
-            for (const Item& item : select->items)
-                if (!select->from.empty() && item.value != nullptr && item.value->bare().path.size() == 1)
-                    names.push_back({select, &item.value->bare()});
-    }
-    return names;
-}
-
-std::string outer_name_text(std::string_view name, std::string_view outer) {
-    const std::string qualified = concat(quoted_if_needed(outer), ".", quoted_if_needed(name));
-    return concat("the subquery's FROM has no column ", name, ", so the name means ", qualified,
-                  ", and the condition could match every row. Nothing was changed. Select a column or a qualified "
-                  "member of the subquery's own table. If you mean the outer one, write ",
-                  qualified);
 }
 
 }  // namespace weir::syntax

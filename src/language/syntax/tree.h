@@ -304,14 +304,4 @@ std::vector<const Table*> tables_of(const std::vector<Table>& from);
 // Returns the time column of a TUMBLE or HOP, or null if the table is not such a window or names no column.
 const Expr* window_time_column(const Table& table);
 
-struct SelectedName {
-    const Select* select = nullptr;
-    const Expr* name = nullptr;
-};
-// The unqualified names that subqueries select as their values: the b of `a IN (SELECT b FROM t)` and of
-// `a = (SELECT b FROM t)`. A SELECT without FROM is left out.
-std::vector<SelectedName> names_selected_as_values(const Tree& tree);
-// Why a DELETE or UPDATE is refused if such a name belongs to the table `outer`, outside of its subquery.
-std::string outer_name_text(std::string_view name, std::string_view outer);
-
 }  // namespace weir::syntax

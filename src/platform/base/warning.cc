@@ -83,6 +83,20 @@ DescribedCode described(WarningCode code) {
             return {"would_be_refused", WarningClass::notice};
         case WarningCode::outcome:
             return {"outcome", WarningClass::notice};
+        case WarningCode::hidden_member:
+            return {"hidden_member", WarningClass::doubt};
+        case WarningCode::self_comparison:
+            return {"self_comparison", WarningClass::doubt};
+        case WarningCode::outer_result:
+            return {"outer_result", WarningClass::doubt};
+        case WarningCode::unbound_condition:
+            return {"unbound_condition", WarningClass::doubt};
+        case WarningCode::not_a_number:
+            return {"not_a_number", WarningClass::doubt};
+        case WarningCode::almost_now:
+            return {"almost_now", WarningClass::doubt};
+        case WarningCode::other_dialect:
+            return {"other_dialect", WarningClass::doubt};
     }
     return {};
 }

@@ -53,6 +53,13 @@ enum class WarningCode : std::uint8_t {
     affects_connector,
     would_be_refused,
     outcome,
+    hidden_member,
+    self_comparison,
+    outer_result,
+    unbound_condition,
+    not_a_number,
+    almost_now,
+    other_dialect,
 };
 
 struct Warning {

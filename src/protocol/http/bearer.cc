@@ -94,6 +94,7 @@ std::optional<Problem> check_bearer(auth::Authenticator& keys, const RequestHead
     caller.login.reset();
     caller.role = keys.has_keys() ? auth::Role::reader : auth::Role::admin;
     caller.streams = caller.groups = {};
+    caller.careful.reset();
     caller.only_reads = false;
     caller.meter = nullptr;
     if (!keys.has_keys() || needs == Permission::open) return std::nullopt;

@@ -91,6 +91,9 @@ Status read_json(std::string_view body, SqlRequest& out) {
         } else if (name == "require_current") {
             if (!value.is_boolean()) return bad_input("require_current is true or false");
             out.requires_current = value.get<bool>();
+        } else if (name == "careful") {
+            if (!value.is_boolean()) return bad_input("careful is true or false");
+            out.careful = value.get<bool>();
         } else if (name == "time_zone") {
             if (!value.is_string()) return bad_input("time_zone must be a string: \"Europe/Berlin\"");
             out.time_zone = TRY(zone_named(value.get_ref<const std::string&>()));
@@ -98,9 +101,9 @@ Status read_json(std::string_view body, SqlRequest& out) {
             if (!value.is_string()) return bad_input("binding must be a string, as the server gave it");
             out.binding = value.get<std::string>();
         } else {
-            return bad_input(
-                "unknown member " + name.substr(0, 100) +
-                "; known are query, params, min_index, timeout_ms, max_rows, require_current, time_zone, binding");
+            return bad_input("unknown member " + name.substr(0, 100) +
+                             "; known are query, params, min_index, timeout_ms, max_rows, require_current, careful, "
+                             "time_zone, binding");
         }
     }
     if (!json.contains("query")) return bad_input("member query is missing");
@@ -146,6 +149,8 @@ Result<SqlRequest> read_sql_request(std::string_view content_type, std::string_v
             out.format = *format;
         } else if (name == "require_current") {
             out.requires_current |= TRY(flag_parameter(url, name));
+        } else if (name == "careful") {
+            out.careful = TRY(flag_parameter(url, name));
         } else if (name == "time_zone") {
             out.time_zone = TRY(zone_named(std::string(value)));
         } else if (name == "min_index" && !is_json) {

@@ -4,6 +4,7 @@
 #include "binder/tokens.h"
 #include "postgres/session.h"
 #include "sql/refresh.h"
+#include "statement/doubts.h"
 #include "statement/held_query.h"
 #include "statement/packed_values.h"
 
@@ -286,6 +287,12 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
     const bool is_quick = tag == "SHOW" || tag == "CANCEL" || command.has_only_values();
     const Job job = TRY(begin_job(!is_quick));
     Engine& engine = *std::exchange(engine_, nullptr);
+    if (portal.translation.error && tag != "EXPLAIN") {
+        const Status allowed =
+            statement::check_doubts(engine.context(), caller_, statement::SqlUse::change,
+                                    {{WarningCode::other_dialect, portal.translation.notices.back()}});
+        if (!allowed) return Problem{portal.translation.error->state, allowed.error().detail};
+    }
     for (const std::string& notice : portal.translation.notices)
         notify("NOTICE", "00000", notice);
     if (command.change.reads_others && (!command.is_insert() || command.change.has_values) &&

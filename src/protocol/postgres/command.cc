@@ -188,7 +188,8 @@ class CommandParser {
 
     bool is_at_change() const {
         if (!in_.is("select"))
-            return in_.is_any({"insert", "update", "delete", "truncate"}) || is_at("explain", "delete");
+            return in_.is_any({"insert", "update", "delete", "truncate"}) || is_at("explain", "delete") ||
+                   is_at("explain", "update");
         for (Words ahead = in_; !ahead.at_end(); ahead.next())
             if (ahead.take("for") && (ahead.is("update") || (ahead.take("no") && ahead.is("key")))) return true;
         return false;

@@ -3,9 +3,11 @@
 #include "base/reason.h"
 #include "binder/tokens.h"
 #include "pgsql/differences.h"
+#include "pgsql/names.h"
 #include "pgsql/reasons.h"
 #include "sql/script.h"
 #include "sql/topic.h"
+#include "statement/doubts.h"
 #include "statement/execute.h"
 #include "statement/held_query.h"
 #include "statement/held_rows.h"
@@ -144,6 +146,11 @@ Checked<Warnings> run_request(const statement::Context& context, const Job& job,
                            "inside a transaction block or with RETURNING, an INSERT into another shard");
         if (!can_hold) return Problem{"25001", can_hold.error().detail};
     }
+    if (outcome.elsewhere && job.caller.careful) {
+        const Status can_say = require_format(context.catalog.snapshot()->format, Format::v8,
+                                              "in a careful session, a statement for another shard");
+        if (!can_say) return problem_of(can_say.error());
+    }
     if (const std::optional<ShardId> shard = outcome.elsewhere)
         outcome.summary = change != nullptr
                               ? statement::change_rows_in_shard(context, *shard, job.caller, request)
@@ -188,6 +195,30 @@ Checked<pgsql::Relation> describe_relation(const statement::Context& context, co
         name.starts_with("sys.") ? "sys." + sql::quoted_if_needed(name.substr(4)) : sql::quoted_name(name);
     TRY(look_up(context, job, "SELECT * FROM " + table + " LIMIT 0", sink));
     return relation;
+}
+
+// The translation qualifies all names, so only the client's own text shows which are doubtful.
+Result<Warnings> doubts_in_text(const statement::Context& context, const Job& job, const statement::Request& request,
+                                statement::SqlUse use, std::string_view text) {
+    return statement::name_doubts(context, job.caller, request, use, [&](const sql::FindShape& find) {
+        return pgsql::doubtful_names(text, use == statement::SqlUse::change, find);
+    });
+}
+
+// Refuses a translated change or view whose names are gravely doubtful. Returns the other doubts.
+Result<Warnings> check_translated(const statement::Context& context, const Job& job, const statement::Request& request,
+                                  const Command& command) {
+    using statement::SqlUse;
+    if (command.query_end != 0) {
+        const std::string query = command.text.substr(command.query_begin, command.query_end - command.query_begin);
+        Warnings doubts = TRY(doubts_in_text(context, job, request, SqlUse::definition, query));
+        TRY(statement::check_doubts(context, job.caller, SqlUse::definition, doubts));
+        return doubts;
+    }
+    if (command.has_only_values()) return Warnings();
+    Warnings doubts = TRY(doubts_in_text(context, job, request, SqlUse::change, command.text));
+    TRY(statement::check_change(context, job.caller, request, doubts));
+    return doubts;
 }
 
 // With our meaning, SET doc = doc || '{}' would replace a document with a text.
@@ -363,6 +394,10 @@ Checked<Answer> Engine::run_query(const Job& job, const std::string& text, const
     auto warnings = run_request(context_, job, request, sink, true);
     if (!warnings && is_quick_ && warnings.error().state == "57014" && !job.is_cancelled) return Problem();
     answer.warnings = TRY(std::move(warnings));
+    // The result is whole, so a failure to ask the sample must not fail the query.
+    if (translation.reads_streams)
+        if (const auto doubts = doubts_in_text(context_, job, request, statement::SqlUse::query, text))
+            add_all(answer.warnings, doubts.value());
     TRY(answer.rows->end_block());
     return answer;
 }
@@ -382,9 +417,14 @@ Checked<Answer> Engine::run_own(const Job& job, const Command& command, const Ow
     request.holds_edits = own.holds_edits;
     request.earlier = own.earlier;
     if (is_quick_) request.pool = &context_.own_queries;
+    request.refuses_failed_casts = own.is_translated;
+    const Result<Warnings> doubts =
+        own.is_translated || command.query_end != 0 ? check_translated(context_, job, request, command) : Warnings();
+    if (!doubts) return problem_of(doubts.error());
     auto warnings = run_request(context_, job, request, sink, false, command.is_translated ? &own : nullptr);
     if (!warnings && own.is_translated) warnings.error().position = -1;
-    answer.warnings = TRY(std::move(warnings));
+    answer.warnings = doubts.value();
+    add_all(answer.warnings, TRY(std::move(warnings)));
     answer.changed = sink.rows;
     if (answer.rows) TRY(answer.rows->end_block());
     return answer;

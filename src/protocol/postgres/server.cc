@@ -57,6 +57,7 @@ class Port final : public Server, private net::Protocol {
     Port(Options options, const statement::Context& statements, obs::Metrics& metrics, os::Disk& disk)
         : options_(std::move(options)),
           requires_tls_(options_.listener.uses_tls && options_.certificate != nullptr),
+          is_careful_(statements.is_careful),
           clock_(statements.clock),
           catalog_(statements.catalog),
           auth_(options_.keys, metrics, clock_, &statements.auth.activity()),
@@ -291,6 +292,10 @@ class Port final : public Server, private net::Protocol {
         Variables variables = login.variables;
         const auth::ApiKey* api_key = auth_.key_named(caller.name);
         if (options_.listener.is_strict || (api_key != nullptr && api_key->is_strict)) variables.begin_strict();
+        if (caller.careful.value_or(is_careful_)) {
+            caller.careful = true;
+            variables.begin_careful();
+        }
         client.session =
             std::make_unique<Session>(commons_, std::move(caller), std::move(backend), std::move(variables));
         list_backends();  // at once, because the session may look for itself
@@ -405,6 +410,7 @@ class Port final : public Server, private net::Protocol {
 
     Options options_;
     const bool requires_tls_;
+    const bool is_careful_;  // the setting
     Clock& clock_;
     catalog::Catalog& catalog_;
     auth::Authenticator auth_;

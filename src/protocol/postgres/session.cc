@@ -359,6 +359,8 @@ Checked<Job> Session::begin_job(bool needs_turn) {
     if (needs_turn) wanted_ = Need::turn;
     if (engine_ == nullptr || (needs_turn && engine_->is_quick())) return Problem();
     wanted_ = Need::engine;
+    if (const bool is_careful = variables_.is_on("weir.careful"); is_careful || caller_.careful)
+        caller_.careful = is_careful;
     return Job{caller_,
                memory_,
                began_us,

@@ -208,7 +208,7 @@ class Session {
     void end_copy();
 
     Commons& commons_;
-    const auth::Caller caller_;
+    auth::Caller caller_;  // only `careful` changes
     const std::shared_ptr<Backend> backend_;
     Budget memory_;
     Variables variables_;

@@ -27,7 +27,8 @@ class Variables {
     // No value: the one that the session began with. A local value lasts until end_transaction().
     Checked<> set(std::string_view name, const std::optional<std::string>& value, bool is_local);
     void keep_as_initial() { initial_.merge(session_); }
-    void begin_strict() { initial_.emplace("weir.strict", "on"); }  // unless the client has said otherwise
+    void begin_strict() { initial_.emplace("weir.strict", "on"); }    // unless the client has said otherwise
+    void begin_careful() { initial_.emplace("weir.careful", "on"); }  // the same
     void reset_all() { session_.clear(); }
     void end_transaction() { local_.clear(); }
 

@@ -55,6 +55,7 @@ void Authenticator::change(std::vector<ApiKey> keys) {
 
 Status Authenticator::identify(std::string_view secret, std::string_view what, Caller& caller) {
     const ApiKey* key = has_keys() ? find(secret) : nullptr;
+    caller.careful = key != nullptr && key->is_careful ? std::optional(true) : std::nullopt;
     if (key != nullptr) {
         caller.name = key->name;
         caller.role = key->role;
@@ -94,6 +95,7 @@ void Authenticator::admit(const ApiKey& key, Caller& caller) {
     caller.streams = key.streams;
     caller.groups = key.groups;
     caller.meter = &activity_.meter(key.name);
+    caller.careful = key.is_careful ? std::optional(true) : std::nullopt;
 }
 
 Status Authenticator::check_loaded() const {

@@ -36,6 +36,7 @@ struct Caller {
     sql::StreamScope groups = {};
     Meter* meter = nullptr;                // of its key; null: it has none
     std::optional<os::Digest> login = {};  // Login::token, if it came with a cookie; other nodes are not told
+    std::optional<bool> careful = {};      // as its key, session or request says. Nothing: as the settings say
 
     // The key whose share of streams and schemas this caller uses; "": an admin, who has no such limit.
     std::string owner() const { return role == Role::admin ? std::string() : name; }

@@ -297,6 +297,7 @@ Status Keyring::put_key(const std::string& name, apply::ObjectBody body) {
 Result<std::string> Keyring::add_key(const auth::Caller& by, auth::ApiKey key, std::int64_t expires_at_ms) {
     TRY(check_may_add(by, expires_at_ms));
     if (key.is_strict) TRY(require_format(lowest_format(parts_), Format::v7, "a strict key"));
+    if (key.is_careful) TRY(require_format(lowest_format(parts_), Format::v8, "a careful key"));
     return store_key(key, expires_at_ms, by.name);
 }
 

@@ -40,7 +40,8 @@ std::optional<auth::ApiKey> key_of(const std::string& name, const apply::ObjectB
                         groups.value(),
                         limit,
                         key_detail(body, "scram"),
-                        key_detail(body, "strict") == "on"};
+                        key_detail(body, "strict") == "on",
+                        key_detail(body, "careful") == "on"};
 }
 
 std::string digest_of_rights(const std::string& origin, const auth::ApiKey& key) {
@@ -169,10 +170,11 @@ apply::ObjectBody key_body(const auth::ApiKey& key, std::int64_t expires_at_ms, 
             std::to_string(key.limit.events_per_second),
             std::to_string(key.limit.bytes_per_second),
             std::to_string(expires_at_ms),
-            format >= Format::v5
-                ? json_object(
-                      {{"made_by", made_by}, {"scram", key.scram}, JsonMember("strict", "on").only_if(key.is_strict)})
-                : ""};
+            format >= Format::v5 ? json_object({{"made_by", made_by},
+                                                {"scram", key.scram},
+                                                JsonMember("strict", "on").only_if(key.is_strict),
+                                                JsonMember("careful", "on").only_if(key.is_careful)})
+                                 : ""};
 }
 
 apply::ObjectBody public_key_body(const auth::PublicKey& key, std::int64_t expires_at_ms, std::string_view made_by) {

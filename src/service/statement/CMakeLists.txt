@@ -10,6 +10,7 @@ room(statement LEVEL 11 SOURCES detail/column_warnings.cc copy_in.cc execute.cc 
   refresher.cc detail/refresh_run.cc detail/refreshed_views.cc
   detail/protection.cc
   detail/schema_steps.cc
+  doubts.cc detail/definition_doubts.cc detail/name_doubts.cc
   USES base obs os record schemas syntax binder sql log dedup store stream definitions planner query consensus replica shard cluster
        auth catalog
   LIBS json)

@@ -90,6 +90,7 @@ struct Context {
     std::function<std::vector<Declared>(const catalog::CatalogSnapshot&)> declared = {};
     std::function<void(Context&)> make_trial = {};
     std::function<void()> wake_refresher = {};  // see refresher.h; empty in a trial, which runs no refreshes
+    bool is_careful = false;                    // the setting (doubts.h)
 };
 
 }  // namespace weir::statement

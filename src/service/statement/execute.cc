@@ -4,6 +4,7 @@
 #include "catalog/pasts.h"
 #include "query/stored_tables.h"
 #include "query/tables.h"
+#include "statement/detail/doubts.h"
 #include "statement/detail/placement.h"
 #include "statement/detail/protection.h"
 #include "statement/detail/query_health.h"
@@ -167,6 +168,8 @@ Outcome execute(const Context& context, const auth::Caller& caller, const Reques
     if (auto elsewhere = check_shard(run, parsed)) return std::move(*elsewhere);
     TRY(check_names_current(run, parsed));
     const std::int64_t began_us = context.clock.monotonic_us();
+    const Warnings doubts = TRY(check_definition(run, parsed));
+    TRY(try_definition(run, parsed));
     RowFate fate = TRY(fate_of_rows(run, parsed));
     SqlWatch stored_sql(run, parsed);
     const auto before = context.catalog.snapshot();
@@ -184,6 +187,7 @@ Outcome execute(const Context& context, const auth::Caller& caller, const Reques
         outcome.summary = with_refresh_advice(context, caller, request.text, outcome.summary.error());
     if (!outcome.summary)
         outcome.summary = report_if_protected(context.catalog, context.auth, caller, outcome.summary.error());
+    if (outcome.summary) add_all(outcome.summary.value().warnings, doubts);
     if (outcome.has_changed && outcome.summary) announce(run, *before, parsed, std::move(fate), outcome);
     stored_sql.finish(outcome);
     account(run, parsed, outcome, began_us);

@@ -6,6 +6,7 @@
 // From format 6 on, both may go on with: holds edits u8 | the rows that were seen | read at u64 | version u32.
 // With the step `hold`, the rows of the call are Request::earlier.
 // From format 7 on, RETURNING is a part of the text, and a call may end with: requires current u8.
+// From format 8 on, that may be followed by: refuses failed casts u8.
 #include "statement/held_rows.h"
 
 #include "base/message.h"
@@ -28,16 +29,15 @@ struct InsertCall {
     std::vector<std::string> returning = {};
     HeldRows rows = {};
     bool holds_edits = false;
-    bool requires_current = false;
+    bool requires_current = false, refuses_failed_casts = false;
 };
 
 void held_fields(auto& wire, auto& rows) {
     wire(rows.stream, rows.id, rows.lines, rows.count, rows.returned);
 }
 
-void write_edit_fields(MessageWriter& out, bool holds_edits, const HeldRows& rows, bool requires_current = false) {
-    if (holds_edits || !rows.seen.empty() || requires_current) out(holds_edits, rows.seen, rows.read_at, rows.version);
-    if (requires_current) out(requires_current);
+void write_edit_fields(MessageWriter& out, bool holds_edits, const HeldRows& rows, bool goes_on = false) {
+    if (holds_edits || !rows.seen.empty() || goes_on) out(holds_edits, rows.seen, rows.read_at, rows.version);
 }
 
 bool read_edit_fields(MessageReader& in, HeldRows& rows) {  // returns `holds_edits`
@@ -65,7 +65,10 @@ Result<query::QuerySummary> send_insert(cluster::Shards& shards, ShardId shard, 
     write_caller(out, caller);
     out(call.step);
     insert_call_fields(out, call);
-    write_edit_fields(out, call.holds_edits, call.rows, call.requires_current);
+    const bool goes_on = call.requires_current || call.refuses_failed_casts;
+    write_edit_fields(out, call.holds_edits, call.rows, goes_on);
+    if (goes_on) out(call.requires_current);
+    if (call.refuses_failed_casts) out(call.refuses_failed_casts);
     const std::string answer = TRY(ask_to_insert(shards, shard, bytes));
     MessageReader in(answer);
     query::QuerySummary summary;
@@ -125,6 +128,7 @@ Result<query::QuerySummary> change_rows_in_shard(const Context& context, ShardId
         InsertCall call{step, std::move(text), request.time_zone, request.timeout_ms, std::move(returned)};
         call.holds_edits = request.holds_edits && format >= Format::v6;
         call.requires_current = request.worst_health == catalog::Health::current && format >= Format::v7;
+        call.refuses_failed_casts = request.refuses_failed_casts && format >= Format::v8;
         if (call.holds_edits && request.earlier != nullptr) call.rows = *request.earlier;
         return send_insert(*context.shards, shard, caller, call, request.held != nullptr ? *request.held : none);
     };
@@ -142,6 +146,7 @@ Result<std::string> answer_insert(const Context& context, std::string_view bytes
     insert_call_fields(in, call);
     call.holds_edits = read_edit_fields(in, call.rows);
     if (in.goes_on()) in(call.requires_current);
+    if (in.goes_on()) in(call.refuses_failed_casts);
     if (!in.is_whole() || call.step > InsertStep::store) return malformed_call();
     for (const std::string& name : call.returning)
         append_all(call.text, &name == call.returning.data() ? "\nRETURNING " : ",", sql::quoted_name(name));
@@ -156,7 +161,8 @@ Result<std::string> answer_insert(const Context& context, std::string_view bytes
                           .held = call.step == InsertStep::hold ? &held : nullptr,
                           .holds_edits = call.holds_edits,
                           .earlier = call.step == InsertStep::hold ? &call.rows : nullptr,
-                          .worst_health = call.requires_current ? catalog::Health::current : catalog::Health::stopped};
+                          .worst_health = call.requires_current ? catalog::Health::current : catalog::Health::stopped,
+                          .refuses_failed_casts = call.refuses_failed_casts};
     EachRow none;
     const query::QuerySummary summary =
         TRY(call.step == InsertStep::store ? store_here(context, caller, std::move(call.rows))

@@ -18,6 +18,8 @@ namespace weir::statement {
 namespace {
 
 constexpr std::chrono::seconds change_patience{40};  // longer than the catalog's own
+// Of a caller. The last two need format 8, and an older node takes them for the first.
+constexpr int only_reads_bit = 1, careful_bit = 2, careless_bit = 4;
 
 class NoRows final : public query::ResultSink {
   public:
@@ -72,7 +74,9 @@ void write_caller(WireWriter& out, const auth::Caller& caller) {
     out.bytes(caller.peer);
     out.bytes(caller.name);
     out.bytes(auth::role_name(caller.role));
-    out.u8(caller.only_reads ? 1 : 0);
+    out.u8(static_cast<std::uint8_t>((caller.only_reads ? only_reads_bit : 0) | (!caller.careful   ? 0
+                                                                                 : *caller.careful ? careful_bit
+                                                                                                   : careless_bit)));
     write_scope(out, caller.streams);
     write_scope(out, caller.groups);
 }
@@ -84,7 +88,9 @@ Result<auth::Caller> read_caller(WireReader& in) {
     const auto role = auth::parse_role(in.bytes());
     if (!role) return malformed_call();
     caller.role = *role;
-    caller.only_reads = in.u8() != 0;
+    const std::uint8_t bits = in.u8();
+    caller.only_reads = (bits & only_reads_bit) != 0;
+    if ((bits & (careful_bit | careless_bit)) != 0) caller.careful = (bits & careful_bit) != 0;
     caller.streams = TRY(read_scope(in));
     caller.groups = TRY(read_scope(in));
     return caller;

@@ -13,6 +13,7 @@
 #include "sql/protection.h"
 #include "sql/same_sql.h"
 #include "sql/script.h"
+#include "statement/detail/doubts.h"
 #include "statement/detail/path_changes.h"
 #include "statement/detail/pipeline.h"
 #include "statement/detail/placement.h"
@@ -202,8 +203,9 @@ class Planner {
         add_all(warnings, fate.warnings);
         std::vector<std::string> notes = texts_of(warnings);
         if (!proposal.loss.empty()) notes.insert(notes.begin(), proposal.loss);
-
         PlanStep& step = steps_.emplace_back(goal.step(proposal.action, proposal.statement, std::move(notes)));
+        if (const Status allowed = check_doubts(context_, caller_, SqlUse::definition, warnings); !allowed)
+            step = goal.step("refused", proposal.statement, {allowed.error().detail});
         step.rows = fate.word();
         step.notice = std::move(fate.notice);
         return true;
@@ -270,6 +272,7 @@ class Planner {
                 return make_error(Errc::conflict, "it belongs to shard ", shard.value,
                                   ", and this file describes shard ", own.value, ": move it to that shard's file");
         }
+        TRY(check_definition(run, parsed));
         fate = TRY(row_fate(*context_.catalog.snapshot(), past_of_, parsed));
         const auto before = context_.catalog.snapshot();
         Outcome outcome = std::visit([&run](const auto& one) { return perform(run, one); }, parsed);
@@ -548,15 +551,7 @@ Result<std::vector<PipelineObject>> listed_with_advice(const Context& context, c
 
 }  // namespace
 
-Result<std::vector<PlanStep>> make_plan(const Context& context, const auth::Caller& caller,
-                                        const PlanRequest& request) {
-    std::vector<PipelineObject> listed = TRY(listed_with_advice(context, caller, request.script));
-    const std::vector<PipelineObject> saved = take_saved(listed);
-    TRY(check_ready(context));
-    TRY(check_disk_space(context));
-    if (!catch_up_with_leader(context).is_current())
-        return Error{Errc::recovering, "this node is behind the leader or has none: try again, or ask another node"};
-    if (cluster::is_sharded(context.shards)) TRY(context.shards->refresh());
+Status with_trial(const Context& context, const std::function<void(const Context&, catalog::Trial&)>& use) {
     if (context.disk == nullptr) return Error{Errc::unsupported, "this server makes no plans"};
     const auto trial = TRY(catalog::Trial::open(context.catalog, *context.disk, context.clock));
     query::PoolOptions options;
@@ -569,10 +564,28 @@ Result<std::vector<PlanStep>> make_plan(const Context& context, const auth::Call
     tried.shards = context.shards;
     tried.disk = context.disk;
     tried.declared = context.declared;
+    tried.is_careful = context.is_careful;
     if (context.make_trial) context.make_trial(tried);
-    std::vector<PlanStep> steps = TRY(Planner(context, tried, *trial, caller, request).run(listed));
-    add_saved_steps(context, tried, caller, saved, steps);
-    note_stored_sql(context, tried, steps);
+    use(tried, *trial);
+    return trial->health();
+}
+
+Result<std::vector<PlanStep>> make_plan(const Context& context, const auth::Caller& caller,
+                                        const PlanRequest& request) {
+    std::vector<PipelineObject> listed = TRY(listed_with_advice(context, caller, request.script));
+    const std::vector<PipelineObject> saved = take_saved(listed);
+    TRY(check_ready(context));
+    TRY(check_disk_space(context));
+    if (!catch_up_with_leader(context).is_current())
+        return Error{Errc::recovering, "this node is behind the leader or has none: try again, or ask another node"};
+    if (cluster::is_sharded(context.shards)) TRY(context.shards->refresh());
+    Result<std::vector<PlanStep>> steps = std::vector<PlanStep>();
+    TRY(with_trial(context, [&](const Context& tried, catalog::Trial& trial) {
+        steps = Planner(context, tried, trial, caller, request).run(listed);
+        if (!steps) return;
+        add_saved_steps(context, tried, caller, saved, steps.value());
+        note_stored_sql(context, tried, steps.value());
+    }));
     return steps;
 }
 

@@ -74,8 +74,6 @@ Result<catalog::Changed> save_sql(const Context& context, const apply::CatalogKi
                                   concat(where, " now reads another column: ", drift->error.detail));
         keeps_meaning = keeps_meaning && !drift;
         text.bound = check.relations.bind(text.bound);
-        for (const Warning& warning : text.bound.warnings())
-            warnings.emplace_back(warning.code, concat(where, ": ", warning.text));
     }
     constexpr std::size_t parameters = apply::QueryMember::parameters;
     if (old.kind != nullptr && kind.name == log::saved_query_kind_name &&

@@ -141,10 +141,11 @@ def test_delete_guard_refuses_a_join_that_reads_nothing_of_its_stream() -> None:
                      "u USING bl WHERE id = uid - 1", "u USING plain WHERE id IN (1, 5)",
                      "u USING (VALUES (1)) AS v (id) WHERE id = 1"):
             for said in refusal(server, "DELETE FROM " + rest, 400), failure(session, "DELETE FROM " + rest):
-                assert "reads no column of" in said and "write u.payload ->> '" in said, (rest, said)
+                assert "reads no column of" in said and ".payload ->> 'id'" in said, (rest, said)
         assert left(server) == [[1, 2, 3]] * 2
         session.execute("DELETE FROM u USING bl WHERE CAST(payload ->> 'id' AS INTEGER) = uid AND id = 1")
-        server.sql("DELETE FROM u AS x USING plain WHERE x.user = 'cy' AND id = 1")
+        assert "does not tie u" in refusal(server, "DELETE FROM u AS x USING plain WHERE x.user = 'cy' AND id = 1", 400)
+        server.sql("DELETE FROM u AS x USING plain WHERE x.user = 'cy' AND plain.id = 1")
         assert left(server) == [[1, 2, 3], [1]]
         # No member is hidden here, so the statements mean what they say.
         server.sql("DELETE FROM u USING bl WHERE uid = 2")

@@ -49,6 +49,8 @@ def test_statements_explain_delete_counts_and_warns_as_select_does() -> None:
             reach, same = answer_of(server, "EXPLAIN DELETE" + where)
             if "sise" in where and rows:
                 assert same.pop().startswith("this DELETE would be refused: sise is no column"), where
+            if "n = 'x'" in where:
+                assert same.pop().startswith("this DELETE would be refused: a number is compared with text"), where
             assert (reach[0][2], same) == (len(rows), warnings), where
             counts.add(len(rows))
             warned += bool(warnings)
@@ -63,6 +65,9 @@ def test_statements_explain_delete_counts_and_warns_as_select_does() -> None:
                     warnings = notices[:]
                     notices.clear()
                     session.execute("EXPLAIN DELETE FROM t1 WHERE " + one)
+                    if warnings:  # of a failed cast
+                        assert notices.pop(len(warnings)).startswith("this DELETE would be refused: "), notices
+                        notices[-2] = notices[-2].removesuffix("; this DELETE would be refused: see the warning")
                     assert notices[:-1] == [*warnings, f"t1 (stream): {found[-1]}"], (zone, one, warnings, notices)
                     notices.clear()
                     warned += bool(warnings)

@@ -122,6 +122,29 @@ def test_sql_on_a_terminal():
             assert terminal.wait() == 0
 
 
+def test_the_prompt_counts_and_asks_before_a_change():
+    with tempfile.TemporaryDirectory(prefix="weir-test-") as state, Server() as server:
+        server.sql("CREATE TABLE users (id INTEGER PRIMARY KEY, n INTEGER)")
+        server.sql("INSERT INTO users VALUES (1, 0), (2, 0), (3, 0)")
+        with shell(server, state) as terminal:
+            terminal.ask("DELETE FROM users WHERE id = 3 OR 4; UPDATE users SET n = 9 WHERE id = 2;\r")
+            terminal.expect("This removes 3 of 3 rows of users.")
+            terminal.expect("[y/N] ")
+            terminal.type("\r")
+            terminal.expect("nothing was changed")
+            terminal.ask("UPDATE users SET n = 1 WHERE id = 1;\r")
+            terminal.expect("updated")
+            terminal.ask("UPDATE users SET n = n + 1 WHERE id = 1 AND 0 < n < 5;\r")
+            terminal.expect("warning: a < b < c")
+            terminal.expect("[y/N] ")
+            terminal.type("y\r")
+            terminal.expect("updated")
+            terminal.ask("\\ask off\r")
+            terminal.ask("UPDATE users SET n = n + 10;\r")
+            terminal.expect("updated")
+        assert server.sql("SELECT n FROM users ORDER BY id") == [[12], [10], [10]]
+
+
 def test_completion_closes_the_quotes_of_a_name():
     with tempfile.TemporaryDirectory(prefix="weir-test-") as state, Server() as server:
         server.sql('CREATE STREAM "a-b" (id TEXT, DEDUP KEY (id) WITHIN 1h)')

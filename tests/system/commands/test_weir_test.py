@@ -47,7 +47,8 @@ def said(folder: Path, code: int, *words: str, **variables: str) -> str:
 
 def test_weir_test_passes_for_the_examples() -> None:
     for example, pipeline in ("analytics", "analytics.sql"), ("pipeline", "shop.sql"):
-        done = subprocess.run([harness.WEIR, "test", pipeline, "tests"], cwd=Path(harness.ROOT, "examples", example),
+        done = subprocess.run([harness.WEIR, "test", pipeline, "tests", "--careful"],
+                              cwd=Path(harness.ROOT, "examples", example),
                               capture_output=True, text=True, timeout=300)
         assert (done.returncode, done.stderr) == (0, ""), done.stdout + done.stderr
 

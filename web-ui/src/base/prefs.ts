@@ -29,6 +29,7 @@ export const zone = choice("zone", ["local", "utc"]);
 export const places = () => Intl.supportedValuesOf("timeZone");
 export const place = stored<string>("place", "", (found) => found === "" || places().includes(found));
 export const letterKeys = choice("keys", ["on", "off"]); // WCAG 2.1.4: single-letter keys can be turned off
+export const asksBeforeChanges = choice("ask", ["on", "off"]); // before a DELETE or UPDATE on the SQL screen
 export const wrap = choice("wrap", ["on", "off"]); // of long lines
 
 effect(() => {

@@ -1,6 +1,6 @@
 // What the server was told, by whom, and what this browser was told.
 import { ago, millis, zoneName } from "../base/format.ts";
-import { letterKeys, place, places, theme, zone } from "../base/prefs.ts";
+import { asksBeforeChanges, letterKeys, place, places, theme, zone } from "../base/prefs.ts";
 import { query, setQuery } from "../base/router.tsx";
 import { rows, useResource } from "../server/api.ts";
 import { Choice } from "../ui/choice.tsx";
@@ -207,6 +207,19 @@ function Browser() {
                 onChange={(e) => (letterKeys.value = e.currentTarget.checked ? "on" : "off")}
               />{" "}
               Single-letter shortcuts, such as <kbd>g</kbd> <kbd>s</kbd>
+            </label>
+          </dd>
+        </div>
+        <div>
+          <dt>SQL</dt>
+          <dd>
+            <label class="check">
+              <input
+                type="checkbox"
+                checked={asksBeforeChanges.value === "on"}
+                onChange={(e) => (asksBeforeChanges.value = e.currentTarget.checked ? "on" : "off")}
+              />{" "}
+              Ask before a DELETE or UPDATE of several rows, or with a doubt
             </label>
           </dd>
         </div>

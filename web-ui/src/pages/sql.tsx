@@ -5,7 +5,7 @@ import { shownZone } from "../base/calendar.ts";
 import { clock, day, durationMs, full, seconds, withUnit, zoneName } from "../base/format.ts";
 import { plain } from "../base/json.ts";
 import { useKeys } from "../base/keys.ts";
-import { visible } from "../base/prefs.ts";
+import { asksBeforeChanges, visible } from "../base/prefs.ts";
 import { Link, query, setQuery } from "../base/router.tsx";
 import { say } from "../base/say.ts";
 import type { Table } from "../base/schema.ts";
@@ -19,7 +19,8 @@ import { displayOf, refreshes } from "../sql/display.ts";
 import { Editor, type EditorHandle } from "../sql/editor.tsx";
 import { download, type Format } from "../sql/export.ts";
 import { Grid } from "../sql/grid.tsx";
-import { dangerOf, hasDelete, onlyReads, quoted, type Statement, statementAt, unitsOf } from "../sql/lex.ts";
+import { changesRows, dangerOf, hasDelete, onlyReads, quoted, type Statement, statementAt, unitsOf } from "../sql/lex.ts";
+import { type Question, questionOf } from "../sql/question.ts";
 import { cancel, type Result, result, run } from "../sql/run.ts";
 import { SaveDialog } from "../sql/saved.tsx";
 import { isDrawable, shapeOf, titleOf } from "../sql/shape.ts";
@@ -55,7 +56,8 @@ export default function Sql() {
   const asked = query.value.get("q");
   const text = useSignal(asked ?? stored());
   const editor = useRef<EditorHandle | undefined>(undefined);
-  const ask = useSignal<Statement | undefined>(undefined);
+  const ask = useSignal<(Statement & Partial<Question>) | undefined>(undefined);
+  const counting = useSignal(false);
   const pastOpen = useSignal(false);
   const saving = useSignal("");
   const tables = useResource((s) => loadCatalog(s));
@@ -84,12 +86,20 @@ export default function Sql() {
     if (r.state === "done") say(r.columns.length > 0 ? withUnit(r.rows.length, "rows") : "Done", false);
     if (r.state === "done" && !reads) tables.reload();
   };
+  const countFirst = async (statement: Statement) => {
+    counting.value = true;
+    const question = await questionOf(statement.text, limits);
+    counting.value = false;
+    if (question) ask.value = { ...statement, ...question };
+    else await start(statement);
+  };
   const go = (prefix = "") => {
     const statement = statementAt(text.value, editor.current?.caret() ?? 0);
-    if (!statement || running) return;
+    if (!statement || running || counting.value) return;
     if (prefix && !/^explain\b/i.test(statement.text))
       return void start({ ...statement, text: prefix + statement.text, start: statement.start - prefix.length });
     if (dangerOf(statement.text)) ask.value = statement;
+    else if (changesRows(statement.text) && asksBeforeChanges.value === "on") void countFirst(statement);
     else void start(statement);
   };
 
@@ -269,7 +279,12 @@ export default function Sql() {
           close={() => (ask.value = undefined)}
           run={() => void start(ask.value!)}
         >
-          <p>{danger?.about}</p>
+          <p>{ask.value.about ?? danger?.about}</p>
+          {ask.value.warnings?.map((warning) => (
+            <p class="sql-note warn" key={warning}>
+              <Icon name="warn" /> {warning}
+            </p>
+          ))}
           {danger?.stream && <InUse name={danger.stream} />}
         </Danger>
       )}

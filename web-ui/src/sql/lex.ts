@@ -64,7 +64,9 @@ export const onlyReads = (statement: string) => isWord(code(statement)[0], "SELE
 // A DELETE has the values of the person whom it erases, so the page keeps no copy of its text.
 export const hasDelete = (text: string) => code(text).some((t, i, all) => isWord(t, "DELETE") && isWord(all[i + 1], "FROM"));
 
-const undoNote = "Only the command weir archive undo can bring that back, and it needs the archive or a backup.";
+export const changesRows = (statement: string) => isWord(code(statement)[0], "DELETE", "UPDATE");
+
+export const undoNote = "Only the command weir archive undo can bring that back, and it needs the archive or a backup.";
 
 // What takes something away for good is asked about first; of a DROP the name is asked for. `stream`: whose events go.
 export function dangerOf(statement: string): { about: string; name?: string; stream?: string } | undefined {
@@ -72,8 +74,6 @@ export function dangerOf(statement: string): { about: string; name?: string; str
   if (isWord(found[0], "ALTER") && isWord(found[1], "MATERIALIZED", "VIEW"))
     return { about: "It changes a view for everybody. A dropped column loses its values, and REBUILD computes all rows again." };
   if (isWord(found[0], "ALTER")) return { about: "It changes a stream for everybody. A shorter RETAIN or a smaller MAX deletes events." };
-  if (isWord(found[0], "UPDATE") && !found.some((t) => isWord(t, "WHERE"))) return { about: "It has no WHERE, so it changes every row." };
-  if (isWord(found[0], "DELETE")) return { about: `It deletes events or rows. Put EXPLAIN before it to count first. ${undoNote}` };
   if (isWord(found[0], "FLUSH"))
     return { about: "It closes every window of the view that its furthest watermark has passed: what comes later for them is late." };
   if (isWord(found[0], "CREATE") && isWord(found[1], "OR"))

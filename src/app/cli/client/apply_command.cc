@@ -27,7 +27,7 @@ struct ApplyOptions {
     std::string file;
     std::vector<std::string> allow_drop;
     std::int64_t shard = 0;
-    bool is_dry_run = false;
+    bool is_dry_run = false, is_careful = false;
 };
 
 struct PlannedStep {
@@ -86,6 +86,7 @@ class ApplyCommand {
 
     Exit make_plan() {
         std::string path = concat("/v1/plan?shard=", options_.shard);
+        if (options_.is_careful) path += "&careful=true";
         if (!options_.allow_drop.empty()) path += "&allow_drop=" + percent_encoded(join_with(options_.allow_drop, ","));
         const Client::Outcome outcome = post(path, script_);
         if (!outcome.ok()) {
@@ -148,7 +149,7 @@ class ApplyCommand {
 
     Exit send(const PlannedStep& step) {
         ask_.console.say(step.action, ' ', printable(step.name));
-        const Client::Outcome outcome = post("/v1/sql", step.statement);
+        const Client::Outcome outcome = post(options_.is_careful ? "/v1/sql?careful=true" : "/v1/sql", step.statement);
         if (!outcome.ok()) return tell_problem(ask_.console, outcome.problem);
         const Json answer = parse_or_null(outcome.answer.body);
         for (const Json& warning : member(answer, "warnings"))
@@ -251,6 +252,7 @@ void declare_apply(Command& weir) {
     auto& options = apply.keep<ApplyOptions>();
     apply.required("FILE", &options.file, "CREATE statements in any order; - reads them from stdin");
     apply.flag("--dry-run", &options.is_dry_run, "only print the plan");
+    apply.flag("--careful", &options.is_careful, "refuse a definition that has a doubt");
     apply
         .option("--allow-drop", &options.allow_drop, "NAME,...",
                 "objects that may be dropped, or lose columns, events or a MASK")

@@ -18,10 +18,11 @@ namespace weir::cli {
 namespace {
 
 constexpr std::size_t script_bytes_max = 16 * limits::mib;
+constexpr std::size_t change_answer_bytes_max = 64 << 10;
 constexpr std::int64_t default_deadline_ms = 10'000;  // the server's; the socket waits longer than the deadline
 constexpr std::int64_t deadline_slack_ms = 20'000;
 
-// Returns the member `notice` of a result without rows, or nothing.
+// Returns the member `notice` of the answer to a change, or nothing.
 std::string notice_of(std::string_view document) {
     const Json answer = parse_or_null(document);
     return printable(string_of(member(answer, "notice")));
@@ -56,7 +57,7 @@ Client::Outcome print_table(const Console& console, Client& client, const std::s
         console.flush();
         console.say((rows.value().names.empty() ? "ok" : people_count_of(count, "row")) + " in " +
                     people_duration_ms(rows.value().elapsed_ms));
-        if (const std::string notice = rows.value().names.empty() ? notice_of(last) : ""; !notice.empty())
+        if (const std::string notice = last.size() <= change_answer_bytes_max ? notice_of(last) : ""; !notice.empty())
             console.say(notice);
         outcome.answer.truncated = rows.value().truncated;
     }
@@ -88,7 +89,6 @@ Client::Outcome print_streamed(const Console& console, Client& client, const std
 // -o json: the server's own document, printed as it comes. What stands from the last ']' on waits for more, or for the
 // end of the answer: one that breaks off is not closed. `is_torn`: that happened.
 Client::Outcome print_document(const Console& console, Client& client, const std::string& request, bool& is_torn) {
-    constexpr std::size_t change_answer_bytes_max = 64 << 10;
     std::string held, beginning;  // the answer of a change is short, so `beginning` has all of it
     bool has_begun = false;
     const auto take = [&](std::string_view piece) {
@@ -193,6 +193,7 @@ std::string sql_request(const std::string& statement, const SqlOptions& options)
     if (options.timeout_ms > 0) request["timeout_ms"] = options.timeout_ms;
     if (options.rows_max > 0) request["max_rows"] = options.rows_max;
     if (options.requires_current) request["require_current"] = true;
+    if (options.is_careful) request["careful"] = true;
     if (!options.time_zone.empty()) request["time_zone"] = options.time_zone;
     if (!options.binding.empty()) request["binding"] = options.binding;
     return to_text(request);
@@ -292,6 +293,7 @@ void declare_sql(Command& weir) {
     command.with_output("table (default), json, ndjson, csv, excel, parquet");
     command.option("--min-index", &options.min_index, "INDEX",
                    "wait until the node has applied shard:index (read your writes)");
+    command.flag("--careful", &options.is_careful, "refuse a change or a definition that has a doubt");
     add_query_limits(command, options, timeout);
     command.with_server().action = [&](const Call& call) -> Result<Exit> {
         const ServerChoice server = TRY(call.server());

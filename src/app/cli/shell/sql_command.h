@@ -21,6 +21,7 @@ struct SqlOptions {
     std::int64_t timeout_ms = 0;  // 0: the server's default
     std::int64_t rows_max = 0;    // 0: the server's default
     bool requires_current = false;
+    bool is_careful = false;
     std::string time_zone{};  // "": UTC
     std::string binding{};    // of a saved query
 };

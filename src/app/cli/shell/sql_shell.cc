@@ -1,8 +1,11 @@
 // `weir sql` on a terminal: statements over several lines, backslash commands, completion and history.
 #include "base/ascii.h"
 #include "base/limits.h"
+#include "base/number_text.h"
 #include "base/text.h"
+#include "base/warning.h"
 #include "binder/tokens.h"
+#include "cli/detail/json.h"
 #include "cli/shell/line_editor.h"
 #include "cli/shell/sql_command.h"
 #include "cli/shell/sql_completion.h"
@@ -27,6 +30,7 @@ constexpr const char* shell_help =
     "  \\d               list streams, views and system tables\n"
     "  \\d NAME          show the columns of a table\n"
     "  \\f FORMAT        show results as table, json, ndjson or csv\n"
+    "  \\ask on|off      ask before a DELETE or UPDATE of several rows, or with a doubt; on by default\n"
     "  \\c               discard the current statement (also Ctrl-C)\n"
     "  \\?               show this help\n"
     "  \\q               quit (also Ctrl-D)\n"
@@ -36,6 +40,18 @@ constexpr const char* shell_help =
 RowSet answered_rows(const Client::Outcome& outcome) {
     Result<RowSet> rows = parse_sql_answer(outcome.answer.body);
     return outcome.ok() && rows ? std::move(rows).value() : RowSet();
+}
+
+// `counts` and `answer` are those of an EXPLAIN DELETE or EXPLAIN UPDATE.
+bool needs_question(const RowSet& counts, const Json& answer) {
+    const std::size_t column = std::min(counts.column("deleted"), counts.column("updated"));
+    if (column == counts.names.size()) return true;
+    std::int64_t rows = 0;
+    for (const std::vector<Cell>& row : counts.rows)
+        rows += number_from<std::int64_t>(row[column].text).value_or(0);
+    for (const Json& warning : member(answer, "warning_codes"))
+        if (string_of(member(warning, "class")) == name_of(WarningClass::doubt)) return true;
+    return rows > 1;
 }
 
 class Shell {
@@ -62,6 +78,7 @@ class Shell {
     // False: leave.
     bool take_line(LineEditor& editor, const std::string& line);
     bool obey(const std::string& words);
+    bool is_confirmed(LineEditor& editor, const std::string& statement);
     bool run_one(const std::string& statement);
     void keep(LineEditor& editor, const std::string& text);
 
@@ -73,6 +90,7 @@ class Shell {
     SqlCatalog catalog_;
     bool catalog_is_old_ = false;
     bool history_failed_ = false;
+    bool asks_ = true;
     std::string typed_;  // of the statement so far, its lines
 };
 
@@ -143,6 +161,34 @@ SqlCompletion Shell::complete(std::string_view line) {
     return completion;
 }
 
+// Counts what a DELETE or UPDATE would change, and asks unless that is at most one row and there is no doubt.
+bool Shell::is_confirmed(LineEditor& editor, const std::string& statement) {
+    constexpr auto counted = std::to_array<std::string_view>({"DELETE", "UPDATE"});
+    if (!asks_ || sql::find_named(counted, sql::first_word(statement)) == nullptr) return true;
+    const Client::Outcome explained = ask("EXPLAIN " + statement, silence_max_ms(options_));
+    if (was_interrupted()) {
+        console_.say("cancelled");
+        return false;
+    }
+    // The statement itself then fails in the same way, and its error points into the user's text.
+    if (explained.problem.code == "sql_error") return true;
+    if (!explained.ok()) {
+        tell_problem(console_, explained.problem);
+        return false;
+    }
+    const Json answer = parse_or_null(explained.answer.body);
+    if (!needs_question(answered_rows(explained), answer)) return true;
+    if (const std::string count = printable(string_of(member(answer, "notice"))); !count.empty())
+        console_.say(upper_ascii(count.substr(0, 1)), count.substr(1), '.');
+    for (const Json& warning : member(answer, "warnings"))
+        console_.say("warning: ", printable(string_of(warning)));
+    std::string line;
+    const bool has_answered = editor.read("Run it? [y/N] ", line) == LineEditor::Read::line;
+    if (has_answered && (same_text(trimmed(line), "y") || same_text(trimmed(line), "yes"))) return true;
+    console_.say("nothing was changed");
+    return false;
+}
+
 bool Shell::run_one(const std::string& statement) {
     client_.set_read_timeout_ms(silence_max_ms(options_));
     bool is_torn = false;
@@ -191,6 +237,11 @@ bool Shell::obey(const std::string& words) {
                 columns.rows.push_back({text_cell(rows.value().names[i]), text_cell(rows.value().types[i])});
             print_rows(console_, columns, OutputFormat::table);
         }
+    } else if (word == "\\ask") {
+        if (rest == "on" || rest == "off")
+            asks_ = rest == "on";
+        else
+            console_.error("\\ask takes on or off");
     } else if (word == "\\f") {
         const Result<OutputFormat> format = parse_output_format(rest);
         if (format) {
@@ -238,7 +289,7 @@ bool Shell::take_line(LineEditor& editor, const std::string& line) {
         return true;
     }
     for (const std::string& statement : statements)
-        if (!run_one(statement)) break;
+        if (!is_confirmed(editor, statement) || !run_one(statement)) break;
     return true;
 }
 

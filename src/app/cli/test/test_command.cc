@@ -22,7 +22,7 @@ constexpr const char* test_setup_name = "setup.sql";
 struct TestOptions {
     std::vector<std::string> paths;
     std::string junit;
-    bool updates = false;
+    bool updates = false, is_careful = false;
 };
 
 struct TestScript {
@@ -176,7 +176,7 @@ class TestCommand {
 
         const std::unique_ptr<server::TestNode> node =
             TRY(prefixed(server::TestNode::start(call_.variable("TMPDIR", "/tmp"), now_ms), "cannot start a server: "));
-        TestSession session(call_, *node);
+        TestSession session(call_, *node, options_.is_careful);
         TRY(run_steps(session, setup, false, report));
         if (!report.failures.empty()) return {};
         if (const Status applied = session.apply_pipeline(pipeline_.text); !applied) {
@@ -237,6 +237,7 @@ void declare_test(Command& weir) {
     auto& options = test.keep<TestOptions>();
     test.required("FILE", &options.paths, "test files or folders; a first file without queries is the pipeline");
     test.flag("--update", &options.updates, "write the actual rows into the test files");
+    test.flag("--careful", &options.is_careful, "refuse a change or a definition that has a doubt");
     test.option("--junit", &options.junit, "FILE", "also write the results as JUnit XML");
     test.action = [&options](const Call& call) -> Result<Exit> {
         os::StopSignals stop = TRY(take_stop_signals());  // before the server's threads, which inherit the mask

@@ -62,8 +62,8 @@ Result<std::vector<std::string>> words_of_step(std::vector<std::string> words, c
 
 }  // namespace
 
-TestSession::TestSession(const Call& call, server::TestNode& node)
-    : call_(call), node_(node), client_({parse_server(node.url()).value(), ""}) {}
+TestSession::TestSession(const Call& call, server::TestNode& node, bool is_careful)
+    : call_(call), node_(node), is_careful_(is_careful), client_({parse_server(node.url()).value(), ""}) {}
 
 // The command sees none of the user's environment.
 Result<TestSession::Printed> TestSession::run_weir(const std::vector<std::string>& words) {
@@ -87,7 +87,9 @@ Status TestSession::apply_pipeline(const std::string& script) {
     const std::string path = node_.folder() + "/pipeline.sql", text = pipeline_for_test(script, subjects_);
     if (sql::split_statements(text).empty()) return {};
     TRY(os::replace_file(*os::make_real_disk(), path, text));
-    const Printed printed = TRY(run_weir({"apply", path}));
+    std::vector<std::string> words{"apply", path};
+    if (is_careful_) words.emplace_back("--careful");
+    const Printed printed = TRY(run_weir(words));
     if (printed.exit != Exit::ok) return Error{Errc::invalid_argument, printed.err};
     TRY(node_.settle());
     StepOutcome built;
@@ -144,7 +146,8 @@ Result<StepOutcome> TestSession::perform(const TestStep& step, const std::filesy
 }
 
 Result<StepOutcome> TestSession::send(const std::string& statement) {
-    const std::string request = sql_request(statement, {.timeout_ms = test_query_timeout_ms});
+    const std::string request =
+        sql_request(statement, {.timeout_ms = test_query_timeout_ms, .is_careful = is_careful_});
     return step_outcome_of(client_.post("/v1/sql", "application/json", request), orders_its_rows(statement));
 }
 

@@ -29,7 +29,7 @@ struct StepOutcome {
 class TestSession {
   public:
     // Both outlive the session.
-    TestSession(const Call& call, server::TestNode& node);
+    TestSession(const Call& call, server::TestNode& node, bool is_careful);
 
     // Errors: invalid_argument, with what `weir apply` has said.
     Status apply_pipeline(const std::string& script);
@@ -53,6 +53,7 @@ class TestSession {
 
     const Call& call_;
     server::TestNode& node_;
+    const bool is_careful_;
     Client client_;
     std::vector<std::string> subjects_;              // that the test has registered
     std::map<ObjectId, std::int64_t> dead_letters_;  // so far, by the id of their stream

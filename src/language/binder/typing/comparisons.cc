@@ -466,7 +466,8 @@ class Comparisons {
         if (const auto interval = record::parse_interval(text); interval && interval->months == 0)
             text = std::to_string(interval->ms);
         if (record::number_of_text(text)) return rewrite(literal, Kind::number, text);
-        typed_.warn(WarningCode::mixed_types,
+        // The value of a parameter is no slip of the statement's author.
+        typed_.warn(literal.written != nullptr ? WarningCode::not_a_number : WarningCode::mixed_types,
                     "a number is compared with text that is not a number, " + typed_.near(literal));
     }
 

@@ -14,11 +14,6 @@ using Path = std::span<const syntax::Name>;
 
 constexpr std::string_view event_column = "payload";
 
-const Column* event_of(const Source& source) {
-    const Column* column = source.find(event_column);
-    return column != nullptr && column->type.is(of::json) ? column : nullptr;
-}
-
 class Resolver {
   public:
     Resolver(TypedTree& typed, const Scope& scope, Node& reference, bool reads_members)
@@ -154,6 +149,11 @@ class Resolver {
 };
 
 }  // namespace
+
+const Column* event_of(const Source& source) {
+    const Column* column = source.find(event_column);
+    return column != nullptr && column->type.is(of::json) ? column : nullptr;
+}
 
 Source source_of(const TableShape& shape) {
     Source source{shape.name, {}, !shape.columns.empty(), shape.hidden > 0, shape.event_time};

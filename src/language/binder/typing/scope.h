@@ -23,6 +23,7 @@ struct Column {
     // Where the column comes from (see Meaning). Only query_meanings() sets these. `entry` is 0 if it is computed.
     std::size_t entry = 0;
     std::string table = {};
+    const syntax::Expr* value = nullptr;  // the one item that gives it, if it is the column of a subquery
 };
 
 // An entry of FROM.
@@ -43,6 +44,7 @@ struct Source {
     std::string series_column() const { return quoted_if_needed(qualifier) + "." + columns[0].name; }
 };
 Source source_of(const TableShape& shape);
+const Column* event_of(const Source& source);  // its JSON `payload`, whose members have bare names. Null: it has none
 
 struct Scope {
     struct Alias {
@@ -54,6 +56,7 @@ struct Scope {
     std::vector<Source> sources = {};
     std::vector<Alias> aliases = {};
     bool sees_aggregates = true;  // not in WHERE, nor in the argument of an aggregate
+    const syntax::Select* select = nullptr;
 
     // "key, key": what orders the rows of the first table in time. Empty: nothing does.
     std::string event_order() const;

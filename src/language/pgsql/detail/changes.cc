@@ -74,7 +74,6 @@ Translation Translator::run(const Change& change) {
             out.sql = inserted_rows(change, *target);
             out.sql += conflict_clause(change, *target, scope);
         } else {
-            inner_names_ = syntax::names_selected_as_values(tree_);
             out.sql =
                 change.verb == Change::Verb::update ? update(change, *target, scope) : deletion(change, *target, scope);
             // After an error the statement fails or runs in our dialect, where `user` is an ordinary name.
@@ -113,6 +112,7 @@ std::string Translator::where_clause(const Expr* where, Scope& scope) {
 
 std::string Translator::returning_clause(const Change& change, const Relation& target, Scope scope, Translation& out) {
     if (change.returning.empty()) return {};
+    if (change.is_explained) return " RETURNING 1";  // it gives no rows, but a DELETE then keeps the history
     if (change.from.empty()) {
         scope.fields.resize(target.columns.size());  // an event gets its hidden columns only when it is stored
         // Without qualifiers, the clause also fits a statement that keeps its own text and alias.
@@ -200,7 +200,8 @@ bool Translator::mistakes_user(const Relation& relation, std::size_t token) {
 std::string Translator::update(const Change& change, const Relation& target, Scope& scope) {
     const std::string tables = joined_tables(change, " FROM ", scope);
     const std::string set = set_clause(change, target, scope);
-    return concat("UPDATE ", syntax::quoted_name(target.name), set, tables, where_clause(change.where, scope));
+    return concat(change.is_explained ? "EXPLAIN " : "", "UPDATE ", syntax::quoted_name(target.name), set, tables,
+                  where_clause(change.where, scope));
 }
 
 std::string Translator::set_clause(const Change& change, const Relation& target, Scope& scope) {
@@ -228,7 +229,6 @@ std::string Translator::conflict_clause(const Change& change, const Relation& ta
     const std::string head = concat(" ON CONFLICT", key, key.empty() ? "" : ")", " DO ");
     if (change.on_conflict != OnConflict::update)
         return head + (change.on_conflict == OnConflict::nothing ? "NOTHING" : "FAIL");
-    inner_names_ = syntax::names_selected_as_values(tree_);
     kept_name_ = target.name;
     for (Field& field : fields_of(target, "excluded")) {
         field.table = "excluded";

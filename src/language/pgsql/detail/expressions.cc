@@ -292,8 +292,6 @@ Value Translator::column(const Expr& expr, Scope& scope) {
         if (at->is_out_of_reach && !field->value.is_absent)
             return lack(expr.token, "0A000",
                         "a LATERAL subquery is not supported: write a join, or a subquery among the results");
-        if (at != &scope && std::ranges::count(inner_names_, &expr, &syntax::SelectedName::name) > 0)
-            return fail(expr.token, Reason::ambiguous_column, syntax::outer_name_text(name, field->table));
         return field->value;
     }
     if (!table_row(expr, scope).empty()) return lack(expr.token, "0A000", std::string(no_rows_as_values));

@@ -319,9 +319,8 @@ class Translator {
     std::vector<Signal> signals_;
     std::vector<std::string> notices_;
     bool reads_streams_ = false;
-    std::vector<std::string> arguments_;             // see Translation
-    std::string kept_name_;                          // of the relation that is printed without an alias
-    std::vector<syntax::SelectedName> inner_names_;  // of a DELETE or UPDATE: these must be columns of their own SELECT
+    std::vector<std::string> arguments_;  // see Translation
+    std::string kept_name_;               // of the relation that is printed without an alias
     std::size_t aliases_ = 0, depth_ = 0, printed_bytes_ = 0;
 };
 

@@ -70,7 +70,7 @@ class RowChangeReader {
         out.from = written(change_.from_span);
         if (change_.verb != Verb::insert) out.where = written(change_.where);
         for (const syntax::Item& item : change_.returning)
-            out.returning.push_back(returned(item));
+            if (!change_.is_explained) out.returning.push_back(returned(item));
         out.returning_position = tree_.tokens[change_.returning_token].position;
         for (const syntax::Expr& expr : tree_.exprs)
             if (expr.kind == syntax::Kind::parameter) out.parameters.push_back({written(&expr), expr.number});
@@ -155,7 +155,7 @@ class RowChangeReader {
         out.is_explained = change_.is_explained;
         out.forgets_ids = change_.forgets_ids;
         out.allows_stale = change_.allows_stale;
-        out.keeps_history = change_.keeps_history;
+        out.keeps_history = change_.keeps_history || (change_.is_explained && !change_.returning.empty());
         return out;
     }
 
@@ -172,7 +172,7 @@ bool has_adjacent_words(std::span<const Token> tokens, std::string_view first, s
 
 bool is_row_change(std::span<const Token> tokens) {
     if (tokens[0].is_word("SELECT")) return has_adjacent_words(tokens, "FOR", "UPDATE");
-    return tokens[0].is_word("EXPLAIN") ? tokens[1].is_word("DELETE")
+    return tokens[0].is_word("EXPLAIN") ? tokens[1].is_one_of({"DELETE", "UPDATE"})
                                         : tokens[0].is_one_of({"INSERT", "UPDATE", "DELETE"});
 }
 

@@ -9,6 +9,7 @@
 #include "query/pool.h"
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,8 +24,9 @@ struct SqlRequest {
     std::int64_t rows_max = limits::sql_rows_default;
     ResultFormat format = ResultFormat::rows;
     bool requires_current = false;
-    std::string time_zone;  // empty: UTC
-    std::string binding;    // as in a statement::Request
+    std::optional<bool> careful;  // as in auth::Caller
+    std::string time_zone;        // empty: UTC
+    std::string binding;          // as in a statement::Request
 };
 
 // From the body (the statement, or JSON) and the URL (format, and the rest for plain statements; query if there is no

@@ -10,7 +10,7 @@
 #include "http/detail/read_wait.h"
 #include "http/detail/result_writer.h"
 #include "record/time.h"
-#include "statement/stored_sql.h"
+#include "statement/doubts.h"
 #include "statement/visible.h"
 
 #include <algorithm>
@@ -108,8 +108,9 @@ Result<Answer> handle_put_object(const RouteContext& context, const Call& call, 
         TRY(read_json_object(call.body, "the body must be a JSON object with " + apply::member_names(kind)));
     apply::ObjectBody body = TRY(apply::object_body_of(kind, json));
     TRY(statement::check_disk_space(context.statements));
-    return object_changed(context, call,
-                          TRY(statement::save_sql(context.statements, kind, call.parameter, std::move(body))));
+    return object_changed(
+        context, call,
+        TRY(statement::save_checked_sql(context.statements, call.caller, kind, call.parameter, std::move(body))));
 }
 
 Result<Answer> handle_drop_object(const RouteContext& context, const Call& call, const Parameters&, Reply&) {

@@ -59,7 +59,7 @@ Result<Answer> handle_definitions(const RouteContext& context, const Call&, cons
 }
 
 Result<Answer> handle_plan(const RouteContext& context, const Call& call, const Parameters& parameters, Reply& reply) {
-    TRY(check_known(parameters, {"shard", "allow_drop"}));
+    TRY(check_known(parameters, {"shard", "allow_drop", "careful"}));
     if (const std::optional<ShardId> other = TRY(other_shard_asked(context, parameters))) {
         reply.pass_to(*other, true);
         return Answer();
@@ -67,7 +67,9 @@ Result<Answer> handle_plan(const RouteContext& context, const Call& call, const 
     if (!record::is_utf8(call.body)) return bad_input("the body must be SQL in UTF-8");
     const statement::PlanRequest request{
         call.body, names_between_commas(parameter(parameters, "allow_drop").value_or("")), call.query_deadline_us};
-    const auto steps = statement::make_plan(context.statements, call.caller, request);
+    auth::Caller caller = call.caller;
+    if (parameter(parameters, "careful")) caller.careful = TRY(flag_parameter(parameters, "careful"));
+    const auto steps = statement::make_plan(context.statements, caller, request);
     if (!steps) return steps.error().position < 0 ? refused(steps.error()) : refused(steps.error(), call.body);
     std::string list = "[";
     for (const statement::PlanStep& step : steps.value())

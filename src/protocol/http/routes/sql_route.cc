@@ -211,7 +211,9 @@ Result<Answer> handle_sql(const RouteContext& context, const Call& call, const P
         .query_zone = asked.time_zone,
         .wants_buckets = true,
         .binding = std::move(asked.binding)};
-    const statement::Outcome outcome = statement::execute(context.statements, call.caller, request, sink);
+    auth::Caller caller = call.caller;
+    if (asked.careful) caller.careful = asked.careful;
+    const statement::Outcome outcome = statement::execute(context.statements, caller, request, sink);
     if (outcome.elsewhere) {
         reply.pass_to(*outcome.elsewhere, outcome.is_read);
         return Answer();

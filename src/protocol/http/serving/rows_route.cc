@@ -4,6 +4,7 @@
 #include "binder/tokens.h"
 #include "http/detail/read_wait.h"
 #include "http/serving/endpoint.h"
+#include "statement/doubts.h"
 #include "statement/execute.h"
 #include "statement/visible.h"
 
@@ -168,6 +169,12 @@ Answer run_bound(const RouteContext& context, const Call& call, const BoundQuery
         return refused(make_error(Errc::too_large, "the result has more than ", limits::sql_rows_default, " rows or ",
                                   served_bytes_max / limits::mib, " MiB; ask for less"));
     if (!outcome.summary) return answer_of_failed_run(outcome.summary.error(), is_holder, request.text);
+    const statement::SqlUse use = is_holder ? statement::SqlUse::token : statement::SqlUse::query;
+    if (!statement::check_doubts(context.statements, call.caller, use, outcome.summary.value().warnings))
+        return answer_of(
+            {.status = 400,
+             .code = "query_failed",
+             .detail = "the query was refused because of a warning, which a caller with an API key can see"});
     ResultEnd end{outcome.summary.value().truncated, {}, 0, !read.is_current(), outcome.summary.value().warnings};
     if (!read.faults.empty()) end.health = enum_name(read.faults.front().health);
     if (is_holder) end.warnings = warnings_for_holder(end);

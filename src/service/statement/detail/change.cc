@@ -24,6 +24,7 @@
 #include "statement/detail/schema_steps.h"
 #include "statement/detail/untyped_columns.h"
 #include "statement/detail/view_renames.h"
+#include "statement/doubts.h"
 #include "statement/freshness.h"
 #include "statement/other_shards.h"
 #include "statement/schemas.h"
@@ -485,6 +486,7 @@ Outcome perform(const Run& run, const sql::AlterStream& as_written) {
     std::ranges::move(checked.value(), std::back_inserter(warnings));
     std::ranges::move(warnings_of_missed_values(run, alter), std::back_inserter(warnings));
     if (alter.is_swap) warnings = swap_warnings(run, alter);
+    TRY(check_doubts(run.context, run.caller, SqlUse::definition, warnings));
     const record::StreamPtr before = run.context.catalog.snapshot()->stream(alter.name);
     if (alter.dedup_key) {
         if (auto refused = check_dependents(run, alter.name, "changing the DEDUP KEY of ")) return std::move(*refused);

@@ -6,6 +6,7 @@
 #include "base/ascii.h"
 #include "base/json_text.h"
 #include "base/reason.h"
+#include "base/text.h"
 #include "base/utf8.h"
 #include "binder/reads.h"
 #include "binder/search.h"
@@ -17,6 +18,7 @@
 #include "query/answers.h"
 #include "sql/row_plan.h"
 #include "statement/detail/delete_search.h"
+#include "statement/detail/doubts.h"
 #include "statement/detail/id_changes.h"
 #include "statement/detail/placement.h"
 #include "statement/detail/plain_views.h"
@@ -58,7 +60,7 @@ class Deletion {
         visible_ = catalog::within(all_, run_.caller.streams);
         TRY(require_format(all_->format, Format::v4, "DELETE"));
         if (statement_.forgets_ids) TRY(require_format(all_->format, Format::v5, "FORGET IDS"));
-        TRY(check_protection(run_, statement_));
+        TRY(explain_refusal(run_.request, check_protection(run_, statement_), refusals_));
         if (!statement_.is_explained) TRY(check_can_begin());
         TRY(search_.check_join());
         TRY(search_target());
@@ -66,15 +68,7 @@ class Deletion {
         TRY(search_below());
         TRY(search_answers());
         TRY(search_transactions());
-        if (Status checked = search_.check_names(std::ranges::any_of(parts_, &Part::has_matches)); !checked) {
-            const Reason reason = checked.error().reason;
-            if (!statement_.is_explained || (reason != Reason::no_such_column && reason != Reason::ambiguous_column))
-                return checked.error();
-            warnings_.emplace_back(WarningCode::would_be_refused,
-                                   "this DELETE would be refused: " + checked.error().detail);
-            std::string& note = parts_[0].doomed.note;
-            append_all(note, note.empty() ? "this" : ". This", " DELETE would be refused: see the warning");
-        }
+        TRY(check_meaning());
         if (!search_.is_wanted()) return Error{Errc::cancelled, "the statement was cancelled"};
         warn_of_erasing_wait(run_, scanned_, warnings_);
         LogIndex index = home_.visible();
@@ -99,6 +93,7 @@ class Deletion {
     }
 
     bool has_changed() const { return has_changed_; }
+    std::string notice() const { return notice_; }
 
   private:
     struct Part {
@@ -195,6 +190,30 @@ class Deletion {
                          follows_deleted_rows(*flow) ? "it follows what it reads" : "not reached: delete from it too");
         }
         if (hidden > 0) add_note("", "flow", concat("not reached: ", hidden, " that this key does not see"));
+    }
+
+    // Refuses a statement whose doubts say so. EXPLAIN reports that instead, and counts.
+    Status check_meaning() {
+        add_all(warnings_, TRY(change_doubts(run_)));
+        Warnings all = search_.warnings();
+        add_all(all, warnings_);
+        const Status guarded = search_.check_names(std::ranges::any_of(parts_, &Part::has_matches));
+        TRY(check_change(run_.context, run_.caller, run_.request, all));
+        TRY(explain_refusal(run_.request, guarded, all));
+        add_all(all, refusals_);
+        warnings_ = std::move(all);
+        if (!statement_.is_explained) return {};
+        Doomed& target = parts_[0].doomed;
+        if (std::ranges::count(warnings_, WarningCode::would_be_refused, &Warning::code) > 0)
+            append_all(target.note, target.note.empty() ? "this" : ". This",
+                       " DELETE would be refused: see the warning");
+        if (run_.request.has_no_rows) return {};  // its warnings have the counts
+        notice_ = TRY(explained_count(run_, "removes", target.count.value_or(0), target.name));
+        std::int64_t elsewhere = 0;
+        for (const Part& part : std::span(parts_).subspan(1))
+            elsewhere += part.doomed.count.value_or(0);
+        if (elsewhere > 0) append_all(notice_, ", and ", people_count(elsewhere), " elsewhere");
+        return {};
     }
 
     Status check_has_ids() const {
@@ -698,7 +717,7 @@ class Deletion {
 
     query::QuerySummary answer(LogIndex index) const {
         query::QuerySummary summary{.applied_index = index, .warnings = search_.warnings()};
-        summary.warnings.insert(summary.warnings.end(), warnings_.begin(), warnings_.end());
+        add_all(summary.warnings, warnings_);
         if (has_changed_ && listed_.is_cancelled())
             summary.warnings.emplace_back(WarningCode::outcome,
                                           "CANCEL QUERY came after the search, when the DELETE could not be stopped");
@@ -739,6 +758,8 @@ class Deletion {
     std::vector<std::string> streams_;    // that lose events or dead letters
     std::string mark_;                    // for the next entry
     Warnings warnings_;
+    Warnings refusals_;   // of EXPLAIN, from before the search
+    std::string notice_;  // of EXPLAIN
     bool has_changed_ = false;
 };
 
@@ -790,7 +811,11 @@ Outcome perform(const Run& run, const sql::DeleteRows& statement) {
     const Status ended = listed.end(summary ? Status() : Error{summary.error().code, errc_name(summary.error().code)});
     if (is_cancelled && !deletion.has_changed())
         return {make_error(Errc::cancelled, ended.error().detail, "; nothing was deleted"), Cause::cancel_query};
-    if (summary || !deletion.has_changed()) return {std::move(summary), Cause::statement, deletion.has_changed()};
+    if (summary || !deletion.has_changed()) {
+        Outcome outcome{std::move(summary), Cause::statement, deletion.has_changed()};
+        outcome.notice = deletion.notice();
+        return outcome;
+    }
     Error error = std::move(summary).error();
     error.detail += "; the DELETE may be done in part: send it again";
     return {std::move(error), Cause::statement, true};

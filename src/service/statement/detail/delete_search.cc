@@ -98,7 +98,6 @@ Status DeleteSearch::check_names(bool has_matches) {
     const auto visible = catalog::within(run_.context.catalog.snapshot(), run_.caller.streams);
     return guard_deletion({.query = "SELECT 1" + from(sql::quoted_name(deletion_.name)) + deletion_.condition,
                            .condition = deletion_.condition,
-                           .joined_target = deletion_.from.text.empty() ? "" : deletion_.qualifier(),
                            .has_matches = has_matches,
                            .has_warnings = !warnings().empty()},
                           *visible,

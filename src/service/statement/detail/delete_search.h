@@ -77,7 +77,7 @@ class DeleteSearch {
     Warnings warnings() const { return warnings_.value_or(Warnings()); }
     // Binds USING as a join. Within the EXISTS of the searches, an ambiguous name would pass, and match too much.
     Status check_join() const;
-    // Refuses a condition whose names probably match more than was meant (delete_guard.h).
+    // Refuses a condition whose misspelt members probably match more than was meant (delete_guard.h).
     Status check_names(bool has_matches);
 
     // Gives the condition another text for one flow, which has other names for the columns that it reads.

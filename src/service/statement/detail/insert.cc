@@ -20,6 +20,7 @@
 #include "record/rejection_reason.h"
 #include "sql/on_conflict.h"
 #include "statement/detail/arrival_order.h"
+#include "statement/detail/doubts.h"
 #include "statement/detail/replacing.h"
 #include "statement/detail/returning.h"
 #include "statement/detail/row_events.h"
@@ -158,6 +159,7 @@ class Inserter {
                   run.request.arrived_us) {}
 
     Outcome run() {
+        if (const Status meant = check_meaning(); !meant) return listed_.end(meant).error();
         if (action_ == sql::ConflictAction::merge) return merge();
         const bool is_copy = can_copy_from(insert_.source);
         if (is_copy && run_.request.held != nullptr)
@@ -183,6 +185,24 @@ class Inserter {
     }
 
   private:
+    // The rows of a query are stored while it runs, so its doubts must be known before. Some show only in its values.
+    Status check_meaning() {
+        const bool has_values = sql::same_word(sql::first_word(insert_.query), "VALUES");
+        if (!has_values || action_ == sql::ConflictAction::merge ||
+            lower_ascii(insert_.query).find("select") != std::string::npos)
+            doubts_ = TRY(change_doubts(run_));
+        TRY(check_change(run_.context, run_.caller, run_.request, doubts_));
+        if (has_values) return {};
+        if (!is_careful(run_.context, run_.caller) || can_copy_from(insert_.source)) {
+            RowTaker none = taker([](const std::vector<Value>&) { return Status(); });
+            return read("DESCRIBE " + insert_.query, none, Purpose::description);
+        }
+        TRY(read_lines(/*is_rehearsal=*/true));
+        summary_.warnings.clear();
+        has_query_warnings_ = false;
+        return {};
+    }
+
     Outcome merge() {
         Result<std::string> lines = read_lines();
         if (!lines) return outcome_of(listed_.end(lines.error()));
@@ -247,9 +267,10 @@ class Inserter {
         return owner != nullptr && owner->type == apply::NameType::stream;
     }
 
-    enum class Purpose : std::uint8_t { own_query, page, look };  // the last has nothing of the user's text
+    // A look has nothing of the user's text. A description only finds the doubts of its query.
+    enum class Purpose : std::uint8_t { own_query, page, look, description };
     Status read(std::string text, RowTaker& rows, Purpose purpose) {
-        const bool is_page = purpose != Purpose::own_query;
+        const bool is_page = purpose == Purpose::page || purpose == Purpose::look;
         Request request = run_.request;
         request.on_read = nullptr;
         // A query that is behind would leave out events. A copy's pages are within what its first look has seen.
@@ -274,6 +295,9 @@ class Inserter {
         auto result = read_rows({run_.context, run_.caller, request, rows}, pool, std::move(text), rows);
         TRY(Status(rows.status));
         if (result && result.value().truncated) return Error{Errc::too_large, "the query has too many rows"};
+        if (result && purpose != Purpose::look)
+            TRY(check_change(run_.context, run_.caller, run_.request, result.value().warnings));
+        if (purpose == Purpose::description) return {};  // the query itself reports any error
         if (result && purpose != Purpose::look && !has_query_warnings_) {
             has_query_warnings_ = !result.value().warnings.empty();  // each page of a copy would repeat them
             for (Warning& warning : result.value().warnings)
@@ -309,11 +333,14 @@ class Inserter {
     }
 
     // Stores full batches, unless the rows must stay together. Returns the events that it has not stored.
-    Result<std::string> read_lines() {
+    // A rehearsal stores nothing.
+    Result<std::string> read_lines(bool is_rehearsal = false) {
         const RowEvents events = TRY(RowEvents::make(*stream_, insert_.columns, run_.request.time_zone));
         const std::size_t count = events.columns().size();
         const bool is_upsert = stream_->is_table() && insert_.on_conflict && !insert_.on_conflict->assignments.empty();
-        const bool is_one_batch = run_.request.held != nullptr || is_upsert || action_ == sql::ConflictAction::merge;
+        const bool is_one_batch =
+            run_.request.held != nullptr || is_upsert || action_ == sql::ConflictAction::merge ||
+            (is_careful(run_.context, run_.caller) && sql::same_word(sql::first_word(insert_.query), "VALUES"));
         std::string lines;
         std::size_t waiting = 0;
         auto next_default = insert_.defaults.begin();
@@ -328,14 +355,19 @@ class Inserter {
             if (is_upsert) TRY(check_upsert_nulls(events.columns(), row, omitted));
             events.append(lines, rows.described, row, omitted);
             ++waiting;
+            if (is_rehearsal) lines.clear();
             if (is_one_batch && lines.size() > HeldRows::bytes_max)
                 return make_error(Errc::too_large, "the rows of this INSERT have more than ",
                                   people_bytes(HeldRows::bytes_max), "; send fewer at once");
-            if (is_one_batch || (waiting % insert_batch_rows != 0 && lines.size() < insert_batch_bytes)) return {};
+            if (is_one_batch || is_rehearsal || (waiting % insert_batch_rows != 0 && lines.size() < insert_batch_bytes))
+                return {};
             return store(std::exchange(lines, {}));
         });
         TRY(read_own_query(events, rows));
         warn_of_positions(rows.described);
+        add_all(summary_.warnings, doubts_);
+        TRY(check_change(run_.context, run_.caller, run_.request, summary_.warnings));
+        if (is_rehearsal) return lines;
         // RETURNING and ON CONFLICT must see the times that will be stored.
         if (is_one_batch && record::has_now_defaults(stream_->schema))
             lines = TRY(record::with_now_defaults(stream_->schema, record::BodyShape::ndjson, lines,
@@ -414,6 +446,7 @@ class Inserter {
             return batch.bytes() < insert_batch_bytes ? Status() : flush();
         };
         TRY(read_in_arrival_order(ranges, read_range, add));
+        add_all(summary_.warnings, doubts_);
         return batch.empty() ? Status() : flush();
     }
 
@@ -501,6 +534,7 @@ class Inserter {
     std::string first_rejection_;
     Reason first_reason_ = Reason::invalid_value;  // of that rejection
     bool is_dry_run_ = false;                      // the counts are those of one
+    Warnings doubts_;                              // of its names
     bool has_query_warnings_ = false;
 };
 

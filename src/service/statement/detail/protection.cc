@@ -51,7 +51,6 @@ record::StreamPtr protected_loser(const catalog::CatalogSnapshot& all, const cat
 }  // namespace
 
 Status check_protection(const Run& run, const sql::DeleteRows& deletion) {
-    if (deletion.is_explained) return {};
     const auto all = run.context.catalog.snapshot();
     const auto visible = catalog::within(all, run.caller.streams);
     const Result<bool> selects_rows = reads_own_column(*visible, deletion);

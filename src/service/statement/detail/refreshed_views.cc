@@ -49,7 +49,6 @@ class RefreshedDefinition {
         }
         apply::set_binding_of_refreshed(view_, query);
         TRY(check_old_meaning());
-        std::ranges::move(query.warnings(), std::back_inserter(warnings));
         const std::string text = sql::canonical(view_);
         TRY(sql::check_length(text, "with the columns of its tables"));
         sql::CreateView stored = TRY(sql::stored_view(text));

@@ -11,9 +11,9 @@
 #include "record/time.h"
 #include "sql/script.h"
 #include "statement/definitions.h"
+#include "statement/detail/doubts.h"
 #include "statement/detail/run.h"
 #include "statement/detail/sql_steps.h"
-#include "statement/stored_sql.h"
 
 #include <algorithm>
 #include <iterator>
@@ -121,6 +121,7 @@ Result<PlanStep> step_of_saved(const Context& running, const Context& trial, con
         step.action = "alter";
         step.statement = sql::as_replacement(object.text);
     }
+    if (!step.statement.empty()) TRY(check_saved_names(trial, caller, listed));
     if (std::string failure = failure_of_saved(trial, caller, change.query); !failure.empty())
         step.notes.push_back(std::move(failure));
     return step;
@@ -146,7 +147,7 @@ Outcome perform(const Run& run, const sql::ChangeSaved& change) {
     if (exists && !change.or_replace)
         return make_error(Errc::already_exists, kind.noun, ' ', change.name, " already exists; use CREATE OR REPLACE");
     TRY(check_disk_space(run.context));
-    return changed(run, save_sql(run.context, kind, change.name, TRY(body_of_saved(change))));
+    return changed(run, save_checked_sql(run.context, run.caller, kind, change.name, TRY(body_of_saved(change))));
 }
 
 std::vector<Definition> saved_definitions(const Context& context, const std::string& name) {

@@ -16,6 +16,7 @@
 #include "sql/flow.h"
 #include "statement/detail/composed_query.h"
 #include "statement/detail/delete_guard.h"
+#include "statement/detail/doubts.h"
 #include "statement/detail/returning.h"
 #include "statement/detail/row_events.h"
 #include "statement/detail/table_rows.h"
@@ -85,6 +86,7 @@ class TableEditor {
         TRY(check_no_aggregate());
         TRY(read(events, false));
         if (has_held_rows_) TRY(read(events, true));
+        TRY(check_meaning());
         TRY(add_unmatched());
         if (record::has_now_defaults(table_.schema))  // for SET column = DEFAULT
             out_.rows.lines = TRY(record::with_now_defaults(table_.schema, record::BodyShape::ndjson, out_.rows.lines,
@@ -271,11 +273,20 @@ class TableEditor {
             [this] { return is_wanted(); });
         const bool brings = reads_held || edit_.kind == EditKind::merge;
         query::QuerySummary summary = TRY(query.read(run_, out_.rows.read_at, brings ? &brought_ : nullptr, rows));
+        add_all(out_.warnings, summary.warnings);
         if (reads_held) return {};
         for (std::size_t c = width_ + values_.size(); joins() && c < rows.described.size(); ++c)
             match_columns_.push_back(rows.described[c]);
-        out_.warnings = std::move(summary.warnings);
-        return edit_.kind == EditKind::merge ? Status() : check_names();
+        return {};
+    }
+
+    // The INSERT has checked the names of a merge.
+    Status check_meaning() {
+        const bool merges = edit_.kind == EditKind::merge;
+        if (!merges) add_all(out_.warnings, TRY(change_doubts(run_)));
+        const Status guarded = merges ? Status() : check_names();
+        TRY(check_change(run_.context, run_.caller, run_.request, out_.warnings));
+        return explain_refusal(run_.request, guarded, out_.warnings);
     }
 
     // In (SELECT max(n) FROM other), n may be a column of this table. The aggregate then belongs to the outer query,

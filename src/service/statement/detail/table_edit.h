@@ -38,7 +38,7 @@ Outcome merge_into_table(const Run& run, const sql::Insert& insert, std::string 
                          query::QueryLog::Running& listed);
 // Whether the DELETE is an edit. Any other erases the rows with their history (delete.cc).
 inline bool keeps_history(const Request& request, const sql::DeleteRows& deletion) {
-    return !deletion.is_explained && (deletion.keeps_history || request.held != nullptr || !deletion.returning.empty());
+    return deletion.keeps_history || !deletion.returning.empty() || (request.held != nullptr && !deletion.is_explained);
 }
 Outcome delete_table_rows(const Run& run, const sql::DeleteRows& deletion);
 

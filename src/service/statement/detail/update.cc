@@ -4,6 +4,7 @@
 #include "base/utf8.h"
 #include "binder/tokens.h"
 #include "catalog/undo.h"
+#include "statement/detail/doubts.h"
 #include "statement/detail/path_changes.h"
 #include "statement/detail/protection.h"
 #include "statement/detail/returning.h"
@@ -71,6 +72,7 @@ Result<query::QuerySummary> store_edit(const Run& run, const TableEdit& edit, qu
         query::QuerySummary summary{
             .applied_index = read_at, .rows = rows.count, .warnings = std::move(edited.warnings)};
         if (listed.is_cancelled() || !run.sink.wanted()) return Error{Errc::cancelled, "the statement was cancelled"};
+        if (is_explained(request)) return summary;
         if (request.holds_edits) {
             *request.held = std::move(rows);
             return summary;
@@ -101,6 +103,12 @@ Outcome run_edit(const Run& run, const TableEdit& edit, query::QueryLog::Running
     // An error's text may quote values.
     const Status ended = listed.end(summary ? Status() : Error{summary.error().code, errc_name(summary.error().code)});
     if (is_cancelled) return {ended.error(), Cause::cancel_query};
+    if (summary && is_explained(run.request)) {
+        const char* const verb = edit.kind == TableEdit::Kind::deletion ? "removes" : "changes";
+        Outcome outcome{summary};
+        outcome.notice = TRY(explained_count(run, verb, summary.value().rows, edit.change.name));
+        return outcome;
+    }
     const bool has_changed = summary && summary.value().rows > 0 && !run.request.holds_edits;
     return {std::move(summary), Cause::statement, has_changed};
 }
@@ -132,9 +140,11 @@ Outcome delete_table_rows(const Run& run, const sql::DeleteRows& deletion) {
     const TableEdit edit{TableEdit::Kind::deletion, deletion};
     if (deletion.cascade || deletion.forgets_ids) return not_a_table(run, edit, deletion.name);
     TRY(edited_table(run, edit));
-    TRY(check_protection(run, deletion));
+    Warnings refusals;
+    TRY(explain_refusal(run.request, check_protection(run, deletion), refusals));
     Outcome outcome =
         with_result(run, deletion, "deleted", [&edit](const Run& writing) { return run_listed_edit(writing, edit); });
+    if (outcome.summary) add_all(outcome.summary.value().warnings, refusals);
     if (outcome.summary && outcome.summary.value().rows > 0 && !deletion.keeps_history)
         outcome.summary.value().warnings.emplace_back(
             WarningCode::kept_rows,

@@ -1,0 +1,13 @@
+// The doubtful names of a statement in PostgreSQL's dialect. Its translation has none, because that qualifies them all.
+#pragma once
+
+#include "binder/names.h"
+
+#include <string_view>
+
+namespace weir::pgsql {
+
+// As sql::doubtful_names().
+sql::DoubtfulNames doubtful_names(std::string_view text, bool is_change, const sql::FindShape& find);
+
+}  // namespace weir::pgsql

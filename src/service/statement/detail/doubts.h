@@ -1,0 +1,43 @@
+// Finds the doubts of changes and definitions before they run. statement/doubts.h decides what follows from them.
+#pragma once
+
+#include "base/warning.h"
+#include "catalog/trial.h"
+#include "definitions/stored_sql.h"
+#include "statement/detail/run.h"
+#include "statement/doubts.h"
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+
+namespace weir::statement {
+
+// doubts.cc
+
+bool is_explained(const Request& request);  // of a change: it only counts
+// Returns `checked`. For EXPLAIN it adds a refusal to the warnings instead.
+Status explain_refusal(const Request& request, const Status& checked, Warnings& warnings);
+// What EXPLAIN says of a change: "this removes 3 of 5 rows of users". Errors: those of queries.
+Result<std::string> explained_count(const Run& run, std::string_view verb, std::int64_t count, const std::string& name);
+
+// name_doubts.cc
+
+// Returns the doubts of the request's INSERT, UPDATE or DELETE that its queries cannot find. Errors: those of queries.
+Result<Warnings> change_doubts(const Run& run);
+
+// definition_doubts.cc
+
+// Returns the doubts of the names in a new definition, and nothing for other statements. Errors: those of
+// check_doubts() and of queries.
+Result<Warnings> check_definition(const Run& run, const sql::Statement& statement);
+// The same for a saved query or a dashboard.
+Result<Warnings> check_saved_names(const Context& context, const auth::Caller& caller, const apply::StoredSql& object);
+// For a careful caller, runs a definition in a trial, and checks the warnings that it gives there. Errors: the same.
+Status try_definition(const Run& run, const sql::Statement& statement);
+
+// plan.cc. Calls `use` with a context whose catalog is a catalog::Trial. Errors: those of the trial.
+Status with_trial(const Context& context, const std::function<void(const Context&, catalog::Trial&)>& use);
+
+}  // namespace weir::statement

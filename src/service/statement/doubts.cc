@@ -1,0 +1,88 @@
+#include "statement/doubts.h"
+
+#include "base/reason.h"
+#include "base/text.h"
+#include "binder/tokens.h"
+#include "statement/detail/doubts.h"
+
+#include <algorithm>
+#include <array>
+
+namespace weir::statement {
+namespace {
+
+// The doubts that refuse a statement even if its caller is not careful, because its result would be wrong.
+struct GraveDoubt {
+    WarningCode code;
+    SqlUse refused_from;  // and in the later uses
+    Reason reason;
+};
+constexpr auto grave_doubts = std::to_array<GraveDoubt>({
+    {WarningCode::self_comparison, SqlUse::token, Reason::ambiguous_column},
+    {WarningCode::outer_result, SqlUse::token, Reason::ambiguous_column},
+    {WarningCode::unbound_condition, SqlUse::definition, Reason::ambiguous_column},
+    {WarningCode::not_a_number, SqlUse::change, Reason::mismatched_literal},
+    {WarningCode::almost_now, SqlUse::change, Reason::invalid_value},
+});
+
+Error refusal_of_doubt(const Warning& doubt, SqlUse use, Reason reason, std::string_view why = {}) {
+    return with_reason(reason,
+                       make_error(Errc::invalid_argument, doubt.text, doubt.text.ends_with('?') ? "" : ".",
+                                  use == SqlUse::token ? " The query was refused" : " Nothing was changed", why));
+}
+
+}  // namespace
+
+Status check_doubts(const Context& context, const auth::Caller& caller, SqlUse use, const Warnings& warnings) {
+    for (const GraveDoubt& grave : grave_doubts)
+        if (const auto found = std::ranges::find(warnings, grave.code, &Warning::code);
+            found != warnings.end() && use >= grave.refused_from)
+            return refusal_of_doubt(*found, use, grave.reason);
+    if (use == SqlUse::query || !is_careful(context, caller)) return {};
+    for (const Warning& warning : warnings) {
+        // Otherwise one visitor's event could break every token.
+        const bool came_later = use == SqlUse::token && warning.code == WarningCode::hidden_member;
+        if (class_of(warning.code) == WarningClass::doubt && !came_later)
+            return refusal_of_doubt(warning, use, Reason::none, ", because careful is on");
+    }
+    return {};
+}
+
+Status check_change(const Context& context, const auth::Caller& caller, const Request& request, Warnings& warnings) {
+    Status checked = check_doubts(context, caller, SqlUse::change, warnings);
+    const auto failed = std::ranges::find(warnings, WarningCode::unreadable_value, &Warning::code);
+    if (checked && request.refuses_failed_casts && failed != warnings.end())
+        checked = refusal_of_doubt(*failed, SqlUse::change, Reason::invalid_value);
+    return explain_refusal(request, checked, warnings);
+}
+
+bool is_explained(const Request& request) {
+    return sql::same_word(sql::first_word(request.text), "EXPLAIN");
+}
+
+Status explain_refusal(const Request& request, const Status& checked, Warnings& warnings) {
+    if (checked || !is_explained(request)) return checked;
+    const Error& error = checked.error();
+    if (error.code != Errc::invalid_argument && error.reason != Reason::is_protected) return checked;
+    const bool updates = sql::names_in(request.text)[1].is_word("UPDATE");
+    add_once(warnings, {WarningCode::would_be_refused,
+                        concat("this ", updates ? "UPDATE" : "DELETE", " would be refused: ", error.detail)});
+    return {};
+}
+
+Result<std::string> explained_count(const Run& run, std::string_view verb, std::int64_t count,
+                                    const std::string& name) {
+    Request request = run.request;
+    request.parameters.clear();
+    request.on_read = nullptr;
+    request.worst_health.reset();
+    std::int64_t total = 0;
+    EachRow rows([&total](const auto& row) { total = row[0].integer; });
+    TRY(read_rows({run.context, run.caller, request, rows}, run.context.queries,
+                  "SELECT count(*) FROM " + sql::quoted_name(name), rows));
+    // Another client may have deleted rows between the two counts.
+    return concat("this ", verb, ' ', people_count(count), " of ", people_count_of(std::max(total, count), "row"),
+                  " of ", name);
+}
+
+}  // namespace weir::statement

@@ -1,0 +1,109 @@
+"""EXPLAIN counts a change, some doubts refuse it, and with `careful` all do."""
+import json
+import os
+import tempfile
+
+from support.postgres import PostgresServer, connect, failure, notices_of
+from support.statements import refusal
+from support.stored_sql import Keyed, answer_of, read, token_for
+
+UNCHANGED = [[1, "Ann", 1], [2, "ann", 2], [3, "7", 3]]
+CAST = "UPDATE users SET n = CAST(name AS INTEGER)"
+VIEW = "CREATE VIEW v AS SELECT id FROM users WHERE 1 < n < 3"
+
+
+def fill(server):
+    server.sql("CREATE TABLE users (id INTEGER PRIMARY KEY, name TEXT, n INTEGER, seen TIMESTAMP)")
+    server.sql("INSERT INTO users VALUES (1, 'Ann', 1, now()), (2, 'ann', 2, now()), (3, '7', 3, now())")
+    server.sql("CREATE STREAM numbers (n INTEGER)")
+
+
+def users(server):
+    return server.sql("SELECT id, name, n FROM users ORDER BY id")
+
+
+def test_explain_counts_each_kind_of_change():
+    with PostgresServer() as server, connect(server.postgres) as session:
+        fill(server)
+        notices = notices_of(session)
+        for change, notice in (("DELETE FROM users WHERE id > 1", "this removes 2 of 3 rows of users"),
+                               ("DELETE FROM users WHERE id = 1 KEEP HISTORY", "this removes 1 of 3 rows of users"),
+                               ("DELETE FROM users WHERE id > 5 RETURNING id", "this removes 0 of 3 rows of users"),
+                               ("UPDATE users SET n = 0", "this changes 3 of 3 rows of users"),
+                               ("UPDATE users SET n = 0 WHERE id = 1 RETURNING *",
+                                "this changes 1 of 3 rows of users")):
+            assert answer_of(server.sql_answer("EXPLAIN " + change))["notice"] == notice, change
+            session.execute("EXPLAIN " + change)
+        assert notices[-1] == "this changes 1 of 3 rows of users", notices
+        server.sql("ALTER TABLE users SET PROTECTED")
+        for change, why in (("DELETE FROM users WHERE true", "protected"),
+                            ("DELETE FROM users WHERE true KEEP HISTORY", "protected"),
+                            ("UPDATE users SET n = 0 WHERE seen < now() - 30", "milliseconds")):
+            last = answer_of(server.sql_answer("EXPLAIN " + change))["warnings"][-1]
+            assert last.startswith(f"this {change[:6]} would be refused: ") and why in last, last
+        assert users(server) == UNCHANGED
+
+
+def test_changes_with_a_wrong_literal_are_refused_without_careful():
+    with PostgresServer() as server, connect(server.postgres) as session:
+        fill(server)
+        for condition, why in ("n < '1,000'", "not a number"), ("seen < now() - 30", "milliseconds"):
+            for head in "DELETE FROM users", "UPDATE users SET n = 0", "INSERT INTO numbers SELECT n FROM users":
+                assert why in refusal(server, f"{head} WHERE {condition}", 400), (head, condition)
+        for change in (CAST, "DELETE FROM users WHERE name::int = 7",
+                       "INSERT INTO numbers SELECT name::int FROM users"):
+            assert failure(session, change).startswith("22P02"), change
+        server.sql("DELETE FROM users WHERE n > '1000' OR seen > now() - 30ms + 1d OR id = ?1", params=["none"])
+        assert users(server) == UNCHANGED and server.sql("SELECT * FROM numbers") == []
+
+
+def test_careful_refuses_every_doubt_before_anything_changes():
+    with PostgresServer() as server, connect(server.postgres) as session:
+        fill(server)
+        server.post("clicks", '{"user": "ann"}')
+        for statement in (CAST, VIEW, "DELETE FROM users WHERE 1 < n < 3", "INSERT INTO numbers VALUES (1 < 2 < 3)",
+                          "INSERT INTO numbers SELECT CAST(iif(value < 30000, '1', 'x') AS INTEGER) "
+                          "FROM generate_series(1, 30000)",
+                          "CREATE MATERIALIZED VIEW v AS SELECT usr, count(*) AS n FROM clicks GROUP BY usr",
+                          "CREATE QUERY q AS SELECT 'x' AS user FROM clicks WHERE user = 'ann'"):
+            status, _, body = server.sql_answer(statement, careful=True)
+            assert status == 400 and "because careful is on" in json.loads(body)["detail"], (statement, body)
+        assert b"because careful is on" in server.cli("sql", "--careful", CAST).stderr
+        assert answer_of(server.sql_answer("SELECT 1 < 2 < 3", careful=True))["warnings"]
+        session.execute("SET weir.careful = on")
+        assert "has none in PostgreSQL" in failure(session, "DELETE FROM users WHERE name LIKE 'Ann%' AND seen < 1d")
+        assert users(server) == UNCHANGED and server.sql("SELECT * FROM numbers") == []
+        assert server.sql_answer("SELECT * FROM v")[0] != 200
+        for statement in "UPDATE users SET n = 5 WHERE id = 1", "CREATE STREAM d AS SELECT user FROM clicks":
+            server.sql(statement, careful=True)
+
+
+def test_careful_as_a_setting_and_for_a_key():
+    with PostgresServer(env={"WEIR_CAREFUL": "true"}) as server, connect(server.postgres) as session:
+        fill(server)
+        assert "careful" in refusal(server, CAST, 400)
+        assert session.execute("SHOW weir.careful").fetchall() == [("on",)]
+        assert server.sql(CAST, careful=False) == [[3]]
+    with Keyed() as server:
+        fill(server)
+        key = answer_of(server.request("POST", "/v1/keys/app?role=writer&careful=true"))["key"]
+        bearer = {"Authorization": "Bearer " + key}
+        assert server.sql("SELECT name FROM sys.keys WHERE careful") == [["app"]]
+        assert server.request("POST", "/v1/sql", CAST, bearer)[0] == 400 and users(server) == UNCHANGED
+        server.sql("CREATE QUERY q AS SELECT name AS page FROM users WHERE name = :owner AND 0 < n < 3")
+        body = json.dumps({"queries": ["q"], "parameters": {"owner": "ann"}})
+        token = answer_of(server.request("POST", "/v1/tokens", body, {**bearer, "Content-Type": "application/json"}))
+        assert "refused" in read(server, "/v1/queries/q/rows", token["token"])
+        assert read(server, "/v1/queries/q/rows", token_for(server, queries=["q"])) == [["ann"]]
+
+
+def test_careful_in_apply_and_test():
+    with PostgresServer() as server, tempfile.TemporaryDirectory() as folder:
+        pipeline, test = os.path.join(folder, "pipeline.sql"), os.path.join(folder, "test.sql")
+        with open(pipeline, "w") as file, open(test, "w") as other:
+            file.write(f"CREATE TABLE users (id INTEGER PRIMARY KEY, n INTEGER);\n{VIEW};\n")
+            other.write("SELECT count(*) AS n FROM v;\n--> n\n--> 0\n")
+        done = server.cli("apply", pipeline, "--careful")
+        assert done.returncode == 6 and b"because careful is on" in done.stderr, done
+        assert server.sql("SELECT name FROM sys.streams") == []
+        assert [server.cli("test", pipeline, test, *flag).returncode for flag in ([], ["--careful"])] == [0, 1]
