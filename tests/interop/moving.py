@@ -20,7 +20,7 @@ from connectors import Kafka, module  # noqa: E402
 from support import harness  # noqa: E402
 from support.harness import Server, wait_for  # noqa: E402
 from support.kafka import varint  # noqa: E402
-from support.kafka_port import KafkaServer, kafka_address  # noqa: E402
+from support.kafka_port import KafkaServer, kafka_address, kcat  # noqa: E402
 from support.registry import avro, register  # noqa: E402
 from support.targets import becomes, settings  # noqa: E402
 from support.three_nodes import Cluster  # noqa: E402
@@ -167,6 +167,90 @@ def test_kafka_moves_in_while_clients_run_and_the_leader_is_killed():
         for group in seen:
             becomes(lambda group=group: sorted(seen[group]), stored, f"{group} has read each record once")
         assert warnings(node, "DROP SOURCE old") == "[]"
+
+
+def read_as(address, group, topic, count):
+    """Reads up to `count` records, and commits them. Returns their values' first words as numbers."""
+    clients = module("confluent_kafka")
+    options = {"bootstrap.servers": address, "group.id": group, "auto.offset.reset": "earliest", "log_level": 0,
+               "enable.auto.commit": False, "enable.partition.eof": True}
+    numbers, last = [], None
+    with contextlib.closing(clients.Consumer(options)) as consumer:
+        consumer.subscribe([topic])
+        while len(numbers) != count:
+            one = consumer.poll(PATIENCE)
+            if one.error() is not None:
+                assert one.error().code() == clients.KafkaError._PARTITION_EOF, one.error()
+                break
+            numbers.append(int(one.value().split()[0]))
+            last = one
+        if last is not None:
+            consumer.commit(last, asynchronous=False)
+    return numbers
+
+
+def live_keys(address, topic):
+    """The keys whose last record in some partition is no tombstone."""
+    lines = kcat(address, "-C", "-t", topic, "-e", "-q", "-Z", "-X", "fetch.wait.max.ms=10", "-f", "%p %k %s\n")
+    last = {(partition, key): value for partition, key, value in map(str.split, lines.decode().splitlines())}
+    return sorted(key for (_, key), value in last.items() if value != "NULL")
+
+
+def test_kafka_with_size_limits_moves_goes_back_and_moves_again():
+    def send(address, numbers, values):
+        client = producer(address)  # librdkafka partitions keys by CRC32, and Java by murmur2
+        for n in numbers:
+            client.produce("big", b"%d " % n + b"x" * 5000)
+        for key, value in values.items():
+            client.produce("stock", value, key)
+        assert client.flush(PATIENCE) == 0
+
+    def reads(address, first, end):
+        numbers = read_as(address, "slow", "big", end - first)
+        assert numbers == list(range(first, end)), (first, end, numbers)
+
+    def move_in(count):
+        server.sql("CREATE SOURCE old FROM kafka('big', 'stock') WITH GROUPS")
+        shows(server, "SELECT count(*) FROM big", [[count]])
+        server.stop()  # a start applies the limits
+        server.start()
+        assert verified(server)[2:] == [0, 0, 0]
+        said = refusal(server, "ALTER SOURCE old PROMOTE ALL")
+        assert "group slow has not read big" in said and "retention.bytes" in said, said
+
+    keys = [f"key{n}" for n in range(9)]
+    with OldKafka() as kafka, KafkaServer(env=settings(None, kafka=kafka.url)) as server:
+        kafka.create("big", 1, retention_bytes=1_000_000)
+        kafka.create("stock", 3, cleanup_policy="compact")
+        send(kafka.address, range(1500), dict.fromkeys([*keys, "stays"], "1"))
+        reads(kafka.address, 0, 100)
+        move_in(1500)
+
+        # In Kafka the group goes on where it last was there, so it repeats records and skips none.
+        reads(server.kafka, 100, 200)
+        reads(kafka.address, 100, 300)
+        reads(server.kafka, 300, 400)
+        server.sql("ALTER STREAM big SET ('retention.bytes' = '-1')")
+        assert verified(server)[0] == "equal"
+        assert warnings(server, "ALTER SOURCE old PROMOTE ALL") == "[]"
+        for topic in "big", "stock":
+            server.sql(f"CREATE SINK back_{topic} FROM {topic} INTO kafka('{topic}') FORMAT RECORDS FROM NOW")
+        send(server.kafka, range(1500, 1600), dict.fromkeys(keys))
+        reads(server.kafka, 400, 500)
+        shows(server, "SELECT written, lag FROM sys.sinks ORDER BY name", [[100, 0], [9, 0]])
+
+        assert live_keys(kafka.address, "stock") == ["stays"]
+        reads(kafka.address, 300, 600)
+        send(kafka.address, range(1600, 1700), {"new": "1"})
+        for name in "SINK back_big", "SINK back_stock", "SOURCE old", "STREAM big", "STREAM stock":
+            server.sql("DROP " + name)
+        move_in(1700)
+        reads(server.kafka, 600, 1700)
+        assert verified(server)[0] == "equal"
+        server.sql("ALTER SOURCE old PROMOTE ALL")
+        assert live_keys(server.kafka, "stock") == ["new", "stays"]
+        send(server.kafka, [1700], {})
+        shows(server, "SELECT count(*) <= 200 FROM big", [[1]])
 
 
 def test_offsets_and_gaps_may_be_larger_than_32_bits():

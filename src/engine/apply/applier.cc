@@ -9,6 +9,7 @@
 #include "apply/ids/dedup_ids.h"
 #include "base/check.h"
 #include "base/limits.h"
+#include "definitions/kept_offsets.h"
 #include "definitions/tables.h"
 #include "durable/field_sampler.h"
 #include "log/segment_file.h"
@@ -377,8 +378,11 @@ Status Applier::apply_retain(const log::Retain& retain) {
     Stream& stream = *it->second;
     if (retain.version < stream.def->version) return {};
     TRY(flush_logs());
+    const std::vector<std::int64_t> kept_from =
+        kept_offsets(objects_.all(), stream.def->name, stream.partitions.size());
     auto cut = [&](log::PartitionLog& log, PartitionNo p) {
-        std::int64_t offset = log.offset_before(retain.appended_before_ms);
+        const std::int64_t offset_max = p == dead_letter_partition ? INT64_MAX : kept_from[static_cast<std::size_t>(p)];
+        std::int64_t offset = std::min(log.offset_before(retain.appended_before_ms), offset_max);
         if (retain.bytes_kept >= 0 && p != dead_letter_partition) {
             // Each partition keeps its share; whole segments only. The last one stays unless the disk is full.
             const auto share = static_cast<std::uint64_t>(retain.bytes_kept) / stream.partitions.size();
@@ -388,6 +392,7 @@ Status Applier::apply_retain(const log::Retain& retain) {
             for (std::size_t i = 0; i + kept < segments.size() && bytes > share; i++) {
                 bytes -= std::min(bytes, segments[i].log_bytes);
                 const std::int64_t end = i + 1 < segments.size() ? segments[i + 1].base_offset : log.end_offset();
+                if (end > offset_max) break;
                 if (end <= offset) continue;  // RETAIN takes it anyway
                 offset = end;
                 stream.cut_by_max_ms = std::max(stream.cut_by_max_ms, segments[i].last_append_ms);

@@ -199,10 +199,15 @@ Result<RowWrite> GroupStore::put_epoch(const log::GroupEpoch& section, std::int6
 
 Result<RowWrite> GroupStore::commit(log::GroupCommit section, std::int64_t append_ms) {
     const auto present = groups_.find(section.group);
+    const bool is_copied_again = section.term == Term() && !section.offsets.empty() &&
+                                 section.offsets[0].leader_epoch == log::copied_again_epoch;
+    if (is_copied_again)
+        for (log::GroupOffset& one : section.offsets)
+            one.leader_epoch = log::copied_offset_epoch;
     if (section.term == Term() && present != groups_.end()) {
         const bool is_copied = is_copied_commit(section);
         if (!is_copied && present->second.members > 0) return group_has_members(section.group);
-        if (is_copied && has_own_commit(present->second, section)) section.offsets.clear();
+        if (is_copied && !is_copied_again && has_own_commit(present->second, section)) section.offsets.clear();
     }
     TRY(check_room_for(section));
     return put_offsets(std::move(section), append_ms);

@@ -28,7 +28,7 @@ class StreamSchemas final : public record::RegisteredSchemas {
         const auto p = static_cast<std::size_t>(partition);
         if (at == versions_.end() || (p < at->second.stored.from.size() && offset < at->second.stored.from[p]))
             return Error{Errc::not_found, not_a_version(record::schema_id_of(value))};
-        TRY(TRY(at->second.compiled())->to_json(value.substr(1 + sizeof(be32)), json));
+        TRY(TRY(at->second.decoder())->to_json(value.substr(1 + sizeof(be32)), json));
         json.reserve(json.size() + record::JsonDecoder::padding_bytes);
         return {};
     }
@@ -36,7 +36,7 @@ class StreamSchemas final : public record::RegisteredSchemas {
     record::Decoding check(std::string_view value, std::string& scratch) const override {
         const auto at = versions_.find(record::schema_id_of(value));
         if (at == versions_.end()) return record::Decoding::no_schema;
-        const Result<const Schema*> schema = at->second.compiled();
+        const Result<const Schema*> schema = at->second.decoder();
         const bool is_valid = schema && schema.value()->check(value.substr(1 + sizeof(be32)), scratch);
         return is_valid ? record::Decoding::fine : record::Decoding::invalid;
     }
@@ -79,6 +79,14 @@ class StreamSchemas final : public record::RegisteredSchemas {
             std::call_once(once, [this] { schema = Schema::compile(stored.source); });
             if (!schema) return schema.error();
             return schema.value().get();
+        }
+
+        // A JSON value needs its schema only for validation, so it is also read if that schema does not compile.
+        Result<const Schema*> decoder() const {
+            Result<const Schema*> own = compiled();
+            if (own || stored.source.type != Type::json) return own;
+            static const auto any_json = Schema::compile({Type::json, std::make_shared<const std::string>("{}")});
+            return any_json.value().get();
         }
     };
 

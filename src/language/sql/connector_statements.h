@@ -40,7 +40,8 @@ struct ChangeConnector {
         discard,
         verify,
         alter,
-        promote
+        promote,
+        accept
     } verb = Verb::create;
     bool is_source = false;
     bool is_optional = false;  // IF EXISTS, IF NOT EXISTS
@@ -53,12 +54,13 @@ struct ChangeConnector {
     enum class From : std::uint8_t { unsaid, beginning, now, time } from = From::unsaid;
     std::int64_t from_ms = 0;
     bool follows = false;                                            // a source reads what is appended to its files
-    bool overwrites = false, stops_on_error = false, skips = false;  // OVERWRITE, ON ERROR STOP, SKIP
+    bool overwrites = false, stops_on_error = false, skips = false;  // OVERWRITE, ON ERROR STOP, SKIP or ACCEPT LOSS
     std::vector<std::string> key;                                    // KEY: an event replaces the row of these columns
     bool deletes_on_tombstone = false;                               // with KEY: a null value deletes that row
     bool writes_in_parts = false;                                    // IN PARTS: a refreshed view needs no transactions
     bool is_of_missing = false;                                      // RESEND or DISCARD: MISSING EVENTS
-    std::int64_t max_length = 0, ttl_ms = 0;                         // MAXLEN and TTL; 0: not said
+    // MAXLEN, and a sink's TTL or a source's REMEMBER. 0: not said. In an ALTER, -1 is REMEMBER FOREVER.
+    std::int64_t max_length = 0, ttl_ms = 0;
     // A source without INTO has these in the place of `target` and `relation`: names, or "schema.*".
     std::vector<std::string> tables, excepted;
     std::string prefix;

@@ -31,8 +31,10 @@ void Admission::expire() {
         retain.version = state->stream->version;
         bool any = false;
         const std::int64_t before_ms = clock_.older_than(state->stream->retain_ms, now_ms);
+        // A mirror of a Kafka topic can keep what has expired (definitions/kept_offsets.h), so this asks again.
+        constexpr std::int64_t ask_again_ms = 60'000;
         if (!state->keep_log && state->oldest_append_ms < before_ms &&
-            state->asked_before_ms < state->oldest_append_ms) {
+            state->asked_before_ms < std::max(state->oldest_append_ms, before_ms - ask_again_ms)) {
             retain.appended_before_ms = state->asked_before_ms = before_ms;
             any = true;
         }

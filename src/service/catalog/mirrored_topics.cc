@@ -1,6 +1,7 @@
 #include "catalog/mirrored_topics.h"
 
 #include "binder/tokens.h"
+#include "definitions/kept_offsets.h"
 #include "record/now_default.h"
 
 namespace weir::catalog {
@@ -13,7 +14,8 @@ std::optional<TopicMark> find_topic_mark(const CatalogSnapshot& present, std::st
     if (present.objects == nullptr) return std::nullopt;
     const Revised mark = find_object(*present.objects, connector_state_kind, concat(topic_mark_prefix, topic));
     if (mark.text.size() < 2) return std::nullopt;
-    return TopicMark{mark.id, mark.text.substr(2), mark.text[0] == 'c', mark.text[1] == 'g'};
+    return TopicMark{mark.id, mark.text.substr(0, mark.text.find(apply::kept_offsets_separator)).substr(2),
+                     mark.text[0] == 'c', mark.text[1] == 'g'};
 }
 
 std::vector<apply::NamedObject> states_with_prefix(const apply::ObjectMap& objects, std::string_view prefix) {

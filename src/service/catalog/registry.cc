@@ -7,6 +7,7 @@
 #include "os/digest.h"
 #include "record/json.h"
 #include "record/json_look_up.h"
+#include "record/json_syntax.h"
 
 #include <algorithm>
 #include <array>
@@ -164,13 +165,20 @@ Result<Registry::Candidate> Registry::prepare(const SentSchema& sent) {
         made.stored.text = std::make_shared<const std::string>(sent.text);
         TRY(resolve(sent, made.stored));
         schemas::Source source = TRY(made.stored.source(find_));
-        const bool is_protobuf = *type == schemas::Type::protobuf;
-        if (is_protobuf) source.text = std::make_shared<const std::string>(TRY(schemas::protobuf_text(source)));
-        made.compiled = TRY(schemas::Schema::compile(source));
-        made.stored.text =
-            is_protobuf ? source.text : std::make_shared<const std::string>(record::compact_json(sent.text));
+        const auto compile = [&]() -> Status {
+            if (*type == schemas::Type::protobuf)
+                source.text = std::make_shared<const std::string>(TRY(schemas::protobuf_text(source)));
+            made.compiled = TRY(schemas::Schema::compile(source));
+            return {};
+        };
+        made.usable = compile();
+        if (!made.usable && catalog_.snapshot()->format < Format::v8) return made.usable.error();
+        made.stored.text = *type == schemas::Type::protobuf || !record::is_json(sent.text)
+                               ? source.text
+                               : std::make_shared<const std::string>(record::compact_json(sent.text));
 
-        std::string identity = concat(schemas::name_of(*type), made.compiled->normalised());
+        std::string identity =
+            concat(schemas::name_of(*type), made.compiled ? made.compiled->normalised() : *made.stored.text);
         std::set<std::string> references;
         for (const apply::SchemaReference& one : made.stored.references)
             references.insert(concat(one.name, '\0', one.subject, '\0', one.version, ':', one.id));
@@ -181,8 +189,12 @@ Result<Registry::Candidate> Registry::prepare(const SentSchema& sent) {
     };
     auto candidate = make();
     if (candidate) return candidate;
-    return refuse(candidate.error().code == Errc::too_large ? RegistryCode::too_large : RegistryCode::invalid_schema,
-                  "invalid schema: " + candidate.error().detail);
+    return refuse_schema(candidate.error());
+}
+
+Error Registry::refuse_schema(const Error& why) {
+    return refuse(why.code == Errc::too_large ? RegistryCode::too_large : RegistryCode::invalid_schema,
+                  "invalid schema: " + why.detail);
 }
 
 bool Registry::is_stored_as(const Candidate& candidate, std::int32_t id) const {
@@ -192,7 +204,7 @@ bool Registry::is_stored_as(const Candidate& candidate, std::int32_t id) const {
     const auto source = stored.value().source(find_);
     if (!source) return false;
     const auto compiled = schemas::Schema::compile(source.value());
-    return compiled && compiled.value()->has_indexes_of(*candidate.compiled);
+    return compiled && candidate.compiled && compiled.value()->has_indexes_of(*candidate.compiled);
 }
 
 const SubjectVersion* Registry::holding(const Subject& own, const Candidate& candidate, bool with_deleted) const {
@@ -204,7 +216,9 @@ const SubjectVersion* Registry::holding(const Subject& own, const Candidate& can
 
 Result<SubjectVersion> Registry::look_up(const std::string& name, const SentSchema& sent, bool with_deleted) {
     const Subject own = TRY(subject(name, with_deleted));
-    if (const SubjectVersion* found = holding(own, TRY(prepare(sent)), with_deleted)) return *found;
+    const Candidate candidate = TRY(prepare(sent));
+    if (const SubjectVersion* found = holding(own, candidate, with_deleted)) return *found;
+    if (!candidate.usable) return refuse_schema(candidate.usable.error());
     return refuse(RegistryCode::no_schema, "this schema is not a version of " + subject_text(name));
 }
 
@@ -223,8 +237,12 @@ Result<std::vector<std::string>> Registry::conflicts(const Subject& own, const C
     for (auto one = own.versions.rbegin(); one != own.versions.rend() && level != "NONE" && found.empty(); ++one) {
         if (only != nullptr ? one->version != only->version : one->is_deleted) continue;
         const apply::StoredSchema stored = TRY(apply::StoredSchema::load(find_, one->id));
-        const auto earlier = TRY(schemas::Schema::compile(TRY(stored.source(find_))));
+        const auto compiled = schemas::Schema::compile(TRY(stored.source(find_)));
         const std::string old_name = concat("version ", one->version);
+        if (!compiled)
+            return std::vector{concat(level, ": ", old_name, " was imported, and cannot be compared: ",
+                                      compiled.error().detail, ". Set the subject's compatibility to NONE")};
+        const auto& earlier = compiled.value();
         if (!level.starts_with("FORWARD")) {
             for (const std::string& why : candidate.compiled->cannot_read(*earlier))
                 found.push_back(concat(level, ": the new schema (reader) cannot read ", old_name, " (writer): ", why));
@@ -244,6 +262,7 @@ Result<std::vector<std::string>> Registry::test(const std::string& name, const S
     const Subject own = stored_subject(name);
     const Candidate candidate = TRY(prepare(sent));
     if (which.empty() && holding(own, candidate, false) != nullptr) return std::vector<std::string>();
+    if (!candidate.usable) return refuse_schema(candidate.usable.error());
     if (which.empty() || (which == "latest" && own.latest() == nullptr)) return conflicts(own, candidate, nullptr);
     const SubjectVersion only = TRY(version(name, which, false));
     return conflicts(own, candidate, &only);
@@ -355,6 +374,7 @@ Result<SubjectVersion> Registry::add(const std::string& name, const SentSchema& 
         TRY(check_writable(name, own));
     }
     const bool imports = sent.is_mirrored || in_force(own, RegistrySetting::mode) == "IMPORT";
+    if (!imports && !candidate.usable) return refuse_schema(candidate.usable.error());
     if (imports != (sent.id != 0))
         return refuse(RegistryCode::not_permitted,
                       imports ? subject_text(name) + " is in mode IMPORT, so a schema needs an id"

@@ -93,9 +93,11 @@ class Registry {
     Status set(const std::string& name, RegistrySetting which, const std::optional<std::string>& value);
 
   private:
+    // One that this server cannot compile is still imported and served, because records of another cluster have its id.
     struct Candidate {
         apply::StoredSchema stored;
-        std::shared_ptr<const schemas::Schema> compiled;
+        std::shared_ptr<const schemas::Schema> compiled;  // null, unless it is usable
+        Status usable;
     };
 
     bool sees(std::string_view name) const;
@@ -105,6 +107,7 @@ class Registry {
     Status check_name(const std::string& name);
     Status check_writable(const std::string& name, const apply::Subject& own);
     Result<Candidate> prepare(const SentSchema& sent);
+    Error refuse_schema(const Error& why);
     Status resolve(const SentSchema& sent, apply::StoredSchema& stored);
     bool is_stored_as(const Candidate& candidate, std::int32_t id) const;
     const apply::SubjectVersion* holding(const apply::Subject& own, const Candidate& candidate,

@@ -14,7 +14,7 @@ room(connect LEVEL 12
           worker/sinks/verifier.cc worker/sinks/view_reader.cc
           worker/sources/file_source.cc worker/sources/follow_source.cc worker/sources/kafka_source.cc
           worker/topics/topic_batches.cc worker/topics/topic_comparison.cc worker/topics/topic_groups.cc worker/topics/topic_mirror.cc
-          worker/topics/topic_schemas.cc
+          worker/topics/topic_schemas.cc worker/topics/move_check.cc
   USES base obs os record schemas syntax binder sql pushdown log dedup store stream definitions planner query consensus replica shard
        cluster auth connection catalog feed intake statement adapters archive
   LIBS json)

@@ -553,8 +553,9 @@ Result<bool> Follower::read(std::int64_t lines_max, const std::function<Status(c
 }
 
 std::int64_t Follower::files_behind() const {
-    return std::ranges::count_if(
-        state_->known, [](const Known& file) { return file.has_unread() && (file.misses == 0 || file.content); });
+    return std::ranges::count_if(state_->known, [](const Known& file) {
+        return file.has_unread() && !file.is_waiting && !file.is_broken && (file.misses == 0 || file.content);
+    });
 }
 
 }  // namespace weir::connect

@@ -82,8 +82,8 @@ class Follower {
     // Errors: io, the others of `take`, those of on_problem.
     Result<bool> read(std::int64_t lines_max, const std::function<Status(const Appended&)>& take);
 
-    std::string position() const;  // ASCII
-    std::int64_t files_behind() const;
+    std::string position() const;       // ASCII
+    std::int64_t files_behind() const;  // without those that are damaged, or have only the beginning of a line
 
   private:
     struct State;

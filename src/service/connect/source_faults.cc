@@ -59,7 +59,7 @@ std::optional<Fault> fault_of_source(const SourceView& source, const record::Str
     const auto earliest = [&](std::int64_t fallback_ms) {
         std::int64_t since_ms = fallback_ms;
         for (const std::int64_t ms :
-             {progress.stalled_since_ms, progress.fault_ms, table != nullptr ? table->fault_ms : 0})
+             {progress.stuck_since_ms(), progress.fault_ms, table != nullptr ? table->fault_ms : 0})
             if (ms != 0 && (since_ms == 0 || ms < since_ms)) since_ms = ms;
         return since_ms;
     };
@@ -130,16 +130,18 @@ const record::Stream* filled_relation(const catalog::CatalogSnapshot& present, c
 }
 
 template <class State>
-std::string stamped(std::string text, std::string_view stored, std::int64_t now_ms, State (*decode)(std::string_view),
-                    std::string (*encode)(const State&)) {
+std::int64_t fault_time(const State& next, const State& before, bool is_first, std::int64_t now_ms) {
     constexpr auto running = decltype(State::state)::running;
-    State next = decode(text);
-    std::int64_t fault_ms = 0;
-    if (next.state != running) {
-        const State before = decode(stored);
-        fault_ms = stored.empty() || before.state == running ? now_ms : before.fault_ms;
-    }
-    return std::exchange(next.fault_ms, fault_ms) == fault_ms ? std::move(text) : encode(next);
+    if (next.state == running) return 0;
+    return is_first || before.state == running ? now_ms : before.fault_ms;
+}
+
+// While a file cannot be opened, finishing other files does not end the wait.
+std::int64_t waiting_time(const Progress& next, const Progress& before, std::int64_t now_ms) {
+    if (next.lag == 0) return 0;
+    const bool has_finished_work = next.position != before.position || next.lag < before.lag;
+    const bool is_new_wait = before.waiting_since_ms == 0 || (has_finished_work && next.unreadable == 0);
+    return is_new_wait ? now_ms : before.waiting_since_ms;
 }
 
 }  // namespace
@@ -177,9 +179,9 @@ struct SourceFaults::Connector {
     void add_faults(const catalog::CatalogSnapshot& present, std::int64_t lag_ms_max,
                     std::vector<Fault>& faults) const {
         const Definition& source = *definition.value;
-        const std::int64_t stalled_since_ms = progress.value->stalled_since_ms;
-        const std::int64_t lag_ms = progress.value->slot.lag_ms +
-                                    (stalled_since_ms == 0 ? 0 : progress.object->updated_at_ms - stalled_since_ms);
+        const std::int64_t stuck_since_ms = progress.value->stuck_since_ms();
+        const std::int64_t lag_ms =
+            progress.value->slot.lag_ms + (stuck_since_ms == 0 ? 0 : progress.object->updated_at_ms - stuck_since_ms);
         const SourceView view{source, definition.object->updated_at_ms, *progress.value,
                               lag_ms > lag_ms_max ? progress.object->updated_at_ms - lag_ms : 0,
                               apply::is_held(*present.objects)};
@@ -232,9 +234,17 @@ catalog::Findings SourceFaults::find(const catalog::CatalogSnapshot& present, st
 }
 
 std::string with_fault_time(std::string_view part, std::string text, std::string_view stored, std::int64_t now_ms) {
-    if (part == progress_part) return stamped(std::move(text), stored, now_ms, decode_progress, encode_progress);
+    if (part == progress_part) {
+        Progress next = decode_progress(text);
+        const Progress before = decode_progress(stored);
+        next.fault_ms = fault_time(next, before, stored.empty(), now_ms);
+        next.waiting_since_ms = waiting_time(next, before, now_ms);
+        return encode_progress(next);
+    }
     if (!part.starts_with(table_part_prefix)) return text;
-    return stamped(std::move(text), stored, now_ms, decode_source_table, encode_source_table);
+    SourceTable next = decode_source_table(text);
+    next.fault_ms = fault_time(next, decode_source_table(stored), stored.empty(), now_ms);
+    return encode_source_table(next);
 }
 
 }  // namespace weir::connect

@@ -27,8 +27,9 @@ class SourceFaults {
     os::Snapshot<Connectors> decoded_{std::make_shared<const Connectors>()};
 };
 
-// Returns the text to store for a part of a source's state (detail/model.h), given the stored one. A progress or a
-// table notes when it stopped running, and keeps that time until it runs again.
+// Returns the text to store for a part of a connector's state (detail/model.h), given the stored one. A progress or a
+// table notes when it stopped running, and keeps that time until it runs again. A progress also notes since when it
+// has had work waiting without finishing any. That is the one rule for the lag of all kinds of connector.
 std::string with_fault_time(std::string_view part, std::string text, std::string_view stored, std::int64_t now_ms);
 
 }  // namespace weir::connect

@@ -28,7 +28,7 @@ constexpr std::array<Scheme, 14> schemes{{
     {"mongodb+srv", Kind::mongodb, nullptr},
     {"redis", Kind::redis, ""},
     {"rediss", Kind::redis, ""},
-    {"s3", Kind::s3, "endpoint,region"},
+    {"s3", Kind::s3, "endpoint,region,addressing_style"},
     {"file", Kind::folder, ""},
     {"http", Kind::webhook, nullptr},
     {"https", Kind::webhook, nullptr},
@@ -121,6 +121,8 @@ Status check_parts(const Url& url, Kind kind) {
             if (url.path.find_first_not_of("0123456789", 1) == std::string::npos) return {};
             return bad_url("can only have the number of a database as its path: redis://host/2");
         case Kind::s3: {
+            if (!is_one_of("addressing_style", {"", "path", "virtual"}))
+                return bad_url("can have addressing_style=path or addressing_style=virtual");
             const std::string endpoint = url.option("endpoint");
             if (endpoint.empty()) return {};
             const Result<Url> server = split_url(endpoint);

@@ -129,6 +129,9 @@ struct GroupEpoch {
 // format 7. It may change a group that has members, and does nothing once the group has committed in one of its
 // streams.
 inline constexpr std::int32_t copied_offset_epoch = -0x434f5059;
+// The same for a group that has gone back to that cluster, so it also replaces the group's own commits. It is stored as
+// copied_offset_epoch, and needs format 8.
+inline constexpr std::int32_t copied_again_epoch = copied_offset_epoch - 1;
 
 struct GroupOffset {
     GroupPartition at;

@@ -52,6 +52,26 @@ def test_http_sinks_get_past_an_event_that_always_fails():
         assert all(sorted(accepted[name]) == [n for n in range(100) if n != 5] for name in sinks), accepted
 
 
+def test_http_sinks_get_past_a_bad_event_in_every_batch():
+    bad, accepted = range(20, 2100, 100), collections.defaultdict(list)
+
+    def answer(request):
+        name = request.headers["weir-sink"]
+        if any(n in bad for n in numbers_in(request)):
+            return int(name[-3:]), {}, {}
+        accepted[name].extend(numbers_in(request))
+        return {}
+    with Service(answer) as service, Server(env=connection(service.url)) as server:
+        server.sql(STREAM)
+        send(server, range(3000))
+        sinks = {"many_500": " CONCURRENCY 8", "one_500": "", "one_502": ""}
+        for name, more in sinks.items():
+            server.sql(f"CREATE SINK {name} FROM s INTO scorer ATTEMPTS 3{more}")
+        becomes(lambda: server.sql("SELECT name, state, written, refused FROM sys.sinks ORDER BY 1"),
+                [[name, "running", 3000 - len(bad), len(bad)] for name in sinks], "the sinks")
+        assert all(sorted(accepted[name]) == [n for n in range(3000) if n not in bad] for name in sinks)
+
+
 def test_http_sinks_a_webhook_waits_through_an_outage_that_answers_500():
     def answer(_):
         return (500 if len(service.requests) < 12 else 200), {}, {}

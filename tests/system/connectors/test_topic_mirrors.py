@@ -14,7 +14,7 @@ from support.harness import Server
 from support.kafka import TOPIC, batch, create_partitions, delete_records, offset_of, produce, varint
 from support.kafka_port import LEAVE_GROUP, KafkaServer, Wire, pack
 from support.listeners import Chat
-from support.registry import avro, register, registry
+from support.registry import avro, framed, json_schema, register, registry
 from support.sharded import Sharded
 from support.targets import becomes, settings
 from support.three_nodes import Cluster
@@ -195,6 +195,100 @@ def test_topic_mirror_gives_a_group_its_newest_position_until_it_commits():
         shows(new, "SELECT name, state FROM sys.source_groups", [["g", "moved"], ["idle", "ready"]])
         new.sql("PAUSE SOURCE old")
         assert position("g") == 8
+
+
+def test_topic_mirror_follows_a_group_that_goes_back_or_gets_another_topic():
+    with both() as (old, wire, new, _), contextlib.closing(Wire(new.kafka)) as here:
+        def starts_at(topic, offset):
+            answers = []
+            becomes(lambda: answers.append(offset_of(here, "g", topic)) or answers[-1][0], 0, "the position")
+            assert answers[-1][1] == offset, answers
+        for topic in "t", "later":
+            assert wire.create(topic) == send(old, topic, range(10))[0] == wire.commit("g", topic, 3) == 0
+        new.sql("CREATE SOURCE old FROM kafka('t') WITH GROUPS")
+        starts_at("t", 3)
+        member = here.join_alone("g", "t")
+        assert here.commit("g", "t", 5, member) == 0
+        new.sql("ALTER SOURCE old ADD TOPIC 'later'")
+        shows(new, "SELECT count(*) FROM sys.source_topics WHERE state = 'running'", [[2]])
+        starts_at("later", 3)
+        starts_at("t", 5)
+
+        assert wire.commit("g", "t", 8) == 0
+        starts_at("t", 8)
+        assert here.commit("g", "t", 1, member) == 0  # a reset here is not overwritten
+        starts_at("t", 1)
+        shows(new, "SELECT count(*) FROM sys.sources WHERE warning LIKE '%group g%repeats those records%'", [[1]])
+        assert verified(new)[0] == "different"
+        new.sql("PAUSE SOURCE old")
+        starts_at("t", 1)
+        new.sql("RESUME SOURCE old")
+        assert "repeats those records" in warnings(new, "ALTER SOURCE old PROMOTE ALL")
+
+
+def test_topic_mirror_keeps_what_kafka_keeps_until_no_group_needs_it():
+    with both() as (old, wire, new, _), contextlib.closing(Wire(new.kafka)) as here:
+        # The old server has one segment, and keeps that whatever its size, as Kafka does.
+        assert wire.create("t") == 0 and old.post("t", (json.dumps({"x": "x" * 10_000}) + "\n") * 500)[0] == 200
+        old.sql("ALTER STREAM t SET ('retention.bytes' = '1000000')")
+        assert wire.commit("slow", "t", 2) == 0
+        new.sql("CREATE SOURCE old FROM kafka('t') WITH GROUPS")
+        becomes(lambda: here.committed("slow"), {"t": (2, "")}, "the copy of a position")
+        new.stop()
+        new.start()  # which applies the limits
+        assert verified(new) == ["different", 500, 0, 0, 0]
+        said = refusal(new, "ALTER SOURCE old PROMOTE ALL")
+        assert "group slow has not read t" in said and "SET ('retention.bytes'" in said and "ACCEPT LOSS" in said, said
+        assert wire.commit("slow", "t", 499) == 0
+        new.sql("ALTER SOURCE old PROMOTE ALL")
+        send(new, "t", [500])
+        shows(new, "SELECT min(_offset) BETWEEN 400 AND 499 FROM t", [[1]])
+
+
+def test_topic_mirror_imports_a_schema_that_it_cannot_validate_with():
+    with both() as (old, wire, new, _):
+        schema = json_schema({"type": "object", "unevaluatedProperties": False})
+        assert wire.create("t") == 0 and register(old, "t-value", schema) == -42201
+        registry(old, "PUT", "mode", {"mode": "IMPORT"})
+        assert register(old, "t-value", schema | {"id": 7, "version": 1}) == 7
+        produce(old.kafka, "t", batch([(None, framed(7, b'{"n":1}'))]))
+        assert warnings(new, "CREATE SOURCE old FROM kafka('t')") == "[]"
+        shows(new, "SELECT payload->>'n' FROM t", [[1]])
+        assert json.loads(registry(new, "GET", "schemas/ids/7")["schema"]) == json.loads(schema["schema"])
+        new.sql("ALTER SOURCE old PROMOTE ALL")
+        assert register(new, "t-value", schema) == 7 and register(new, "other", avro(("n", "long"))) == 8
+        assert register(new, "t-value", json_schema({"type": "object"})) == -409
+
+
+def test_topic_mirror_verifies_starts_and_compacted_keys_and_refuses_a_loss():
+    with both() as (old, wire, new, _):
+        assert wire.create("t") == wire.create("c", cleanup_policy="compact") == 0
+        assert send(old, "t", range(10))[0] == send(old, "c", [1, 2, 1])[0] == wire.commit("slow", "t", 2) == 0
+        new.sql("CREATE SOURCE old FROM kafka('*') WITH GROUPS")
+        assert verified(new) == ["equal", 13, 0, 0, 0]
+        new.sql("DELETE FROM c WHERE _offset < 2")  # only key 1 has a later record
+        new.sql("ALTER STREAM t SET RETAIN 1s")
+        shows(new, "SELECT count(*) FROM t", [[0]])
+        assert verified(new) == ["different", 1, 11, 0, 0]
+        assert "group slow has not read t, partition 0 from offset 2" in refusal(new, "ALTER SOURCE old PROMOTE ALL")
+        new.sql("ALTER SOURCE old PROMOTE 'c'")
+        new.sql("ALTER SOURCE old PROMOTE ALL ACCEPT LOSS")
+        assert send(new, "t", [10]) == (0, 10)
+
+
+def test_topic_mirror_has_a_way_back_that_keeps_partitions():
+    with both() as (old, wire, new, _):
+        assert wire.create("t", 3) == wire.create("narrow") == 0
+        new.sql("CREATE SOURCE old FROM kafka('t')")
+        new.sql("ALTER SOURCE old PROMOTE ALL")
+        assert "FORMAT RECORDS" in warnings(new, "CREATE SINK by_key FROM t INTO kafka('other')")
+        for topic in "t", "narrow":
+            assert warnings(new, f"CREATE SINK back_{topic} FROM t INTO kafka('{topic}') FORMAT RECORDS") == "[]"
+        send(new, "t", range(9), 2)
+        shows(old, "SELECT _partition, count(*) FROM t GROUP BY 1", [[2, 9]])
+        shows(new, "SELECT state FROM sys.sinks WHERE error LIKE '%narrow has no partition 2%'", [["stopped"]])
+        new.sql("CREATE TABLE rows (n INTEGER PRIMARY KEY)")
+        assert "for streams" in refusal(new, "CREATE SINK no FROM rows INTO kafka('rows') FORMAT RECORDS")
 
 
 def test_topic_mirror_refuses_an_undo_that_would_take_its_offsets():

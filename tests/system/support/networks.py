@@ -175,10 +175,12 @@ def signer_of(request, secrets):
 
 class Store(Http):
     """The bucket `lake`, with Object Lock. `conditions` says what it does with If-None-Match."""
+    bucket_path = "/lake/"
 
     def __init__(self, conditions="obeys", region="us-east-1"):
         self.conditions, self.region, self.secrets = conditions, region, {"weir": "a secret with ü " + "x" * 1400}
         self.files, self.writers, self.listings = {}, {}, 0
+        self.times, self.forbidden = {}, ()  # LastModified by name; the prefixes of names that get 403
         super().__init__()
 
     def answer(self, request):
@@ -188,7 +190,9 @@ class Store(Http):
         if signer[1] != self.region:
             return 301, "<Code>PermanentRedirect</Code>", {"x-amz-bucket-region": self.region}
         url = urllib.parse.urlsplit(request.path)
-        name = urllib.parse.unquote(url.path).removeprefix("/lake/")
+        name = urllib.parse.unquote(url.path).removeprefix(self.bucket_path)
+        if name.startswith(self.forbidden):
+            return 403, "<Code>AccessDenied</Code>"
         with self.lock:
             if request.command == "PUT":
                 return self.put(request, name, signer[0])
@@ -201,8 +205,8 @@ class Store(Http):
             prefix = dict(urllib.parse.parse_qsl(url.query)).get("prefix", "")
             return 200, "<IsTruncated>false</IsTruncated>" + "".join(
                 f"<Contents><Key>{escape(key)}</Key><ETag>{hashlib.md5(content).hexdigest()}</ETag>"
-                f"<Size>{len(content)}</Size></Contents>" for key, content in self.files.items()
-                if key.startswith(prefix))
+                f"<Size>{len(content)}</Size><LastModified>{self.times.get(key, '')}</LastModified></Contents>"
+                for key, content in self.files.items() if key.startswith(prefix))
 
     def put(self, request, name, key_id):
         if request.headers["Content-MD5"] != base64.b64encode(hashlib.md5(request.body).digest()).decode():

@@ -57,6 +57,16 @@ Status parse_on_migration(Cursor& cursor, ChangeConnector& change) {
     return *change.copies_migrated || cursor.accept({"CONTINUE"}) ? Status() : cursor.unexpected({"COPY", "CONTINUE"});
 }
 
+// Behind REMEMBER.
+Status parse_remember(Cursor& cursor, ChangeConnector& change) {
+    if (cursor.accept({"FOREVER"})) {
+        change.ttl_ms = change.verb == ChangeConnector::Verb::alter ? -1 : 0;
+        return {};
+    }
+    change.ttl_ms = TRY(cursor.duration("REMEMBER"));
+    return change.ttl_ms > 0 ? Status() : cursor.error(cursor.previous(), "REMEMBER must be longer than 0");
+}
+
 // Returns false if the cursor is at no clause that only a source has.
 Result<bool> parse_source_clause(Cursor& cursor, ChangeConnector& change) {
     if (TRY(cursor.accept_once({"INTO"}))) {
@@ -66,6 +76,8 @@ Result<bool> parse_source_clause(Cursor& cursor, ChangeConnector& change) {
         change.excepted = TRY(parse_targets(cursor));
     } else if (TRY(cursor.accept_once({"WITH", "GROUPS"}))) {
         change.with_groups = true;
+    } else if (TRY(cursor.accept_once({"REMEMBER"}))) {
+        TRY(parse_remember(cursor, change));
     } else if (TRY(cursor.accept_once({"PREFIX"}))) {
         change.prefix = TRY(cursor.name("the beginning of a name after PREFIX"));
     } else if (TRY(cursor.accept_once({"SHARD"}))) {
@@ -271,6 +283,7 @@ Status parse_more_targets(Cursor& cursor, std::vector<std::string>& targets) {
 Status parse_source_action(Cursor& cursor, ChangeConnector& change) {
     if (TRY(cursor.accept_once({"ON", "REPLACE"}))) return parse_on_replace(cursor, change);
     if (TRY(cursor.accept_once({"ON", "MIGRATION"}))) return parse_on_migration(cursor, change);
+    if (TRY(cursor.accept_once({"REMEMBER"}))) return parse_remember(cursor, change);
     if (cursor.accept({"KEEP", "COLUMN"})) {
         const std::string mirror = TRY(cursor.name("mirror.column after KEEP COLUMN"));
         TRY(cursor.expect_op(".", "the mirror"));
@@ -279,7 +292,8 @@ Status parse_source_action(Cursor& cursor, ChangeConnector& change) {
     }
     const bool adds = cursor.accept({"ADD"});
     if (!adds && !cursor.accept({"DROP"}))
-        return cursor.unexpected({"ADD", "DROP", "KEEP COLUMN", "ON MIGRATION", "ON REPLACE", "PROMOTE", "VERIFY"});
+        return cursor.unexpected({"ACCEPT ERRORS", "ADD", "DROP", "KEEP COLUMN", "ON MIGRATION", "ON REPLACE",
+                                  "PROMOTE", "REMEMBER", "VERIFY"});
     if (cursor.accept({"TABLE"}) || cursor.accept({"TOPIC"}))
         return parse_more_targets(cursor, adds ? change.tables : change.dropped_tables);
     if (!cursor.accept({"EXCEPT"})) return cursor.unexpected({"TABLE", "EXCEPT"});
@@ -301,6 +315,11 @@ Result<ChangeConnector> parse_alter_connector(Cursor& cursor) {
             TRY(parse_more_targets(cursor, change.promoted));
         else
             return cursor.error_near("expected ALL, or a topic in single quotes, after PROMOTE");
+        change.skips = cursor.accept({"ACCEPT", "LOSS"});
+        return change;
+    }
+    if (change.is_source && cursor.accept({"ACCEPT", "ERRORS"})) {
+        change.verb = ChangeConnector::Verb::accept;
         return change;
     }
     if (change.is_source) {

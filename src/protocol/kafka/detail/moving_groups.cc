@@ -17,24 +17,28 @@ struct PositionRequest {
     Broker& broker;
     catalog::Revised question;
     std::int64_t began_us = 0;
+    bool is_optional = false;
     std::function<void(bool)> done;
     std::string name = {};
 
     void send() {
         name = concat(catalog::group_request_prefix, question.id, '.', catalog::random_id());
-        broker.propose(
-            log::ObjectPut{catalog::connector_state_kind, name, question.body()},
-            [sent = *this](LogIndex, const Status& stored) { stored ? sent.broker.soon(sent) : sent.done(false); });
+        broker.propose(log::ObjectPut{catalog::connector_state_kind, name, question.body()},
+                       [sent = *this](LogIndex, const Status& stored) {
+                           stored ? sent.broker.soon(sent) : sent.done(sent.is_optional);
+                       });
     }
 
     void operator()() {
         const catalog::Revised answer =
             catalog::find_object(*broker.parts.catalog.snapshot()->objects, catalog::connector_state_kind, name);
         const std::int64_t waited_us = broker.is_stopping() ? INT64_MAX : broker.parts.clock.monotonic_us() - began_us;
-        if (answer.revision == 1 && waited_us < position_answer_us) return broker.soon(*this);
+        if (answer.revision == 1 && waited_us < (is_optional ? position_retries_us : position_answer_us))
+            return broker.soon(*this);
         broker.propose(log::ObjectDrop{catalog::connector_state_kind, name}, [](LogIndex, const Status&) {});
-        const bool is_copied = answer.revision > 1 && answer.text.empty();
+        const bool is_copied = answer.revision > 1 ? answer.text.empty() : is_optional;
         if (is_copied || waited_us >= position_retries_us) return done(is_copied);
+        is_optional = false;  // the source has told it to wait
         send();
     }
 };
@@ -50,12 +54,12 @@ void drop_sources_left(const catalog::CatalogSnapshot& present, const ShownOffse
             sources.erase(mark->source_id);
 }
 
-void await_copied_position(Broker& broker, const std::string& source_id, const std::string& group,
+void await_copied_position(Broker& broker, const std::string& source_id, const std::string& group, bool is_optional,
                            const std::function<void(bool)>& done) {
     const auto objects = broker.parts.catalog.snapshot()->objects;
     if (catalog::states_with_prefix(*objects, catalog::group_request_prefix).size() >= catalog::group_requests_max)
-        return done(false);
-    PositionRequest{broker, {1, source_id, group}, broker.parts.clock.monotonic_us(), done}.send();
+        return done(is_optional);
+    PositionRequest{broker, {1, source_id, group}, broker.parts.clock.monotonic_us(), is_optional, done}.send();
 }
 
 }  // namespace weir::kafka

@@ -1,5 +1,7 @@
 // Consumer groups that move in from another cluster. Until such a group has committed here, each OffsetFetch has the
 // source read its position again (catalog/mirrored_topics.h), because an older copy would make it repeat records.
+// After that, and until the promotion, the source is still asked, because the group may have gone back meanwhile. But
+// such a group does not depend on the source, so that answer is optional.
 #pragma once
 
 #include "catalog/catalog.h"
@@ -16,7 +18,8 @@ void drop_sources_left(const catalog::CatalogSnapshot& present, const ShownOffse
                        std::set<std::string>& sources);
 
 // Calls `done` on the loop within 20 seconds. False: the source has not stored the newest position yet.
-void await_copied_position(Broker& broker, const std::string& source_id, const std::string& group,
+// With `is_optional`, a source that is silent for two seconds counts as having stored it.
+void await_copied_position(Broker& broker, const std::string& source_id, const std::string& group, bool is_optional,
                            const std::function<void(bool)>& done);
 
 }  // namespace weir::kafka

@@ -25,6 +25,8 @@ struct OffsetsAsked {
     bool wants_stable = false;
     Code member_code = Code::none;
     std::set<std::string> sources = {};  // the ids of those that have yet to copy the group's position
+    std::set<std::string> closed = {};   // those among them that have not promoted a topic that it asks for
+    std::set<std::string> left = {};     // those among them in whose topics it has committed here
 };
 using GroupsAsked = std::shared_ptr<std::vector<OffsetsAsked>>;
 
@@ -146,7 +148,7 @@ void await_sources(const CallPtr& call, const GroupsAsked& groups) {
         for (const std::string& source : asked.sources) {
             if (*open > catalog::group_requests_max) break;
             ++*open;
-            await_copied_position(call->broker, source, std::string(asked.group),
+            await_copied_position(call->broker, source, std::string(asked.group), asked.left.contains(source),
                                   [&asked, source, end_one](bool is_copied) {
                                       if (is_copied) asked.sources.erase(source);
                                       end_one();
@@ -163,17 +165,22 @@ void answer_current_offsets(const CallPtr& call, const GroupsAsked& groups) {
         for (const Topic<std::int32_t>& topic : asked.topics) {
             const auto mark = catalog::find_topic_mark(*present, topic.name);
             if (mark && mark->has_groups && call->check_group(asked.group) == Code::none &&
-                call->check_topic(topic.name, Need::read) == Code::none)
+                call->check_topic(topic.name, Need::read) == Code::none) {
                 asked.sources.insert(mark->source_id);
+                if (mark->is_closed) asked.closed.insert(mark->source_id);
+            }
         }
     }
     if (std::ranges::all_of(*groups, [](const OffsetsAsked& asked) { return asked.sources.empty(); }))
         return answer_offsets(call, groups, Code::none);
     call->broker.read([call, groups, present](Tables& tables) {
         const OffsetReader offsets(*call, tables);
-        for (OffsetsAsked& asked : *groups)
+        for (OffsetsAsked& asked : *groups) {
             if (const Result<ShownOffsets> shown = offsets.read(asked.group))
                 drop_sources_left(*present, shown.value(), asked.sources);
+            for (const std::string& source : asked.closed)
+                if (asked.sources.insert(source).second) asked.left.insert(source);
+        }
         call->broker.post([call, groups] { await_sources(call, groups); });
     });
 }

@@ -43,6 +43,15 @@ std::map<std::string, std::string> kafka_settings(const connection::Connection& 
     return settings;
 }
 
+// Before 2.6.1, librdkafka repeats its own part of the SCRAM nonce, and Kafka 4 takes that for a wrong password.
+std::string advice_on_login(const connection::Connection& to) {
+    constexpr int mended_version = 0x02060100;
+    if (!to.parts.option("mechanism").starts_with("SCRAM") || CLIENT(rd_kafka_version)() >= mended_version) return {};
+    return concat(". If the password is right, the cause is librdkafka ", CLIENT(rd_kafka_version_str)(),
+                  ", whose SCRAM Kafka 4 refuses. Use mechanism=PLAIN with tls=true, or a build of weir from source "
+                  "with librdkafka 2.6.1 or later");
+}
+
 }  // namespace
 
 KafkaClient::~KafkaClient() {
@@ -53,6 +62,7 @@ KafkaClient::~KafkaClient() {
 Status KafkaClient::open(const connection::Connection& to, rd_kafka_type_t type, const std::string& topic,
                          std::map<std::string, std::string> settings) {
     TRY(load_client("librdkafka.so.1", "librdkafka1"));
+    login_advice_ = advice_on_login(to);
     std::array<char, 512> why{};
     rd_kafka_conf_t* const conf = CLIENT(rd_kafka_conf_new)();
     bool is_valid = true;
@@ -61,7 +71,9 @@ Status KafkaClient::open(const connection::Connection& to, rd_kafka_type_t type,
         is_valid = is_valid && CLIENT(rd_kafka_conf_set)(conf, name.c_str(), value.c_str(), why.data(), why.size()) ==
                                    RD_KAFKA_CONF_OK;
     const auto on_error = [](rd_kafka_t* /*handle*/, int code, const char* reason, void* self) {
-        if (code != RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN) static_cast<KafkaClient*>(self)->trouble_ = reason;
+        KafkaClient& client = *static_cast<KafkaClient*>(self);
+        if (code != RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN) client.trouble_ = reason;
+        if (code == RD_KAFKA_RESP_ERR__AUTHENTICATION) client.trouble_ += client.login_advice_;
     };
     const auto on_delivery = [](rd_kafka_t* /*handle*/, const rd_kafka_message_t* message, void* self) {
         rd_kafka_resp_err_t& first = static_cast<KafkaClient*>(self)->undelivered_;

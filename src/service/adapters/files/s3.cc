@@ -10,6 +10,7 @@
 #include "os/clock.h"
 #include "os/digest.h"
 #include "os/md5.h"
+#include "record/time.h"
 
 #include <algorithm>
 #include <array>
@@ -74,14 +75,19 @@ Errc s3_error_code(const connection::HttpResponse& response, bool is_if_absent, 
 }
 
 bool has_bucket_in_host(const AwsSettings& settings) {
+    if (const std::string style = settings.bucket().parts.option("addressing_style"); !style.empty())
+        return style == "virtual";
     return settings.s3_endpoint().empty() &&
            settings.bucket().parts.hosts.find('.') == std::string::npos;  // a dot would not fit the certificate
 }
 
 std::string s3_origin(const AwsSettings& settings) {
-    if (std::string endpoint = settings.s3_endpoint(); !endpoint.empty()) return endpoint;
-    return concat("https://", has_bucket_in_host(settings) ? settings.bucket().parts.hosts + '.' : "", "s3.",
-                  settings.region(), ".amazonaws.com");
+    std::string origin = settings.s3_endpoint();
+    if (origin.empty()) origin = concat("https://s3.", settings.region(), ".amazonaws.com");
+    if (const std::size_t scheme_end = origin.find("://");
+        scheme_end != std::string::npos && has_bucket_in_host(settings))
+        origin.insert(scheme_end + 3, settings.bucket().parts.hosts + '.');
+    return origin;
 }
 
 class S3Store final : public FileStore {
@@ -137,8 +143,10 @@ class S3Store final : public FileStore {
                 const std::string_view item = xml_text(std::string_view(page).substr(at), "Contents");
                 const std::string key = listed_key(item, is_encoded);
                 if (!key.starts_with(prefix_) || key.ends_with('/')) continue;
-                const auto bytes = leading_number<std::int64_t>(xml_value(item, "Size"));
-                TRY(on_file({key.substr(prefix_.size()), xml_value(item, "ETag"), bytes}));
+                TRY(on_file({.path = key.substr(prefix_.size()),
+                             .version = xml_value(item, "ETag"),
+                             .bytes = leading_number<std::int64_t>(xml_value(item, "Size")),
+                             .changed_ms = record::parse_time(xml_value(item, "LastModified")).value_or(0)}));
             }
             token = xml_text(page, "IsTruncated") == "true" ? xml_value(page, "NextContinuationToken") : "";
         } while (!token.empty());
@@ -264,7 +272,8 @@ std::map<std::string, std::string> s3_reader_settings(const connection::Connecti
                                                 {"client.region", region},
                                                 {"s3.path-style-access", has_bucket_in_host(aws) ? "false" : "true"}};
     // ClickHouse appends the bucket to the endpoint as it is.
-    if (!aws.s3_endpoint().empty()) settings["s3.endpoint"] = s3_origin(aws) + '/';
+    if (!aws.s3_endpoint().empty()) settings["s3.endpoint"] = aws.s3_endpoint() + '/';
+    if (!aws.s3_endpoint().empty() && has_bucket_in_host(aws)) settings["s3.force-virtual-addressing"] = "true";
     if (!connection.reader_key_id.empty())
         settings.insert(
             {{"s3.access-key-id", connection.reader_key_id}, {"s3.secret-access-key", connection.reader_secret}});

@@ -1,5 +1,7 @@
 // Kafka. The position is saved after the brokers have confirmed a batch, so a crash can repeat records.
 //
+// With FORMAT RECORDS, an event goes to the partition of the same number. Otherwise its key decides.
+//
 // A record of a view has the header weir-pass: the sink, the pass and the row's window. A sweep reads the topic back,
 // and writes a tombstone for each key whose last record is of an earlier pass.
 #include "adapters/detail/client_library.h"
@@ -30,7 +32,7 @@ class KafkaTarget final : public Target {
 
     Result<std::optional<Position>> begin() override {
         TRY(producer_.open(sink_.connection, RD_KAFKA_PRODUCER, sink_.target));
-        TRY(producer_.count_partitions());  // creates the topic, if the brokers do that
+        partitions_ = TRY(producer_.count_partitions());  // creates the topic, if the brokers do that
         return std::optional<Position>();
     }
 
@@ -95,22 +97,33 @@ class KafkaTarget final : public Target {
         return queued ? flushed : queued;
     }
 
+    Result<std::int32_t> partition_of(const Row& event) {
+        if (sink_.format != FileFormat::records) return RD_KAFKA_PARTITION_UA;
+        if (event.partition >= partitions_) partitions_ = TRY(producer_.count_partitions());
+        if (event.partition < partitions_) return event.partition;
+        return make_error(Errc::unsupported, "FORMAT RECORDS keeps each record's partition, and topic ", sink_.target,
+                          " has no partition ", event.partition, ". Give it as many partitions as ",
+                          sink_.relation_name, " has, then use RESUME SINK");
+    }
+
     Status produce_row(const Row& row, const std::string& pass, rd_kafka_resp_err_t* outcome) {
         if (sink_.relation.kind != Relation::Kind::keyed)
-            return produce(row.key, row.value, row.time_ms, TRY(record::read_headers(row.headers)), outcome);
+            return produce(row.key, row.value, row.time_ms, TRY(record::read_headers(row.headers)), outcome,
+                           TRY(partition_of(row)));
         const std::string note = concat(sink_.id, ' ', pass, ' ', row.time_ms);
         return produce(row.key, row.is_deleted ? Bytes() : Bytes(row.json), 0, {{kafka_pass_header, note}}, outcome);
     }
 
     // `time_ms` 0: now. `outcome` is set by the end of the next flush().
     Status produce(Bytes key, Bytes value, std::int64_t time_ms, const std::vector<record::Header>& headers,
-                   rd_kafka_resp_err_t* outcome = nullptr) {
+                   rd_kafka_resp_err_t* outcome = nullptr, std::int32_t partition = RD_KAFKA_PARTITION_UA) {
         fields_.clear();
         const auto add = [this](rd_kafka_vtype_t type) -> rd_kafka_vu_t& {
             fields_.emplace_back().vtype = type;
             return fields_.back();
         };
         add(RD_KAFKA_VTYPE_RKT).u.rkt = producer_.topic();
+        add(RD_KAFKA_VTYPE_PARTITION).u.i32 = partition;
         add(RD_KAFKA_VTYPE_OPAQUE).u.ptr = outcome;
         add(RD_KAFKA_VTYPE_MSGFLAGS).u.i = RD_KAFKA_MSG_F_COPY;
         add(RD_KAFKA_VTYPE_TIMESTAMP).u.i64 = std::max<std::int64_t>(time_ms, 0);
@@ -147,6 +160,7 @@ class KafkaTarget final : public Target {
     // Rows that the brokers have, until a write() of them succeeds. The parts of a refused batch have the same rows.
     std::set<std::pair<Bytes, const Row*>> confirmed_;
     bool has_sent_ = false;
+    std::int32_t partitions_ = 0;  // of the topic
     KafkaClient producer_;
     std::vector<rd_kafka_vu_t> fields_;
     std::vector<std::string> names_;  // of headers, with the NUL that librdkafka wants

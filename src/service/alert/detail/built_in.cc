@@ -491,6 +491,19 @@ Findings check_sink_dead_letters(const Health& health, const State&) {
     return found;
 }
 
+Findings check_source_errors(const Health& health, const State&) {
+    Found found;
+    for (const Consumer& one : health.consumers) {
+        if (one.errors == 0) continue;
+        found.push_back(
+            {one.name, concat("Source ", one.name, " has skipped data after ", people_count_of(one.errors, "error"),
+                              ". See sys.source_errors, load what is missing, and run ALTER SOURCE ",
+                              sql::quoted_if_needed(one.name), " ACCEPT ERRORS.")});
+        found.back().kind = "source";
+    }
+    return found;
+}
+
 Findings check_slots(const Health& health, const State&) {
     Found found;
     for (const Consumer& one : health.consumers) {
@@ -584,6 +597,8 @@ constexpr std::array all_built_in{
     BuiltIn{"sys.sink_dead_letters", "A sink's target has refused rows", Subject::server, check_sink_dead_letters,
             Onset::at_once},
     BuiltIn{"sys.source_lag", "A source lags", Subject::server, check_lag<Consumer::Kind::source>},
+    BuiltIn{"sys.source_errors", "A source has skipped files or records", Subject::server, check_source_errors,
+            Onset::at_once},
     BuiltIn{"sys.source_slot", "PostgreSQL keeps much WAL for a source", Subject::server, check_slots},
     BuiltIn{"sys.connector_failing", "A sink or source fails", Subject::server, check_connectors, Onset::at_once},
 };

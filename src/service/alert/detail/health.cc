@@ -183,6 +183,7 @@ void add_connectors(const query::ServerTable& table, Consumer::Kind kind, const 
             connector.error = state + ": " + cell("error").text;
         connector.connection = cell("connection").text;
         connector.dead_letters = cell("dead_letters").integer;
+        connector.errors = cell("errors").integer;
         connector.slot_bytes = cell("slot_bytes").integer;
         connector.slot_limit = cell("slot_limit").integer;
         consumers.push_back(std::move(connector));

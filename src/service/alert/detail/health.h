@@ -67,6 +67,7 @@ struct Consumer {
     std::int64_t dead_letters = 0;                // of a sink
     std::int64_t slot_bytes = 0, slot_limit = 0;  // of a PostgreSQL source
     std::string connection = {};
+    std::int64_t errors = 0;  // after which a source has skipped data, and that nobody has accepted
 };
 
 inline constexpr std::int64_t old_transaction_ms = 15 * 60'000;

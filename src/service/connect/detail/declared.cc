@@ -78,7 +78,8 @@ std::string comparable_statement(sql::ChangeConnector said) {
 // Returns the ALTER that gives a sink the settings of `wanted`, "" if it has them, or nothing if ALTER cannot do that.
 std::optional<std::string> sink_alteration(const sql::ChangeConnector& stored, sql::ChangeConnector wanted) {
     // A sink to ClickHouse has no FORMAT, and never an EVERY as long as the default of files.
-    if (wanted.every_ms == 0 && (!stored.format.empty() || stored.every_ms > clickhouse_every_ms_max))
+    if (wanted.every_ms == 0 && stored.every_ms > 0 &&
+        (!stored.format.empty() || stored.every_ms > clickhouse_every_ms_max))
         wanted.every_ms = every_ms_default;
     if ((stored.every_ms > 0 && wanted.every_ms == 0) || (stored.max_length > 0 && wanted.max_length == 0) ||
         (stored.ttl_ms > 0 && wanted.ttl_ms == 0))

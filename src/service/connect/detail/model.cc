@@ -8,6 +8,7 @@
 #include "record/time.h"
 #include "sql/statement.h"
 
+#include <algorithm>
 #include <variant>
 
 namespace weir::connect {
@@ -81,11 +82,12 @@ void members_of_topic(auto& t, const auto& visit) {
     visit("stream_id", t.stream_id), visit("is_created", t.is_created), visit("state", t.state);
     visit("since_ms", t.since_ms), visit("error", t.error), visit("warning", t.warning), visit("copied", t.copied);
     visit("lag", t.lag), visit("lost", t.lost), visit("promoted_at", t.promoted_at);
-    visit("diverged_revision", t.diverged_revision);
+    visit("diverged_revision", t.diverged_revision), visit("firsts", t.firsts);
 }
 
 void members_of_group(auto& g, const auto& visit) {
     visit("name", g.name), visit("state", g.state), visit("reason", g.reason), visit("partitions", g.partitions);
+    visit("checksums", g.checksums);
 }
 
 void members_of_progress(auto& p, const auto& visit) {
@@ -98,7 +100,8 @@ void members_of_progress(auto& p, const auto& visit) {
     visit("column_names", p.column_names), visit("named_in", p.named_in);
     visit("stalled_since_ms", p.stalled_since_ms), visit("later_bounds", p.later_bounds);
     visit("batch_ends", p.batch_ends), visit("other_rows", p.other_rows), visit("has_missing", p.has_missing);
-    visit("missing_revision", p.missing_revision);
+    visit("missing_revision", p.missing_revision), visit("waiting_since_ms", p.waiting_since_ms);
+    visit("unreadable", p.unreadable), visit("forgotten_before_ms", p.forgotten_before_ms);
 }
 
 void members_of_slot(auto& s, const auto& visit) {
@@ -109,7 +112,7 @@ void members_of_slot(auto& s, const auto& visit) {
 
 void members_of_refusal(auto& r, const auto& visit) {
     visit("time_ms", r.time_ms), visit("partition", r.partition), visit("offset", r.offset), visit("key", r.key);
-    visit("error", r.error);
+    visit("error", r.error), visit("number", r.number);
 }
 
 void members_of_verification(auto& v, const auto& visit) {
@@ -226,7 +229,7 @@ std::string Definition::statement() const {
     if (said.deletes_on_tombstone) text += " DELETE ON TOMBSTONE";
     if (said.writes_in_parts) text += " IN PARTS";
     if (said.max_length > 0) text += concat(" MAXLEN ", said.max_length);
-    if (said.ttl_ms > 0) text += " TTL " + record::format_duration(said.ttl_ms);
+    if (said.ttl_ms > 0) text += (said.is_source ? " REMEMBER " : " TTL ") + record::format_duration(said.ttl_ms);
     if (said.overwrites) text += " OVERWRITE";
     if (!said.publication.empty()) text += " PUBLICATION " + sql::quote_string(said.publication);
     if (said.stops_on_error) text += " ON ERROR STOP";
@@ -431,6 +434,11 @@ std::vector<Definition> definitions_in(const apply::ObjectMap& objects) {
     return all;
 }
 
+std::int64_t Progress::stuck_since_ms() const {
+    if (stalled_since_ms == 0 || waiting_since_ms == 0) return std::max(stalled_since_ms, waiting_since_ms);
+    return std::min(stalled_since_ms, waiting_since_ms);
+}
+
 std::string encode_progress(const Progress& progress) {
     Json json;
     members_of_progress(progress, PutMember{json});
@@ -457,6 +465,10 @@ Progress decode_progress(std::string_view text) {
     progress.file = percent_decoded(member("file"));
     progress.version = percent_decoded(member("version"));
     return progress;
+}
+
+std::int64_t last_error_number(const std::vector<Refusal>& refusals) {
+    return refusals.empty() ? 0 : std::ranges::max(refusals, {}, &Refusal::number).number;
 }
 
 std::string encode_refusals(const std::vector<Refusal>& refusals) {

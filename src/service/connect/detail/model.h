@@ -3,6 +3,7 @@
 //   kind connector         NAME            its Definition; statements write it
 //   kind connector_state   cID.progress    its Progress; only its runs write these
 //                          cID.errors      the last refusals
+//                          cID.accepted    the number of the last one at ALTER ... ACCEPT ERRORS, which writes it
 //                          cID.files.N     the files that a source has read (worker/sources/file_source.cc)
 //                          cID.table.N     a SourceTable of a PostgreSQL source
 //                          cID.topic.NAME  a MirroredTopic; see also catalog/mirrored_topics.h
@@ -37,6 +38,7 @@ inline constexpr const char* definition_kind = "connector";
 inline constexpr const char* state_kind = "connector_state";
 inline constexpr const char* progress_part = "progress";
 inline constexpr const char* errors_part = "errors";
+inline constexpr const char* accepted_part = "accepted";
 inline constexpr const char* table_part_prefix = "table.";
 inline constexpr const char* request_part = "verify";
 inline constexpr const char* known_columns_part = "columns";
@@ -219,6 +221,7 @@ struct MirroredTopic {
     std::int64_t diverged_revision = 0;          // of the definition under which Kafka had other records than the copy
     std::int64_t copied = 0, lag = 0, lost = 0;  // offsets, of all partitions
     std::vector<std::int64_t> promoted_at = {};  // the end of each partition
+    std::vector<std::int64_t> firsts = {};       // the first offset that Kafka has of each partition
 
     void warn(std::string_view text) { append_all(warning, warning.empty() ? "" : "; ", text); }
     bool operator==(const MirroredTopic&) const = default;
@@ -239,8 +242,9 @@ constexpr auto enum_names(GroupState /*unused*/) {
 struct MovingGroup {
     std::string name;
     GroupState state = GroupState::ready;
-    std::string reason = {};      // why it is waiting
-    std::int64_t partitions = 0;  // in which it has a position
+    std::string reason = {};                    // why it is waiting, or will repeat records although it has moved
+    std::int64_t partitions = 0;                // in which it has a position
+    std::vector<std::uint32_t> checksums = {};  // of its positions in Kafka, one for each topic; empty: unknown
 };
 std::string encode_groups(const std::vector<MovingGroup>& groups);
 std::vector<MovingGroup> decode_groups(std::string_view text);
@@ -248,7 +252,7 @@ std::vector<MovingGroup> decode_groups(std::string_view text);
 struct Progress {
     ConnectorState state = ConnectorState::running;
     std::string error;          // why it is retrying or has stopped
-    std::int64_t fault_ms = 0;  // since when a source has not been running, as with_fault_time() notes it; 0: unknown
+    std::int64_t fault_ms = 0;  // since when it has not been running, as with_fault_time() notes it; 0: unknown
     std::string node;
     std::int64_t revision = 0;  // of the definition that it ran under
     std::string epoch;
@@ -259,9 +263,12 @@ struct Progress {
     std::vector<std::int64_t> later_bounds;   // of the further batches that a webhook has under way
     std::int64_t lag = 0;                     // of views and sources
     std::int64_t stalled_since_ms = 0;        // wall time of its last progress, while it fails or is silent; else 0
-    std::string file, version;                // that a source is reading; position.passed counts its events
-    std::string followed;                     // the position of a source with FOLLOW (connect/follower.h)
-    std::vector<std::int64_t> offsets;        // of a Kafka source, by partition
+    std::int64_t waiting_since_ms = 0;  // since when it has had `lag` and has finished no work, noted in the same way
+    std::int64_t unreadable = 0;        // the files in `lag` that cannot be opened
+    std::int64_t forgotten_before_ms = 0;  // a source with REMEMBER takes all files older than this as read
+    std::string file, version;             // that a source is reading; position.passed counts its events
+    std::string followed;                  // the position of a source with FOLLOW (connect/follower.h)
+    std::vector<std::int64_t> offsets;     // of a Kafka source, by partition
     SlotPosition slot;
     std::map<std::string, bool> are_numbers;  // a view's columns without a type, once they were sampled
     std::string warning;                      // of a sink's target, or of a source's columns
@@ -282,6 +289,9 @@ struct Progress {
     std::int64_t other_rows = INT64_MIN;           // the table's rows less position.written, if they were counted
     bool has_missing = false;
     std::int64_t missing_revision = 0;  // of the last such statement that it has carried out
+
+    // The wall time since which it has been failing or silent, or has had work and has finished none; 0: it has not.
+    std::int64_t stuck_since_ms() const;
     bool operator==(const Progress&) const = default;
 };
 std::string encode_progress(const Progress& progress);
@@ -294,7 +304,9 @@ struct Refusal {
     std::int32_t partition = -1;  // -1: it is no event of a stream or topic
     std::int64_t offset = 0;
     std::string key, error;
+    std::int64_t number = 0;  // counts what a source has given up on; 0: this is something else
 };
+std::int64_t last_error_number(const std::vector<Refusal>& refusals);
 std::string encode_refusals(const std::vector<Refusal>& refusals);
 std::vector<Refusal> decode_refusals(std::string_view text);
 

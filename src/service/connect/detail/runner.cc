@@ -236,7 +236,7 @@ Error Runner::serve(News& news) {
         return table != nullptr && table->is_table() && definition_.slot.empty() ? table->schema.revision : 0;
     };
     const std::uint32_t revision = table_revision();
-    std::int64_t stalls_at_us = INT64_MAX;
+    std::int64_t stalls_at_us = INT64_MAX, renewed_us = parts_.clock.monotonic_us();
     const Channel channel(child.socket(), [&] {
         if (parts_.clock.monotonic_us() >= stalls_at_us) {
             stalls_at_us = parts_.clock.monotonic_us() + stalled_after_us;
@@ -245,7 +245,8 @@ Error Runner::serve(News& news) {
         if (table_revision() != revision) return true;  // the next run has its new columns
         if (const LogIndex last = last_removal().first; std::exchange(removal.first, last) != last && may_hold_rows())
             return true;
-        const bool depends_on_format = definition_.said.format == "iceberg" || !definition_.slot.empty();
+        const bool depends_on_format =
+            definition_.said.format == "iceberg" || !definition_.slot.empty() || definition_.mirrors_topics;
         if (depends_on_format && parts_.catalog.snapshot()->format != format) return true;
         const apply::ViewPtr view = parts_.catalog.snapshot()->view(definition_.said.relation);
         return is_stopping_ || (definition_.is_keyed && (!view || view->id != news.relation));
@@ -268,6 +269,9 @@ Error Runner::serve(News& news) {
         TRY(end_stall(question));
         reply = TRY(answer(question, news));
         if (question.kind != Message::Kind::save) worked_at_ms_ = parts_.clock.wall_ms();  // a failing run saves too
+        if (parts_.clock.monotonic_us() - renewed_us < stalled_after_us) continue;
+        renewed_us = parts_.clock.monotonic_us();
+        TRY(renew_waits());
     }
 }
 
@@ -281,6 +285,15 @@ Status Runner::note_stall() {
         TRY(commit(next_section(connector.id, progress_part, encode_progress(progress))));
         stalled_.push_back(&connector);
     }
+    return {};
+}
+
+// For the same reason, the progress of a process that asks but finishes nothing is logged again.
+Status Runner::renew_waits() {
+    for (const Definition& connector : definitions_)
+        if (const Progress progress = progress_of(connector);
+            !connector.is_paused && progress.state != ConnectorState::stopped && progress.stuck_since_ms() != 0)
+            TRY(commit(next_section(connector.id, progress_part, part(connector.id, progress_part).text)));
     return {};
 }
 
@@ -397,8 +410,7 @@ void Runner::note_progress(const std::string& id, const std::string& progress) {
 // If the entry fails, the run ends, and the next one reads the parts again.
 std::string Runner::next_section(const std::string& id, const std::string& name, std::string text) {
     Revised& object = part(id, name);
-    if (definition_.said.is_source || definition_.makes_calls())
-        text = with_fault_time(name, std::move(text), object.text, parts_.clock.wall_ms());
+    text = with_fault_time(name, std::move(text), object.text, parts_.clock.wall_ms());
     replaced_[state_name(id, name)] = std::exchange(object, {object.revision + 1, id, std::move(text)});
     return log::encode_section(log::ObjectPut{state_kind, state_name(id, name), object.body()});
 }

@@ -6,7 +6,8 @@
 // Each save must follow the revision before it, and a claim takes one. So a run that was replaced cannot save, and
 // ends when it tries. All entries are proposed to this node's own shard, which takes them only while it leads.
 //
-// A process that is silent cannot report that, so the runner logs it as Progress::stalled_since_ms.
+// A process that is silent cannot report that, so the runner logs it as Progress::stalled_since_ms. It also notes since
+// when a process has had work without finishing any (with_fault_time()).
 //
 // The feed of a view's changed keys outlives a run that fails, so the next run can continue its pass
 // (worker/sinks/pass.h).
@@ -63,6 +64,7 @@ class Runner {
     void watch(ObjectId id);
     Error serve(News& news);
     Status note_stall();
+    Status renew_waits();
     Status end_stall(const Message& question);
     Message next_news(News& news, std::int64_t wait_ms);
     bool may_hold_rows();

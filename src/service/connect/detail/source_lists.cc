@@ -3,6 +3,7 @@
 #include "adapters/postgres_rows.h"
 #include "base/text.h"
 #include "binder/tokens.h"
+#include "record/time.h"
 
 #include <algorithm>
 #include <tuple>
@@ -80,6 +81,8 @@ std::string list_alteration(const sql::ChangeConnector& stored, const sql::Chang
         actions.emplace_back(copies ? "ON REPLACE COPY" : "ON REPLACE STOP");
     if (const bool copies = wanted.copies_migrated.value_or(true); copies != stored.copies_migrated.value_or(true))
         actions.emplace_back(copies ? "ON MIGRATION COPY" : "ON MIGRATION CONTINUE");
+    if (wanted.ttl_ms != stored.ttl_ms)
+        actions.push_back("REMEMBER " + (wanted.ttl_ms > 0 ? record::format_duration(wanted.ttl_ms) : "FOREVER"));
     if (actions.empty()) return {};
     return concat("ALTER SOURCE ", sql::quoted_if_needed(stored.name), ' ', join_with(actions, ", "),
                   wanted.overwrites ? " OVERWRITE" : "");

@@ -4,6 +4,7 @@
 #include "base/ascii.h"
 #include "base/format.h"
 #include "binder/tokens.h"
+#include "catalog/mirrored_topics.h"
 #include "connect/detail/calls.h"
 #include "connect/detail/dead_letter.h"
 #include "connect/detail/mirrors.h"
@@ -66,6 +67,8 @@ Status check_endpoint(const Change& said, Kind kind) {
     if (said.is_source && kind != Kind::postgresql &&
         (!said.publication.empty() || said.stops_on_error || said.continues_on_error || said.copies_replaced))
         return invalid_connector("only a source of PostgreSQL has PUBLICATION and ON ERROR or ON REPLACE");
+    if (said.is_source && said.ttl_ms != 0 && (!has_files(kind) || said.follows))
+        return invalid_connector("REMEMBER is only for a source of files, without FOLLOW");
     if (said.follows && kind != Kind::folder)
         return invalid_connector("FOLLOW is only for files in a folder, and " + of_kind + " has none");
     if (kind == Kind::webhook && !said.target.empty())
@@ -85,6 +88,7 @@ Status check_endpoint(const Change& said, Kind kind) {
         return said.format.empty() && said.every_ms <= clickhouse_every_ms_max
                    ? Status()
                    : invalid_connector("a sink to ClickHouse has no FORMAT, and its EVERY is at most 30s");
+    if (kind == Kind::kafka && !said.is_source && said.format == "records" && said.every_ms == 0) return {};
     if (!has_files(kind))
         return said.format.empty() && said.every_ms == 0 ? Status()
                                                          : invalid_connector("FORMAT and EVERY are only for files");
@@ -94,13 +98,13 @@ Status check_endpoint(const Change& said, Kind kind) {
         return invalid_connector("FOLLOW is for text that grows, and not for PARQUET or XLSX files, or for RECORDS");
     if (!said.is_source && !is_format({"parquet", "ndjson", "iceberg", "records"}))
         return invalid_connector("a sink writes the formats PARQUET, NDJSON, ICEBERG and RECORDS");
-    if (said.is_source && said.from != Change::From::unsaid)
-        return invalid_connector("a source of files has no FROM: it reads every file that it has not read before");
+    if (said.follows && said.from != Change::From::unsaid)
+        return invalid_connector("a source with FOLLOW has no FROM: it reads every line that it has not read before");
     return adapters::check_path(said.target);
 }
 
 Status check_redis_clauses(Kind kind, const Definition& sink) {
-    if (kind != Kind::redis && (sink.said.max_length > 0 || sink.said.ttl_ms > 0))
+    if (kind != Kind::redis && !sink.said.is_source && (sink.said.max_length > 0 || sink.said.ttl_ms > 0))
         return invalid_connector("MAXLEN and TTL are only for Redis");
     if (!sink.is_keyed || sink.said.max_length == 0) return {};
     return invalid_connector("KEY and MAXLEN are only for streams, and " + sink.said.relation +
@@ -154,6 +158,15 @@ Status bind_replaced_files(Format in_force, Definition& definition) {
     return {};
 }
 
+// A source of files keeps FROM NOW as a time. It is a little earlier, because a bucket rounds its times to seconds.
+Status bind_first_file(const Parts& parts, Change& said) {
+    TRY(require_format(parts.catalog.snapshot()->format, Format::v8, "FROM for a source of files"));
+    if (said.from != Change::From::now) return {};
+    said.from = Change::From::time;
+    said.from_ms = (parts.clock.wall_ms() / 1000 - 1) * 1000;
+    return {};
+}
+
 // Begins an epoch, with the relation as it is now.
 Status bind_relation(const Parts& parts, const AskPostgres& ask, Kind kind, Definition& definition,
                      std::vector<std::string>& warnings) {
@@ -180,6 +193,8 @@ Status bind_relation(const Parts& parts, const AskPostgres& ask, Kind kind, Defi
         if (definition.is_keyed && has_files(kind) && !is_iceberg)
             return invalid_connector("rows in files cannot change, so the table " + stream->name +
                                      " needs FORMAT ICEBERG");
+        if (definition.is_keyed && said.format == "records")
+            return invalid_connector("FORMAT RECORDS is for streams, and " + stream->name + " is a table");
         if (definition.is_keyed && is_iceberg) TRY(bind_replaced_files(present->format, definition));
         if (said.deletes_on_tombstone && !definition.is_keyed) TRY(check_tombstone_key(said, stream->value->schema));
         for (const record::Column& column : stream->value->schema.columns) {
@@ -188,7 +203,8 @@ Status bind_relation(const Parts& parts, const AskPostgres& ask, Kind kind, Defi
         }
     } else if (const auto* view = present->views.find(said.relation); view != nullptr && !said.is_source) {
         if (definition.file_format() == adapters::FileFormat::records)
-            return invalid_connector("FORMAT RECORDS is for streams, and " + view->name + " is a view: use NDJSON");
+            return invalid_connector("FORMAT RECORDS is for streams, and " + view->name +
+                                     (has_files(kind) ? " is a view: use NDJSON" : " is a view"));
         const sql::CreateView create = TRY(sql::stored_view(view->value->statement));
         const bool replaces_files = is_iceberg && (has_replaced_files || !check_view_for_files(create, false));
         if (has_files(kind)) TRY(check_view_for_files(create, replaces_files));
@@ -237,9 +253,13 @@ Result<Definition> new_definition(const Parts& parts, const AskPostgres& ask, co
     if (said.is_source && (said.format == "parquet" || said.format == "xlsx"))
         TRY(require_format(parts.catalog.snapshot()->format, Format::v5, "a source with FORMAT PARQUET or XLSX"));
     if (said.format == "records") TRY(require_format(parts.catalog.snapshot()->format, Format::v6, "FORMAT RECORDS"));
+    if (said.format == "records" && kind == Kind::kafka)
+        TRY(require_format(parts.catalog.snapshot()->format, Format::v8, "a sink to Kafka with FORMAT RECORDS"));
     TRY(check_on_migration(parts, kind, said));
     Definition definition;
     definition.said = said;
+    if (said.is_source && has_files(kind) && said.from != Change::From::unsaid)
+        TRY(bind_first_file(parts, definition.said));
     definition.id = catalog::random_id();
     definition.created_in = parts.catalog.snapshot()->format;
     if (has_files(kind) && !said.is_source && said.every_ms == 0) definition.said.every_ms = every_ms_default;
@@ -293,12 +313,18 @@ std::vector<std::string> warnings_of_rounding(const Parts& parts, const Definiti
     return warnings;
 }
 
-// Returns a warning if a new connector's files have no place for a part of a record that its stream's columns read.
+// Returns a warning if a new connector would lose a part of a record: one that its stream's columns read and its files
+// have no place for, or the partition of a topic that has come from Kafka.
 std::vector<std::string> warnings_of_record_parts(const Parts& parts, const Definition& definition) {
     const Change& said = definition.said;
     const record::StreamPtr stream = parts.catalog.snapshot()->stream(said.relation);
     const Result<Kind> kind = kind_of_endpoint(parts, said);
     const adapters::FileFormat format = definition.file_format();
+    if (stream != nullptr && kind && kind.value() == Kind::kafka && !said.is_source && said.format.empty() &&
+        stream->schema.partitions > 1 && catalog::find_topic_mark(*parts.catalog.snapshot(), stream->name))
+        return {concat("this sink partitions by key as Java's producer does, so a key of ", stream->name,
+                       " may get another partition than it had in Kafka, where its tombstone deletes nothing. FORMAT "
+                       "RECORDS keeps each record's partition")};
     if (stream == nullptr || !kind || !has_files(kind.value()) ||
         (said.is_source ? format == adapters::FileFormat::records : format != adapters::FileFormat::ndjson))
         return {};
@@ -333,6 +359,7 @@ Status alter_sink(const Parts& parts, const Change& statement, Definition& sink)
 }
 
 Status check_format(const Change& statement, Format in_force) {
+    if (statement.is_source && statement.ttl_ms != 0) return require_format(in_force, Format::v8, "REMEMBER");
     if (statement.writes_in_parts) return require_format(in_force, Format::v7, "IN PARTS");
     if (statement.with_groups || statement.verb == Change::Verb::promote)
         return require_format(in_force, Format::v7, "a source that mirrors Kafka topics");
@@ -370,6 +397,26 @@ Result<catalog::Changed> request_verification(const Parts& parts, const Definiti
     const std::string name = state_name(definition.id, request_part);
     const std::int64_t number = find_object(*parts.catalog.snapshot()->objects, state_kind, name).revision + 1;
     return put_revised(parts.catalog, state_kind, name, {number, definition.id, std::to_string(number)});
+}
+
+// The definition stays as it is, so the run goes on, and a source that has stopped is not resumed.
+Result<catalog::Changed> accept_errors(const Parts& parts, const Definition& source) {
+    const auto objects = parts.catalog.snapshot()->objects;
+    const std::int64_t last = last_error_number(decode_refusals(find_state(*objects, source.id, errors_part).text));
+    return put_revised(parts.catalog, state_kind, state_name(source.id, accepted_part),
+                       {find_state(*objects, source.id, accepted_part).revision + 1, source.id, std::to_string(last)});
+}
+
+// ALTER SOURCE ... REMEMBER.
+Status alter_file_source(const Parts& parts, const Change& statement, Definition& source) {
+    if (!statement.tables.empty() || !statement.excepted.empty() || !statement.dropped_tables.empty() ||
+        !statement.dropped_exceptions.empty() || !statement.kept_columns.empty() || statement.copies_replaced ||
+        statement.copies_migrated)
+        return invalid_connector("REMEMBER is for a source of files, and the other actions are not");
+    source.said.ttl_ms = statement.ttl_ms;
+    TRY(kind_of_endpoint(parts, source.said));
+    source.said.ttl_ms = std::max<std::int64_t>(statement.ttl_ms, 0);
+    return {};
 }
 
 // RESEND or DISCARD MISSING EVENTS.
@@ -516,7 +563,11 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
     } else if (statement.verb == Change::Verb::alter && !statement.is_source) {
         TRY(alter_sink(parts, statement, definition));
     } else if (statement.verb == Change::Verb::promote) {
-        return promote_topics(parts, definition, statement.promoted);
+        return promote_topics(parts, definition, statement.promoted, statement.skips);
+    } else if (statement.verb == Change::Verb::accept) {
+        return accept_errors(parts, definition);
+    } else if (statement.verb == Change::Verb::alter && statement.ttl_ms != 0) {
+        TRY(alter_file_source(parts, statement, definition));
     } else if (statement.verb == Change::Verb::alter && definition.mirrors_topics) {
         TRY(alter_topic_lists(definition.said, statement));
         TRY(kind_of_endpoint(parts, definition.said));
@@ -546,7 +597,10 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
         definition.said.from = statement.from;
         definition.said.from_ms = statement.from_ms;
         definition.missing_revision = 0;
-        TRY(bind_relation(parts, ask, TRY(kind_of_endpoint(parts, definition.said)), definition, warnings));
+        const Kind kind = TRY(kind_of_endpoint(parts, definition.said));
+        // A source of files stays in its epoch, because its position says which files it has read.
+        TRY(statement.is_source && has_files(kind) ? bind_first_file(parts, definition.said)
+                                                   : bind_relation(parts, ask, kind, definition, warnings));
     } else if (statement.verb == Change::Verb::resume && waits_after_restore(parts, definition)) {
         warnings = TRY(continue_after_restore(parts, TRY(kind_of_endpoint(parts, definition.said)), definition));
     }
@@ -578,7 +632,8 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
         warn(warnings_of_record_parts(parts, definition));
         warn(warnings_of_placeholders(parts, definition));
     }
-    if (statement.is_source && statement.from == Change::From::now && !parts.is_trial)
+    if (statement.is_source && statement.from == Change::From::now && definition.said.from == Change::From::now &&
+        !parts.is_trial)
         TRY(await_position(parts, definition));
     return changed;
 }

@@ -1,10 +1,13 @@
 // What operators see of connectors: `sys` tables and metrics. Every node computes them from its copy of the catalog.
 #include "base/json_text.h"
+#include "base/number_text.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "binder/tokens.h"
 #include "connect/connectors.h"
 #include "connect/detail/dead_letter.h"
 #include "connect/detail/model.h"
+#include "connect/detail/topic_mirrors.h"
 #include "definitions/archive_objects.h"
 #include "query/events.h"
 #include "store/reader.h"
@@ -26,6 +29,7 @@ struct ConnectorStatus {
     std::optional<std::int64_t> lag = {}, lag_ms = {};
     std::optional<double> retain_used = {};
     std::int64_t dead_letters = 0;
+    std::int64_t errors = 0;  // that nobody has accepted yet
     std::optional<std::int64_t> stopped_tables = {};
 
     std::optional<std::int64_t> of_slot(std::int64_t bytes) const {
@@ -129,8 +133,12 @@ void add_table_states(const Definition& source, const std::vector<SourceTable>& 
 }
 
 // The same for the topics of a Kafka cluster.
-void add_topic_states(const std::vector<MirroredTopic>& topics, Progress& progress) {
+void add_topic_states(const std::vector<MirroredTopic>& topics, const std::vector<std::string>& of_groups,
+                      Progress& progress) {
     constexpr std::size_t warning_bytes_max = 2000;
+    for (const std::string& warning : of_groups)
+        if (progress.warning.size() < warning_bytes_max)
+            append_all(progress.warning, progress.warning.empty() ? "" : "; ", warning);
     for (const MirroredTopic& topic : topics) {
         const std::string warning =
             topic.error.empty() ? topic.warning : concat(enum_name(topic.state), ": ", topic.error);
@@ -148,8 +156,24 @@ void add_stall(ConnectorStatus& status, std::int64_t now_ms) {
     const bool is_measured = !status.definition.said.is_source && !status.definition.is_keyed;
     const bool is_active = progress.state == ConnectorState::running || progress.state == ConnectorState::copying ||
                            progress.state == ConnectorState::retrying;
-    if (progress.stalled_since_ms == 0 || is_measured || !is_active) return;
-    status.lag_ms = progress.slot.lag_ms + std::max<std::int64_t>(now_ms - progress.stalled_since_ms, 0);
+    if (progress.stuck_since_ms() == 0 || is_measured || !is_active) return;
+    status.lag_ms = progress.slot.lag_ms + std::max<std::int64_t>(now_ms - progress.stuck_since_ms(), 0);
+}
+
+// What a source has not read: the files that it still tries, and the files and records that it has given up on.
+void add_source_errors(const apply::ObjectMap& objects, ConnectorStatus& status) {
+    const Definition& source = status.definition;
+    const std::int64_t last = last_error_number(decode_refusals(find_state(objects, source.id, errors_part).text));
+    const auto accepted = leading_number<std::int64_t>(find_state(objects, source.id, accepted_part).text);
+    status.errors = std::max<std::int64_t>(last - accepted, 0);
+    std::string& warning = status.progress.warning;
+    if (status.progress.unreadable > 0)
+        append_all(warning, warning.empty() ? "" : "; ", people_count_of(status.progress.unreadable, "file"),
+                   " cannot be opened: see sys.source_errors");
+    if (status.errors > 0)
+        append_all(warning, warning.empty() ? "" : "; ", "it has skipped data after ",
+                   people_count_of(status.errors, "error"), ": see sys.source_errors, then run ALTER SOURCE ",
+                   sql::quoted_if_needed(source.said.name), " ACCEPT ERRORS");
 }
 
 std::vector<ConnectorStatus> statuses(const Parts& parts, bool of_sources, bool with_lag) {
@@ -170,7 +194,8 @@ std::vector<ConnectorStatus> statuses(const Parts& parts, bool of_sources, bool 
         const std::vector<SourceTable> tables = shown_tables(*present->objects, definition);
         if (has_slot) add_table_states(definition, tables, progress);
         const std::vector<MirroredTopic> topics = topics_of(*present->objects, definition);
-        if (definition.mirrors_topics) add_topic_states(topics, progress);
+        if (definition.mirrors_topics)
+            add_topic_states(topics, warnings_of_groups(*present->objects, definition), progress);
         if (apply::is_held(*present->objects) && !definition.is_paused && progress.state != ConnectorState::stopped) {
             progress.state = ConnectorState::held;
             progress.error = progress.node = "";
@@ -179,6 +204,7 @@ std::vector<ConnectorStatus> statuses(const Parts& parts, bool of_sources, bool 
         const bool reads_stream = stream && stream->id.packed() == definition.relation_id && progress.start;
         ConnectorStatus status{std::move(definition), std::move(progress)};
         status.dead_letters = std::ssize(dead_letters_of(*present->objects, status.definition));
+        if (of_sources) add_source_errors(*present->objects, status);
         if (status.definition.mirrors_topics)
             status.stopped_tables = std::ranges::count(topics, TopicState::stopped, &MirroredTopic::state);
         if (has_slot) status.stopped_tables = std::ranges::count(tables, MirrorState::stopped, &SourceTable::state);
@@ -237,7 +263,8 @@ query::ServerTable status_table(const Parts& parts, bool of_sources) {
     const std::string columns = concat(
         "name TEXT, relation TEXT, connection TEXT, target TEXT, state TEXT, node TEXT, written INTEGER, refused "
         "INTEGER, lag INTEGER, lag_ms INTEGER, ",
-        of_sources ? "error TEXT, statement TEXT, warning TEXT, slot TEXT, slot_bytes INTEGER, slot_limit INTEGER"
+        of_sources ? "error TEXT, statement TEXT, warning TEXT, slot TEXT, slot_bytes INTEGER, slot_limit INTEGER, "
+                     "errors INTEGER"
                    : "retain_used REAL, error TEXT, statement TEXT, dead_letters INTEGER, warning TEXT, health TEXT, "
                      "health_since TIMESTAMP, health_message TEXT, column_types JSON");
     const auto rows_within = [parts, of_sources](const sql::StreamScope& scope) {
@@ -262,9 +289,10 @@ query::ServerTable status_table(const Parts& parts, bool of_sources) {
             if (!of_sources) add_health(health->worst_of(said.relation), scope, row);
             if (!of_sources) row.push_back(text_or_null(column_types_json(*visible, one)));
             if (of_sources)
-                row.insert(row.end(), {text_or_null(progress.warning), text_or_null(one.definition.slot),
-                                       number_or_null(one.of_slot(progress.slot.bytes)),
-                                       number_or_null(one.of_slot(progress.slot.bytes_limit))});
+                row.insert(row.end(),
+                           {text_or_null(progress.warning), text_or_null(one.definition.slot),
+                            number_or_null(one.of_slot(progress.slot.bytes)),
+                            number_or_null(one.of_slot(progress.slot.bytes_limit)), number_or_null(one.errors)});
         }
         return rows;
     };
@@ -509,6 +537,8 @@ void register_connector_metrics(const Parts& parts) {
         [](const ConnectorStatus& s) { return Sampled(s.of_slot(s.progress.slot.bytes_limit)); });
     add(true, "stopped_tables", "Tables or topics of a source that have stopped.",
         [](const ConnectorStatus& s) { return Sampled(s.stopped_tables); });
+    add(true, "errors", "Errors after which the source has skipped data, and that nobody has accepted.",
+        [](const ConnectorStatus& s) { return Sampled(s.errors); });
     add(false, "dead_letters", "Rows that the target has refused, and that the sink keeps.",
         [](const ConnectorStatus& s) { return Sampled(s.dead_letters); });
     add(false, "retain_used_ratio",

@@ -2,11 +2,13 @@
 
 #include "base/ascii.h"
 #include "base/limits.h"
+#include "base/number_text.h"
 #include "base/text.h"
 #include "binder/tokens.h"
 #include "catalog/mirrored_topics.h"
 #include "definitions/archive_objects.h"
 #include "definitions/claims.h"
+#include "definitions/kept_offsets.h"
 #include "os/bell.h"
 #include "query/partition_reads.h"
 #include "sql/settle_stream.h"
@@ -70,12 +72,28 @@ Status check_new_topic(const Parts& parts, const Definition& source, const Mirro
     return make_error(Errc::conflict, "the stream of that name has ", obstacle, ". Drop or rename it");
 }
 
+// Whoever has given the stream a lower limit than Kafka's does not want all that Kafka keeps.
+bool has_lower_limit(const record::Stream& stream, const MirroredTopic& topic) {
+    const auto amount = [](std::string_view text) {
+        const auto number = leading_number<std::int64_t>(text);
+        return number < 0 ? INT64_MAX : number;
+    };
+    return std::ranges::any_of(sql::topic_configs(stream), [&](const sql::TopicConfig& own) {
+        if (own.name != "retention.ms" && own.name != "retention.bytes") return false;
+        const auto there = topic.configs.find(std::string(own.name));
+        return amount(own.value) < amount(there == topic.configs.end() ? own.default_value : there->second);
+    });
+}
+
 Status mark_topic(const Parts& parts, const Definition& source, const MirroredTopic& topic) {
     const std::string name = concat(catalog::topic_mark_prefix, topic.name);
-    const std::string text =
-        catalog::TopicMark{source.id, source.said.name, topic.state != TopicState::promoted, source.said.with_groups}
-            .text();
-    const Revised present = find_object(*parts.catalog.snapshot()->objects, state_kind, name);
+    const auto catalog = parts.catalog.snapshot();
+    const record::StreamPtr stream = catalog->stream(topic.name);
+    const bool is_closed = topic.state != TopicState::promoted;
+    std::string text = catalog::TopicMark{source.id, source.said.name, is_closed, source.said.with_groups}.text();
+    if (is_closed && catalog->format >= Format::v8 && (stream == nullptr || !has_lower_limit(*stream, topic)))
+        text += apply::kept_offsets_text(topic.firsts);
+    const Revised present = find_object(*catalog->objects, state_kind, name);
     if (parts.is_trial || (present.id == source.id && present.text == text)) return {};
     TRY(put_revised(parts.catalog, state_kind, name, {present.revision + 1, source.id, text}));
     return {};
@@ -123,6 +141,7 @@ Status open_topic_stream(const Parts& parts, const Definition& source, MirroredT
         return follow_topic(parts, *stream,
                             decode_topic(find_state(*present->objects, source.id, topic_part(topic.name)).text), topic);
     topic.stream_id = 0;
+    topic.firsts.clear();
     TRY(check_new_topic(parts, source, topic));
     TRY(mark_topic(parts, source, topic));
     topic.is_created = stream == nullptr;
@@ -248,13 +267,15 @@ Status alter_topic_lists(sql::ChangeConnector& source, const sql::ChangeConnecto
 }
 
 Result<catalog::Changed> promote_topics(const Parts& parts, const Definition& source,
-                                        const std::vector<std::string>& patterns) {
+                                        const std::vector<std::string>& patterns, bool accepts_loss) {
     if (!source.mirrors_topics)
         return Error{Errc::invalid_argument, "only a source that mirrors Kafka topics, without INTO, has PROMOTE"};
     if (source.is_paused || apply::is_held(*parts.catalog.snapshot()->objects))
         return make_error(Errc::conflict, "source ", source.said.name, " is paused or on hold; resume it first");
     const std::string name = concat(catalog::promote_request_prefix, source.id, '.', catalog::random_id());
-    TRY(put_revised(parts.catalog, state_kind, name, {1, source.id, join_with(patterns, "\n")}));
+    TRY(put_revised(
+        parts.catalog, state_kind, name,
+        {1, source.id, concat(accepts_loss ? catalog::accepted_loss_line : "", join_with(patterns, "\n"))}));
     Revised answer;
     Progress progress;
     await_catalog(parts, promotion_wait_us, [&](const apply::ObjectMap& objects) {
@@ -276,7 +297,21 @@ Result<catalog::Changed> promote_topics(const Parts& parts, const Definition& so
         if (topic.state == TopicState::skipped && matches_topic(patterns, topic.name))
             changed.warnings.emplace_back(WarningCode::affects_connector,
                                           concat("topic ", topic.name, " was not copied: ", topic.error));
+    add_all(changed.warnings, WarningCode::affects_connector,
+            warnings_of_groups(*parts.catalog.snapshot()->objects, source));
     return changed;
+}
+
+std::string warning_of_group(const MovingGroup& group) {
+    if (group.state != GroupState::moved || group.reason.empty()) return {};
+    return concat("group ", group.name, " has moved, but ", group.reason);
+}
+
+std::vector<std::string> warnings_of_groups(const apply::ObjectMap& objects, const Definition& source) {
+    std::vector<std::string> warnings;
+    for (const MovingGroup& group : decode_groups(find_state(objects, source.id, groups_part).text))
+        if (std::string warning = warning_of_group(group); !warning.empty()) warnings.push_back(std::move(warning));
+    return warnings;
 }
 
 std::vector<std::string> warnings_of_unfinished_move(const apply::ObjectMap& objects, const Definition& source) {
@@ -286,8 +321,10 @@ std::vector<std::string> warnings_of_unfinished_move(const apply::ObjectMap& obj
     for (const MovingGroup& group : decode_groups(find_state(objects, source.id, groups_part).text))
         if (group.state != GroupState::moved) groups.push_back(group.name);
     if (!topics.empty())
-        warnings.push_back("these topics were not promoted, and may lack Kafka's newest records: " +
-                           join_with(topics, ", "));
+        warnings.push_back(
+            "these topics were not promoted, so they may lack Kafka's newest records, and nobody has checked what "
+            "their limits remove now: " +
+            join_with(topics, ", "));
     if (!groups.empty())
         warnings.push_back("these groups have not committed here, and keep the position that was copied last: " +
                            join_with(groups, ", "));
@@ -297,7 +334,8 @@ std::vector<std::string> warnings_of_unfinished_move(const apply::ObjectMap& obj
 Status open_topic(const Parts& parts, const Definition& source, MirroredTopic& topic) {
     if (topic.state == TopicState::promoted) return mark_topic(parts, source, topic);
     Status opened = open_topic_stream(parts, source, topic);
-    if (opened || !is_lasting(opened.error().code)) return opened;
+    if (opened) return mark_topic(parts, source, topic);
+    if (!is_lasting(opened.error().code)) return opened;
     topic.error = opened.error().detail;
     const auto mark = catalog::find_topic_mark(*parts.catalog.snapshot(), topic.name);
     if (topic.stream_id == 0 && mark && mark->source_id == source.id)

@@ -23,7 +23,10 @@ std::vector<std::string> await_topics(const Parts& parts, const Definition& sour
 Status alter_topic_lists(sql::ChangeConnector& source, const sql::ChangeConnector& alter);
 // Errors: invalid_argument, conflict.
 Result<catalog::Changed> promote_topics(const Parts& parts, const Definition& source,
-                                        const std::vector<std::string>& patterns);
+                                        const std::vector<std::string>& patterns, bool accepts_loss);
+// These name the groups that have moved, and will repeat records.
+std::string warning_of_group(const MovingGroup& group);
+std::vector<std::string> warnings_of_groups(const apply::ObjectMap& objects, const Definition& source);
 std::vector<std::string> warnings_of_unfinished_move(const apply::ObjectMap& objects, const Definition& source);
 
 // Gives the topic its stream, with its partitions, its configs and its mark. A lasting obstacle becomes the topic's

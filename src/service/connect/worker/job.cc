@@ -45,6 +45,7 @@ Status Job::begin(const Job* first) {
     }
     saved_ = progress = decode_progress(TRY(load(progress_part)));
     refusals_ = decode_refusals(TRY(load(errors_part)));
+    last_error_ = std::max(last_error_number(refusals_), leading_number<std::int64_t>(TRY(load(accepted_part))));
     return {};
 }
 
@@ -159,20 +160,30 @@ std::string Job::shown(const std::string& error) const {
     return printable(cut_utf8(connection.without_secrets(error), shown_bytes_max));
 }
 
-Status Job::refuse(Refusal refusal) {
+// Sinks keep dead letters, and a PostgreSQL source counts for each table until the next copy, so they need no numbers.
+Status Job::refuse(Refusal refusal, bool is_new) {
+    if (definition.said.is_source && definition.slot.empty()) refusal.number = last_error_ + 1;
+    return list(std::move(refusal), is_new);
+}
+
+Status Job::list(Refusal refusal, bool is_new) {
     refusal.time_ms = clock.wall_ms();
     refusal.key = printable(cut_utf8(refusal.key, refusal_text_bytes_max));
     refusal.error = printable(cut_utf8(connection.without_secrets(refusal.error), refusal_text_bytes_max));
-    std::erase_if(refusals_, [&refusal](const Refusal& old) {  // a batch may be sent again
+    const auto same = std::ranges::find_if(refusals_, [&refusal](const Refusal& old) {  // a batch may be sent again
         return old.partition == refusal.partition && old.offset == refusal.offset && old.key == refusal.key &&
                old.error == refusal.error;
     });
+    if (same != refusals_.end()) {
+        if (!is_new && same->number != 0) refusal.number = same->number;
+        refusals_.erase(same);
+    }
+    last_error_ = std::max(last_error_, refusal.number);
     refusals_.push_back(std::move(refusal));
     if (refusals_.size() > refusals_kept) {
         // Every file may have the same warning, and this list is the only record of a damaged one.
-        const auto warning =
-            std::ranges::find_if(refusals_, [](const Refusal& one) { return one.error.starts_with(warning_prefix); });
-        refusals_.erase(warning != refusals_.end() ? warning : refusals_.begin());
+        const auto worth = [](const Refusal& one) { return one.error.starts_with(warning_prefix) ? -1 : one.number; };
+        refusals_.erase(std::ranges::min_element(refusals_, {}, worth));
     }
     has_new_refusals_ = true;
     // Before the position moves past it, unless there are so many that the log would suffer.
@@ -183,7 +194,7 @@ Status Job::refuse(Refusal refusal) {
 }
 
 Status Job::warn(const std::string& key, const std::string& why) {
-    return refuse({0, -1, 0, key, concat(warning_prefix, why)});
+    return list({0, -1, 0, key, concat(warning_prefix, why)});
 }
 
 Result<record::StreamPtr> Job::find_stream() {

@@ -61,8 +61,12 @@ class Job {
     Status pause(const std::string& why, std::int64_t pause_ms);
     bool pause_request(const connection::Retry& retry);  // a connection::OnRetry; a short pause keeps the state
     std::string shown(const std::string& error) const;   // without secrets, printable and short
-    Status refuse(Refusal refusal);
-    Status warn(const std::string& key, const std::string& why);  // listed with the refusals, which are kept longer
+    // Lists a file or a row that the connector gives up on. A source counts that until somebody accepts it. One that is
+    // listed already counts again only with `is_new`, because each run may find it again.
+    Status refuse(Refusal refusal, bool is_new = false);
+    // These are listed with the refusals, which are kept longer. Nothing is lost.
+    Status put_off(const std::string& key, const std::string& why) { return list({0, -1, 0, key, why}); }
+    Status warn(const std::string& key, const std::string& why);
 
     // Calls `read` inside one snapshot of the shard's tables.
     template <class Read>
@@ -93,10 +97,13 @@ class Job {
     Progress progress;
 
   private:
+    Status list(Refusal refusal, bool is_new = false);
+
     const Channel& channel_;
     std::shared_ptr<query::CatalogReader> catalog_;
     Progress saved_;
     std::vector<Refusal> refusals_;
+    std::int64_t last_error_ = 0;  // the highest Refusal::number so far
     bool has_new_refusals_ = false;
     mutable bool is_storing_topics_ = false;  // the channel still owes that reply
     std::size_t held_bytes_ = 0, allowed_bytes_ = 0;

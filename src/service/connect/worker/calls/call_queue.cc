@@ -16,6 +16,9 @@ constexpr std::int64_t ordered_pause_us_max = 3'200'000;  // all other events wa
 // event that may also be failing raises that number by `many_answers`.
 constexpr std::int64_t several_answers = 3, many_answers = 50;
 constexpr std::int64_t unavailable_in_a_row_max = 20;  // then the service gets one call at a time, after a pause
+constexpr std::int64_t probed_events_max = 8;
+// A request that fails and then succeeds shows that the service is at fault. Smaller batches would waste its quota.
+constexpr std::int64_t probe_pause_us = 60'000'000;
 constexpr std::size_t cache_bytes_max = 32 * limits::mib, bytes_beside_call = 512;
 
 std::string request_identity(const connection::WebhookMessage& request) {
@@ -29,14 +32,17 @@ void CallQueue::add(Call added) {
     admit(calls_.emplace_back(std::move(added)));
 }
 
-void CallQueue::split_front(Call first, Call second) {
-    first.number_ = front()->number_;
+void CallQueue::split(Call& batch, Call first, Call second) {
+    CHECK(batch.is_over);
+    first.number_ = batch.number_;
     second.number_ = first.number_ + first.events.size();
-    first.later_answers_ = second.later_answers_ = front()->later_answers_;
+    first.later_answers_ = second.later_answers_ = batch.later_answers_;
+    first.later_events_ = second.later_events_ = batch.later_events_;
     first.is_part = second.is_part = true;
-    pop();
-    admit(calls_.emplace_front(std::move(second)));
-    admit(calls_.emplace_front(std::move(first)));
+    bytes_ -= batch.bytes_;
+    const auto after = calls_.erase(std::ranges::find_if(calls_, [&batch](const Call& one) { return &one == &batch; }));
+    admit(*calls_.insert(after, std::move(first)));
+    admit(*calls_.insert(after, std::move(second)));
 }
 
 void CallQueue::admit(Call& call) {
@@ -133,19 +139,24 @@ bool CallQueue::is_singled_out(const Call& call) const {
     const std::int64_t racing =
         is_throttled || call.has_met_outage_ ? clauses_.concurrency : clauses_.concurrency * 2 / 5;
     std::int64_t needed = std::clamp(racing, several_answers, many_answers);
+    if (call.later_answers_ < needed) return false;
     // Another call that has failed or may yet time out, and that no answers have followed, may be the start of an
-    // outage. It may also be the next bad event, so it must not hold this one up for ever.
-    for (auto at = open_.rbegin(); at != open_.rend() && needed <= call.later_answers_; ++at) {
+    // outage. It may also be the next bad event, so it must not hold this one up for ever. All batches may have bad
+    // events, so they count as one such call.
+    const std::int64_t answered = call.is_part ? call.later_events_ : call.later_answers_;
+    bool has_batch = false;
+    for (auto at = open_.rbegin(); at != open_.rend() && needed <= answered; ++at) {
         const Call& other = *at->second;
-        if ((other.failures_ > 0 || !is_throttled) && other.later_answers_ < several_answers) needed += many_answers;
+        if ((other.failures_ == 0 && is_throttled) || other.later_answers_ >= several_answers) continue;
+        if (other.events.size() == 1 || !std::exchange(has_batch, true)) needed += many_answers;
     }
-    return call.later_answers_ >= needed;
+    return answered >= needed;
 }
 
 // The service has had an outage, so this forgets the evidence against the event, unless that is already strong.
 void CallQueue::excuse(Call& call) const {
     if (call.later_answers_ >= many_answers) return;
-    call.later_answers_ = call.undecided_ = 0;
+    call.later_answers_ = call.later_events_ = call.undecided_ = 0;
     call.counts_from_ = requests_;
     call.has_met_outage_ = true;
 }
@@ -153,7 +164,9 @@ void CallQueue::excuse(Call& call) const {
 void CallQueue::note_answer(const Call& answered) {
     for (const auto& [number, call] : open_) {
         if (answered.failed_at_ > call->counts_from_) excuse(*call);
-        if (number < answered.number_) call->later_answers_++;
+        if (number >= answered.number_) continue;
+        call->later_answers_++;
+        call->later_events_ += std::ssize(answered.events);
     }
     if (unavailable_in_a_row_ < 2) return;
     // The service is back. Those that have waited for it go first, before later events use up a quota.
@@ -163,14 +176,22 @@ void CallQueue::note_answer(const Call& answered) {
     });
 }
 
-bool CallQueue::is_out_of_attempts(const Call& call) const {
+// An outage splits one batch, down to a few single events.
+bool CallQueue::may_probe(const Call& batch, std::int64_t now_us) const {
+    std::int64_t failing = 0;
+    for (const auto& [number, older] : open_) {
+        if (older == &batch) break;
+        if (older->events.size() > 1) return false;
+        if (older->failures_ > 0 && older->later_answers_ == 0) failing++;
+    }
+    return failing < probed_events_max && now_us >= next_probe_us_;
+}
+
+// A batch is then only split, so it need not be singled out.
+bool CallQueue::is_out_of_attempts(const Call& call, std::int64_t now_us) const {
     if (clauses_.attempts == 0) return false;
     if (call.events.size() == 1) return call.attempts_ >= clauses_.attempts;
-    // A batch is then only split, so it need not be singled out. But after a timeout or a gateway's error it may have
-    // arrived, and its halves have other ids.
-    const bool was_rejected = call.outcome.kind == CallOutcome::Kind::unavailable && call.outcome.status >= 400 &&
-                              call.outcome.status < 502 && &call == &calls_.front();
-    return call.attempts_ + (was_rejected ? call.undecided_ : 0) >= (call.is_part ? 1 : clauses_.attempts);
+    return call.attempts_ + (may_probe(call, now_us) ? call.undecided_ : 0) >= (call.is_part ? 1 : clauses_.attempts);
 }
 
 void CallQueue::finish(Call& call, CallOutcome outcome, std::int64_t now_us, bool is_last_attempt) {
@@ -187,6 +208,7 @@ void CallQueue::finish(Call& call, CallOutcome outcome, std::int64_t now_us, boo
     call.outcome = std::move(outcome);
     share(call, now_us);
     if (kind == answered) note_answer(call);
+    if (kind == answered && call.failures_ > 0) next_probe_us_ = now_us + probe_pause_us;
     if (kind == unreachable) excuse(call);
     const bool is_unclear = kind == unavailable || kind == throttled;
     const bool is_own_fault = is_unclear && call.was_singled_out_ && is_singled_out(call);
@@ -205,7 +227,7 @@ void CallQueue::finish(Call& call, CallOutcome outcome, std::int64_t now_us, boo
     if (is_service_down()) next_call_us_ = std::max(next_call_us_, now_us + call_pause_us_min);
     if (is_unclear && !is_own_fault) turns_++;
     if (kind == throttled && !is_own_fault) next_call_us_ = std::max(next_call_us_, until_us);
-    if (kind == refused || kind == doubtful || is_last_attempt || is_out_of_attempts(call)) return end(call);
+    if (kind == refused || kind == doubtful || is_last_attempt || is_out_of_attempts(call, now_us)) return end(call);
     paused_.emplace(until_us, &call);
 }
 

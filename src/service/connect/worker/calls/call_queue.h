@@ -9,6 +9,9 @@
 // A 403, a 429, a 504 or a timeout can be the fault of the event or of the service. It counts against ATTEMPTS only if
 // the service singles the event out: it has answered several later ones, and has not begun to fail others.
 //
+// If every batch has a bad event, all of them fail, as in an outage. So the oldest batch is split before that is
+// decided, and its smaller parts show whether the service answers.
+//
 // It has no threads and no clock. Owner: the process's main thread.
 #pragma once
 
@@ -17,6 +20,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <list>
 #include <map>
 #include <optional>
 #include <string>
@@ -49,8 +53,8 @@ struct Call {
     // By the queue's count of requests: its last one, the last one that the service may have failed by its own fault,
     // and the one from which `later_answers_` counts.
     std::uint64_t sent_at_ = 0, failed_at_ = 0, counts_from_ = 0;
-    std::int64_t later_answers_ = 0;
-    bool was_singled_out_ = false;  // when it was last sent
+    std::int64_t later_answers_ = 0, later_events_ = 0;  // the second counts the events of those requests
+    bool was_singled_out_ = false;                       // when it was last sent
     bool has_met_outage_ = false;
     Call* next_of_key_ = nullptr;
     std::size_t bytes_ = 0;
@@ -71,8 +75,8 @@ class CallQueue {
     std::int64_t next_due_us(std::int64_t now_us) const;  // when a pause or the rate lets next() return more
 
     Call* front() { return calls_.empty() ? nullptr : &calls_.front(); }
-    void pop();                                 // the front, which is over
-    void split_front(Call first, Call second);  // a batch that has failed gives way to its halves
+    void pop();                                        // the front, which is over
+    void split(Call& batch, Call first, Call second);  // a batch that has failed gives way to its halves
     // Tries the failed front again, after a pause. No other call begins until it is popped.
     void hold_at_front(std::int64_t now_us);
     bool is_held() const { return is_held_; }
@@ -96,7 +100,8 @@ class CallQueue {
     bool is_singled_out(const Call& call) const;
     void note_answer(const Call& answered);
     void excuse(Call& call) const;
-    bool is_out_of_attempts(const Call& call) const;
+    bool may_probe(const Call& batch, std::int64_t now_us) const;
+    bool is_out_of_attempts(const Call& call, std::int64_t now_us) const;
     bool shares_answer(Call& call, std::int64_t now_us);
     void share(const Call& call, std::int64_t now_us);
     void end(Call& call);
@@ -106,7 +111,7 @@ class CallQueue {
 
     const sql::CallClauses& clauses_;
     const bool stops_on_error_;
-    std::deque<Call> calls_;
+    std::list<Call> calls_;
     std::map<std::string, Call*> last_of_key_;
     std::map<std::uint64_t, Call*> ready_;       // the oldest goes first, because it holds up the others' answers
     std::multimap<std::int64_t, Call*> paused_;  // by the end of the pause
@@ -114,7 +119,7 @@ class CallQueue {
     SharedByRequest shared_;
     std::deque<SharedByRequest::iterator> cached_;  // those with an answer, the oldest first
     std::uint64_t added_ = 0, requests_ = 0, turns_ = 0;
-    std::int64_t in_flight_ = 0, unavailable_in_a_row_ = 0, next_call_us_ = 0;
+    std::int64_t in_flight_ = 0, unavailable_in_a_row_ = 0, next_call_us_ = 0, next_probe_us_ = 0;
     std::size_t bytes_ = 0, cache_bytes_ = 0;
     bool is_held_ = false, is_throttled_ = false;
 };

@@ -237,6 +237,9 @@ class CallSink {
             outcome = {refused, "the event and its answer together are larger than an event may be"};
         if (outcome.kind != answered && outcome.kind != refused) progress_.retries++;
         queue_.finish(call, std::move(outcome), now_us, is_told_to_skip() && &call == queue_.front());
+        // Its parts need not wait for the front, unless there are too many bounds already.
+        if (call.is_over && !call.is_answered() && call.events.size() > 1 && queue_.size() < 2 * batches_ahead_max)
+            split(call);
     }
 
     bool is_told_to_skip() const { return job_.definition.skip_revision > progress_.skip_revision; }
@@ -248,7 +251,7 @@ class CallSink {
         Answers answers;
         bool was_held = false;
         while (answers.bytes < stored_bytes_max && !was_held && queue_.size() > 0 && queue_.front()->is_over) {
-            const Call& call = *queue_.front();
+            Call& call = *queue_.front();
             const CallEvent& last = call.events.back();
             if (call.is_answered()) {
                 take_answer(call, answers);
@@ -294,11 +297,11 @@ class CallSink {
     }
 
     // Each half is tried, down to the events that are at fault.
-    void split(const Call& front) {
-        const auto middle = front.events.begin() + std::ssize(front.events) / 2;
-        split_until_ = std::max(split_until_, front.events.back().letter.passed);
-        queue_.split_front(webhook_.batch(front.from, {front.events.begin(), middle}),
-                           webhook_.batch(middle[-1].letter.passed, {middle, front.events.end()}));
+    void split(Call& batch) {
+        const auto middle = batch.events.begin() + std::ssize(batch.events) / 2;
+        if (&batch == queue_.front()) split_until_ = std::max(split_until_, batch.events.back().letter.passed);
+        queue_.split(batch, webhook_.batch(batch.from, {batch.events.begin(), middle}),
+                     webhook_.batch(middle[-1].letter.passed, {middle, batch.events.end()}));
     }
 
     std::string skip_statement() const {

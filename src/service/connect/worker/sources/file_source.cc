@@ -1,8 +1,12 @@
 // Reads each file that matches a pattern once. The file that is being read, and the number of its events that are
 // stored, go into the same entry as those events. A finished file is remembered as hashes of its name and version, in
 // one of 64 objects, so that remembering one more does not write them all.
+//
+// With REMEMBER, one time stands for all older files, which can then be forgotten. That time never passes a file that
+// is still unread, so an outage skips nothing.
 #include "adapters/file_store.h"
 #include "adapters/record_lines.h"
+#include "binder/tokens.h"
 #include "connect/follow/file_names.h"
 #include "connect/worker/job.h"
 #include "os/digest.h"
@@ -40,6 +44,8 @@ struct Unread {
     bool is_reported = false;
 };
 
+using ChangeTimes = std::map<std::string, std::int64_t>;  // of the files that were read, by the hashes of their names
+
 class FileSource {
   public:
     FileSource(Job& job, const FileReaders& readers)
@@ -63,6 +69,8 @@ class FileSource {
                 if (!unread_.contains(path)) progress_.lag--;
                 TRY(job_.report());
             }
+            progress_.unreadable = std::ranges::count_if(
+                unread_, [](const auto& one) { return one.second.is_reported && one.second.retry_at_ms != 0; });
             TRY(job_.report());
             if (!waiting_.empty()) active_ms = now_ms();
             const std::int64_t next_ms = now_ms() + list_pause_ms(now_ms() - active_ms);
@@ -121,21 +129,37 @@ class FileSource {
         const bool is_first = unread.retry_at_ms == 0;
         unread.retry_at_ms = now_ms() + std::min(now_ms() - unread.since_ms, retry_ms_max);
         if (why.code == Errc::not_found && is_first) return {};  // the next listing tells what became of it
-        return std::exchange(unread.is_reported, true) ? Status() : report(file.path, "not read yet: " + why.detail);
+        return std::exchange(unread.is_reported, true) ? Status()
+                                                       : job_.put_off(file.path, "not read yet: " + why.detail);
     }
 
-    // Reports once that a file has stayed unread for `patience_ms`.
-    Status note_unread(const std::string& path, std::int64_t patience_ms, const std::string& why) {
-        if (unread_.size() >= files_remembered_max) return {};
+    // Returns true once, when a file has stayed unread for `patience_ms`.
+    bool is_due_for_report(const std::string& path, std::int64_t patience_ms = 0) {
+        if (unread_.size() >= files_remembered_max) return false;
         Unread& unread = unread_.try_emplace(path, Unread{"", now_ms()}).first->second;
-        if (now_ms() - unread.since_ms < patience_ms) return {};
-        return std::exchange(unread.is_reported, true) ? Status() : report(path, why);
+        return now_ms() - unread.since_ms >= patience_ms && !std::exchange(unread.is_reported, true);
+    }
+
+    // A file whose time is unknown is never too old.
+    static bool is_older(std::int64_t changed_ms, std::int64_t than_ms) {
+        return changed_ms > 0 && changed_ms < than_ms;
+    }
+
+    void move_forgotten_time(const ChangeTimes& present, std::int64_t oldest_unread_ms) {
+        const std::int64_t remember_ms = job_.definition.said.ttl_ms;
+        if (remember_ms == 0) return;
+        const std::int64_t limit_ms = std::min(job_.clock.wall_ms() - remember_ms, oldest_unread_ms);
+        for (const auto& [name, changed_ms] : present)
+            if (is_older(changed_ms, limit_ms))
+                progress_.forgotten_before_ms = std::max(progress_.forgotten_before_ms, changed_ms + 1);
     }
 
     // Fills waiting_, after finishing the file that an earlier run began.
     Status look() {
         const std::string& pattern = job_.definition.said.target;
-        std::set<std::string> present;
+        const std::int64_t from_ms = std::max(job_.definition.said.from_ms, progress_.forgotten_before_ms);
+        std::int64_t oldest_unread_ms = INT64_MAX;
+        ChangeTimes present;
         std::vector<StoredFile> changed;
         std::optional<StoredFile> begun;
         waiting_.clear();
@@ -146,17 +170,21 @@ class FileSource {
             const std::string name = hash(file.path, name_digits);
             const auto& list = lists_[list_of(name)];
             if (const auto known = list.find(name); known != list.end()) {
-                present.insert(name);
+                present[name] = file.changed_ms;
                 if (known->second == hash(file.version, version_digits)) return {};
                 if (file.is_settled)
                     changed.push_back(file);
-                else
-                    TRY(note_unread(file.path, 0, has_changed));
+                else if (is_due_for_report(file.path))
+                    TRY(report(file.path, has_changed));
             } else if (file.path == progress_.file) {
                 begun = file;
+            } else if (is_older(file.changed_ms, from_ms)) {
+                return {};
             } else {
                 progress_.lag++;
-                if (!file.is_settled) TRY(note_unread(file.path, busy_ms_max, keeps_changing));
+                if (is_older(file.changed_ms, oldest_unread_ms)) oldest_unread_ms = file.changed_ms;
+                if (!file.is_settled && is_due_for_report(file.path, busy_ms_max))
+                    TRY(job_.put_off(file.path, keeps_changing));
                 if (file.is_settled && is_due(file)) waiting_.emplace(file.path, file);
                 if (waiting_.size() > files_at_once) waiting_.erase(std::prev(waiting_.end()));
             }
@@ -166,16 +194,17 @@ class FileSource {
         const auto on_obstacle = [&](const adapters::Obstacle& one) {
             if (!(one.is_folder ? may_match_below : matches_pattern)(pattern, one.path)) return Status();
             still_unread.insert(one.path);
-            return note_unread(one.path, 0, one.why);
+            return is_due_for_report(one.path) ? job_.refuse({0, -1, 0, one.path, one.why}) : Status();
         };
         TRY(store_->list(pattern.substr(0, pattern.find_first_of("*?[\\")), on_file, on_obstacle));
         std::erase_if(unread_, [&still_unread](const auto& item) { return !still_unread.contains(item.first); });
         for (const StoredFile& file : changed) {
-            TRY(report(file.path, has_changed));
+            if (!unread_[file.path].is_reported) TRY(report(file.path, has_changed));
             TRY(remember(file));
             unread_.erase(file.path);
         }
-        if (remembered() + waiting_.size() > files_remembered_max) TRY(forget_all_but(present));
+        move_forgotten_time(present, oldest_unread_ms);
+        if (remembered() + waiting_.size() > files_remembered_max) TRY(forget_all_but(std::move(present)));
         if (progress_.file.empty()) return {};
         if (begun && begun->version == progress_.version) return read(*begun);
         if (const std::string name = hash(progress_.file, name_digits); !lists_[list_of(name)].contains(name)) {
@@ -188,20 +217,24 @@ class FileSource {
     }
 
     // Only when room is needed: a disk that is not mounted also looks as if its files were gone.
-    Status forget_all_but(const std::set<std::string>& present) {
+    Status forget_all_but(ChangeTimes present) {
+        TRY(job_.save_progress());  // or a later run could read the old files again
+        std::erase_if(present, [this](const auto& one) { return is_older(one.second, progress_.forgotten_before_ms); });
         for (auto& [list, files] : lists_)
             if (std::erase_if(files, [&present](const auto& item) { return !present.contains(item.first); }) > 0)
                 TRY(save_list(list));
         while (remembered() + waiting_.size() > files_remembered_max && waiting_.size() > 1)
             waiting_.erase(std::prev(waiting_.end()));
         if (remembered() + waiting_.size() <= files_remembered_max) return {};
-        return Error{Errc::unsupported,
-                     "the source has read 100,000 files that are still there, and cannot remember more. Move or delete "
-                     "old files, then use RESUME SOURCE"};
+        return make_error(
+            Errc::unsupported,
+            "the source has read 100,000 files that are still there, and cannot remember more. Move or delete "
+            "old files and use RESUME SOURCE, or let it forget them: ALTER SOURCE ",
+            sql::quoted_if_needed(job_.definition.said.name), " REMEMBER 7d");
     }
 
     Status report(const std::string& path, const std::string& why) {
-        TRY(job_.refuse({0, -1, 0, path, why}));
+        TRY(job_.refuse({0, -1, 0, path, why}, true));
         return job_.save_progress();
     }
 

@@ -28,25 +28,38 @@ class FollowSource {
         Follower follower = TRY(Follower::open(
             {.is_wanted = [this](const std::string& path) { return matches_pattern(pattern_, path); },
              .is_table = [&](const std::string& path) { return readers_.is_table(format, path); },
-             .open = [this](const std::string& path) { return store_->open({.path = path}, job_.shard_dir); },
+             .open = [this](const std::string& path) { return open(path); },
              .unpack = readers_.unpack,
              .on_problem = [this](const std::string& path, const std::string& why) { return report(path, why); }},
             job_.progress.followed));
         while (true) {
             const std::int64_t looked_ms = job_.clock.monotonic_us() / 1000;
+            unreadable_.clear();
             TRY(follower.look(TRY(list()), looked_ms));
             job_.mark_healthy();
             bool has_more = true;
             while (has_more && job_.clock.monotonic_us() / 1000 < looked_ms + list_every_ms)
                 has_more = TRY(read(follower));
-            job_.progress.followed = follower.position();
-            job_.progress.lag = follower.files_behind();
+            note_position(follower);
             TRY(job_.save_progress());
             if (!has_more) TRY(job_.wait(list_every_ms));
         }
     }
 
   private:
+    Result<int> open(const std::string& path) {
+        Result<int> opened = store_->open({.path = path}, job_.shard_dir);
+        if (!opened && opened.error().code == Errc::forbidden && matches_pattern(pattern_, path))
+            unreadable_.insert(path);
+        return opened;
+    }
+
+    void note_position(const Follower& follower) {
+        job_.progress.followed = follower.position();
+        job_.progress.unreadable = std::ssize(unreadable_);
+        job_.progress.lag = std::max(follower.files_behind(), job_.progress.unreadable);
+    }
+
     // The whole folder, because a file can be renamed to anything.
     Result<std::vector<adapters::StoredFile>> list() {
         std::vector<adapters::StoredFile> listing;
@@ -81,19 +94,21 @@ class FollowSource {
             return read.left_out == 0 ? Status() : report(piece.path, read.why_left_out);
         }));
         if (count == 0) return has_more;
-        job_.progress.followed = follower.position();
-        job_.progress.lag = follower.files_behind();
+        note_position(follower);
         TRY(job_.store(std::move(events), count));
         return has_more;
     }
 
-    Status report(const std::string& path, const std::string& why) { return job_.refuse({0, -1, 0, path, why}); }
+    Status report(const std::string& path, const std::string& why) {
+        return unreadable_.contains(path) ? job_.put_off(path, why) : job_.refuse({0, -1, 0, path, why});
+    }
 
     Job& job_;
     const std::string pattern_;
     const FileReaders readers_;
     const std::unique_ptr<adapters::FileStore> store_;
     std::set<std::string> obstacles_, notes_;  // that were reported
+    std::set<std::string> unreadable_;         // since the last listing
 };
 
 }  // namespace

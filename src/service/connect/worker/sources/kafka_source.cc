@@ -100,6 +100,7 @@ class KafkaSource {
                                  " before the source could read them");
                 return lost_position(started_, what);
             }
+            first_ends_[started_] = there.end;
             const auto last = last_copied_.find(started_);
             const bool can_compare = last != last_copied_.end() && last->second.offset >= there.first;
             // Without a copied record, check_topic() needs another one from before the position.
@@ -107,8 +108,18 @@ class KafkaSource {
             TRY(reader_->start(started_, std::min(earlier, offsets_[at])));
         }
         TRY(reader_->check_leaders());
+        note_lag(offsets_);
         job_.mark_healthy();
         return job_.save_progress();
+    }
+
+    // The reader knows an end only from a fetch, and a broker may refuse those.
+    void note_lag(const std::vector<std::int64_t>& next) {
+        job_.progress.lag = 0;
+        for (std::int32_t partition = 0; partition < started_; partition++) {
+            const std::int64_t end = std::max(reader_->known_end(partition), first_ends_[partition]);
+            job_.progress.lag += std::max<std::int64_t>(end - next[static_cast<std::size_t>(partition)], 0);
+        }
     }
 
     Error lost_position(std::int32_t partition, std::string_view what) const {
@@ -174,10 +185,7 @@ class KafkaSource {
             offset = std::max(offset, one.is_end ? one.offset : one.offset + 1);
             if (!one.is_end) by_partition[one.partition % partitions_].push_back(std::move(one));
         }
-        job_.progress.lag = 0;
-        for (std::int32_t partition = 0; partition < started_; partition++)
-            job_.progress.lag +=
-                std::max<std::int64_t>(reader_->known_end(partition) - next[static_cast<std::size_t>(partition)], 0);
+        note_lag(next);
         for (const auto& [partition, some] : by_partition)
             TRY(store(partition, some));
         offsets_ = std::move(next);  // also past the marks of transactions
@@ -223,6 +231,7 @@ class KafkaSource {
     Job& job_;
     std::vector<std::int64_t>& offsets_;  // the next one of each partition
     LastCopied last_copied_;
+    std::map<std::int32_t, std::int64_t> first_ends_;  // when each partition was started
     std::unique_ptr<adapters::TopicReader> reader_, checker_;
     std::optional<std::pair<std::int32_t, CopiedRecord>> checked_;  // what the next check reads, with its partition
     bool has_unchecked_ = false;                                    // records have arrived since the last check

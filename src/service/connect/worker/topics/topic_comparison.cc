@@ -8,6 +8,7 @@ namespace weir::connect {
 namespace {
 
 constexpr std::size_t compared_partitions_max = 32, listed_records_max = 20;
+constexpr std::size_t lacking_bytes_max = 64 * limits::mib, bytes_beside_key = 100;  // further records are unchecked
 constexpr std::int64_t comparison_patience_us = 30'000'000;
 
 Result<bool> is_same_record(const record::Record& own, const adapters::TopicRecord& theirs) {
@@ -28,21 +29,20 @@ Status TopicComparison::start(Range range) {
     const auto partitions = TRY(query::read_partitions(*job_.tables, job_.shard_dir, stream->id));
     if (range.partition >= std::ssize(partitions)) return {};
     const query::StoredPartition& stored = partitions[static_cast<std::size_t>(range.partition)];
-    found.unchecked += std::max<std::int64_t>(std::min(stored.bound.start_offset, range.to) - range.from, 0);
-    range.from = std::max(range.from, stored.bound.start_offset);
+    range.from = std::max(range.from, stored.bound.start_offset);  // check_move() counts those before it
     if (range.from >= range.to) return {};
     auto own = TRY(query::PartitionRecords::open(*job_.disk, stored.dir, stored.bound,
                                                  {.from_offset = range.from, .block_bytes = 64 * limits::kib}));
     if (!reader_) reader_ = TRY(adapters::TopicReader::open(job_.connection, ""));
     TRY(reader_->start(range.topic, range.partition, range.from));
     readings_.emplace(std::pair(range.topic, range.partition),
-                      Reading{range, std::move(own), stream->schema.needs_keys()});
+                      Reading{range, std::move(own), stream->schema.needs_keys(), stored.bound.end_offset});
     return {};
 }
 
 void TopicComparison::note(const Reading& reading, std::int64_t offset, const char* what, std::int64_t& count) {
     const bool is_changed = &count == &found.changed;
-    if (reading.is_compacted && !is_changed) {
+    if (reading.is_compacted && &count == &found.extra) {
         found.unchecked++;
         return;
     }
@@ -62,6 +62,7 @@ Status TopicComparison::compare(Reading& reading, const adapters::TopicRecord& t
         left.from = extra == nullptr ? until : extra->offset + 1;
         if (extra == nullptr) break;
         found.rows++;
+        note_replaced(reading, extra->key);
         note(reading, extra->offset, "extra", found.extra);
     }
     if (left.from == left.to) return {};
@@ -69,10 +70,40 @@ Status TopicComparison::compare(Reading& reading, const adapters::TopicRecord& t
     left.from++;
     found.target_rows++;
     found.rows += own == nullptr ? 0 : 1;
-    if (own == nullptr)
+    note_replaced(reading, theirs.key.value_or(""));
+    if (own != nullptr) {
+        if (!TRY(is_same_record(*own, theirs))) note(reading, theirs.offset, "changed", found.changed);
+    } else if (!reading.is_compacted || !theirs.key) {
         note(reading, theirs.offset, "missing", found.missing);
-    else if (!TRY(is_same_record(*own, theirs)))
-        note(reading, theirs.offset, "changed", found.changed);
+    } else if (!theirs.value || lacking_bytes_ > lacking_bytes_max) {
+        found.unchecked++;  // a tombstone expires
+    } else {
+        reading.lacking.emplace(*theirs.key, theirs.offset);
+        lacking_bytes_ += theirs.key->size() + bytes_beside_key;
+    }
+    return {};
+}
+
+void TopicComparison::note_replaced(Reading& reading, std::string_view key) {
+    const auto earlier = reading.lacking.find(key);
+    if (earlier == reading.lacking.end()) return;
+    reading.lacking.erase(earlier);
+    lacking_bytes_ -= key.size() + bytes_beside_key;
+    found.unchecked++;
+}
+
+// The record that replaces one may have arrived after the range.
+Status TopicComparison::finish(Reading& reading) {
+    for (std::int64_t from = reading.left.to; !reading.lacking.empty() && from < reading.own_end;) {
+        const record::Record* const later = TRY(reading.own.first_in(from, reading.own_end));
+        if (later == nullptr) break;
+        from = later->offset + 1;
+        note_replaced(reading, later->key);
+    }
+    for (const auto& [key, offset] : reading.lacking) {
+        note(reading, offset, "missing", found.missing);
+        lacking_bytes_ -= key.size() + bytes_beside_key;
+    }
     return {};
 }
 
@@ -89,6 +120,7 @@ Result<bool> TopicComparison::step() {
         if (reading == readings_.end()) continue;
         TRY(compare(reading->second, theirs));
         if (reading->second.left.from < reading->second.left.to) continue;
+        TRY(finish(reading->second));
         reader_->stop(reading->first.first, theirs.partition);
         readings_.erase(reading);
     }

@@ -1,5 +1,6 @@
 #include "connect/worker/topics/topic_groups.h"
 
+#include "base/crc32c.h"
 #include "catalog/mirrored_topics.h"
 #include "connect/detail/topic_mirrors.h"
 #include "log/entry.h"
@@ -14,12 +15,22 @@ namespace {
 
 constexpr std::int64_t group_round_every_us = 2'000'000, group_step_us = 10'000;
 constexpr std::size_t listed_groups_max = 1000;  // their list must fit one catalog object; more are still copied
+constexpr std::size_t group_checksums_max = 40;  // for the same reason; the return of a larger group is only reported
+
+std::map<std::string, std::uint32_t> checksums_by_topic(const std::vector<adapters::PartitionOffset>& positions) {
+    std::map<std::string, std::uint32_t> sums;
+    for (const adapters::PartitionOffset& one : positions)
+        sums[one.topic] += crc32c(0, concat(one.topic, ' ', one.partition, ' ', one.offset));  // in any order
+    return sums;
+}
 
 }  // namespace
 
 struct TopicGroups::Local {
-    std::map<log::GroupPartition, std::pair<std::int64_t, std::string>> copied;  // offsets with their metadata
-    bool has_committed = false, has_members = false;
+    std::map<log::GroupPartition, std::pair<std::int64_t, std::string>> offsets;  // with their metadata
+    std::set<ObjectId> own;       // the mirrored streams in which it has committed here
+    std::set<ObjectId> replaced;  // those that were among them until it went back to Kafka
+    bool exists = false, has_members = false;
 };
 
 Status TopicGroups::begin() {
@@ -33,12 +44,13 @@ Result<TopicGroups::Local> TopicGroups::read_local(const std::string& group) con
     Local local;
     std::set<ObjectId> committed;
     const auto on_row = [&](const std::vector<store::Value>& row) {
+        local.exists = true;
         local.has_members = row[0].integer > 0;
         if (row[1].type == store::ValueType::null) return;
         const log::GroupPartition at{ObjectId::from_packed(static_cast<std::uint64_t>(row[1].integer)),
                                      static_cast<PartitionNo>(row[2].integer)};
         if (row[3].integer != log::copied_offset_epoch) committed.insert(at.stream);
-        local.copied[at] = {row[4].integer, std::string(row[5].text)};
+        local.offsets[at] = {row[4].integer, std::string(row[5].text)};
     };
     TRY(job_.in_snapshot([&] {
         return job_.tables->query_internal(
@@ -46,70 +58,109 @@ Result<TopicGroups::Local> TopicGroups::read_local(const std::string& group) con
             "main._group_offsets USING (name) WHERE name = ?1",
             on_row, {store::Value::of(std::string_view(group))});
     }));
-    local.has_committed =
-        std::ranges::any_of(copies_, [&committed](const auto& one) { return committed.contains(one.second.stream()); });
+    for (const auto& [name, copy] : copies_)
+        if (committed.contains(copy.stream())) local.own.insert(copy.stream());
     return local;
 }
 
-// A position is never stored beyond the copy, where a consumer would find it out of range and reset it.
-Result<MovingGroup> TopicGroups::copy_position(const std::string& group, const Local& local) {
-    MovingGroup found{group};
-    const auto positions = TRY(cluster_.positions(group));
-    if (!positions) return MovingGroup{group, GroupState::waiting, "a transaction in Kafka is about to move it"};
-    log::GroupCommit commit{group};
-    bool has_changed = false;
-    for (const adapters::PartitionOffset& there : *positions) {
+// Being ahead is not enough, because somebody may have reset the group here to read records again.
+void TopicGroups::notice_return(const Positions& positions, bool is_arriving, Local& local, MovingGroup& group) const {
+    const auto checksums = checksums_by_topic(positions);
+    bool has_returned = false;
+    for (const adapters::PartitionOffset& there : positions) {
         const auto known = copies_.find(there.topic);
-        if (known == copies_.end() ? !wants_topic(job_.definition.said, there.topic)
-                                   : known->second.topic.stream_id == 0)
-            continue;
-        found.partitions++;
-        const bool is_promoted = known != copies_.end() && known->second.topic.state == TopicState::promoted;
-        const bool has_partition = known != copies_.end() && there.partition < std::ssize(known->second.partitions);
+        if (known == copies_.end() || !local.own.contains(known->second.stream())) continue;
+        const auto here = local.offsets.find({known->second.stream(), there.partition});
+        if (there.offset <= (here == local.offsets.end() ? 0 : here->second.first)) continue;
+        group.reason = concat("it has read more of ", there.topic,
+                              " in Kafka, and repeats those records here. To skip them, use `weir group reset`");
+        has_returned |= known->second.is_read() && !group.checksums.empty() &&
+                        std::ranges::count(group.checksums, checksums.at(there.topic)) == 0;
+    }
+    // Members that are reading here would overwrite the position, so the old checksums stay until one arrives.
+    if (has_returned && (job_.format < Format::v8 || (local.has_members && !is_arriving))) return;
+    group.checksums.clear();
+    for (const auto& [topic, checksum] : checksums)
+        if (checksums.size() <= group_checksums_max) group.checksums.push_back(checksum);
+    if (!has_returned) return;
+    group.reason.clear();
+    for (const auto& [name, copy] : copies_)
+        if (copy.is_read() && local.own.erase(copy.stream()) > 0) local.replaced.insert(copy.stream());
+}
+
+// A position is never stored beyond the copy, where a consumer would find it out of range and reset it.
+Status TopicGroups::copy_position(const Positions& positions, const Local& local, MovingGroup& group) const {
+    const std::int32_t epoch = local.replaced.empty() ? log::copied_offset_epoch : log::copied_again_epoch;
+    std::map<log::GroupPartition, std::pair<std::int64_t, std::string>> changed;
+    for (const auto& [at, position] : local.offsets)
+        if (local.replaced.contains(at.stream)) changed[at] = position;
+    for (const adapters::PartitionOffset& there : positions) {
+        const auto known = copies_.find(there.topic);
+        const TopicCopy* const copy = known == copies_.end() ? nullptr : &known->second;
+        if (copy == nullptr ? !wants_topic(job_.definition.said, there.topic) : copy->topic.stream_id == 0) continue;
+        group.partitions++;
+        if (copy != nullptr && local.own.contains(copy->stream())) continue;
+        const bool is_promoted = copy != nullptr && copy->topic.state == TopicState::promoted;
+        const bool has_partition = copy != nullptr && there.partition < std::ssize(copy->partitions);
         const std::int64_t copied =
-            has_partition ? known->second.partitions[static_cast<std::size_t>(there.partition)].next : -1;
-        if (there.offset > copied && !is_promoted) {
-            found.state = GroupState::waiting;
-            found.reason = concat("the copy has not reached offset ", there.offset, " of ", there.topic, ", partition ",
+            has_partition ? copy->partitions[static_cast<std::size_t>(there.partition)].next : -1;
+        const bool is_catching_up = has_partition && copy->topic.lag > 0;
+        // A group that reads other topics here waits only for what ends by itself.
+        if (there.offset > copied && !is_promoted && (local.own.empty() || is_catching_up)) {
+            group.state = GroupState::waiting;
+            group.reason = concat("the copy has not reached offset ", there.offset, " of ", there.topic, ", partition ",
                                   there.partition);
-            if (has_partition && known->second.topic.lag == 0)
-                found.reason += ". If the partition ends before that in Kafka, reset the group there";
+            if (has_partition && !is_catching_up)
+                group.reason += ". If the partition ends before that in Kafka, reset the group there";
         }
         if (!has_partition) continue;
-        const log::GroupOffset own{{known->second.stream(), there.partition},
-                                   std::min(there.offset, copied),
-                                   log::copied_offset_epoch,
-                                   there.metadata};
-        has_changed = has_changed || !local.copied.contains(own.at) ||
-                      local.copied.at(own.at) != std::pair(own.offset, own.metadata);
-        commit.offsets.push_back(own);
+        const log::GroupPartition at{copy->stream(), there.partition};
+        std::pair position(std::min(there.offset, copied), there.metadata);
+        if (!local.offsets.contains(at) || local.offsets.at(at) != position) changed[at] = std::move(position);
     }
-    if (!has_changed) return found;
-    if (!TRY(job_.ask({Message::Kind::commit_group, {log::encode_section(commit)}})).texts.empty())
-        return MovingGroup{group, GroupState::waiting, "its position was not stored: there may be too many groups"};
-    return found;
+    log::GroupCommit commit{group.name};
+    for (const auto& [at, position] : changed)
+        commit.offsets.push_back({at, position.first, epoch, position.second});
+    if (changed.empty() || TRY(job_.ask({Message::Kind::commit_group, {log::encode_section(commit)}})).texts.empty())
+        return {};
+    return Error{Errc::too_large, "its position was not stored: there may be too many groups"};
 }
 
 // `is_active` is from before the position is read. So if it is false, no member can have committed since.
-Result<bool> TopicGroups::copy(const std::string& group, bool is_active) {
+Result<bool> TopicGroups::copy(const std::string& group, bool is_active, bool is_arriving) {
+    Local local = TRY(read_local(group));
     const auto listed = groups_.find(group);
-    if (listed != groups_.end() && listed->second.state == GroupState::moved) return true;
-    const Local local = TRY(read_local(group));
-    if (local.has_committed) {
-        if (listed != groups_.end()) listed->second = {group, GroupState::moved, "", listed->second.partitions};
+    const MovingGroup before = listed == groups_.end() ? MovingGroup() : listed->second;
+    if (before.state == GroupState::moved && !local.exists) return true;  // somebody has deleted it here
+    MovingGroup now{.name = group, .checksums = before.checksums};
+    const auto copy_now = [&]() -> Result<bool> {
+        const auto positions = TRY(cluster_.positions(group));
+        if (!positions) return false;
+        notice_return(*positions, is_arriving, local, now);
+        TRY(copy_position(*positions, local, now));
         return true;
-    }
-    const Result<MovingGroup> copied = copy_position(group, local);
-    MovingGroup now = copied
-                          ? copied.value()
-                          : MovingGroup{group, GroupState::waiting, job_.shown(copied.error().detail.substr(0, 200))};
-    if (now.state == GroupState::ready && is_active) {
+    };
+    const bool had_moved = !local.own.empty();
+    const Result<bool> is_copied = copy_now();
+    failures_.erase(group);
+    if (!is_copied || !is_copied.value()) {
+        // A group that has moved does not depend on Kafka.
+        const bool stays = had_moved && local.replaced.empty();
+        now = {group, stays ? GroupState::moved : GroupState::waiting, "", before.partitions, before.checksums};
+        if (!stays)
+            now.reason = is_copied ? "a transaction in Kafka is about to move it"
+                                   : job_.shown(is_copied.error().detail.substr(0, 200));
+        if (!stays && !is_copied) failures_[group] = now.reason;
+    } else if (now.state == GroupState::ready && !local.own.empty()) {
+        now.state = GroupState::moved;
+    } else if (now.state == GroupState::ready && is_active) {
         now.state = local.has_members ? GroupState::waiting : GroupState::active;
         if (local.has_members) now.reason = "it still has members in Kafka";
     }
     const bool waits = now.state == GroupState::waiting;
     groups_.erase(group);
-    if ((now.partitions > 0 || waits) && groups_.size() < listed_groups_max) groups_[group] = std::move(now);
+    if ((now.partitions > 0 || waits || before.state == GroupState::moved) && groups_.size() < listed_groups_max)
+        groups_[group] = std::move(now);
     return !waits;
 }
 
@@ -117,13 +168,14 @@ Status TopicGroups::begin_round() {
     due_ = TRY(cluster_.groups());
     for (const auto& [name, group] : groups_)
         due_.try_emplace(name, false);
+    std::erase_if(failures_, [this](const auto& one) { return !due_.contains(one.first); });
     std::erase_if(due_, [](const auto& one) { return !log::check_group_name(one.first); });
     return {};
 }
 
 Status TopicGroups::copy_due(std::int64_t until_us) {
     for (; !due_.empty() && job_.clock.monotonic_us() < until_us; due_.erase(due_.begin()))
-        TRY(copy(due_.begin()->first, due_.begin()->second));
+        TRY(copy(due_.begin()->first, due_.begin()->second, false));
     if (!due_.empty()) return {};
     next_round_us_ = job_.clock.monotonic_us() + group_round_every_us;
     std::vector<MovingGroup> all;
@@ -136,6 +188,7 @@ Status TopicGroups::copy_due(std::int64_t until_us) {
 
 Status TopicGroups::copy_all() {
     if (!job_.definition.said.with_groups) return {};
+    TRY(job_.ask({Message::Kind::settle}));
     TRY(begin_round());
     return copy_due(INT64_MAX);
 }
@@ -150,7 +203,7 @@ Status TopicGroups::step() {
     }
     for (std::size_t at = 0; at < requests.texts.size(); at += 2) {
         const std::string group = requests.text(at + 1);
-        if (!may_start.contains(group)) may_start[group] = TRY(copy(group, active[group]));
+        if (!may_start.contains(group)) may_start[group] = TRY(copy(group, active[group], true));
         TRY(job_.ask({Message::Kind::end_request, {requests.text(at), may_start[group] ? "" : "it has to wait"}}));
     }
     if (job_.clock.monotonic_us() < next_round_us_) return {};

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "catalog/mirrored_topics.h"
 #include "connect/detail/topic_mirrors.h"
+#include "connect/worker/topics/move_check.h"
 #include "connect/worker/topics/topic_batches.h"
 #include "connect/worker/topics/topic_comparison.h"
 #include "connect/worker/topics/topic_groups.h"
@@ -25,7 +26,9 @@ using adapters::KafkaCluster;
 
 constexpr std::int64_t topics_every_us = 2'000'000, requests_every_us = 100'000, recheck_every_us = 10'000'000;
 constexpr std::int64_t promotion_quiet_us = 1'000'000;  // a topic that grows within this time still has producers
+constexpr std::int64_t verification_patience_us = 20'000'000;  // for the copy to reach the ends that Kafka had
 constexpr std::int64_t rechecked_offsets = 100;
+constexpr std::size_t named_losses_max = 5;
 
 // Keeps the configs that differ from our defaults. The default retention is a setting, so that config is always kept.
 void take_topic_settings(const adapters::TopicSettings& settings, MirroredTopic& topic) {
@@ -246,6 +249,7 @@ class TopicMirror {
     }
 
     void note_offsets(TopicCopy& copy, const std::vector<std::int64_t>& firsts, const std::vector<std::int64_t>& ends) {
+        if (copy.is_read()) copy.topic.firsts = firsts;
         for (std::size_t p = 0; p < copy.partitions.size(); p++) {
             TopicCopy::Partition& one = copy.partitions[p];
             one.first = p < firsts.size() ? firsts[p] : 0;
@@ -334,14 +338,29 @@ class TopicMirror {
             if (promotion.offsets >= 0 && now_us() < promotion.since_us + promotion_quiet_us) continue;
             if (promotion.offsets < 0) TRY(groups_.copy_all());
             TRY(look());
-            const Result<std::vector<TopicCopy*>> chosen = topics_to_promote(requests.text(at + 1));
+            std::string patterns = requests.text(at + 1);
+            const bool accepts_loss = patterns.starts_with(catalog::accepted_loss_line);
+            if (accepts_loss) patterns.erase(0, catalog::accepted_loss_line.size());
+            Result<std::vector<TopicCopy*>> chosen = topics_to_promote(patterns);
             if (chosen && !is_quiet(chosen.value(), promotion)) continue;
+            if (chosen && !chosen.value().empty() && !accepts_loss)
+                if (const MoveFindings found = TRY(check_move(job_, chosen.value(), groups_, schemas_));
+                    !found.losses.empty())
+                    chosen = refusal_of_losses(found.losses);
             if (std::ranges::count(TRY(promotion_requests()).texts, requests.text(at)) == 0)
                 continue;  // it has timed out
             if (chosen) TRY(promote(chosen.value()));
             TRY(job_.ask({Message::Kind::end_request, {requests.text(at), chosen ? "" : chosen.error().detail}}));
         }
         return {};
+    }
+
+    static Error refusal_of_losses(std::vector<std::string> losses) {
+        if (const std::size_t count = losses.size(); count > named_losses_max) {
+            losses.resize(named_losses_max);
+            losses.push_back(concat("and ", count - named_losses_max, " more, which `weir source verify` lists"));
+        }
+        return {Errc::conflict, join_with(losses, "; ") + ". To promote anyway, add ACCEPT LOSS"};
     }
 
     Result<std::vector<TopicCopy*>> topics_to_promote(const std::string& lines) {
@@ -399,40 +418,57 @@ class TopicMirror {
 
     Status begin_comparison() {
         if (comparison_) return {};
-        const auto asked = leading_number<std::int64_t>(TRY(job_.load(request_part)));
-        const bool verifies = asked != verified_;
-        if (!verifies && now_us() < next_recheck_us_) return {};
+        if (const auto asked = leading_number<std::int64_t>(TRY(job_.load(request_part))); asked != verified_) {
+            verified_ = asked;
+            TRY(look());
+            for (auto& [name, copy] : copies_)
+                for (TopicCopy::Partition& one : copy.partitions)
+                    one.awaited = one.end;
+            awaited_until_us_ = now_us() + verification_patience_us;
+        }
+        if (awaited_until_us_ == 0) return begin_recheck();
+        const auto is_behind = [](const auto& item) {
+            return item.second.is_read() &&
+                   std::ranges::any_of(item.second.partitions, [](const auto& one) { return one.next < one.awaited; });
+        };
+        if (now_us() < awaited_until_us_ && std::ranges::any_of(copies_, is_behind)) return {};
+        awaited_until_us_ = 0;
+        return begin_verification();
+    }
+
+    Status begin_recheck() {
+        if (now_us() < next_recheck_us_) return {};
         next_recheck_us_ = now_us() + recheck_every_us;
-        if (verifies) TRY(look());
+        std::vector<TopicComparison::Range> ranges;
+        for (auto& [name, copy] : copies_)
+            if (std::ranges::any_of(copy.partitions, [](const auto& one) { return one.next != one.checked; }))
+                add_recheck(copy, ranges);
+        if (ranges.empty()) return {};
+        TRY(job_.ask({Message::Kind::settle}));
+        comparison_ = std::make_unique<TopicComparison>(job_, std::move(ranges));
+        return {};
+    }
+
+    Status begin_verification() {
+        TRY(groups_.copy_all());
+        std::vector<TopicCopy*> all;
         std::vector<TopicComparison::Range> ranges;
         for (auto& [name, copy] : copies_) {
-            for (std::int32_t p = 0; verifies && p < std::ssize(copy.partitions); p++) {
+            all.push_back(&copy);
+            for (std::int32_t p = 0; p < std::ssize(copy.partitions); p++) {
                 const TopicCopy::Partition& one = copy.partitions[static_cast<std::size_t>(p)];
                 ranges.push_back({name, p, one.first, std::min(one.next, one.end)});
             }
-            if (!verifies &&
-                std::ranges::any_of(copy.partitions, [](const auto& one) { return one.next != one.checked; }))
-                add_recheck(copy, ranges);
         }
-        if (!verifies && ranges.empty()) return {};
-        TRY(job_.ask({Message::Kind::settle}));
+        MoveFindings checked = TRY(check_move(job_, all, groups_, schemas_));
         comparison_ = std::make_unique<TopicComparison>(job_, std::move(ranges));
-        if (!verifies) return {};
-        comparison_->found.number = verified_ = asked;
-        note_uncopied(comparison_->found);
-        return job_.save(verification_part, encode_verification(comparison_->found));
-    }
-
-    // Records that are not copied yet count as unchecked. Those that will never be copied count as missing.
-    void note_uncopied(Verification& found) const {
-        for (const auto& [name, copy] : copies_) {
-            const std::int64_t lag = lag_of_copy(copy);
-            (copy.is_read() ? found.unchecked : found.missing) += lag;
-            if (copy.is_read() || (lag == 0 && copy.topic.error.empty()) || found.differences.size() >= refusals_kept)
-                continue;
-            found.differences.push_back(
-                concat(enum_name(copy.topic.state), ' ', name, ": ", lag > 0 ? copy.topic.warning : copy.topic.error));
-        }
+        Verification& found = comparison_->found;
+        found.number = verified_;
+        found.missing = checked.missing;
+        found.differences = std::move(checked.losses);
+        found.differences.insert(found.differences.end(), checked.others.begin(), checked.others.end());
+        found.differences.resize(std::min(found.differences.size(), refusals_kept));
+        return job_.save(verification_part, encode_verification(found));
     }
 
     Status step_comparison() {
@@ -460,7 +496,8 @@ class TopicMirror {
     TopicGroups groups_{job_, cluster_, copies_};
     std::map<std::string, Promotion> promotions_;  // by the name of the request
     std::unique_ptr<TopicComparison> comparison_;
-    std::int64_t verified_ = 0;  // the number of the last VERIFY that was begun
+    std::int64_t verified_ = 0;          // the number of the last VERIFY that was begun
+    std::int64_t awaited_until_us_ = 0;  // 0: no VERIFY waits for the copy
     std::int64_t next_look_us_ = 0, next_recheck_us_ = 0;
 };
 

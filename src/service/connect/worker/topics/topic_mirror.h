@@ -4,6 +4,7 @@
 //   topic_batches.h       stores records at their own offsets
 //   topic_schemas.h       imports the registry
 //   topic_groups.h        copies the positions of consumer groups
+//   move_check.h          checks offsets, groups and schemas, for VERIFY and PROMOTE
 //   topic_comparison.h    compares records, for VERIFY and to notice a topic that was recreated
 //
 // The source keeps no position of its own: each partition goes on where its stream ends. Owner: the process's main
@@ -25,6 +26,7 @@ struct TopicCopy {
         std::int64_t first = 0, end = 0;  // in Kafka, at the last look
         std::int64_t next = 0;            // all before it is stored, or waits in TopicBatches
         std::int64_t goal = 0;            // where the first copy ends
+        std::int64_t awaited = 0;         // `end` at the last VERIFY
         std::int64_t checked = 0;         // `next` at the last check for a recreated topic
     };
     MirroredTopic topic, saved;

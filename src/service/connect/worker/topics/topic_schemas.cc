@@ -98,7 +98,7 @@ Status TopicSchemas::import(const std::string& prefix) {
         const std::string why = TRY(job_.ask(next.mapped().question)).text(0);
         if (!why.empty() && !prefix.empty()) return import();  // it may refer to a new version of another subject
         versions_[next.key()] = next.mapped().question.text(5).empty();
-        ids_.insert(next.mapped().question.number(2));
+        ids_.emplace(next.mapped().question.number(2), next.key().first);
         if (why.empty()) {
             levels_.try_emplace(next.key().first);
             continue;
@@ -115,13 +115,14 @@ Status TopicSchemas::import(const std::string& prefix) {
 Status TopicSchemas::import_for(std::span<const adapters::TopicRecord> records) {
     if (job_.connection.registry.empty()) return {};
     if (used_.size() > used_ids_max) used_.clear();
+    const std::int64_t highest_id = ids_.empty() ? 0 : ids_.rbegin()->first;
     std::set<std::string> prefixes;
     for (const adapters::TopicRecord& one : records) {
         for (const std::string_view bytes : {one.key.value_or(""), one.value.value_or("")}) {
             if (!record::has_schema_id(bytes)) continue;
             const std::int64_t id = record::schema_id_of(bytes);
             if (id <= 0 || !used_.insert({one.topic, id}).second) continue;
-            prefixes.insert(!ids_.contains(id) && id <= *ids_.rbegin() + likely_new_ids ? "" : concat(one.topic, '-'));
+            prefixes.insert(!ids_.contains(id) && id <= highest_id + likely_new_ids ? "" : concat(one.topic, '-'));
         }
     }
     if (prefixes.contains("")) return import();

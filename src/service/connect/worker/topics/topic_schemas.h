@@ -27,6 +27,7 @@ class TopicSchemas {
     Status import(const std::string& prefix = {});  // what has changed in the subjects that begin with it
     // A schema decodes only the records that are stored after it, so this must come before they are.
     Status import_for(std::span<const adapters::TopicRecord> records);
+    const std::map<std::int64_t, std::string>& subjects_by_id() const { return ids_; }  // as the old registry has them
 
   private:
     using VersionName = std::pair<std::string, std::int64_t>;
@@ -43,7 +44,7 @@ class TopicSchemas {
     std::string base_path_;
     std::map<VersionName, bool> versions_;       // true: it is not deleted
     std::map<std::string, std::string> levels_;  // by subject, at the last import
-    std::set<std::int64_t> ids_{0};
+    std::map<std::int64_t, std::string> ids_;
     std::set<std::pair<std::string_view, std::int64_t>> used_;  // topics with the ids that their records have had
 };
 
