@@ -1,0 +1,1 @@
+"""Generated statements and histories, checked by twin runs. README.md describes the laws."""

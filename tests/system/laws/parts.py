@@ -1,0 +1,16 @@
+"""The parts of a run. Each takes a Tally and a seed."""
+from functools import partial
+
+from laws.histories import check_interruptions, check_neighbours
+from laws.statements import check_statements
+from laws.views import check_views
+
+PARTS = {
+    "statements": check_statements,
+    "views": partial(check_views, is_declared=True),
+    "undeclared-views": partial(check_views, is_declared=False),
+    "cluster-views": partial(check_views, is_declared=True, count=30, nodes=3),
+    "neighbours": check_neighbours,
+    "interruptions": check_interruptions,
+    "leaders": partial(check_interruptions, nodes=3),
+}

@@ -1,0 +1,92 @@
+"""The laws of README.md, and that their checks can fail. run_laws.py runs other seeds."""
+import subprocess
+import tempfile
+from pathlib import Path
+
+from laws.choices import Choices, simplest
+from laws.comparisons import Comparison, shrunk
+from laws.parts import PARTS
+from laws.queries import Grammar
+from laws.relations import USERS
+from laws.steps import Declare, InSubject, Read, Send, Sql
+from laws.tally import Tally
+from laws.twins import Answer
+from laws.verdicts import AGREED, BROKEN, DECLARED, EXCEPTIONS, EXCUSED, NEIGHBOURS, VIEW
+from support import harness
+from support.manual import MANUAL
+
+
+def holds(*parts, seed=1):
+    tally = Tally()
+    for part in parts:
+        PARTS[part](tally, seed)
+    print(tally.figures())
+    faults = tally.faults()
+    assert not faults, "\n\n".join(faults)
+
+
+def test_laws_declared_or_not():
+    holds("statements")
+
+
+def test_laws_a_view_is_its_query():
+    holds("views", "undeclared-views", "cluster-views")
+
+
+def test_laws_neighbours():
+    holds("neighbours")
+
+
+def test_laws_interruptions_are_invisible():
+    holds("interruptions", "leaders")
+
+
+def test_laws_hold_for_another_seed():
+    holds(*PARTS, seed=2)
+
+
+def test_laws_cite_sentences_that_the_manual_has():
+    for page, words in EXCEPTIONS:
+        assert words in Path(MANUAL, page).read_text(), (page, words)
+
+
+def test_laws_are_excused_only_by_a_refusal_or_a_warning_about_meaning():
+    def answer(value, *warnings):
+        return Answer(("n",), [[value]], frozenset(warnings))
+    doubt, refusal = ("doubt", "mixed_types"), Answer(status=400, error="no")
+    for law, subject, reference, verdict in [
+            (DECLARED, answer("4"), answer(4), AGREED),
+            (DECLARED, answer(5), answer(4), BROKEN),
+            (DECLARED, answer(5, doubt), answer(4), EXCUSED),
+            (DECLARED, answer(5, ("incomplete", "left_out")), answer(4), EXCUSED),
+            (DECLARED, answer(5, ("cost", "slow_flow"), ("notice", "outcome")), answer(4), BROKEN),
+            (DECLARED, answer(5), answer(4, doubt), BROKEN),
+            (DECLARED, refusal, answer(4), EXCUSED),
+            (DECLARED, Answer(status=500, error="bug"), answer(4), BROKEN),
+            (DECLARED, answer(4), Answer(status=400, error="ambiguous column name: id"), BROKEN),
+            (VIEW, answer("4"), answer(4), BROKEN),
+            (VIEW, answer(4), answer(4, doubt), BROKEN),
+            (NEIGHBOURS, refusal, answer(4), BROKEN),
+            (NEIGHBOURS, answer(5, doubt), answer(4, doubt), BROKEN)]:
+        assert law.judge(subject, reference)[0] == verdict, (law.name, subject, reference)
+
+
+def test_laws_shrink_a_statement():
+    def generate(choices):
+        return Grammar(choices, functions=[]).asof()
+    seed = max(range(20), key=lambda seed: len(generate(Choices(seed))))
+    shortest = simplest(generate, seed, lambda sql: "LEFT" in sql)
+    assert " AND " in generate(Choices(seed)) and "LEFT" in shortest and " AND " not in shortest, shortest
+
+
+def test_laws_shrink_a_history_to_a_file_that_fails():
+    rows = tuple({"id": number, "n": number} for number in range(4))
+    history = (Declare(USERS), Sql("SELECT 1"), Send("users", rows),
+               InSubject(Sql("UPDATE users SET n = 0 WHERE id = 2")), Send("users", ({"id": 9},)))
+    failure = shrunk(Comparison(NEIGHBOURS, "by hand", history, Read("users"), Read("users")).replay())
+    assert failure.comparison.history == (history[0], Send("users", rows[2:3]), history[3])
+    with tempfile.TemporaryDirectory() as folder:
+        path = Path(folder, "shrunk.sql")
+        path.write_text(failure.as_test())
+        done = subprocess.run([harness.WEIR, "test", path], capture_output=True, text=True)
+    assert done.returncode == 1 and "the rows differ" in done.stdout, done.stdout + done.stderr

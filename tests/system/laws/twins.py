@@ -1,0 +1,141 @@
+"""A twin is one of the two servers whose answers a law compares. The subject is on trial, and the reference is not."""
+import contextlib
+import dataclasses
+import json
+import os
+import tempfile
+
+from support.harness import QUERY_MS, Server, becomes_true, wait_for
+from support.keys import keys_variable
+from support.serving import bearer
+from support.three_nodes import Cluster
+
+ADMIN = bearer("ops")
+
+
+@dataclasses.dataclass(frozen=True)
+class Answer:
+    columns: tuple = ()
+    rows: list = ()
+    warnings: frozenset = frozenset()  # of (class, code)
+    status: int = 200
+    error: str = ""
+
+    @staticmethod
+    def of(response):
+        status, _, body = response
+        said = json.loads(body)
+        if status >= 300:
+            return Answer(status=status, error=said["detail"])
+        return Answer(tuple(column["name"] for column in said.get("columns", ())), said.get("rows", []),
+                      frozenset((warning["class"], warning["code"]) for warning in said.get("warning_codes", ())))
+
+    def after(self, earlier):
+        """This answer with the warnings of an earlier step, or that step's refusal."""
+        return earlier if earlier.error else dataclasses.replace(self, warnings=self.warnings | earlier.warnings)
+
+    def codes(self, *classes):
+        return {code for its_class, code in self.warnings if its_class in classes}
+
+
+class Twin(contextlib.ExitStack):
+    """A server with API keys, or a cluster of three. Each request waits until the earlier ones are applied."""
+
+    def __init__(self, is_subject, nodes=1):
+        super().__init__()
+        self.is_subject = is_subject
+        self.folder = self.enter_context(tempfile.TemporaryDirectory(prefix="weir-laws-"))
+        self.applied = {}  # what to add to a query, so that it sees the last change
+        self.created = {}  # by name, the answer of each flow's CREATE
+        self.refreshed = set()  # the names of the refreshed views
+        secret = os.path.join(self.folder, "secret")
+        with open(os.open(secret, os.O_WRONLY | os.O_CREAT, 0o600), "w") as file:
+            file.write("5e" * 32)
+        self.env = keys_variable() | {"WEIR_AUTH_TOKEN_SECRET_FILE": secret}
+        self.cluster = self.enter_context(Cluster(self.env, ADMIN)) if nodes > 1 else None
+        if self.cluster:
+            self.cluster.start()
+        self.server = self.cluster.leader() if self.cluster else self.enter_context(Server(env=self.env))
+
+    def request(self, method, path, body=None, headers=ADMIN):
+        return self.server.request(method, path, body, {"Content-Type": "application/json", **headers})
+
+    def note_index(self, body):
+        if index := json.loads(body).get("applied_index"):
+            self.applied = {"min_index": index}
+
+    def ask(self, sql):
+        def is_answered():  # On a busy machine, a DELETE can find that its node is behind.
+            nonlocal response
+            response = self.request("POST", "/v1/sql", body)
+            return response[0] != 503
+        body, response = json.dumps({"query": sql, "timeout_ms": QUERY_MS, **self.applied}), None
+        becomes_true(is_answered, 30)
+        self.note_index(response[2])
+        return Answer.of(response)
+
+    def applied_index(self):
+        return json.loads(self.request("POST", "/v1/sql", '{"query": "SELECT 1"}')[2]).get("applied_index")
+
+    def post(self, relation, events):
+        return self.request("POST", f"/v1/streams/{relation}/events", json.dumps(events))
+
+    def send(self, relation, events):
+        def is_stored():
+            status, _, body = self.post(relation, events)
+            assert status in (200, 503), body
+            self.note_index(body)
+            return status == 200
+        wait_for(is_stored, f"{relation} takes events")
+
+    def with_token(self, query, org):
+        """What a customer reads through a new token for a saved query."""
+        self.ask("SELECT 1")
+        wanted = {"queries": [query], "parameters": {"org": org}, "requests_per_second": 100_000}
+        minted = self.request("POST", "/v1/tokens", json.dumps(wanted))
+        if minted[0] != 200:
+            return Answer.of(minted)
+        token = bearer(json.loads(minted[2])["token"])
+        return Answer.of(self.request("GET", f"/v1/queries/{query}/rows", headers=token)).after(Answer.of(minted))
+
+    def wait_for_builds(self):
+        building = ("SELECT name FROM sys.views WHERE state NOT LIKE 'stopped%' "
+                    "AND (state <> 'live' OR replacement_progress IS NOT NULL)")
+        wait_for(lambda: self.ask(building).rows == [], "the builds")
+
+    def kill(self):
+        """In a cluster, the leader is killed, and another node takes its place before it comes back."""
+        self.server.kill()
+        if self.cluster:
+            self.cluster.leader()
+            self.cluster.start()
+            self.server = self.cluster.leader()
+        else:
+            self.server.start()
+        self.wait_for_builds()
+
+    def run_command(self, *words):
+        done = self.server.cli(*words)
+        assert done.returncode == 0, done.stdout + done.stderr
+        return done.stdout
+
+    def restore(self):
+        """Goes on with a single node that is restored from a new backup."""
+        folder = tempfile.mkdtemp(dir=self.folder)
+        self.run_command("backup", "create", f"{folder}/backup", "--api-key", "ops")
+        self.run_command("backup", "restore", f"{folder}/backup", "--data", f"{folder}/d")
+        self.server.stop()
+        self.server, self.cluster, self.applied = self.enter_context(Server(folder, env=self.env)), None, {}
+        self.wait_for_builds()
+
+    def doctor(self):
+        """Stops the server. `weir doctor` then computes each flow again, and must find the stored result."""
+        self.server.stop()
+        return self.run_command("doctor", "--data", self.server.data + "/d")
+
+
+@contextlib.contextmanager
+def twins(nodes=1):
+    """The subject, with that many nodes, and the reference."""
+    with Twin(True, nodes) as subject, Twin(False) as reference:
+        yield subject, reference

@@ -1,0 +1,92 @@
+"""The four laws: when two answers agree, and what excuses a difference."""
+import collections
+import dataclasses
+import datetime
+import json
+import re
+
+AGREED, EXCUSED, BROKEN = "agreed", "excused", "broken"
+
+# The differences that the manual allows: its page and its words. A test checks that they are still there.
+AS_SENT = "sql.md", "each value stays as it was sent"
+TELLS_APART = "sql.md", "`GROUP BY`, `DISTINCT` and an equality of two JSON values tell `9` from `\"9\"`"
+STORED_TYPES = "sql.md", "a computed condition is 1 or 0, and computed JSON and dates are TEXT"
+ROUNDED_SUMS = "flows.md", "A sum of REALs is rounded in each group"
+JOINS_ON_ARRIVAL = "flows.md", "An event joins the table as it was when the event arrived"
+EXPIRED_EVENTS = "flows.md", "| events that `RETAIN` removes | still count | no longer count |"
+OWN_HASHES = "streams.md", "Its key is a random 64-bit secret of the cluster"
+SILENT_NULLS = "windows.md", "An expression that fails for an event is NULL"
+EXCEPTIONS = (AS_SENT, TELLS_APART, STORED_TYPES, ROUNDED_SUMS, JOINS_ON_ARRIVAL, EXPIRED_EVENTS, OWN_HASHES,
+              SILENT_NULLS)
+
+
+def exactly(cell):
+    return json.dumps(cell, sort_keys=True) if isinstance(cell, (dict, list)) else cell
+
+
+def by_value(cell):
+    """See STORED_TYPES and ROUNDED_SUMS."""
+    if isinstance(cell, str) and cell[:1] in ("[", "{"):
+        try:
+            cell = json.loads(cell)
+        except ValueError:
+            pass
+    if isinstance(cell, float) and not (cell.is_integer() and abs(cell) < 2 ** 53):
+        return float(f"{cell:.9g}")
+    return exactly(cell)
+
+
+def by_meaning(cell):
+    """See AS_SENT."""
+    if isinstance(cell, str):
+        if re.fullmatch(r"-?\d+(\.\d+)?|true|false", cell):
+            cell = cell == "true" if cell.isalpha() else float(cell)
+        elif re.fullmatch(r"\d{4}-\d\d-\d\dT[\d:.]+Z", cell):
+            cell = round(datetime.datetime.fromisoformat(cell).timestamp() * 1000)
+    return by_value(cell)
+
+
+@dataclasses.dataclass(frozen=True)
+class Law:
+    name: str
+    cell: object  # gives the value by which a cell is compared
+    keeps_answering: bool = False  # The subject must answer whatever the reference answers.
+    keeps_doubts: bool = False  # The subject must have each doubt of the reference.
+
+    def rows(self, answer, columns):
+        """The subject may have more columns than the reference."""
+        places = [answer.columns.index(name) for name in columns] if set(columns) < set(answer.columns) else None
+        rows = ([row[place] for place in places] for row in answer.rows) if places else answer.rows
+        return collections.Counter(tuple(map(self.cell, row)) for row in rows)
+
+    def agree(self, subject, reference):
+        return self.rows(subject, reference.columns) == self.rows(reference, reference.columns)
+
+    def judge(self, subject, reference):
+        """Returns the verdict and its reason."""
+        if failed := [answer for answer in (subject, reference) if answer.status >= 500]:
+            return BROKEN, f"the server fails with {failed[0].status}: {failed[0].error}"
+        if subject.error and self.keeps_answering and not reference.error:
+            return BROKEN, f"only the subject refuses: {subject.error}"
+        if subject.error:
+            return EXCUSED, "a refusal"
+        doubts = subject.codes("doubt", "incomplete")
+        if reference.error:
+            # A name that is ambiguous for the reference is one that the subject has guessed.
+            if self is DECLARED and "ambiguous" in reference.error and not doubts:
+                return BROKEN, f"only the reference refuses: {reference.error}"
+            return EXCUSED, "a refusal"
+        lost = reference.codes("doubt") - subject.codes("doubt") - {"unreadable_value"}  # See SILENT_NULLS.
+        if lost and self.keeps_doubts:
+            return BROKEN, f"the subject lacks the warning {', '.join(sorted(lost))}"
+        if self.agree(subject, reference):
+            return AGREED, ""
+        # A doubt that both twins have says nothing about a difference that only a change of the subject has caused.
+        doubts -= reference.codes("doubt", "incomplete") if self.keeps_answering else set()
+        return (EXCUSED, f"the warning {min(doubts)}") if doubts else (BROKEN, "the rows differ")
+
+
+NEIGHBOURS = Law("neighbours", exactly, keeps_answering=True)
+DECLARED = Law("declared or not", by_meaning)
+VIEW = Law("a view is its query", by_value, keeps_doubts=True)
+INTERRUPTIONS = Law("interruptions are invisible", exactly, keeps_answering=True)
