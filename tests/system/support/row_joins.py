@@ -1,15 +1,36 @@
-"""Compares generated views with their own SELECT while their tables change."""
+"""Compares views with their own SELECT while their tables change."""
 import json
+import random
 
-from support import generated_joins
 from support.harness import Server, wait_for
 from support.row_views import START, create, send
 
+TABLES = ("a", "b", "c")
+SOURCES = [
+    "CREATE TABLE a (id INTEGER PRIMARY KEY, k INTEGER, n INTEGER, t TEXT, d DATE, m DECIMAL(9, 2))",
+    "CREATE TABLE b (id INTEGER PRIMARY KEY, k INTEGER, n INTEGER, t TEXT, d DATE, m DECIMAL(9, 3))",
+    "CREATE TABLE c (id INTEGER, k INTEGER, n INTEGER, t TEXT, d DATE, m DECIMAL(9, 2), PRIMARY KEY (id, k))"]
 EVENTS = "CREATE STREAM s (k INTEGER, t TEXT, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1"
 
 
+def changes(seed, count):
+    """Returns `count` inserts, updates and deletions for each table. Values repeat often, and some are NULL."""
+    rng = random.Random(seed)
+
+    def maybe(value):
+        return value if rng.random() < 0.85 else None
+
+    def row(table):
+        return {"id": rng.randrange(4 if table == "c" else 9), "k": rng.randrange(3) if table == "c"
+                else maybe(rng.randrange(5)),
+                "n": maybe(rng.randrange(6)), "t": maybe(rng.choice("xyz")),
+                "d": maybe(f"2024-02-{rng.randrange(26, 30)}"),
+                "m": maybe(rng.choice(["0.1", "0.30", "2", "2.5", "-1.25"])), "_deleted": rng.random() < 0.25}
+    return {table: [row(table) for _ in range(count)] for table in TABLES}
+
+
 def define(server, views):
-    for statement in [*generated_joins.SOURCES, EVENTS]:
+    for statement in [*SOURCES, EVENTS]:
         server.sql(statement)
     for name, select in views.items():
         create(server, name, select)
@@ -27,7 +48,7 @@ def check(ask, views):
 
 def change(server, seed, count):
     """Changes all sources, and waits until the views have the changes."""
-    for table, rows in generated_joins.changes(seed, count).items():
+    for table, rows in changes(seed, count).items():
         send(server, table, rows)
     answer = server.post("s", json.dumps({"k": seed % 7, "t": "xyz"[seed % 3], "ts": START + 1000 * seed}))[1]
     wait_for(lambda: server.sql_answer("SELECT count(*) FROM s", min_index=answer["applied_index"])[0] == 200,

@@ -2,15 +2,13 @@
 import json
 import re
 
-from support import generated_joins
 from support.harness import Server
 from support.keys import Client, keys_variable
 from support.row_joins import change, check, define, follow_changes, reason_for_stop
 from support.row_views import START, create, refusal, send
 from support.targets import Receiver, becomes, settings
-from support.three_nodes import Cluster
 
-# Forms that the generator does not make.
+# Forms that the grammar in laws/ does not make.
 SPELLINGS = {
     "inner_using": "SELECT * FROM (SELECT id, k FROM a) x JOIN (SELECT k, t FROM b) y USING (k) WHERE k > 0",
     "full_using": "SELECT *, x.k AS xk, y.k AS yk FROM (SELECT id, k FROM a) x FULL JOIN (SELECT t, k FROM b) y "
@@ -42,25 +40,8 @@ SPELLINGS = {
 }
 
 
-def test_row_joins_generated_views_equal_their_queries():
-    follow_changes(generated_joins.views(1, 60))
-
-
 def test_row_joins_other_spellings_equal_their_queries():
     follow_changes(SPELLINGS)
-
-
-def test_row_joins_are_the_same_on_three_nodes_over_a_leader_change():
-    views = generated_joins.views(2, 12) | generated_joins.range_views(2, 6)
-    with Cluster() as cluster:
-        cluster.start()
-        leader, follower, _ = cluster.roles()
-        define(follower, views)
-        change(leader, 1, 20)
-        leader.kill()
-        cluster.start()
-        change(follower, 2, 20)
-        assert check(cluster.same_rows, views) > 4
 
 
 def explained(server, view):

@@ -1,11 +1,11 @@
 """Joins by ranges, ASOF JOIN and windows in views over tables: their limits, costs and refusals.
 
-The generators of views (generated_joins.py, generated_steps.py) compare their rows with queries.
+The generated views of laws/ compare their rows with queries.
 """
 import datetime
 import json
 
-from support import generated_joins, row_joins, row_steps
+from support import row_joins, row_steps
 from support.harness import Server
 from support.row_views import create, refusal, send
 
@@ -28,10 +28,6 @@ def day(number):
 def define(server):
     for statement in TABLES:
         server.sql(statement)
-
-
-def test_row_ranges_generated_joins_equal_their_queries():
-    row_joins.follow_changes(generated_joins.range_views(4, 40))
 
 
 def test_row_ranges_convert_values_as_their_conditions_do():

@@ -1,15 +1,14 @@
 """Window functions, UNION ALL, json_each and the clock in views, each against its own SELECT run as a query."""
-from support import generated_steps, row_joins
-from support.generated_steps import HOUR
+from support import row_joins
 from support.harness import Server, wait_for, wait_live
 from support.keys import Client, keys_variable
 from support.listeners import Tail
-from support.row_steps import change, define, now_ms, warnings_of
+from support.row_steps import HOUR, change, define, now_ms, warnings_of
 from support.row_views import create, refusal, send
 from support.targets import Receiver, becomes, settings
 from support.three_nodes import Cluster
 
-# Forms that the generator does not make.
+# Forms that the grammar in laws/ does not make.
 SPELLINGS = {
     "named": "SELECT id, rank() OVER w AS r, sum(m) OVER (p ORDER BY id) AS running, median(n) OVER p AS middle FROM a "
              "WINDOW p AS (PARTITION BY k), w AS (p ORDER BY n)",
@@ -24,6 +23,11 @@ SPELLINGS = {
     "in_union": "SELECT id FROM a WHERE n IN (SELECT k FROM b UNION ALL SELECT id FROM b WHERE n = 1)",
     "of_events": "SELECT e.type, count(*) AS n FROM (SELECT j FROM s) x, json_each(x.j) e GROUP BY 1",
     "last_day": "SELECT id FROM a WHERE at > ago('1d') AND at < current_timestamp + 1d",
+    "near_now": "SELECT id, d FROM a WHERE at BETWEEN now() - 1h AND now() + 1h AND fine <= now()",
+    "by_member": "SELECT k, count(*) AS many FROM s WHERE j ->> 'at' > now() - 2h GROUP BY k",
+    "this_hour": "SELECT k, sum(m) AS total FROM s WHERE at >= date_trunc('hour', now()) GROUP BY k",
+    "whole_days": "SELECT k, d, count(*) AS many FROM s WHERE d > now()::date - 2 GROUP BY k, d",
+    "ahead": "SELECT k, max(at) AS latest FROM s GROUP BY k HAVING max(at) > now() + 2h",
     "no_later": "SELECT id FROM a WHERE NOT EXISTS (SELECT 1 FROM s WHERE s.k = a.id AND s.at > now() + 1h)",
 }
 
@@ -35,7 +39,7 @@ def check(ask, views):
         with_clock = ask(f"SELECT c.clock, v.* FROM sys.views c LEFT JOIN (SELECT 1 AS is_row, * FROM {name}) v "
                          f"ON true WHERE c.name = '{name}'")
         got = [row[2:] for row in with_clock if row[1]]
-        wanted = ask(getattr(select, "query", select).replace("now()", f"TIMESTAMP '{with_clock[0][0]}'"))
+        wanted = ask(select.replace("now()", f"TIMESTAMP '{with_clock[0][0]}'"))
         assert sorted(got, key=repr) == sorted(wanted, key=repr), (select, with_clock[0][0], got, wanted)
         filled += bool(got)
     return filled
@@ -45,24 +49,15 @@ def follow_changes(views):
     row_joins.follow_changes(views, define, change, check, first_changes=25)
 
 
-def test_row_steps_generated_views_equal_their_queries():
-    follow_changes(generated_steps.views(1, 60))
-
-
-def test_row_steps_generated_windows_and_ranges_equal_their_queries():
-    follow_changes(generated_steps.time_views(4, 30))
-
-
 def test_row_steps_other_spellings_equal_their_queries():
     follow_changes(SPELLINGS)
 
 
 def test_row_steps_are_the_same_on_three_nodes_over_a_leader_change():
-    views = generated_steps.views(2, 10) | generated_steps.time_views(2, 4)
     with Cluster() as cluster:
         cluster.start()
         leader, follower, _ = cluster.roles()
-        define(follower, views | {"soon": "SELECT id FROM a WHERE id = 99 AND at > now()"})
+        define(follower, SPELLINGS | {"soon": "SELECT id FROM a WHERE id = 99 AND at > now()"})
         change(leader, 1, 20)
         send(leader, "a", [{"id": 99, "at": now_ms(leader) + 2000}])
         leader.kill()
@@ -74,7 +69,7 @@ def test_row_steps_are_the_same_on_three_nodes_over_a_leader_change():
         wait_for(lambda: now_ms(follower) > settled_ms, "all rows have passed their limits")
         for name, in follower.sql("SELECT name FROM sys.views WHERE clock IS NOT NULL"):
             follower.sql("FLUSH " + name)
-        assert check(cluster.same_rows, views) > 4
+        assert check(cluster.same_rows, SPELLINGS) > 4
 
 
 def test_row_steps_the_clock_moves_rows_without_events_and_reaches_tails_and_sinks():
@@ -193,9 +188,8 @@ def test_row_steps_refusals_say_where_why_and_what_works():
 
 
 def test_row_steps_go_on_after_their_columns_are_renamed():
-    views = generated_steps.views(3, 10)
     with Server() as server:
-        define(server, views)
+        define(server, SPELLINGS)
         change(server, 1, 20)
         for before, after in (("at", "moment"), ("j", "document"), ("moment", "at"), ("document", "j")):
             for source in ("TABLE a", "TABLE b", "STREAM s"):
@@ -204,7 +198,7 @@ def test_row_steps_go_on_after_their_columns_are_renamed():
                 server.stop()
                 server.start()
                 change(server, 2, 20)
-        assert check(server.sql, views) > 4
+        assert check(server.sql, SPELLINGS) > 4
 
 
 def test_row_steps_a_limited_key_needs_each_select_of_a_union():

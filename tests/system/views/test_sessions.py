@@ -3,8 +3,9 @@ import collections
 import random
 import statistics
 
-from support.computed_views import over_kills_and_when_built, send
 from support.harness import Server, wait_for
+from support.row_views import send
+from support.statements import settled
 from support.three_nodes import Cluster
 
 MINUTE = 60_000
@@ -71,9 +72,18 @@ def check_views(ask, events, suffix=""):
         assert f"state: {still_open} open session" in str(ask(f"EXPLAIN VIEW {view}")), view
 
 
-def test_sessions_equal_a_computation_for_any_request_size_over_kills_and_when_built():
+def test_sessions_equal_a_computation_for_any_request_size_and_when_built():
     for size in (7, 150):
-        with over_kills_and_when_built(STREAM, KINDS, create_views, check_views, random_events(size), size) as server:
+        events = random_events(size)
+        with Server() as server:
+            server.sql(STREAM)
+            create_views(server)
+            for first in range(0, len(events), size):
+                send(server, "s", events[first:first + size])
+            create_views(server, "_built")
+            settled(server)
+            for suffix in "", "_built":
+                check_views(server.sql, events, suffix)
             assert server.sql("SELECT DISTINCT windows FROM sys.views") == [["session"]]
 
 
@@ -84,10 +94,10 @@ def test_sessions_are_equal_on_three_nodes_over_a_leader_change():
         leader, follower, _ = cluster.roles()
         follower.sql(STREAM)
         create_views(follower)
-        send(leader, events[:200])
+        send(leader, "s", events[:200])
         leader.kill()
         cluster.start()
-        send(follower, events[200:])
+        send(follower, "s", events[200:])
         check_views(cluster.same_rows, events)
 
 
@@ -97,7 +107,7 @@ def test_sessions_of_a_quiet_stream_close_by_idle_after_and_go_by_keep():
         select = "SELECT window_start, k FROM SESSION(s, 200ms) GROUP BY window_start, k"
         server.sql(f"CREATE MATERIALIZED VIEW closed AS {select} LATENESS 0 EMIT FINAL")
         server.sql(f"CREATE MATERIALIZED VIEW kept AS {select} KEEP 200ms")
-        send(server, [{"k": "a", "ts": START}])
+        send(server, "s", [{"k": "a", "ts": START}])
         wait_for(lambda: server.sql("SELECT k FROM closed") == [["a"]], "the session is written")
         wait_for(lambda: server.sql("SELECT k FROM kept") == [], "its row is removed")
         server.stop()

@@ -1,29 +1,49 @@
 """Views that group a stream's events before a join or the clock, each against its own SELECT run as a query."""
+import random
 import time
 
-from support import generated_ids, generated_joins, generated_streams
+from support import row_joins
 from support.applying import apply, matches_its_definitions
 from support.harness import Server, wait_for
 from support.row_joins import check, follow_changes
 from support.row_views import START, create, refusal, send
 from support.stream_joins import DAY, SPELLINGS, rows, warnings_of, with_clause
-from support.three_nodes import Cluster
 
 SHOP = ["CREATE STREAM o (cust INTEGER, sku TEXT, amt DECIMAL(9, 2), ts TIMESTAMP, EVENT TIME ts)",
         "CREATE TABLE c (id INTEGER PRIMARY KEY, region TEXT)",
         "INSERT INTO c VALUES (1, 'north'), (2, 'north'), (3, 'south'), (4, 'west')"]
 TOTALS = "SELECT c.region, sum(o.amt) AS amt FROM o JOIN c ON c.id = o.cust GROUP BY 1"
+STREAMS = ("e", "f")
+SOURCES = [
+    f"CREATE STREAM {name} (id INTEGER, k INTEGER, n INTEGER, t TEXT, d DATE, m DECIMAL(9, 2), r REAL, j JSON, "
+    "at TIMESTAMP, EVENT TIME at) PARTITIONS 2 BY id" for name in STREAMS]
+
+
+def events(seed, count):
+    """Returns `count` events for each stream. No two have the same time, and each REAL is a sum of powers of two."""
+    rng = random.Random(seed)
+
+    def maybe(value):
+        return value if rng.random() < 0.85 else None
+
+    def event(number):
+        return {"id": rng.randrange(5), "k": maybe(rng.randrange(4)), "n": maybe(rng.randrange(4)),
+                "t": maybe(rng.choice("xy")), "d": maybe(f"2024-02-{rng.randrange(26, 29)}"),
+                "m": maybe(rng.choice(["0.1", "2", "-1.25"])), "r": maybe(rng.randrange(9) / 4),
+                "j": maybe({"v": rng.choice([1, 3, 3.0, 2.5, None]), "list": rng.choice([[], [1, 1], [2, 3]])}),
+                "at": 1_709_000_000_000 + 3_600_000 * number + seed}
+    return {name: [event(number) for number in range(count)] for name in STREAMS}
 
 
 def define(server, views):
-    for statement in generated_joins.SOURCES + generated_streams.SOURCES:
+    for statement in row_joins.SOURCES + SOURCES:
         server.sql(statement)
     for name, select in views.items():
         create(server, name, select)
 
 
 def change(server, seed, count):
-    for name, sent in (generated_joins.changes(seed, count) | generated_streams.events(seed, count)).items():
+    for name, sent in (row_joins.changes(seed, count) | events(seed, count)).items():
         send(server, name, sent)
 
 
@@ -42,40 +62,8 @@ def follow(views):
     follow_changes(with_clause(views), define, change, lambda ask, _: check(ask, views))
 
 
-def test_stream_joins_generated_views_equal_their_queries():
-    follow(generated_streams.views(1, 60))
-
-
-def test_stream_joins_generated_views_with_ids_of_mixed_types_equal_their_queries():
-    def change_ids(server, seed, count):
-        for name, changed in generated_ids.changes(seed, count).items():
-            send(server, name, changed)
-
-    def define_ids(server, early):
-        for statement in generated_ids.SOURCES:
-            server.sql(statement)
-        change_ids(server, 0, 1)  # creates the streams
-        for name, select in early.items():
-            create(server, name, select)
-    views = generated_ids.views(1, 60)
-    follow_changes(with_clause(views), define_ids, change_ids, lambda ask, _: check(ask, views))
-
-
 def test_stream_joins_other_spellings_equal_their_queries():
     follow(SPELLINGS)
-
-
-def test_stream_joins_are_the_same_on_three_nodes_over_a_leader_change():
-    views = generated_streams.views(2, 10)
-    with Cluster() as cluster:
-        cluster.start()
-        leader, follower, _ = cluster.roles()
-        define(follower, with_clause(views))
-        change(leader, 1, 20)
-        leader.kill()
-        cluster.start()
-        change(follower, 2, 20)
-        assert check(cluster.same_rows, views) > 4
 
 
 def test_stream_joins_say_which_meaning_they_have():

@@ -3,9 +3,10 @@ import collections
 import datetime
 import random
 
-from support.computed_views import over_kills_and_when_built, send
 from support.harness import Server, problem, wait_for
 from support.listeners import Tail
+from support.row_views import send
+from support.statements import settled
 from support.three_nodes import Cluster
 
 HOUR, DAY = 3_600_000, 86_400_000
@@ -86,9 +87,18 @@ def check_views(ask, events, suffix=""):
             [[len(rows), len({offset for offset, _ in late}), 0]], view
 
 
-def test_windows_equal_a_computation_for_any_request_size_over_kills_and_when_built():
+def test_windows_equal_a_computation_for_any_request_size_and_when_built():
     for size in (7, 150):
-        with over_kills_and_when_built(STREAM, KINDS, create_views, check_views, random_events(size), size) as server:
+        events = random_events(size)
+        with Server() as server:
+            server.sql(STREAM)
+            create_views(server)
+            for first in range(0, len(events), size):
+                send(server, "s", events[first:first + size])
+            create_views(server, "_built")
+            settled(server)
+            for suffix in "", "_built":
+                check_views(server.sql, events, suffix)
             assert server.sql("SELECT kind, windows FROM sys.views WHERE name IN ('hop', 'totals', 'weeks') "
                               "ORDER BY name") == [["view", "hop"], ["view", None], ["view", "tumble"]]
             assert "that start every 3h" in str(server.sql("EXPLAIN VIEW hop"))
@@ -103,10 +113,10 @@ def test_windows_are_equal_on_three_nodes_over_a_leader_change_and_a_replacement
         follower.sql(STREAM)
         create_views(follower)
         follower.sql("CREATE MATERIALIZED VIEW one AS SELECT count(*) AS x FROM s")
-        send(leader, events[:200])
+        send(leader, "s", events[:200])
         leader.kill()
         cluster.start()
-        send(follower, events[200:])
+        send(follower, "s", events[200:])
         check_views(cluster.same_rows, events)
         follower.sql("CREATE OR REPLACE MATERIALIZED VIEW one AS SELECT sum(n) AS x FROM s")
         old, new = [[len(events)]], [[sum(event["n"] for event in events)]]
@@ -129,7 +139,7 @@ def test_windows_of_new_kinds_are_written_when_final_and_removed_by_keep():
             select = f"SELECT window_start, count(*) AS c FROM {KINDS[name][0]} GROUP BY window_start"
             server.sql(f"CREATE MATERIALIZED VIEW {name}_final AS {select} EMIT FINAL")
             server.sql(f"CREATE MATERIALIZED VIEW {name}_kept AS {select} KEEP 2d")
-        send(server, events)
+        send(server, "s", events)
         for name in names:
             counts = [(start, end, sum(start <= e["ts"] < end for e in events)) for start, end in KINDS[name][1]]
             final = [[start, c] for start, end, c in counts if c and end <= watermark]
@@ -154,7 +164,7 @@ def test_windows_of_new_kinds_and_sessions_reach_their_tails():
         tails = {name: (Tail(server, f"/v1/views/{name}/tail"), {}) for name in sources}
         deleted = set()
         for i in range(0, len(events), 20):
-            send(server, events[i:i + 20])
+            send(server, "s", events[i:i + 20])
             for name, (tail, rows) in tails.items():
                 wanted = sorted(server.sql(f"SELECT * FROM {name}"))
                 while sorted(list(row.values()) for row in rows.values()) != wanted:
@@ -173,10 +183,10 @@ def test_windows_are_replaced_from_retained_events_only_when_the_statement_says_
     with Server() as server:
         server.sql(STREAM + " RETAIN 1s")
         server.sql(view.format("n"))
-        send(server, [{"n": 1, "ts": ms(2024, 3, 27)}])
+        send(server, "s", [{"n": 1, "ts": ms(2024, 3, 27)}])
         wait_for(lambda: server.sql("SELECT count(*) FROM s") == [[0]], "RETAIN removes the event")
         server.sql("ALTER STREAM s SET RETAIN 1d")
-        send(server, [{"n": 2, "ts": ms(2024, 3, 27)}])
+        send(server, "s", [{"n": 2, "ts": ms(2024, 3, 27)}])
         assert "FROM RETAINED" in str(server.sql_answer(view.format("n * 10")))
         assert server.sql("SELECT x FROM v") == [[3], [3]]
         server.sql(view.format("n * 10") + " FROM RETAINED")
@@ -192,5 +202,5 @@ def test_windows_of_new_kinds_wait_for_format_3():
                      "count(*) FROM TUMBLE(s, 1h) GROUP BY window_start FROM RETAINED"):
             assert problem(server.sql_answer("CREATE MATERIALIZED VIEW v AS SELECT " + rest))[0] == 503
         server.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start FROM TUMBLE(s, 1w) GROUP BY window_start")
-        send(server, [{"ts": ms(2024, 3, 27)}])
+        send(server, "s", [{"ts": ms(2024, 3, 27)}])
         assert server.sql("SELECT epoch_ms(window_start) FROM v") == [[ms(2024, 3, 21)]]  # a Thursday
