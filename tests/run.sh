@@ -9,7 +9,7 @@ usage() {
 usage: tests/run.sh [--deep | --release | --threads | --ci | --part NAME ...] [--deadline SECONDS]
 
   no option     the parts system, page and unit
-  --deep        all parts but interop and threads
+  --deep        all parts but interop, threads and last-release
   --release     all parts. It installs the neighbours' servers, and uses PyPI, npm, Maven, Go's modules and conda-forge
   --threads     --deep and threads
   --ci          the parts lint, system, page, unit and clang-tidy, and one other of --deep, by the commit's day
@@ -31,6 +31,7 @@ usage: tests/run.sh [--deep | --release | --threads | --ci | --part NAME ...] [-
   fuzz          a short, seeded run of each fuzz target
   interop       the upgrade from the last release, every type through every feature, and other people's clients
   threads       ThreadSanitizer above the platform
+  last-release  the last release's SQL files, manual and system tests, against the present program
 TEXT
 }
 
@@ -163,6 +164,7 @@ run_part() {
     system) QUICKSTART_IS_BUILT=1 script "system tests" python3 tests/system/run.py build/release/weir --quick ;;
     slow) QUICKSTART_IS_BUILT=1 script "slow system tests" python3 tests/system/run.py build/release/weir --slow ;;
     interop) interop_tests ;;
+    last-release) script "the last release's tests" python3 tests/last_release.py build/release/weir ;;
     page) script page page_tests ;;
     # It needs only the commands of a build, and the list of files that the room page generates.
     clang-tidy) build fuzz weir_page && script clang-tidy python3 tests/tidy/clang_tidy.py --build build/fuzz ;;
@@ -210,7 +212,7 @@ end_build_ahead() { jobs -pr | xargs -r kill 2>/dev/null; wait; }
 # Builds what a part needs in build/release. Only one build runs there at a time.
 build_for() {
   case "$1" in
-    system | page | slow | interop)
+    system | page | slow | interop | last-release)
       [ "$has_weir" = 0 ] || return 0
       step "build of weir" "$2" build release weir || return
       has_weir=1
@@ -251,11 +253,11 @@ deadline=
 while [ $# -gt 0 ]; do
   case "$1" in
     --deep) wanted=("${deep[@]}") ;;
-    --release) wanted=("${deep[@]}" threads interop) ;;
+    --release) wanted=("${deep[@]}" threads interop last-release) ;;
     --threads) wanted=("${deep[@]}" threads) ;;
     --quick) ;;  # the default, under its earlier name
     --part)
-      [[ " ${deep[*]} interop threads " == *" ${2:-} "* ]] || { usage >&2; exit 2; }
+      [[ " ${deep[*]} interop threads last-release " == *" ${2:-} "* ]] || { usage >&2; exit 2; }
       wanted+=("$2")
       shift ;;
     --deadline)
@@ -280,6 +282,7 @@ say "install what is missing"
 needed=(--tests)
 [[ " ${wanted[*]} " != *" packages "* ]] || needed+=(--package)
 [[ " ${wanted[*]} " != *" interop "* ]] || needed+=(--neighbours --clients)
+[[ " ${wanted[*]} " != *" last-release "* ]] || needed+=(--neighbours)
 packaging/install-deps.sh "${needed[@]}" || { echo "0 passed, 1 failed"; exit 1; }
 
 has_weir=0

@@ -1,0 +1,99 @@
+#!/usr/bin/env python3
+"""Runs the last release's own tests against a program, to find what would break a user's programs.
+
+usage: last_release.py path/to/weir [NAME ...]
+
+It takes the files of tests/sql, the manual's statements and the system tests from the commit in last-release.txt. With
+names, it runs only the tests whose names contain one of them: `.sql` gives the files, and `manual_blocks` the manual.
+last-release.toml lists the tests that may fail.
+"""
+import collections
+import os
+import re
+import subprocess
+import sys
+import tempfile
+import tomllib
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+LISTS = tomllib.loads((HERE / "last-release.toml").read_text())
+NEWEST_FORMAT = re.compile(r"^FORMAT = \d+", re.M)
+RESULT = re.compile(r"^(ok|FAILED|SKIPPED) +(test_\w+)", re.M)
+
+
+def harness_of(tests):
+    return next((tests / "system").rglob("harness.py"))
+
+
+def unpack(folder, weir):
+    """Puts the release into the folder, with the program in the place of its own. Returns that place."""
+    commit = (HERE / "last-release.txt").read_text().strip()
+    source = subprocess.run(["git", "archive", commit], cwd=HERE.parent, stdout=subprocess.PIPE, check=True).stdout
+    subprocess.run(["tar", "-x"], input=source, cwd=folder, check=True)
+    # The number of the newest data format is no promise, and many tests ask the harness for it.
+    harness, present = harness_of(folder / "tests"), NEWEST_FORMAT.search(harness_of(HERE).read_text())[0]
+    harness.write_text(NEWEST_FORMAT.sub(present, harness.read_text()))
+    program = folder / "build" / "release" / "weir"
+    program.parent.mkdir(parents=True)
+    program.symlink_to(weir)
+    return program
+
+
+def run_sql_files(folder, program, is_wanted):
+    """Yields (name, outcome, output). A statement that fails is named by its line, so that it excuses no other one."""
+    for path in sorted((folder / "tests" / "sql").rglob("*.sql")):
+        name = str(path.relative_to(folder))
+        if path.name != "setup.sql" and is_wanted(name):
+            done = subprocess.run([sys.executable, "tests/system/sql_files.py", program, name], cwd=folder, text=True,
+                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+            places = re.findall(rf"^({re.escape(name)}:\d+):", done.stdout, re.M) if done.returncode else []
+            for place in dict.fromkeys(places) or [name]:
+                yield place, "FAILED" if done.returncode else "ok", done.stdout
+
+
+def run_system_tests(folder, program, is_wanted):
+    """Yields (name, outcome, output). The manual's statements are among these tests."""
+    listing = "import run\nfor name, test in run.tests_of_all_topics(): print(name, getattr(test, '__module__', ''))"
+    system = folder / "tests" / "system"
+    tests = subprocess.run([sys.executable, "-c", listing], cwd=system, stdout=subprocess.PIPE, text=True, check=True)
+    names = [name for name, topic in map(str.split, tests.stdout.splitlines())
+             if is_wanted(name) and topic + ".py" not in LISTS["left_out"]]
+    if not names:
+        return
+    done = subprocess.run([sys.executable, system / "run.py", program, *names], cwd=folder, text=True, errors="replace",
+                          stdout=subprocess.PIPE, env=dict(os.environ, QUICKSTART_IS_BUILT="1"))
+    parts = RESULT.split(done.stdout)[1:]
+    results = {name: (outcome, said) for outcome, name, said in zip(parts[::3], parts[1::3], parts[2::3])}
+    for name in names:
+        yield name, *results.get(name, ("FAILED", "It gave no result."))
+
+
+def main():
+    if len(sys.argv) < 2 or any(word.startswith("-") for word in sys.argv[1:]):
+        print(__doc__, file=sys.stderr)
+        return 2
+    weir, parts = Path(sys.argv[1]).resolve(), sys.argv[2:]
+    counts, unused = collections.Counter(), set(LISTS["may_fail"])
+
+    def is_wanted(name):
+        return not parts or any(part in name for part in parts)
+
+    with tempfile.TemporaryDirectory(prefix="weir-last-release-") as folder:
+        program = unpack(Path(folder), weir)
+        for run in run_sql_files, run_system_tests:
+            for name, outcome, said in run(Path(folder), program, is_wanted):
+                if outcome == "FAILED" and name in LISTS["may_fail"]:
+                    unused.discard(name)
+                    outcome, said = "allowed", LISTS["may_fail"][name]
+                counts[outcome] += 1
+                print(f"{outcome:7} {name}" + f": {said.strip(' :').rstrip()}" * (outcome != "ok"), flush=True)
+    for name in sorted(filter(is_wanted, unused)):
+        print(f"{name} has not failed, so last-release.toml may no longer need it")
+    skipped = f", {counts['SKIPPED']} skipped" if counts["SKIPPED"] else ""
+    print(f"{counts['ok']} passed, {counts['FAILED']} failed{skipped}")
+    return 1 if counts["FAILED"] or not counts else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
