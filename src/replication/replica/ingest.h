@@ -183,7 +183,7 @@ constexpr std::size_t carried_bytes_max = 8 * limits::mib;
 struct RowsRead {
     LogIndex at = {};
     bool is_whole_table = false;  // a later change of any other row refuses them too
-    std::string deletion = {};    // the statement, if it is a DELETE. The intake copies it into IngestRequest::mark
+    std::string deletion = {};    // a DELETE or UPDATE for the archive. The intake copies it into IngestRequest::mark
 };
 
 struct IngestRequest {
@@ -200,7 +200,7 @@ struct IngestRequest {
     std::int64_t arrived_us = 0;                       // at the shard; monotonic
     std::optional<RowsRead> rows_read = std::nullopt;  // needs format 6
     bool is_public = false;                            // sent with a public key. Relayed only from format 7 on
-    std::string mark = {};  // the statement of its log::Mark, if it deletes rows of an archived table. Needs format 7
+    std::string mark = {};  // the statement of its log::Mark, if it edits rows of an archived table. Needs format 7
 };
 
 }  // namespace weir::replica

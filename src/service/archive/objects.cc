@@ -165,7 +165,7 @@ bool Base::lists_all_pieces() const {
 }
 
 const char* Mark::kind_name() const {
-    constexpr std::array names{"drop", "delete", "key", "retain", "column", "trim", "delete"};
+    constexpr std::array names{"drop", "delete", "key", "retain", "column", "trim", "delete", "update"};
     return names[static_cast<std::size_t>(kind)];
 }
 
@@ -177,9 +177,10 @@ std::vector<Mark> marks_in(const log::Entry& entry, LogIndex index, std::vector<
     for (const log::Section& section : entry.sections) {
         if (const auto* mark = std::get_if<log::Mark>(&section)) {
             const Kind kind = kinds.at(static_cast<std::size_t>(mark->kind));
+            const bool is_update = kind == Kind::rows && mark->statement.starts_with("UPDATE ");
             if (std::vector<Mark>* const list = kind == Kind::rows ? of_rows : &marks)
-                list->push_back({kind, before, entry.append_time_ms, mark->statement, mark->object, mark->changes.from,
-                                 mark->changes.to});
+                list->push_back({is_update ? Kind::update : kind, before, entry.append_time_ms, mark->statement,
+                                 mark->object, mark->changes.from, mark->changes.to});
         }
         if (const auto* drop = std::get_if<log::ObjectDrop>(&section); drop != nullptr && drop->kind == "key")
             marks.push_back({Kind::key, before, entry.append_time_ms, drop->name});
@@ -203,7 +204,7 @@ Result<std::vector<Mark>> decode_marks(std::string_view bytes) {
     std::vector<Mark> marks;
     marks_fields(in, marks);
     if (in.goes_on()) marked_objects_fields(in, marks);
-    if (!in.is_whole() || std::ranges::any_of(marks, [](const Mark& mark) { return mark.kind > Mark::Kind::rows; }))
+    if (!in.is_whole() || std::ranges::any_of(marks, [](const Mark& mark) { return mark.kind > Mark::Kind::update; }))
         return unreadable_fields();
     return marks;
 }

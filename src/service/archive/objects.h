@@ -97,7 +97,7 @@ struct Base {
 };
 
 struct Mark {
-    enum class Kind : std::uint8_t { drop, deletion, key, retention, column, trim, rows };
+    enum class Kind : std::uint8_t { drop, deletion, key, retention, column, trim, rows, update };
     Kind kind = Kind::drop;
     LogIndex index;  // the last entry before it
     std::int64_t time_ms = 0;
@@ -108,7 +108,8 @@ struct Mark {
     const char* kind_name() const;
     bool operator==(const Mark&) const = default;
 };
-// Returns the marks of the entry at `index`. Those of the kind `rows` are appended to `of_rows` instead, if it is set.
+// Returns the marks of the entry at `index`. Those of the kinds `rows` and `update` are appended to `of_rows`
+// instead, if it is set. In the log, an update is a mark of `rows` whose statement begins with UPDATE.
 std::vector<Mark> marks_in(const log::Entry& entry, LogIndex index, std::vector<Mark>* of_rows = nullptr);
 std::string encode_marks(const std::vector<Mark>& marks);
 Result<std::vector<Mark>> decode_marks(std::string_view bytes);  // errors: corrupt

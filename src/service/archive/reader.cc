@@ -74,7 +74,7 @@ Result<std::vector<Mark>> Reader::marks(const Listing& history, LogIndex after) 
 }
 
 Result<std::vector<Mark>> Reader::row_marks(const Listing& history, LogIndex after, ObjectId table, Side side,
-                                            std::size_t count) {
+                                            std::size_t count, Mark::Kind kind) {
     std::vector<std::string> paths;
     for (const LogName& name : history.row_marks)
         if (name.last > after) paths.push_back(name.path);
@@ -87,6 +87,7 @@ Result<std::vector<Mark>> Reader::row_marks(const Listing& history, LogIndex aft
         if (!some) return damaged(paths[i]);
         for (const Mark& mark : some.value()) {
             if (mark.index < after || mark.index > end || (!table.is_null() && mark.object != table)) continue;
+            if (mark.kind != kind) continue;
             found[{mark.index, mark.object, mark.changes_from}] = mark;
             if (found.size() > count) found.erase(side == Side::last ? found.begin() : std::prev(found.end()));
         }

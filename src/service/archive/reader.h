@@ -49,11 +49,11 @@ class Reader {
     Result<ShardId> shard_of(const Listing& history);
     // Returns the marks of the entries after `after`.
     Result<std::vector<Mark>> marks(const Listing& history, LogIndex after);
-    // Returns the first or the last `count` marks of the kind `rows` among those, the oldest first. It stops reading
-    // once it has them. A null `table` stands for all.
+    // Returns the first or the last `count` marks of `kind`, `rows` or `update`, among those, the oldest first. It
+    // stops reading once it has them. A null `table` stands for all.
     enum class Side : std::uint8_t { first, last };
     Result<std::vector<Mark>> row_marks(const Listing& history, LogIndex after, ObjectId table, Side side,
-                                        std::size_t count);
+                                        std::size_t count, Mark::Kind kind);
     Result<LogHead> log_head(const LogName& name);
 
     // Returns the newest base that does not go beyond `point`. Errors: also not_found.

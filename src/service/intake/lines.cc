@@ -123,8 +123,7 @@ Status insert_into(const Parts& parts, const record::StreamPtr& stream, std::str
         const auto promise = std::make_shared<std::promise<replica::IngestOutcome>>();
         std::future<replica::IngestOutcome> future = promise->get_future();
         request.rows_read = mode.rows_read;
-        if (!request.mark.empty() && mode.rows_read && !mode.rows_read->deletion.empty())
-            request.mark = mode.rows_read->deletion;
+        if (mode.rows_read && !mode.rows_read->deletion.empty()) request.mark = mode.rows_read->deletion;
         request.done = [promise](replica::IngestOutcome&& outcome) { promise->set_value(std::move(outcome)); };
         if (!mode.key.empty()) make_repeatable(request, parts.catalog.home().fingerprint_key(), mode.key);
         if (!parts.catalog.shard_of(*stream).submit(std::move(request))) {

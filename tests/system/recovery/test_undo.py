@@ -285,7 +285,9 @@ def test_undo_a_delete_skips_keys_that_were_written_since():
         send(server, "t", ['{"id":"e","stock":1,"unread":true}'])
         server.sql("DELETE FROM t WHERE id <> 'd'")
         send(server, "t", ['{"id":"b","stock":100}', '{"id":"c","_deleted":true}'])
-        assert vault.undo(server, "t")[1]["t"][0] == 2 and vault.undo(server, "t")[1]["t"][0] == 0
+        assert "has removed nothing" in vault.undo(server, "t", code=6)[0]
+        words = "t", "--to", vault.rows("delete")[0]["index"], "--only"
+        assert vault.undo(server, *words)[1]["t"][0] == 2 and vault.undo(server, *words)[1]["t"][0] == 0
         assert server.sql("SELECT * FROM t ORDER BY id") == [["a", 7, "Rome"], ["b", 100, None], ["d", 7, "Rome"],
                                                              ["e", 1, None]]
         assert server.sql("SELECT total FROM stocks") == [[115]]

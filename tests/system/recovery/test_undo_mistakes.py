@@ -3,6 +3,7 @@ import concurrent.futures
 import json
 import os
 import random
+import re
 import subprocess
 import threading
 
@@ -65,6 +66,7 @@ class Relation:
     def remove(self, way):
         name, keys = self.name, self.chance.sample(sorted(self.rows), 2)
         delete, named = f"DELETE FROM {name} WHERE id IN {tuple(keys)}", "DELETE FROM"
+        self.last_delete = delete
         if way in ("erase", "keep_history", "returning"):
             self.server.sql(delete + {"erase": "", "keep_history": " KEEP HISTORY", "returning": " RETURNING n"}[way])
         elif way in ("postgres", "transaction"):
@@ -95,6 +97,20 @@ class Relation:
                 self.chance.choice([self.server.sql, self.session.execute])(named + " CASCADE")
         self.rows = {key: n for key, n in self.rows.items() if key not in keys}
         return named
+
+    def blur(self, way):
+        """Sends a statement after which the last removal is in doubt. Returns what the undo has to say."""
+        if way == "update":
+            update = self.chance.choice(["UPDATE", "update"]) + f" {self.name} SET spare = 'x'"
+            self.chance.choice([self.server.sql, self.session.execute, self.in_transaction])(update)
+            return "an UPDATE has followed"
+        delete = self.last_delete if way == "repeat" else f"DELETE FROM {self.name} WHERE id = 'none'"
+        send_it = self.chance.choice([self.server.sql, self.in_transaction][:1 + self.is_table])
+        send_it(delete + self.chance.choice(["", " KEEP HISTORY"][:1 + self.is_table]))
+        return "has removed nothing"
+
+    def in_transaction(self, statement):
+        self.session.execute(f"BEGIN; {statement}; COMMIT")
 
     def assert_has(self, rows):
         assert self.server.sql(f"SELECT id, n FROM {self.name} ORDER BY id") == sorted(map(list, rows.items()))
@@ -128,6 +144,38 @@ def test_undo_of_generated_removals_on_every_port():
         assert "is intact" in vault.run("verify")
 
 
+def test_undo_of_generated_statements_never_guesses():
+    chance = random.Random(int(os.environ.get("SEED", 1)))
+    cases = [(True, way, blur) for way in ("erase", "keep_history") for blur in ("update", "repeat", "nothing")]
+    cases += [(False, "erase", "repeat"), (False, "postgres", "nothing")]
+    with Vault() as vault, PostgresServer(env=vault.env | WITH_KAFKA) as server, connect(server.postgres) as session:
+        wait_for_state(server, "running")
+        for is_table, way, blur in chance.sample(cases, len(cases)):
+            one = Relation(server, session, chance, f"{'t' if is_table else 's'}_{way}_{blur}", is_table)
+            one.write(6)
+            one.remove("erase")
+            before = dict(one.rows)
+            one.remove(way)
+            later = one.write(chance.randint(1, 2))
+            doubt = one.blur(blur)
+            said, _ = vault.undo(server, one.name, "--yes", code=6)
+            assert doubt in said, said
+            one.assert_has(one.rows)
+            # The first command that is not for an UPDATE undoes the mistake, and not the erasure before it.
+            command = re.search(r", 2 (?:row|event)s: DELETE.*\n.* --object \w+ (.*)", said)
+            vault.undo(server, one.name, *command.group(1).split(), "--yes")
+            one.assert_has(before | later)
+        assert vault.rows("update") and "is intact" in vault.run("verify")
+
+
+def test_undo_does_not_take_a_delete_that_only_erased_history():
+    with Vault() as vault, Server(env=vault.env) as server:
+        wait_for_state(server, "running")
+        run(server, "CREATE TABLE t (id INTEGER PRIMARY KEY)", "INSERT INTO t VALUES (1), (2)",
+            "DELETE FROM t WHERE id = 1 KEEP HISTORY", "DELETE FROM t WHERE id = 1")
+        assert "has removed nothing" in vault.undo(server, "t", code=6)[0]
+
+
 def test_undo_leaves_an_erased_person_erased():
     with Vault(every="1s") as vault, PostgresServer(env=vault.env) as server, connect(server.postgres) as session:
         wait_for_state(server, "running")
@@ -149,7 +197,7 @@ def test_undo_leaves_an_erased_person_erased():
 
         for n in range(120):
             send(server, "customers", [f'{{"id":{100 + n},"_deleted":true}}'])
-        assert "have removed no row" in vault.undo(server, "customers", code=6)[0]
+        assert "has removed nothing" in vault.undo(server, "customers", code=6)[0]
         assert len(vault.objects("marks")) == 1 and len(vault.objects("rows")) < 60 and len(vault.rows("delete")) == 101
         os.remove(vault.objects("rows")[0])
         assert "lacks the marks" in vault.run("verify", code=1)

@@ -91,8 +91,9 @@ Status add_history_rows(archive::Reader& reader, const archive::Listing& history
             if (mark.index <= end) add(mark.kind_name(), mark.index, mark.time_ms, mark.what);
     }
     constexpr std::size_t row_marks_max = 100;
-    if (const auto marks = reader.row_marks(history, {}, {}, archive::Reader::Side::last, row_marks_max);
-        can_read(marks)) {
+    for (const auto kind : {archive::Mark::Kind::rows, archive::Mark::Kind::update}) {
+        const auto marks = reader.row_marks(history, {}, {}, archive::Reader::Side::last, row_marks_max, kind);
+        if (!can_read(marks)) break;
         for (const archive::Mark& mark : marks.value())
             add(mark.kind_name(), mark.index, mark.time_ms, mark.what);
     }

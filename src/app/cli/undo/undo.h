@@ -1,6 +1,7 @@
 // What the parts of an undo share.
 //
 //   undo_command.cc   chooses the removal, and opens the moment before it
+//   undo_marks.cc     lists the object's removals, and says when the last one is in doubt
 //   undo_drop.cc      restores a dropped object and its flows
 //   undo_append.cc    appends the events that a sender has stored under that name since
 //   undo_delete.cc    stores removed events or rows again
@@ -48,7 +49,6 @@ struct Undoing {
     bool has_forgotten_ids = false;  // a DELETE since the moment had FORGET IDS
     std::optional<catalog::LiveShard::Deletion> previous_delete = std::nullopt;  // of this object, before the moment
     std::optional<archive::Mark> removal = std::nullopt;  // the object's first one after the moment, if that is known
-    std::vector<archive::Mark> empty_removals = {};       // later deletions of rows that were not there
 
     std::vector<UndoLine> lines = {};
     std::vector<std::string> risks = {};  // each needs --yes
@@ -65,7 +65,7 @@ struct Undoing {
 // Both fill `lines` and `risks` first, and then change the cluster if they may.
 Status undo_drop(Undoing& undo, const record::Stream& object);
 Status undo_delete(Undoing& undo, const record::Stream& object, const catalog::LiveShard::Object& live);
-// Whether the removal has only deleted rows that the table did not have.
+// Whether the removal has only deleted rows that the table did not have, or has not moved a stream's start.
 Result<bool> has_removed_nothing(Undoing& undo, const record::Stream& table);
 // Adds a line for each reader of the missing events, and a risk for those that may get a wrong value.
 Status describe_readers(Undoing& undo, const catalog::LiveShard::Object& source, const record::Schema& schema);

@@ -6,6 +6,7 @@
 #include "cli/offline/offline.h"
 #include "cli/offline/restore.h"
 #include "cli/undo/undo.h"
+#include "cli/undo/undo_marks.h"
 #include "definitions/plain_view.h"
 #include "definitions/tables.h"
 #include "os/real_disk.h"
@@ -27,8 +28,6 @@ using catalog::LiveShard;
 using MarkKind = archive::Mark::Kind;
 
 constexpr std::int64_t archive_lag_us_max = 15'000'000;
-constexpr std::size_t deletion_objects_max = 100;  // log objects that are searched for the end of a DELETE
-constexpr std::size_t empty_removals_max = 3;      // each costs a copy of the shard
 
 // The copy of a moment, in `files` below the temporary folder.
 struct FetchedMoment {
@@ -52,50 +51,9 @@ Result<os::TempFolder> make_undo_folder(const std::string& parent) {
     return prefixed(os::TempFolder::make(parent, "undo"), "the temporary copy needs a folder (TMPDIR): ");
 }
 
-// `now` is the object that has this name today, or null. DROPs and marks from before format 7 are matched by name.
-bool is_mark_of(const archive::Mark& mark, const std::string& object, const LiveShard::Object* now) {
-    if (mark.kind == MarkKind::key) return false;
-    if (now != nullptr && !mark.object.is_null() && mark.kind != MarkKind::drop && now->type != apply::NameType::view)
-        return mark.object == now->id;  // a view gets a new id with each ALTER
-    if (const auto deletion = sql::recorded_deletion(mark.what)) return same_text(deletion->name, object);
-    const Result<sql::Statement> parsed = sql::parse(mark.what);
-    if (!parsed) return false;
-    if (const auto* alter = std::get_if<sql::AlterStream>(&parsed.value())) return same_text(alter->name, object);
-    if (const auto* alter = std::get_if<sql::AlterView>(&parsed.value())) return same_text(alter->name, object);
-    const auto* const drop = std::get_if<sql::DropObject>(&parsed.value());
-    return drop != nullptr && same_text(drop->name, object);
-}
-
 bool forgets_ids_of(const std::string& statement, const std::string& then, const std::string& now) {
     const std::optional<sql::DeleteRows> deletion = sql::recorded_deletion(statement);
     return deletion && deletion->forgets_ids && (same_text(deletion->name, then) || same_text(deletion->name, now));
-}
-
-// Returns the flows that the DELETE after `moment` has changed. nullopt: its end was not found.
-Result<std::optional<std::set<ObjectId>>> flows_reached(archive::Reader& reader, const archive::Listing& history,
-                                                        LogIndex moment) {
-    std::set<ObjectId> reached;
-    bool has_ended = false;
-    const auto add = [&](const archive::LogEntry& entry) -> Status {
-        if (!entry.is_command || entry.index <= moment || has_ended) return {};
-        const log::Entry decoded = TRY(log::decode_entry(entry.payload));
-        for (const log::Section& section : decoded.sections) {
-            if (const auto* erase = std::get_if<log::Erase>(&section);
-                erase && (erase->step == log::Erase::Step::rows || erase->step == log::Erase::Step::keyed_rows))
-                reached.insert(erase->flow);
-            if (const auto* remove = std::get_if<log::Remove>(&section); remove && remove->partition >= 0)
-                reached.insert(remove->stream);
-            const auto* const put = std::get_if<log::ObjectPut>(&section);
-            has_ended = has_ended || (put != nullptr && put->kind == apply::deletion_kind_name);
-        }
-        return {};
-    };
-    std::size_t count = 0;
-    for (const archive::LogName& name : history.log) {
-        if (name.last <= moment || has_ended || ++count > deletion_objects_max) continue;
-        TRY(TRY(archive::log_object_of(name, TRY(archive::read_object(reader.store(), name.path)))).for_each(add));
-    }
-    return has_ended ? std::optional(std::move(reached)) : std::nullopt;
 }
 
 class UndoCommand {
@@ -105,16 +63,6 @@ class UndoCommand {
 
     Result<Exit> run(const archive::Point& point, std::int64_t retain_ms, OutputFormat format) {
         if (options_.cancels) return cancel();
-        while (empty_removals_.size() <= empty_removals_max)
-            if (const std::optional<Exit> exit = TRY(try_removal(point, retain_ms, format))) return *exit;
-        return make_error(
-            Errc::conflict, "the last deletions of ", options_.object,
-            " have removed no row; nothing was changed: look at `weir archive ls`, and name one with --to");
-    }
-
-  private:
-    // Returns nullopt if the last removal deleted no row. The caller then tries the one before it.
-    Result<std::optional<Exit>> try_removal(const archive::Point& point, std::int64_t retain_ms, OutputFormat format) {
         const os::TempFolder folder = TRY(make_undo_folder(call_.variable("TMPDIR", "/var/tmp")));
         const os::DirLock lock = TRY(os::DirLock::take(folder.path()));
         const std::string files = folder.path() + "/files";
@@ -141,19 +89,18 @@ class UndoCommand {
                          "that moment is not in the past of this cluster. It belongs to another one, or a restore "
                          "has left it out: check --server"};
         undo.removal = fetched.removal;
-        undo.empty_removals = empty_removals_;
         const record::StreamPtr object = object_of(undo);
         if (object != nullptr && undo.is_of_last_removal() && TRY(has_removed_nothing(undo, *object))) {
-            call_.console.say("It has removed no row.");
-            empty_removals_.push_back(*undo.removal);
-            return std::optional<Exit>();
+            ObjectMarks marks = TRY(marks_of(*reader_, history_));
+            return refuse_to_guess(marks, "the last removal has removed nothing");
         }
         add_deletions(undo, fetched);
         note_other_statements(undo, fetched);
         TRY(bring_back(undo));
-        return std::optional(tell(undo, format));
+        return tell(undo, format);
     }
 
+  private:
     std::string name() const { return options_.as.empty() ? options_.object : options_.as; }
 
     // A stream may have had another name at that moment.
@@ -230,28 +177,24 @@ class UndoCommand {
             "the server writes no history of this archive: look at `weir archive ls`, and choose one with --history"};
     }
 
-    // Returns the object's first removal after `moment`, or without one its last removal.
-    Result<std::optional<archive::Mark>> find_removal(archive::Reader& reader, const archive::Listing& history,
-                                                      std::vector<archive::Mark> marks,
-                                                      std::optional<LogIndex> moment) {
-        using Side = archive::Reader::Side;
-        const LiveShard live = TRY(server_.look(TRY(reader.shard_of(history))));
-        const LiveShard::Object* const now = live.find(options_.object);
-        std::erase_if(marks, [&](const archive::Mark& mark) {
-            return mark.index < moment.value_or(LogIndex()) || !is_mark_of(mark, options_.object, now);
-        });
-        if (now != nullptr && now->type == apply::NameType::table) {
-            const LogIndex after = moment.value_or(marks.empty() ? now->id.index : marks.back().index);
-            for (const archive::Mark& mark : TRY(reader.row_marks(
-                     history, after, now->id, moment ? Side::first : Side::last, empty_removals_.size() + 1)))
-                if (std::ranges::count(empty_removals_, mark) == 0) marks.push_back(mark);
-        }
-        std::ranges::stable_sort(marks, {}, &archive::Mark::index);
-        return marks.empty() ? std::nullopt : std::optional(moment ? marks.front() : marks.back());
+    Result<ObjectMarks> marks_of(archive::Reader& reader, const archive::Listing& history) {
+        return ObjectMarks(reader, history, TRY(reader.marks(history, {})),
+                           TRY(server_.look(TRY(reader.shard_of(history)))), options_.object);
+    }
+
+    // The user may mean an earlier statement, and has to choose one.
+    Error refuse_to_guess(ObjectMarks& marks, const std::string& doubt) const {
+        std::string command = concat("weir archive undo ", source_.connection, " --object ", options_.object);
+        if (!source_.config.empty()) append_all(command, " --config ", source_.config);
+        call_.console.say("These are the last statements that changed ", printable(options_.object),
+                          ". An earlier DELETE may have erased data on purpose.");
+        for (const std::string& line : TRY(marks.candidates(command)))
+            call_.console.say("  ", printable(line));
+        return make_error(Errc::conflict, doubt, "; nothing was changed: choose one of the statements above with --to");
     }
 
     Result<FetchedMoment> from_archive(const std::string& folder, archive::Point point) {
-        archive::Reader reader = TRY(open_archive(call_, source_));
+        archive::Reader& reader = reader_.emplace(TRY(open_archive(call_, source_)));
         const std::vector<archive::Listing> histories = TRY(current_histories(reader));
         if (histories.size() > 1 && !source_.to.empty())
             return Error{Errc::invalid_argument, "the cluster has several shards: name the object's with --shard"};
@@ -259,7 +202,7 @@ class UndoCommand {
         std::optional<archive::Mark> last;
         for (const archive::Listing& one : histories) {
             if (!source_.to.empty()) break;
-            const auto mark = TRY(find_removal(reader, one, TRY(reader.marks(one, {})), std::nullopt));
+            const auto mark = TRY(TRY(marks_of(reader, one)).last_removal());
             if (!mark || (last && mark->time_ms < last->time_ms)) continue;
             last = mark;
             history = &one;
@@ -272,21 +215,30 @@ class UndoCommand {
                 "the definition in a copy from `weir archive restore --to`. A flow that CASCADE has "
                 "dropped comes back with the object that the DROP named. To see a table as it was before "
                 "an UPDATE, use --to with --as");
-        if (last) point.index = last->index;
+        history_ = *history;
+        ObjectMarks marks = TRY(marks_of(reader, history_));
+        if (last) {
+            point.index = last->index;
+            call_.console.say("The last removal was at ", record::format_rfc3339(last->time_ms), ": ",
+                              printable(last->what));
+            if (const std::string doubt = TRY(marks.doubt_of(*last)); !doubt.empty())
+                return refuse_to_guess(marks, doubt);
+        }
         const archive::Base base = TRY(reader.base_before(*history, point));
         FetchedMoment fetched{TRY(fetch(folder, reader.sender_of(*history, base))), {}, history->end()};
         const LogIndex moment = TRY(fetch_log(*disk_, folder + "/files", reader, *history, base, point)).index;
         fetched.marks = TRY(reader.marks(*history, {}));
-        fetched.removal = last ? last : TRY(find_removal(reader, *history, fetched.marks, moment));
-        if (const auto& removal = fetched.removal)
-            call_.console.say(last ? "The last removal" : "The first removal after that moment", " was at ",
-                              record::format_rfc3339(removal->time_ms), ": ", printable(removal->what));
+        fetched.removal = last ? last : TRY(marks.first_removal_after(moment));
+        if (const auto& removal = fetched.removal; removal && !last)
+            call_.console.say("The first removal after that moment was at ", record::format_rfc3339(removal->time_ms),
+                              ": ", printable(removal->what));
         for (const archive::Mark& mark : fetched.marks) {
             if (mark.kind != archive::Mark::Kind::deletion || mark.index < moment) continue;
-            if (mark.index == moment && mark == fetched.removal)
-                fetched.reached = TRY(flows_reached(reader, *history, moment));
-            else
+            if (mark.index != moment || mark != fetched.removal) {
                 fetched.deletions.push_back({mark.index, mark.time_ms, mark.what});
+            } else if (LoggedDeletion logged = TRY(marks.read_deletion(mark)); logged.end) {
+                fetched.reached = std::move(logged.reached);
+            }
         }
         return fetched;
     }
@@ -392,7 +344,8 @@ class UndoCommand {
     const UndoOptions& options_;
     UndoServer& server_;
     const std::unique_ptr<os::Disk> disk_ = os::make_real_disk();
-    std::vector<archive::Mark> empty_removals_;
+    std::optional<archive::Reader> reader_;  // these two are set by from_archive()
+    archive::Listing history_;
 };
 
 Result<Exit> run_undo(const Call& call, ArchiveOptions source, const UndoOptions& options) {

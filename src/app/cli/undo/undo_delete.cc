@@ -168,10 +168,7 @@ class DeleteUndo {
             concat(from_changes(live_.name), since(), " AND NOT ", written_by(undo_.removal.value_or(archive::Mark())));
         if (undo_.options.is_only || (undo_.is_of_last_removal() && undo_.is_of(archive::Mark::Kind::rows)))
             return others;
-        std::string deletions = concat("SELECT count(*)", others, " AND _deleted");
-        for (const archive::Mark& empty : undo_.empty_removals)
-            append_all(deletions, " AND NOT ", written_by(empty));
-        const std::int64_t count = TRY(undo_.server.select_number(deletions));
+        const std::int64_t count = TRY(undo_.server.select_number(concat("SELECT count(*)", others, " AND _deleted")));
         if (undo_.is_of_last_removal() && count == 0) return others;
         if (undo_.is_of_last_removal())  // before format 7, row deletions have no marks
             return make_error(Errc::conflict, "rows of ", live_.name,
@@ -363,6 +360,8 @@ Status undo_delete(Undoing& undo, const record::Stream& object, const LiveShard:
 
 Result<bool> has_removed_nothing(Undoing& undo, const record::Stream& table) {
     const LiveShard::Object* const live = undo.live.find(table.id);
+    if (live != nullptr && undo.is_of(archive::Mark::Kind::trim))
+        return undo.past.expiry(table.id, INT64_MIN).starts == live->start_offsets;
     // The copy cannot tell if the same entry has earlier changes, or if the request itself has written rows.
     if (!undo.is_of(archive::Mark::Kind::rows) || live == nullptr ||
         undo.removal->changes_from != undo.past.end_offsets(table.id).at(0))

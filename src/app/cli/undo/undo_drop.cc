@@ -222,6 +222,14 @@ class DropUndo {
             if (now == nullptr || !now->state.is_building()) break;
             TRY(undo_.server.pause(pause_ms));
         }
+        // A refreshed view is built by its first run. Without a result, the server refuses the flows that join it.
+        if (const apply::ViewPtr flow = then_.flow(part.def->name);
+            part.obstacle.empty() && flow && flow->is_refreshed) {
+            const Status ran = undo_.server.select("REFRESH MATERIALIZED VIEW " + sql::quoted_name(part.line.name),
+                                                   [](const std::vector<Cell>&) { return Status(); });
+            if (!ran) part.line.notes.push_back("it has no result yet: " + ran.error().detail);
+            TRY(undo_.server.pause());
+        }
         return {};
     }
 

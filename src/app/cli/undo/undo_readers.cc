@@ -131,7 +131,13 @@ class ReaderWalk {
     }
 
     Effect effect_on(const LiveShard::Object& flow, const Input& input) const {
-        if (input.has_rows()) return follows(input);
+        if (input.has_rows()) {
+            Effect effect = follows(input);
+            const auto view = sql::stored_view(flow.statement);
+            if (has_any_word(flow.statement, {"JOIN"}) && !(view && view.value().is_row_view))
+                effect.note += ". The events that it has joined in the meantime stay without these rows";
+            return effect;
+        }
         const bool is_direct = input.relation == &source_;
         const record::StreamPtr then = undo_.past.definitions().source(flow.name);
         if (flow.type == NameType::table) {

@@ -1,9 +1,11 @@
 // Runs the edits of a table (table_edit.h): finds the table, and stores or holds the new rows.
 #include "auth/meter.h"
+#include "base/ascii.h"
 #include "base/reason.h"
 #include "base/utf8.h"
 #include "binder/tokens.h"
 #include "catalog/undo.h"
+#include "definitions/archive_objects.h"
 #include "statement/detail/doubts.h"
 #include "statement/detail/path_changes.h"
 #include "statement/detail/protection.h"
@@ -11,6 +13,8 @@
 #include "statement/detail/table_edit.h"
 #include "statement/detail/table_rows.h"
 
+#include <future>
+#include <memory>
 #include <utility>
 
 namespace weir::statement {
@@ -56,6 +60,37 @@ Status check_can_edit(const Run& run, const record::Stream& table) {
     return check_rate_limit(run);
 }
 
+// Returns the statement for the archive's mark, or "" if it gets none. An undo must not pass a DELETE or an UPDATE.
+std::string marked_statement(const Run& run, const TableEdit& edit) {
+    const auto present = run.context.catalog.snapshot();
+    const bool is_update = edit.kind == TableEdit::Kind::update;
+    if (edit.kind == TableEdit::Kind::merge || edit.change.selection || !apply::archive_history(*present->objects) ||
+        present->format < (is_update ? Format::v8 : Format::v7))
+        return {};
+    const Request& request = run.request;
+    std::string text = sql::without_literals(request.logged_text.empty() ? request.text : request.logged_text);
+    if (is_update && !text.starts_with("UPDATE ")) {  // the archive tells an update by that beginning
+        constexpr std::size_t verb_bytes = 6;
+        text = same_text(text.substr(0, verb_bytes + 1), "UPDATE ")
+                   ? "UPDATE" + text.substr(verb_bytes)
+                   : concat("UPDATE ", sql::quoted_if_needed(edit.change.name), " -- ", text);
+    }
+    return std::string(cut_utf8(text, marked_bytes_max));
+}
+
+// An edit without rows sends no request that could carry its mark. It has succeeded even if the mark fails.
+void mark_empty_edit(const Run& run, const record::Stream& table, const std::string& statement) {
+    shard::Handle& home = run.context.catalog.home();
+    if (statement.empty() || run.context.catalog.snapshot()->format < Format::v8 || home.disk_full()) return;
+    const auto promise = std::make_shared<std::promise<void>>();
+    const std::future<void> applied = promise->get_future();
+    // Apply does not answer a mark, so the tick of no stream follows it.
+    if (home.propose({log::encode_section(log::Mark{log::Mark::Kind::rows, statement, table.id}) +
+                          log::encode_section(log::Tick{}),
+                      [promise](LogIndex, const Status&) { promise->set_value(); }}))
+        (void)applied.wait_for(std::chrono::milliseconds(leader_wait_ms));
+}
+
 Result<query::QuerySummary> store_edit(const Run& run, const TableEdit& edit, query::QueryLog::Running& listed) {
     if (!run.context.replace_rows) return Error{Errc::unsupported, "this server has no UPDATE"};
     const Request& request = run.request;
@@ -65,14 +100,12 @@ Result<query::QuerySummary> store_edit(const Run& run, const TableEdit& edit, qu
         if (attempt == 0) TRY(check_can_edit(run, *table));
         EditedRows edited = TRY(compute_edit(run, edit, std::move(table), read_at, listed));
         HeldRows& rows = edited.rows;
-        if (edit.kind == TableEdit::Kind::deletion)
-            rows.deletion =
-                cut_utf8(sql::without_literals(request.logged_text.empty() ? request.text : request.logged_text),
-                         marked_bytes_max);
+        rows.deletion = marked_statement(run, edit);
         query::QuerySummary summary{
             .applied_index = read_at, .rows = rows.count, .warnings = std::move(edited.warnings)};
         if (listed.is_cancelled() || !run.sink.wanted()) return Error{Errc::cancelled, "the statement was cancelled"};
         if (is_explained(request)) return summary;
+        if (summary.rows == 0) mark_empty_edit(run, *edited.table, rows.deletion);
         if (request.holds_edits) {
             *request.held = std::move(rows);
             return summary;
