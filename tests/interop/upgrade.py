@@ -371,6 +371,21 @@ def test_sources_of_postgres_run_on_without_a_copy_also_after_going_back() -> No
             assert new.sql(copies) == [["running", 1]] * 2, new.sql(copies)
 
 
+def test_cascade_into_a_refreshed_view_that_a_flow_joins_waits_for_the_format() -> None:
+    with Vault() as vault:
+        with running(Programs.old), Server(vault.folder):
+            pass
+        with Server(vault.folder, env={HOLD: "true"}) as new:
+            for statement in ("CREATE TABLE t (id INTEGER PRIMARY KEY)", "INSERT INTO t VALUES (1), (2)",
+                              "CREATE MATERIALIZED VIEW v AS SELECT id FROM t REFRESH EVERY 1h PRIMARY KEY (id)",
+                              "DELETE FROM t WHERE id = 1 CASCADE", "REFRESH MATERIALIZED VIEW v",
+                              "CREATE STREAM s (id INTEGER)",
+                              "CREATE STREAM j AS SELECT s.id FROM s JOIN v ON v.id = s.id"):
+                new.sql(statement)
+            assert b"needs data format 8" in new.sql_answer("DELETE FROM t WHERE id = 2 CASCADE")[2]
+            assert new.sql("SELECT id FROM v") == [[2]]
+
+
 def test_the_old_program_reads_marks_and_an_undo_while_the_format_is_held() -> None:
     with Vault() as vault:
         with running(Programs.old), Server(vault.folder, env=vault.env) as old:

@@ -4,6 +4,7 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "base/wire.h"
+#include "binder/tokens.h"
 #include "definitions/stored_sql.h"
 #include "definitions/tables.h"
 #include "record/fingerprint.h"
@@ -33,6 +34,8 @@ void refresh_state_fields(auto& state, const auto& field) {
     field("input_since", state.inherited.since_ms);
     field("input_cause", state.inherited.origin);
     field("input_why", state.inherited.why);
+    field("erases_from", state.erases_from.value);
+    field("has_erased_inputs", state.has_erased_inputs);
 }
 
 std::string key_of_text(std::string_view text) {
@@ -59,7 +62,18 @@ RefreshState RefreshState::of(const ObjectMap& objects, ObjectId view) {
 ObjectBody RefreshState::body() const {
     Json json;
     refresh_state_fields(*this, [&json](const char* name, const auto& field) { json[name] = field; });
+    // Nodes of version 0.6 must store the same text.
+    if (!is_erasing()) json.erase("erases_from");
+    if (!has_erased_inputs) json.erase("has_erased_inputs");
     return {json_text(json)};
+}
+
+std::string RefreshState::why_empty(const std::string& view) const {
+    const std::string empty = was_erased ? concat("a DELETE has erased the rows of ", view, " until its next refresh")
+                                         : concat("the view ", view, " has no rows before its first refresh");
+    if (failure.empty()) return empty;
+    return concat(empty, ", and the refresh of ", view, " has failed: ", failure,
+                  ". Correct that, then run REFRESH MATERIALIZED VIEW ", sql::quoted_if_needed(view));
 }
 
 RefreshResult::RefreshResult(const sql::CreateView& stored) {

@@ -35,8 +35,14 @@ struct RefreshState {
     std::int64_t behind_since_ms = 0;             // 0: no run is late or has failed
     std::string failure = {};                     // of the last run
     log::Refresh::Fault inherited = {};
+    // Its rows may have data of the DELETEs from this entry on, so the next run erases them. 0: no DELETE waits.
+    LogIndex erases_from = {};
+    bool has_erased_inputs = false;  // since its result. Known from format 8 on
 
     bool is_asked() const { return began < asked; }
+    bool is_erasing() const { return erases_from != LogIndex(); }
+    bool has_result() const { return ran_at_ms != 0; }
+    std::string why_empty(const std::string& view) const;  // if it has no result. Follows "because"
 
     static ObjectName name_of(ObjectId view);
     static RefreshState of(const ObjectMap& objects, ObjectId view);

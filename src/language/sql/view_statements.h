@@ -170,6 +170,8 @@ struct AlterView {
     std::optional<bool> protects = {};  // SET PROTECTED, which also does
 
     bool changes_columns() const { return !dropped.empty() || !added.empty(); }
+    // ACCEPT PARTIAL JOINS sets both flags. Its name may also be that of a derived stream or table.
+    bool accepts_partial_joins() const { return accepts_deleted && allows_partial; }
 };
 
 // ALTER MATERIALIZED VIEW ... REBUILD.

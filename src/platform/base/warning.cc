@@ -97,6 +97,10 @@ DescribedCode described(WarningCode code) {
             return {"almost_now", WarningClass::doubt};
         case WarningCode::other_dialect:
             return {"other_dialect", WarningClass::doubt};
+        case WarningCode::outdated_view:
+            return {"outdated_view", WarningClass::doubt};
+        case WarningCode::stops_flows:
+            return {"stops_flows", WarningClass::doubt};
     }
     return {};
 }

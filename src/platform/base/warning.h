@@ -60,6 +60,8 @@ enum class WarningCode : std::uint8_t {
     not_a_number,
     almost_now,
     other_dialect,
+    outdated_view,
+    stops_flows,
 };
 
 struct Warning {

@@ -2,6 +2,7 @@
 
 #include "base/number_text.h"
 #include "binder/tokens.h"
+#include "definitions/partial_joins.h"
 
 #include <set>
 
@@ -9,7 +10,7 @@ namespace weir::catalog {
 namespace {
 
 const apply::CatalogKind& flow_fault_kind() {
-    return *apply::find_catalog_kind("flow_fault");
+    return *apply::find_catalog_kind(apply::flow_fault_kind_name);
 }
 
 std::string wait_name(ObjectId flow) {
@@ -41,6 +42,23 @@ std::string deleted_events_text(const CatalogSnapshot& present, const std::strin
         " REBUILD, or keep its rows with ", alter, " ACCEPT DELETED EVENTS");
 }
 
+std::string partial_join_text(const CatalogSnapshot& present, const apply::ViewDefinition& flow, ObjectId joined) {
+    const record::StreamPtr table = find_stream(present, {}, joined);
+    const bool is_view = flow.kind == apply::FlowKind::view;
+    const char* const noun = is_view ? "MATERIALIZED VIEW" : flow.kind == apply::FlowKind::table ? "TABLE" : "STREAM";
+    const std::string alter = concat("ALTER ", noun, ' ', sql::quoted_if_needed(flow.name));
+    return concat("the ", apply::flow_kind_name(flow.kind), ' ', flow.name, " has joined events with ",
+                  table != nullptr ? table->name : "a table", " before that had all its rows. When it has them, ",
+                  is_view ? concat("run ", alter, " REBUILD") : "drop the flow and create it again",
+                  ", or keep its results with ", alter, " ACCEPT PARTIAL JOINS");
+}
+
+Result<Changed> drop_flow_fault(Catalog& catalog, const std::string& name, ObjectId flow) {
+    Result<Changed> dropped = catalog.drop_object(flow_fault_kind(), name);
+    if (dropped || dropped.error().code != Errc::not_found) return dropped;
+    return Changed{false, flow, catalog.home().visible()};
+}
+
 }  // namespace
 
 void add_flow_faults(const CatalogSnapshot& present, std::vector<Fault>& faults) {
@@ -55,6 +73,9 @@ void add_flow_faults(const CatalogSnapshot& present, std::vector<Fault>& faults)
         if (const apply::CatalogObject* deleted = find_flow_fault(present, deleted_name(flow->id)))
             faults.push_back({name, Health::incomplete, deleted->created_at_ms,
                               deleted_events_text(present, name, stream_of_fault(*deleted))});
+        if (const apply::CatalogObject* joined = find_flow_fault(present, apply::partial_join_name(flow->id)))
+            faults.push_back({name, Health::incomplete, joined->created_at_ms,
+                              partial_join_text(present, *flow, stream_of_fault(*joined))});
     }
 }
 
@@ -84,7 +105,8 @@ std::vector<log::Section> flow_fault_changes(const CatalogSnapshot& present,
     const auto faults = apply::objects_of(*present.objects, flow_fault_kind());
     if (faults.empty()) return changes;
     for (const auto& flow : present.views)
-        kept.insert({deleted_name(flow.value->id), deleted_name(flow.value->replacement)});
+        for (const ObjectId id : {flow.value->id, flow.value->replacement})
+            kept.insert({deleted_name(id), apply::partial_join_name(id), apply::emptied_table_name(id)});
     for (const auto& [name, fault] : faults)
         if (!kept.contains(name)) changes.emplace_back(log::ObjectDrop{flow_fault_kind().name, std::string(name)});
     return changes;
@@ -105,15 +127,18 @@ log::ObjectPut deleted_events_fault(ObjectId view, ObjectId stream) {
 }
 
 Status inherit_deleted_events(Catalog& catalog, const CatalogSnapshot& before, ObjectId from, ObjectId to) {
-    if (const apply::CatalogObject* fault = find_flow_fault(before, deleted_name(from)))
-        TRY(catalog.put_object(flow_fault_kind(), deleted_name(to), fault->body));
+    for (const auto fault_name : {deleted_name, apply::partial_join_name})
+        if (const apply::CatalogObject* fault = find_flow_fault(before, fault_name(from)))
+            TRY(catalog.put_object(flow_fault_kind(), fault_name(to), fault->body));
     return {};
 }
 
 Result<Changed> accept_deleted_events(Catalog& catalog, ObjectId view) {
-    Result<Changed> dropped = catalog.drop_object(flow_fault_kind(), deleted_name(view));
-    if (dropped || dropped.error().code != Errc::not_found) return dropped;
-    return Changed{false, view, catalog.home().visible()};
+    return drop_flow_fault(catalog, deleted_name(view), view);
+}
+
+Result<Changed> accept_partial_joins(Catalog& catalog, ObjectId flow) {
+    return drop_flow_fault(catalog, apply::partial_join_name(flow), flow);
 }
 
 }  // namespace weir::catalog

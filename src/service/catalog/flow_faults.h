@@ -2,6 +2,7 @@
 //
 //   "wait ID"      the leader has seen that the flow withholds a result for one partition
 //   "deleted ID"   the view still counts events that DELETE ... FORGET IDS has removed
+//   "joined ID"    the flow has joined events with a table that lacked its rows (definitions/partial_joins.h)
 //
 // ID is the flow's. So a fault survives a rename, and ends with a rebuild. They need format 7.
 #pragma once
@@ -36,5 +37,6 @@ log::ObjectPut deleted_events_fault(ObjectId view, ObjectId stream);
 // For a view that takes over the state of another. Errors: as Catalog::put_object().
 Status inherit_deleted_events(Catalog& catalog, const CatalogSnapshot& before, ObjectId from, ObjectId to);
 Result<Changed> accept_deleted_events(Catalog& catalog, ObjectId view);  // errors: as Catalog::drop_object()
+Result<Changed> accept_partial_joins(Catalog& catalog, ObjectId flow);   // errors: the same
 
 }  // namespace weir::catalog

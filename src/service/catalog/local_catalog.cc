@@ -953,6 +953,8 @@ Result<Changed> LocalCatalog::alter(const sql::AlterView& statement) {
     TRY(wait_settled(statement.name));
     const auto present = snapshot();
     TRY(check_not_plain_view(*present, statement.name));
+    if (const ViewPtr flow = present->flow(statement.name); flow != nullptr && statement.accepts_partial_joins())
+        return accept_partial_joins(*this, flow->id);
     const ViewPtr view = TRY(view_to_alter(*present, statement.name, statement.if_exists));
     if (view == nullptr) return Changed{false, {}, shard_->visible()};
     if (!view->replacement.is_null())

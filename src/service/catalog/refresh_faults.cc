@@ -10,21 +10,17 @@ void add_refresh_faults(const apply::Definitions& present, std::vector<Fault>& f
     for (const auto& [name, view] : present.views) {
         if (!view->is_refreshed) continue;
         const auto state = apply::RefreshState::of(*present.objects, view->id);
-        const std::string delay =
-            state.failure.empty() ? concat("the refresh of ", name,
-                                           " is late: see refresh_ms in sys.views, and refresh slow views less often")
-                                  : concat("the refresh of ", name, " has failed: ", state.failure);
-        if (state.ran_at_ms == 0) {
-            const std::string empty = state.was_erased
-                                          ? concat("a DELETE has erased the rows of ", name, " until its next refresh")
-                                          : concat("the view ", name, " has no rows before its first refresh");
+        if (!state.has_result()) {
             faults.push_back({.relation = name,
                               .health = Health::incomplete,
                               .since_ms = state.emptied_at_ms,
-                              .why = state.failure.empty() ? empty : concat(empty, ", and ", delay),
+                              .why = state.why_empty(name),
                               .is_expected = state.failure.empty()});
         } else if (state.behind_since_ms != 0) {
-            faults.push_back({name, Health::behind, state.behind_since_ms, delay});
+            const std::string delay = state.failure.empty()
+                                          ? " is late: see refresh_ms in sys.views, and refresh slow views less often"
+                                          : " has failed: " + state.failure;
+            faults.push_back({name, Health::behind, state.behind_since_ms, concat("the refresh of ", name, delay)});
         }
         const log::Refresh::Fault& input = state.inherited;
         if (input.health == 0) continue;

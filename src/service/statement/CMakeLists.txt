@@ -7,7 +7,7 @@ room(statement LEVEL 11 SOURCES detail/column_warnings.cc copy_in.cc execute.cc 
   detail/composed_query.cc detail/older_shards.cc
   stored_sql.cc detail/sql_check.cc detail/sql_steps.cc
   detail/wait_warning.cc
-  refresher.cc detail/refresh_run.cc detail/refreshed_views.cc
+  refresher.cc detail/refresh_run.cc detail/refreshed_views.cc detail/outdated_views.cc detail/cascade.cc
   detail/protection.cc
   detail/schema_steps.cc
   doubts.cc detail/definition_doubts.cc detail/name_doubts.cc

@@ -25,6 +25,7 @@ namespace {
 constexpr std::chrono::milliseconds refresher_step{100}, refresher_idle_step{500};
 constexpr std::int64_t refresh_grace_ms_min = 2'000;  // before a run is late; otherwise it has one interval
 constexpr std::int64_t failed_run_rest = 10;          // times its duration, so that a hopeless query costs little
+constexpr int erasing_tries = 3;                      // its failure stops flows, and may be a worker's alone
 constexpr std::int64_t not_due_ms = INT64_MAX;
 
 // The apply thread writes it.
@@ -53,13 +54,15 @@ struct ScheduledView {
     std::int64_t next_ms = 0;           // no run begins earlier, unless it is asked for
     std::int64_t due_ms = not_due_ms;   // since when it has needed a run
     std::int64_t started_ms = 0, told_late_ms = 0;
+    int failed_tries = 0;  // of runs whose failures were not logged
 };
 
 struct RunningRefresh {
-    log::Refresh head;  // without the result
+    log::Refresh head;  // without the result. With a failure, the query does not run
+    bool is_last_try = true;
     std::atomic<bool> is_wanted = true, has_ended = false;
     // Only the run's thread may use these until `has_ended` is set.
-    bool is_applied = false, is_volatile = false;
+    bool is_applied = false, is_volatile = false, has_failed = false;
     std::int64_t rest_ms = 0;
 };
 
@@ -236,8 +239,22 @@ class Refresher::Schedule {
             return other != views_.end() && other->second.due_ms != not_due_ms &&
                    other->second.started_ms < view.due_ms;
         };
+        const auto awaits_result = [this](ObjectId input) {
+            const auto other = views_.find(input);
+            if (other == views_.end()) return false;
+            const apply::RefreshState& state = other->second.state;
+            return state.is_erasing() || (!state.has_result() && state.failure.empty());
+        };
         return view.reads_a_build || std::ranges::any_of(view.inputs, shows_deleted) ||
-               std::ranges::any_of(view.upstream, goes_first);
+               std::ranges::any_of(view.upstream, goes_first) || std::ranges::any_of(view.upstream, awaits_result);
+    }
+
+    // Returns why the view cannot run, or else "". Its result would pass the lack of rows on to its readers.
+    std::string missing_input(const ScheduledView& view) const {
+        for (const ObjectId input : view.upstream)
+            if (const auto other = views_.find(input); other != views_.end() && !other->second.state.has_result())
+                return concat("it depends on ", other->second.stored.name, ", which has no result. Refresh that first");
+        return {};
     }
 
     // ---- Runs
@@ -257,6 +274,9 @@ class Refresher::Schedule {
         running_ = std::make_shared<RunningRefresh>();
         running_->head = entry_for(next->first, view, log::Refresh::Step::result);
         running_->head.began = began;
+        running_->head.failure = missing_input(view);
+        running_->head.time_ms = now_ms_;
+        running_->is_last_try = !view.state.is_erasing() || view.failed_tries + 1 >= erasing_tries;
         runner_.post([this, job = running_, stored = view.stored, watch = view.watch] {
             if (!watch->has_begun.wait_for(1, std::chrono::seconds(1))) watch->has_changed = true;
             run(*job, stored);
@@ -269,14 +289,14 @@ class Refresher::Schedule {
     void run(RunningRefresh& job, const sql::CreateView& stored) {
         const auto is_wanted = [&] { return job.is_wanted && !is_stopping_; };
         log::Refresh entry = job.head;
-        job.is_volatile = run_refresh(context_, parts_.worker, stored, entry, is_wanted);
+        job.is_volatile = !entry.failure.empty() || run_refresh(context_, parts_.worker, stored, entry, is_wanted);
         seconds_.add(static_cast<double>(entry.duration_ms) / 1000);
-        const bool has_failed = !entry.failure.empty();
+        const bool has_failed = job.has_failed = !entry.failure.empty();
         if (has_failed) job.rest_ms = failed_run_rest * entry.duration_ms;
         // Apply would refuse it too, but the log would have the erased values again.
         const auto state = apply::RefreshState::of(*context_.catalog.snapshot()->objects, entry.view);
-        job.is_applied =
-            is_wanted() && entry.began >= state.barrier && log_refresh(context_, std::move(entry), is_wanted);
+        job.is_applied = is_wanted() && entry.began >= state.barrier && (!has_failed || job.is_last_try) &&
+                         log_refresh(context_, std::move(entry), is_wanted);
         (!job.is_applied ? discarded_ : has_failed ? failed_ : ok_).add();
         // The error may quote data, so the server's log does not get it.
         if (job.is_applied && has_failed && state.failure.empty())
@@ -289,6 +309,7 @@ class Refresher::Schedule {
         if (found == views_.end()) return;
         ScheduledView& view = found->second;
         if (!job->is_applied || job->is_volatile) view.watch = nullptr;
+        view.failed_tries = job->has_failed && !job->is_applied && job->is_wanted ? view.failed_tries + 1 : 0;
         if (!job->is_applied) return;
         view.due_ms = not_due_ms;
         view.next_ms = view.started_ms + std::max(view.stored.refresh.every_ms, job->rest_ms);

@@ -127,3 +127,52 @@ def test_delete_says_that_it_does_not_reach_a_stopped_view() -> None:
         server.sql("DELETE FROM b WHERE k = 1")
         server.sql("ALTER MATERIALIZED VIEW pairs REBUILD")
         wait_for(lambda: server.sql("SELECT count(*) FROM pairs") == [[0]], "the rebuilt view lacks the row")
+
+
+def test_cascade_behind_a_join_follows_the_deleted_rows() -> None:
+    with Server() as server:
+        server.sql("CREATE TABLE accounts (id INTEGER PRIMARY KEY, email TEXT, plan TEXT, age INTEGER)")
+        server.sql("CREATE STREAM clicks (n INTEGER, customer INTEGER)")
+        joined = "FROM clicks c LEFT JOIN accounts a ON a.id = c.customer"
+        server.sql(f"CREATE STREAM keyed AS SELECT c.n, c.customer, a.email, a.plan {joined}")
+        server.sql(f"CREATE STREAM keyless AS SELECT c.n, a.email, a.plan, a.age {joined}")
+        server.sql("CREATE MATERIALIZED VIEW by_customer AS SELECT customer, count(*) AS n FROM keyed GROUP BY 1")
+        server.sql("CREATE STREAM filtered AS SELECT c.* FROM clicks c SEMI JOIN accounts a ON a.id = c.customer")
+        server.sql("INSERT INTO accounts VALUES (1, NULL, 'paid', 1), (2, 'bob', 'trial', 2), (3, 'cy', 'trial', 3), "
+                   "(4, 'dan', 'paid', 40), (5, 'eve', 'paid', 5), (6, 'fay', 'paid', 6)")
+        server.sql("INSERT INTO clicks SELECT u, u FROM generate_series(1, 7) u")
+        server.sql("UPDATE accounts SET plan = 'paid' WHERE id = 3")
+
+        def check(condition: str, keyed: list[int], keyless: list[int] | None, *params: str) -> None:
+            """The lists have the events that each flow loses. None: the answer says that it is not reached."""
+            def numbers() -> list[set[int]]:
+                return [{n for n, in server.sql("SELECT n FROM " + flow)} for flow in ("keyed", "keyless")]
+            before = numbers()
+            answer = server.sql(f"DELETE FROM accounts WHERE {condition} CASCADE", params=list(params))
+            assert [sorted(old - new) for old, new in zip(before, numbers())] == [keyed, keyless or []], answer
+            assert [count is None for name, _, count, _ in answer if name == "keyless"] == [keyless is None], answer
+
+        check("email IS NULL", [1], None)
+        check("coalesce(email, '') = ''", [], None)
+        check("plan = ?", [2], None, "trial")
+        check("age > 30", [4], None)
+        check("email IN (?, ?)", [5], [5], "eve", "nobody")
+        server.sql("DELETE FROM accounts WHERE id = 6")
+        check("email = 'fay'", [6], [6])
+        check("id = 5", [], None)
+        assert server.sql("SELECT customer FROM by_customer ORDER BY 1") == [[n] for n in (1, 2, 3, 4, 6, 7)]
+        assert server.sql("SELECT count(*) FROM filtered") == [[5]]
+        assert "not reached: 1 that match" in str(server.sql("DELETE FROM accounts WHERE plan = 'trial' CASCADE"))
+
+
+def test_cascade_behind_a_join_of_streams_leaves_events_without_a_partner() -> None:
+    with Server() as server:
+        for stream in "asks", "replies":
+            server.sql(f"CREATE STREAM {stream} (id INTEGER, who TEXT, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1")
+        server.sql("CREATE STREAM pairs AS SELECT a.id, r.who FROM asks a LEFT JOIN replies r ON r.id = a.id "
+                   "AND r.ts BETWEEN a.ts AND a.ts + 1m LATENESS 1m")
+        server.sql("INSERT INTO asks VALUES (1, 'x', '2026-01-01'), (2, 'x', '2026-01-01'), (3, 'x', '2026-01-02')")
+        server.sql("INSERT INTO replies VALUES (1, 'ann', '2026-01-01'), (4, 'bob', '2026-01-02')")
+        wait_for(lambda: server.sql("SELECT id FROM pairs ORDER BY id") == [[1], [2]], "the pairs")
+        assert deleted(server, "DELETE FROM replies WHERE who IS NULL CASCADE") == {"replies": 0}
+        assert deleted(server, "DELETE FROM replies WHERE who = 'ann' CASCADE") == {"replies": 1, "pairs": 1}

@@ -176,6 +176,11 @@ def test_row_changes_delete_warns_of_a_paused_mirror_and_refuses_one_that_is_cop
             wait_live(server, "ids")
             for name in "late", "ids":
                 assert b"ALLOW STALE" in server.sql_answer(delete.format(name))[2]
+            server.sql("CREATE STREAM visits (id INTEGER)")
+            join = "CREATE STREAM {} AS SELECT v.id FROM visits v JOIN late l ON l.id = v.id"
+            server.sql("INSERT INTO visits VALUES (1)")
+            assert "still being copied" in str(warnings(server, join.format("known")))
+        assert server.sql("SELECT name FROM sys.health WHERE message LIKE '%PARTIAL JOINS'") == [["known"]]
         server.sql("PAUSE SOURCE orders")
         assert server.sql_answer(delete.format("orders"), require_current=True)[0] == 409
         assert "is paused" in warnings(server, delete.format("orders"))[0]

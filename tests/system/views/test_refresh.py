@@ -145,6 +145,7 @@ def test_refresh_that_races_a_cascade_brings_nothing_back():
         first = server.sql("SELECT moment FROM v")
         wait_for(lambda: server.sql("SELECT moment FROM v") != first, "a scheduled run")
         delete(server, f"DELETE FROM orders WHERE customer = '{ANN}' CASCADE")
+        wait_until_done(server)
         moments = set()
 
         def has_run_twice():
@@ -153,7 +154,6 @@ def test_refresh_that_races_a_cascade_brings_nothing_back():
                 moments.add(moment)
             return len(moments) > 1
         wait_for(has_run_twice, "two more runs")
-        wait_until_done(server)
         assert files_with(server) == []
 
 

@@ -7,6 +7,7 @@
 #include "definitions/tables.h"
 #include "flow/table_item.h"
 #include "obs/log.h"
+#include "planner/refresh.h"
 
 #include <algorithm>
 #include <array>
@@ -25,6 +26,10 @@ constexpr std::int64_t purge_quiet_us = 15'000'000, purge_busy_us = 3'600'000'00
 void Applier::Purge::recover() {
     const auto records = objects_of(self_.objects_.all(), *find_catalog_kind(deletion_kind_name));
     if (!records.empty()) wanted_ = LogIndex(leading_number<std::uint64_t>(records.back().first));
+    for (const auto& [name, state] : objects_of(self_.objects_.all(), *find_catalog_kind(refresh_kind_name))) {
+        const ObjectId view = ObjectId::from_packed(leading_number<std::uint64_t>(name));
+        await_run(view, RefreshState::of(self_.objects_.all(), view).erases_from);
+    }
     const auto marker = os::read_file(self_.disk_, marker_path(), limits::kib);
     const std::uint64_t erased = marker ? leading_number<std::uint64_t>(marker.value()) : 0;
     self_.counters_.erased_index = std::min(erased, wanted_.value);
@@ -188,6 +193,25 @@ bool Applier::Purge::is_due(std::int64_t now_us) {
            now_us - left_since_us_ >= purge_busy_us;
 }
 
+void Applier::Purge::await_run(ObjectId view, LogIndex after) {
+    awaited_runs_.erase(view);
+    if (after != LogIndex()) awaited_runs_[view] = after;
+}
+
+// Returns the last deletion that waits for no refreshed view.
+LogIndex Applier::Purge::last_ready_deletion() {
+    std::erase_if(awaited_runs_,
+                  [this](const auto& run) { return !self_.objects_.all().contains(RefreshState::name_of(run.first)); });
+    LogIndex ready = wanted_;
+    for (const auto& [view, after] : awaited_runs_)
+        ready = std::min(ready, after);
+    if (ready == wanted_) return ready;
+    LogIndex last;
+    for (const auto& [name, record] : objects_of(self_.objects_.all(), *find_catalog_kind(deletion_kind_name)))
+        if (const LogIndex index(leading_number<std::uint64_t>(name)); index <= ready) last = index;
+    return last;
+}
+
 // It takes over what an unfinished round has left.
 void Applier::Purge::begin_round(bool is_deletion) {
     if (!self_.options_.erases_leftovers) left_ = {true, true, true};
@@ -195,7 +219,7 @@ void Applier::Purge::begin_round(bool is_deletion) {
                  in_round_.in_log || left_.in_log};
     left_ = {};
     is_deletion_ = is_deletion;
-    round_ = is_deletion ? wanted_ : self_.applied();
+    round_ = is_deletion ? last_ready_deletion() : self_.applied();
     retry_us_ = 0;
     self_.want_checkpoint();
     go_to(Step::segments);
@@ -214,12 +238,14 @@ Status Applier::Purge::end_round() {
 
 Result<bool> Applier::Purge::step(std::int64_t now_us) {
     for (bool goes_on = true; goes_on;) {  // ends: the last step leads to none
-        const bool is_wanted = wanted_.value > self_.counters_.erased_index;
+        const bool is_wanted = last_ready_deletion().value > self_.counters_.erased_index;
         // A node that is away can hold a round at the log for days, and the stores must not wait for that.
         const bool may_clean = is_due(now_us) && (step_ == Step::none || step_ == Step::log);
         if (!is_deletion_ && step_ != Step::checkpoint && (is_wanted || may_clean)) begin_round(is_wanted);
         goes_on = now_us >= retry_us_ && TRY(take_step(now_us));
     }
+    if (!is_deletion_)
+        self_.counters_.erasing = last_ready_deletion() < wanted_ ? "wait for the run of a refreshed view" : "";
     update_clean_marker();
     return is_deletion_;
 }

@@ -16,6 +16,7 @@
 #include "apply/applier.h"
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -36,6 +37,8 @@ class Applier::Purge {
     void note_stale_state();
     // Events have left their segments. The newest may have been appended at this time.
     void note_expired(std::int64_t append_ms);
+    // The deletions after this entry wait until a run has replaced the rows of this refreshed view. 0: none waits.
+    void await_run(ObjectId view, LogIndex after);
     // Goes on as far as it can. True: a DELETE waits for more. Errors end the process.
     Result<bool> step(std::int64_t now_us);
 
@@ -53,6 +56,7 @@ class Applier::Purge {
     static bool may_be_in_state(const Stream& stream);
     void update_clean_marker();
     bool is_due(std::int64_t now_us);
+    LogIndex last_ready_deletion();
     void begin_round(bool is_deletion);
     Status end_round();
     void go_to(Step step);
@@ -68,6 +72,7 @@ class Applier::Purge {
 
     Applier& self_;
     LogIndex wanted_;  // the last deletion
+    std::map<ObjectId, LogIndex> awaited_runs_;
     // What no round has taken on yet, and what the present one has not removed yet.
     Leftovers left_, in_round_;
     LogIndex round_, cleared_at_;  // the entries that the present round is for, and at which it clears the log

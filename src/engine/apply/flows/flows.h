@@ -11,6 +11,7 @@
 //   revive.cc         readers that had stopped with a view that is replaced
 //   row_times.cc      the clocks of row views, and the KEEP of rollups
 //   refreshed.cc      views whose rows the leader computes
+//   partial_joins.cc  flows that have joined events with a table that was being loaded again
 //   table_storage.cc  where the rows of tables are stored
 //
 // The files of altering/ have its methods for changed definitions, erasing/erase.cc those for DELETE, and
@@ -188,8 +189,15 @@ class Applier::Flows {
 
     Status put_refresh_state(const View& view, const RefreshState& state);
     Status write_result(View& view, std::string_view changes);
+    Status note_erased_rows(const View& view);
     Status erase_result(View& view);
+    Status empty_after_failure(View& view);
+    Status check_results(const View& view, const View& feeder, bool joins_events) const;
     Status end_run(View& view, const log::Refresh& run, RefreshState state);
+
+    // partial_joins.cc. Returns the running flows that join each event once with these rows, also through row views.
+    static std::vector<View*> joiners_of(const View& source);
+    Status note_load(const View& table);  // it is about to change
 
     struct Alteration;
     Result<std::string> obstacle_in(const View& reader, const Alteration& change) const;

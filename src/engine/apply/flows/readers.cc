@@ -37,6 +37,10 @@ Status Applier::Flows::check_followed(const View& view, const FlowPlan& plan) co
             return make_error(Errc::building, source.name,
                               " is being replaced: send the statement again when that is done");
         TRY(check_feeder(view, source));
+        const auto has_events = [this](const record::StreamPtr& input) {
+            return self_.streams_.at(input->id)->arrivals.first_ms != INT64_MIN;
+        };
+        TRY(check_results(view, source, !plan.rows && std::ranges::any_of(plan.inputs, has_events)));
     }
     return {};
 }

@@ -4,11 +4,15 @@
 // nothing. A replacement stands by until its first result, as others do until they are built.
 //
 // A run is refused if it belongs to another term or definition, or began before the last result or an erasing DELETE.
+//
+// From format 8 on, DELETE ... CASCADE leaves the rows to the next run, so that readers go from one whole result to
+// the next. The view's state has that duty, and the purge waits for it. Only a run that fails empties the view.
 #include "apply/erasing/purge.h"
 #include "apply/erasing/rewrites.h"
 #include "apply/flows/flows.h"
 #include "base/crc32c.h"
 #include "base/wire.h"
+#include "binder/tokens.h"
 #include "planner/refresh.h"
 
 #include <algorithm>
@@ -25,6 +29,7 @@ std::vector<Applier::View*> Applier::Flows::queriers_of(ObjectId input) const {
 
 Status Applier::Flows::put_refresh_state(const View& view, const RefreshState& state) {
     const ObjectName name = RefreshState::name_of(view.id);
+    self_.purge_->await_run(view.id, state.erases_from);
     return self_.change_objects(self_.objects_.put({name.first, name.second, state.body()}, self_.last_append_ms()));
 }
 
@@ -44,7 +49,9 @@ Status Applier::Flows::refuse_earlier_runs(ObjectId erased) {
         if (std::ranges::none_of(view->queried, [&below](const View::Queried& one) { return below.contains(one.id); }))
             continue;
         RefreshState state = RefreshState::of(self_.objects_.all(), id);
-        state.barrier = self_.applied();
+        // A run that an earlier DELETE waits for goes on, or a series of DELETEs would never let one end.
+        (state.is_erasing() ? state.asked : state.barrier) = self_.applied();
+        state.has_erased_inputs = self_.format() >= Format::v8;
         TRY(put_refresh_state(*view, state));
     }
     return {};
@@ -63,23 +70,79 @@ Status Applier::Flows::write_result(View& view, std::string_view changes) {
     return {};
 }
 
-Status Applier::Flows::erase_result(View& view) {
+Status Applier::Flows::note_erased_rows(const View& view) {
     self_.purge_->note_removed();
     self_.rewrites_->note_removal(view.id);
+    return refuse_earlier_runs(view.id);
+}
+
+Status Applier::Flows::erase_result(View& view) {
+    if (self_.format() < Format::v8) {
+        TRY(remove_all_rows(view));
+        make_due(view);
+        TRY(note_erased_rows(view));
+        return ask_for_first_run(view, true);
+    }
+    RefreshState state = RefreshState::of(self_.objects_.all(), view.id);
+    if (!state.is_erasing()) state.erases_from = state.barrier = self_.applied();
+    state.asked = self_.applied();
+    TRY(put_refresh_state(view, state));
+    return refuse_earlier_runs(view.id);
+}
+
+// The flows that join events with its rows stop only after they have dropped their copies of those rows. They see no
+// event in between, because a result is alone in its entry.
+Status Applier::Flows::empty_after_failure(View& view) {
     TRY(remove_all_rows(view));
     make_due(view);
-    TRY(refuse_earlier_runs(view.id));
-    return ask_for_first_run(view, true);
+    TRY(end_entry(self_.last_append_ms()));
+    for (View* flow : joiners_of(view)) {
+        const std::string cure = flow->output != nullptr ? "drop this flow, and create it again"
+                                                         : concat("use ALTER MATERIALIZED VIEW ",
+                                                                  sql::quoted_if_needed(flow->name), " REBUILD");
+        flow->history.stopped = self_.applied();
+        self_.stop_view(*flow, concat("a DELETE had to empty ", view.name,
+                                      ", because its refresh failed. Once REFRESH MATERIALIZED VIEW ",
+                                      sql::quoted_if_needed(view.name), " works, ", cure));
+    }
+    return {};
+}
+
+// A new flow must neither copy what is about to be erased, nor take the lack of a result for an empty one.
+Status Applier::Flows::check_results(const View& view, const View& feeder, bool joins_events) const {
+    if (self_.format() < Format::v8) return {};
+    std::set<const View*> above{&feeder};
+    for (std::vector<const View*> left{&feeder}; !left.empty();) {
+        const View& source = *left.back();
+        left.pop_back();
+        for (const View* next : source.followed)
+            if (source.rows && above.insert(next).second) left.push_back(next);
+        if (!source.is_refreshed) continue;
+        const RefreshState state = RefreshState::of(self_.objects_.all(), source.id);
+        if (state.is_erasing())
+            return make_error(Errc::building, "a DELETE waits for the refresh of ", source.name,
+                              ": send the statement again when sys.deletions shows that it is done");
+        if (joins_events && !state.has_result())
+            return make_error(state.failure.empty() ? Errc::building : Errc::conflict, view.name,
+                              " would join its events with an empty result, because ", state.why_empty(source.name));
+    }
+    return {};
 }
 
 Status Applier::Flows::end_run(View& view, const log::Refresh& run, RefreshState state) {
+    const bool erases = state.is_erasing();
     if (run.failure.empty()) {
         TRY(write_result(view, run.changes));
         state = {
             .asked = state.asked, .ran_at_ms = run.time_ms, .duration_ms = run.duration_ms, .inherited = run.inherited};
+    } else if (erases) {
+        TRY(empty_after_failure(view));
+        state = {.asked = state.asked, .emptied_at_ms = self_.last_append_ms(), .was_erased = true};
     } else if (state.behind_since_ms == 0) {
         state.behind_since_ms = run.time_ms;
     }
+    if (erases) TRY(note_erased_rows(view));
+    if (erases && run.began < state.asked) state.erases_from = LogIndex(run.began.value + 1);
     state.failure = run.failure;
     state.barrier = self_.applied();
     state.began = run.began;

@@ -328,6 +328,7 @@ Status Applier::Flows::append_derived(Stream& stream, Entry& entry, DerivedBatch
 Status Applier::Flows::change_table(View& view, Entry& entry) {
     Stream& changes = *view.output;
     if (!entry.batches.contains(changes.def->id)) return {};
+    TRY(note_load(view));
     view.table->set_followed(!view.readers.empty());
     std::vector<stream::Timeline*> overlays;
     for (View* reader : changes.joined_by) {

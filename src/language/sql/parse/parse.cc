@@ -119,6 +119,14 @@ Result<Statement> parse_drop(Cursor& cursor) {
 }
 
 Result<Statement> parse_alter(Cursor& cursor) {
+    if (cursor.sees_any({"STREAM", "TABLE"}) && cursor.peek(2).is_word("ACCEPT") && cursor.peek(3).is_word("PARTIAL")) {
+        cursor.next();
+        AlterView alter;
+        alter.name = TRY(cursor.name("a flow"));
+        alter.accepts_deleted = alter.allows_partial = true;
+        TRY(cursor.expect({"ACCEPT", "PARTIAL", "JOINS"}));
+        return Statement(std::move(alter));
+    }
     if (cursor.sees_any({"STREAM", "TABLE"})) return Statement(TRY(parse_alter_stream(cursor)));
     if (cursor.sees_any({"MATERIALIZED", "VIEW"})) return parse_alter_view(cursor);
     return cursor.unexpected({"STREAM", "TABLE", "MATERIALIZED"});

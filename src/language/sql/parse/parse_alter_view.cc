@@ -75,7 +75,8 @@ Result<Statement> parse_alter_view(Cursor& cursor) {
     if (alter.protects) return Statement(std::move(alter));
     alter.accepts_deleted = cursor.accept({"ACCEPT"});
     if (alter.accepts_deleted) {
-        TRY(cursor.expect({"DELETED", "EVENTS"}));
+        alter.allows_partial = cursor.accept({"PARTIAL", "JOINS"});
+        if (!alter.allows_partial) TRY(cursor.expect({"DELETED", "EVENTS"}));
         return Statement(std::move(alter));
     }
     if (cursor.accept({"RENAME", "TO"})) {

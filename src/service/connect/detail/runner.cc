@@ -14,6 +14,7 @@
 #include "obs/log.h"
 #include "os/inbox.h"
 #include "os/thread.h"
+#include "planner/refresh.h"
 
 #include <algorithm>
 #include <chrono>
@@ -224,8 +225,12 @@ Error Runner::serve(News& news) {
                                                                   : std::pair(LogIndex(), false);
     };
     // A sink writes nothing that a DELETE has named. So a run waits until that is gone, and ends with the next DELETE.
+    const auto awaits_result = [&] {
+        const auto state = apply::RefreshState::of(*parts_.catalog.snapshot()->objects, news.relation);
+        return state.is_erasing() || (state.is_asked() && !state.has_result());
+    };
     std::pair<LogIndex, bool> removal = last_removal();
-    for (; removal.second; removal = last_removal()) {
+    for (; removal.second || awaits_result(); removal = last_removal()) {
         if (is_stopping_) return runner_stopped();
         bell_->wait_for(look_at_stop);
     }

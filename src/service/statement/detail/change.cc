@@ -358,6 +358,7 @@ Outcome perform(const Run& run, const sql::CreateStream& as_written) {
         std::ranges::move(warnings_of_columns(create, *made), std::back_inserter(outcome.summary.value().warnings));
     if (!as_written.query) warn_of_unread_values(run, stream, create.name, outcome);
     if (as_written.query) warn_if_stopped(run, create.name, outcome);
+    if (as_written.query) note_partial_join(run, create.name, outcome);
     if (as_written.query && as_written.query->is_from_topic) warn_of_keyless_records(run, create.name, outcome);
     if (!as_written.query || as_written.query->is_from_topic) return outcome;
     warn_of_plan(run, create.name, outcome);
@@ -401,6 +402,7 @@ Outcome perform(const Run& run, const sql::CreateView& as_written) {
     Outcome outcome = changed(run, catalog.create(create));
     if (outcome.has_changed) outcome.summary.value().warnings = std::move(of_sinks);
     warn_if_stopped(run, create.name, outcome);
+    note_partial_join(run, create.name, outcome);
     const auto made = catalog.snapshot()->view(create.name);
     const Result<sql::CreateView> stored = made == nullptr ? create : sql::stored_view(latest_statement(*made));
     const bool is_row_view = stored && stored.value().is_row_view;
@@ -438,6 +440,7 @@ Outcome perform(const Run& run, const sql::RebuildView& as_written) {
     Warnings of_sinks = replaced_view_warnings(run, rebuild.name);
     Outcome outcome = changed(run, run.context.catalog.rebuild(rebuild));
     if (outcome.has_changed) outcome.summary.value().warnings = std::move(of_sinks);
+    note_partial_join(run, rebuild.name, outcome);
     return outcome;
 }
 

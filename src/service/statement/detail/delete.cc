@@ -13,8 +13,10 @@
 #include "binder/tokens.h"
 #include "catalog/flow_faults.h"
 #include "definitions/archive_objects.h"
+#include "definitions/partial_joins.h"
 #include "definitions/tables.h"
 #include "log/staging.h"
+#include "planner/refresh.h"
 #include "query/answers.h"
 #include "sql/row_plan.h"
 #include "statement/detail/delete_search.h"
@@ -66,6 +68,8 @@ class Deletion {
         TRY(search_target());
         if (statement_.forgets_ids) TRY(check_has_ids());
         TRY(search_below());
+        TRY(check_refreshed());
+        note_emptied_table();
         TRY(search_answers());
         TRY(search_transactions());
         TRY(check_meaning());
@@ -79,6 +83,7 @@ class Deletion {
             if (statement_.forgets_ids) wait_for_ids(run_, parts_[0].doomed.name, warnings_);
         }
         note_stopped_views();
+        note_refreshed_views();
         if (statement_.forgets_ids && parts_[0].doomed.count == 0)
             warnings_.emplace_back(
                 WarningCode::outcome,
@@ -429,10 +434,10 @@ class Deletion {
         }
     }
 
-    // Any value of a refreshed view may come from the deleted data, so CASCADE erases all its rows.
+    // Any value of a refreshed view may come from the deleted data, so CASCADE has it run again.
     void add_refreshed(const apply::ViewDefinition& view) {
         add_note(view.name, "view",
-                 statement_.cascade ? "all its rows are erased, and it is refreshed"
+                 statement_.cascade ? "it is refreshed, and its old rows are erased"
                                     : "not reached: it keeps its rows until its next refresh. Add CASCADE");
         if (!statement_.cascade) return;
         refreshed_.push_back(view.id);
@@ -441,8 +446,68 @@ class Deletion {
                      "all its dead letters. It passes the deletions on, except to files");
     }
 
+    // Returns the names of the flows that join each event once with these rows, also through views. It has an empty one
+    // for each flow that the key does not see.
+    std::vector<std::string> joiners_of(ObjectId relation) const {
+        std::vector<ObjectId> rows{relation};
+        std::vector<std::string> names;
+        for (const apply::ViewPtr& flow : all_->flows_in_order()) {
+            if (flow->id == relation || std::ranges::find_first_of(flow->sources, rows) == flow->sources.end())
+                continue;
+            if (is_row_view(flow->name)) {
+                if (!flow->is_refreshed) rows.push_back(flow->id);
+            } else if (flow->stream != relation) {
+                names.push_back(visible_->source(flow->name) != nullptr ? flow->name : "");
+            }
+        }
+        return names;
+    }
+
+    static std::string flow_list(std::vector<std::string> names) {
+        if (std::erase(names, "") > 0) names.emplace_back("flows that this key does not see");
+        return join_with(names, ", ");
+    }
+
+    Status check_refreshed() {
+        for (const ObjectId view : refreshed_) {
+            const std::vector<std::string> joiners = joiners_of(view);
+            if (joiners.empty()) continue;
+            TRY(require_format(all_->format, Format::v8, "CASCADE into a refreshed view that a flow joins"));
+            if (apply::RefreshState::of(*all_->objects, view).failure.empty()) continue;
+            warnings_.emplace_back(WarningCode::stops_flows,
+                                   concat("the last refresh of a view below ", parts_[0].doomed.name,
+                                          " has failed (see SHOW HEALTH). If it fails again, CASCADE empties the "
+                                          "view and stops ",
+                                          flow_list(joiners)));
+        }
+        return {};
+    }
+
+    // A TRUNCATE is often followed by a load, and the events in between find no partner.
+    void note_emptied_table() {
+        const Doomed& target = parts_[0].doomed;
+        if (target.kind != "table" || !(target.count > 0) || !search_.names_no_column()) return;
+        const std::vector<std::string> joiners = joiners_of(target.id);
+        if (joiners.empty()) return;
+        if (all_->format >= Format::v8) faults_.push_back(apply::emptied_table(target.id));
+        warnings_.emplace_back(
+            WarningCode::flow_behavior,
+            concat("until ", target.name, " has rows again, new events find no partner in ", flow_list(joiners),
+                   ". To replace its rows in one step, delete and insert them in one transaction"));
+    }
+
     std::vector<ConnectorCopies> sinks_of(ObjectId view) const {
         return run_.context.connectors_of ? run_.context.connectors_of(view) : std::vector<ConnectorCopies>();
+    }
+
+    Status search_flow(const record::Stream& flow, const ColumnOrigins& origins, Status meaning) {
+        const record::Stream& target = *all_->source(parts_[0].doomed.name);
+        const std::string left = TRY(search_.follow_join(target, flow, origins, std::move(meaning)));
+        const std::size_t at = parts_.size();
+        TRY(search(flow));
+        std::string& note = parts_[at].doomed.note;
+        append_all(note, note.empty() || left.empty() ? "" : "; ", left);
+        return {};
     }
 
     // Searches the flows below the target, each after its sources.
@@ -471,7 +536,7 @@ class Deletion {
                 why = "its offsets are those of other events";
             } else if (statement_.cascade) {
                 Status found = search_.check_meaning(*relation, translate_for(*relation, origins));
-                if (found) found = search(*relation);
+                found = search_flow(*relation, origins, std::move(found));
                 if (found) continue;
                 if (!is_unfit(found.error())) return found;
                 why = found.error().detail;
@@ -618,6 +683,7 @@ class Deletion {
 
     Status erase_refreshed(ObjectId view) {
         TRY(log_entry(log::Refresh{view, log::Refresh::Step::erase}));
+        if (run_.context.wake_refresher) run_.context.wake_refresher();
         for (const ConnectorCopies& sink : sinks_of(view)) {
             std::vector<std::int64_t> letters(sink.letters.size());
             std::ranges::transform(sink.letters, letters.begin(), &ConnectorCopies::Letter::number);
@@ -700,6 +766,22 @@ class Deletion {
         }
     }
 
+    void note_refreshed_views() {
+        const auto present = run_.context.catalog.snapshot();
+        for (Part& part : parts_) {
+            const apply::ViewPtr view = part.doomed.kind == "view" ? all_->flow(part.doomed.name) : nullptr;
+            if (!has_changed_ || view == nullptr || std::ranges::count(refreshed_, view->id) == 0) continue;
+            const auto state = apply::RefreshState::of(*present->objects, view->id);
+            if (state.is_erasing()) part.doomed.note = "not done yet: it keeps its rows until its refresh has ended";
+            if (state.is_erasing() || !state.was_erased || state.failure.empty()) continue;
+            part.doomed.note = "its refresh has failed, so all its rows are erased";
+            warnings_.emplace_back(WarningCode::not_current,
+                                   concat(view->name,
+                                          " is empty, because its refresh has failed. Its sinks wait, and "
+                                          "the flows that join it have stopped. SHOW HEALTH says what to do"));
+        }
+    }
+
     void wait_for_nodes(LogIndex index) {
         if (!run_.context.cluster_state) return;
         Clock& clock = run_.context.clock;
@@ -752,7 +834,7 @@ class Deletion {
     std::vector<log::ObjectPut> faults_;  // logged first, because a second try may find no events
     std::vector<Part> parts_;             // the target's is the first
     std::vector<ObjectId> reached_;       // the target, and the flows below it
-    std::vector<ObjectId> refreshed_;     // the views among those that lose all rows
+    std::vector<ObjectId> refreshed_;     // the views among those that run again
     std::set<ObjectId> scanned_;          // the flows whose rows and state apply goes through
     std::optional<log::Trim> trim_;       // frees whole files of dead letters, where a rewrite may have no room
     std::vector<std::string> streams_;    // that lose events or dead letters

@@ -35,10 +35,19 @@ struct Doomed {
     std::optional<std::map<record::Fingerprint, std::string>> row_keys = {};
 };
 
+// How the root's rows get into a flow. If they do in several ways, the first of these counts.
+enum class Passage : std::uint8_t {
+    direct,  // each of its rows comes from one of them
+    joined,  // they were its partners when it joined
+    padded,  // the same, and a row without a partner has NULLs in their place
+    none,
+};
+
 // Where the columns of a relation come from. All names are in lower case.
 struct ColumnOrigins {
     std::map<std::string, std::string> columns = {};  // the root's column that each repeats; "" or missing: none
     bool has_root_events = false;                     // its events have the keys, headers and times of the root's
+    Passage passage = Passage::none;
 
     std::string of(std::string_view column) const;
 };
@@ -98,11 +107,16 @@ class DeleteSearch {
     Result<std::int64_t> count(const std::string& name);
     // Unfit, unless each column of the flow that the condition reads repeats the target's column of that name.
     Status check_meaning(const record::Stream& flow, const ColumnOrigins& origins);
+    // After that check, whose result is `meaning`: narrows the flow's condition to the partners of what the target
+    // loses. Returns a note on the matches that stay, or "". Unfit, if the flow cannot tell them apart (cascade.cc).
+    Result<std::string> follow_join(const record::Stream& target, const record::Stream& flow,
+                                    const ColumnOrigins& origins, Status meaning);
     // The numbers of those that the condition names, as events or rows of `relation`.
     Result<std::vector<std::int64_t>> find_letters(const record::Stream& relation, const ConnectorCopies& sink);
 
     // The condition is about places, which mean other events in another stream.
     bool names_places() const { return names("_partition") || names("_offset"); }
+    bool names_no_column() const { return names_.size() == names_.count("true"); }
     // Which events the condition may miss, because the stream has a value in clear or as a hash. Empty: none.
     Result<std::string> mask_note(const record::Stream& stream, bool found_none);
     // Adds to the note if the state of `flow` may keep values of what goes, outside the groups that go.
@@ -123,6 +137,10 @@ class DeleteSearch {
     Status look(const std::string& text, const EachRow::OnRow& on_row);  // a query without the condition
     Status select(const std::string& before, const std::string& after, const EachRow::OnRow& on_row,
                   const query::TableRows* table = nullptr);
+    // Whether `table` has a row that meets the condition of `relation`, and then `after`.
+    Result<bool> has_match(ObjectId relation, const std::string& table, const std::string& after = {});
+    Result<bool> names_values(const record::Stream& target);
+    Result<bool> is_exact_without_key(const record::Stream& target, Passage passage);
     Status select_offsets(const std::string& before, const std::string& after, Doomed& doomed);
     Status find_offsets(const std::string& columns, Doomed& doomed);
 

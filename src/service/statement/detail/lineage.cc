@@ -22,6 +22,11 @@ ColumnOrigins origins_in(const KnownOrigins& known, const record::StreamPtr& rel
     return found == known.end() ? ColumnOrigins() : found->second;
 }
 
+// Of what a join takes from its other side.
+Passage through_join(Passage before, bool pads) {
+    return std::max(before, pads ? Passage::padded : Passage::joined);
+}
+
 // Two columns that a join makes equal.
 void share_origin(std::string& a, std::string& b) {
     if (a.empty()) a = b;
@@ -38,8 +43,11 @@ class FromOrigins {
             sources_.push_back({name, relation, origins_in(known, relation)});
         };
         add(all.source(stream), alias.empty() ? stream : alias);
+        passage_ = sources_[0].origins.passage;
         for (const sql::Join& join : joins) {
             add(join.kind == sql::Join::Kind::each ? nullptr : all.source(join.name), join.alias);
+            const bool pads = join.kind == sql::Join::Kind::left;
+            passage_ = std::min(passage_, through_join(sources_.back().origins.passage, pads));
             for (const sql::Placed& test : sql::conjuncts(join.on)) {
                 const auto sides = sql::comparison(test);
                 if (!sides || sides->op != "=") continue;
@@ -50,6 +58,7 @@ class FromOrigins {
     }
 
     bool has_root_events() const { return sources_[0].origins.has_root_events; }
+    Passage passage() const { return passage_; }
 
     std::string of(const std::string& expression) {
         const std::string* const origin = find(expression);
@@ -92,6 +101,7 @@ class FromOrigins {
 
     const std::vector<sql::NamedShape> shapes_;
     std::vector<Source> sources_;
+    Passage passage_ = Passage::none;
 };
 
 // `in` has the origins of the step's input.
@@ -131,18 +141,37 @@ OriginList step_origins(const sql::RowStep& step, const std::vector<OriginList>&
     return step.kind == Kind::source || step.kind == Kind::map || step.kind == Kind::group ? out : in;
 }
 
-OriginList view_origins(const sql::CreateView& view, const apply::Definitions& all, const KnownOrigins& known) {
+// A row view joins again when a row changes, so only its NULLs can mislead a condition.
+Passage step_passage(const sql::RowStep& step, const std::vector<Passage>& earlier, const KnownOrigins& known) {
+    if (step.kind == sql::RowStep::Kind::source) return origins_in(known, step.source).passage;
+    Passage passage = Passage::none;
+    for (std::size_t side = 0; side < step.inputs.size(); ++side) {
+        const bool pads =
+            step.kind == sql::RowStep::Kind::join &&
+            (step.join.kind == sql::RowJoin::Kind::pairs ? step.join.can_be_alone.at(1 - side) : side == 1);
+        passage = std::min(passage, pads ? through_join(earlier[step.inputs[side]], true) : earlier[step.inputs[side]]);
+    }
+    return passage;
+}
+
+OriginList view_origins(const sql::CreateView& view, const apply::Definitions& all, const KnownOrigins& known,
+                        Passage& passage) {
     if (view.is_row_view) {
         const auto plan = sql::plan_rows(
             view, [&all](std::string_view name) { return all.source(name); },
             [](const record::Schema&, const std::string&) { return Status(); });
         if (!plan || view.is_refreshed()) return {};
         std::vector<OriginList> steps;
-        for (const sql::RowStep& step : plan.value().steps)
+        std::vector<Passage> passages;
+        for (const sql::RowStep& step : plan.value().steps) {
             steps.push_back(step_origins(step, steps, known));
+            passages.push_back(step_passage(step, passages, known));
+        }
+        passage = passages.back();
         return steps.back();
     }
     FromOrigins from(all, known, view.stream, view.alias, view.joins);
+    passage = from.passage();
     OriginList list;
     for (const sql::ViewItem& item : view.items)
         list.push_back(item.key < 0 ? "" : from.of(view.keys[static_cast<std::size_t>(item.key)].sql));
@@ -193,6 +222,7 @@ std::optional<std::string> condition_in_flow(const apply::Definitions& all, cons
 Lineage::Lineage(const apply::Definitions& all, const record::Stream& root) : all_(all) {
     ColumnOrigins& origins = known_[root.id];
     origins.has_root_events = !root.is_table();
+    origins.passage = Passage::direct;
     for (const record::Column& column : root.schema.columns)
         origins.columns[lower_ascii(column.name)] = lower_ascii(column.name);
 }
@@ -201,7 +231,8 @@ const ColumnOrigins& Lineage::add(const apply::ViewDefinition& flow) {
     ColumnOrigins& origins = known_[flow.id];
     OriginList list;
     if (flow.kind == apply::FlowKind::view) {
-        if (const auto view = sql::stored_view(flow.statement)) list = view_origins(view.value(), all_, known_);
+        if (const auto view = sql::stored_view(flow.statement))
+            list = view_origins(view.value(), all_, known_, origins.passage);
     } else if (const auto parsed = sql::parse(flow.statement)) {
         const auto* const stream = std::get_if<sql::CreateStream>(&parsed.value());
         if (stream == nullptr || !stream->query) return origins;
@@ -210,6 +241,7 @@ const ColumnOrigins& Lineage::add(const apply::ViewDefinition& flow) {
         for (const sql::FlowQuery* select : query.selects()) {
             FromOrigins from(all_, known_, select->stream, select->alias, select->joins);
             origins.has_root_events = origins.has_root_events && from.has_root_events();
+            origins.passage = std::min(origins.passage, from.passage());
             const OriginList own = from.of(select->items);
             if (select == &query) list = own;
             for (std::size_t c = 0; c < list.size(); ++c)

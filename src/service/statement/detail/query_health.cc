@@ -3,9 +3,12 @@
 #include "base/ascii.h"
 #include "base/reason.h"
 #include "binder/reads.h"
+#include "catalog/pasts.h"
 #include "catalog/schema_faults.h"
+#include "definitions/partial_joins.h"
 #include "planner/restate.h"
 #include "planner/widening.h"
+#include "statement/detail/outdated_views.h"
 #include "statement/other_shards.h"
 
 #include <algorithm>
@@ -134,12 +137,16 @@ Status check_health(const Run& run, const query::QueryRequest& query, Freshness&
     if (run.request.worst_health == Health::current && !freshness.is_current())
         return not_current(
             "this node is behind, so the result may lack the newest events; send the query again, or to another node");
+    const Warnings doubts = TRY(outdated_view_doubts(run, query.sql));
+    if (run.request.worst_health == Health::current && !doubts.empty())
+        return not_current("nothing was changed: " + doubts.front().text);
     for (const Fault& fault : faults) {
         if (fault.health == Health::current && !fault.column.empty() && run.request.hides_causes) continue;
         std::string message = message_for(run, fault);
         if (freshness.warnings.size() < health_warnings_max)
             add_once(freshness.warnings, {WarningCode::not_current, std::move(message)});
     }
+    add_all(freshness.warnings, doubts);
     std::erase_if(faults, [](const Fault& fault) { return fault.health == Health::current; });
     return {};
 }
@@ -148,6 +155,30 @@ void warn_if_stopped(const Run& run, const std::string& name, Outcome& outcome) 
     if (!outcome.summary || !outcome.has_changed) return;
     if (const Fault fault = run.context.catalog.health()->worst_of(name); fault.health == Health::stopped)
         outcome.summary.value().warnings.emplace_back(WarningCode::not_current, message_for(run, fault));
+}
+
+void note_partial_join(const Run& run, const std::string& name, Outcome& outcome) {
+    catalog::Catalog& catalog = run.context.catalog;
+    const auto present = catalog.snapshot();
+    const apply::ViewPtr flow = present->flow(present->declared_name(name));
+    if (!outcome.summary || !outcome.has_changed || flow == nullptr || present->format < Format::v8) return;
+    if (const auto view = sql::stored_view(flow->statement); view && view.value().is_row_view) return;
+    const catalog::HealthReport::Ptr health = catalog.health();
+    for (const auto& [table_name, table] : present->views) {
+        if (table->kind == apply::FlowKind::stream || table->id == flow->stream || table == flow ||
+            std::ranges::count(flow->sources, table->id) == 0 ||
+            std::ranges::none_of(health->faults_of(table_name), &Fault::is_copying))
+            continue;
+        const auto pasts = catalog::read_pasts(catalog.home(), run.context.clock);
+        if (pasts && catalog::find_in(pasts.value())(flow->stream).last_arrival_ms == INT64_MIN) return;
+        const log::ObjectPut fault =
+            apply::partial_join(flow->replacement.is_null() ? flow->id : flow->replacement, table->id);
+        (void)catalog.put_object(*apply::find_catalog_kind(fault.kind), fault.name, fault.body);  // the flow exists
+        outcome.summary.value().warnings.emplace_back(
+            WarningCode::not_current, concat(flow->name, " has joined its events with ", table_name,
+                                             ", which is still being copied. SHOW HEALTH says what to do"));
+        return;
+    }
 }
 
 void warn_of_hidden_fields(const Run& run, const std::string& name, Outcome& outcome) {

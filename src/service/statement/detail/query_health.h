@@ -26,6 +26,8 @@ Status check_health(const Run& run, const query::QueryRequest& query, Freshness&
 
 // After the CREATE of a flow: warns if it, or something that it reads, has stopped.
 void warn_if_stopped(const Run& run, const std::string& name, Outcome& outcome);
+// Notes the fault of a new flow that has joined stored events with a mirror that is being copied, and warns of it.
+void note_partial_join(const Run& run, const std::string& name, Outcome& outcome);
 // Warns if the new flow reads a built-in column that hides a field of a schema.
 void warn_of_hidden_fields(const Run& run, const std::string& name, Outcome& outcome);
 

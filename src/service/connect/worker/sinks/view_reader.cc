@@ -161,10 +161,24 @@ class ShardViewReader final : public ViewReader {
     Result<std::vector<std::string>> hold_result() override {
         if (!is_refreshed_) return std::vector<std::string>();
         if (!held_) held_ = std::make_unique<HeldResult>(*rows_);
-        return held_->advance(shape_);
+        TRY(check_has_result());
+        std::vector<std::string> changed = TRY(held_->advance(shape_));
+        TRY(check_has_result());
+        return changed;
     }
 
   private:
+    // A view without a result is not an empty result, so the target keeps the last one.
+    Status check_has_result() {
+        bool has_result = true;
+        TRY(select(concat("SELECT 1 FROM main._catalog_objects WHERE kind = '", apply::refresh_kind_name,
+                          "' AND name = CAST(?1 AS TEXT) AND json_extract(m0, '$.ran_at') = 0"),
+                   [&has_result](const Values&) { has_result = false; }));
+        if (has_result) return {};
+        return make_error(Errc::io, job_.definition.said.relation,
+                          " has no result, so the target keeps its rows until a refresh succeeds: see SHOW HEALTH");
+    }
+
     query::ViewRows& source() { return held_ ? *held_ : *rows_; }
     std::string table() const { return "main." + store::quote_name(apply::view_table(shape_.id)); }
 
