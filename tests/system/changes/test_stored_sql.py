@@ -168,7 +168,9 @@ def test_stored_sql_keeps_tokens_only_while_it_means_the_same() -> None:
         assert results() == [OWN, OWN]
         status, _, body = server.request("PUT", "/v1/queries/q0", json.dumps({"sql": LEAK}))
         assert status == 409 and b"site_id meant the column sites.id" in body, body
-        assert "its own tables do not have" in run(server, f"DROP QUERY q0; CREATE QUERY q0 AS {LEAK}")
+        run(server, "DROP QUERY q0")
+        assert b"its own tables do not have" in server.sql_answer(f"CREATE QUERY q0 AS {LEAK}")[2]
+        run(server, "CREATE QUERY q0 AS " + LEAK.replace("SELECT site_id", "SELECT visits.site_id"))
         assert "has changed" in results()[0]
 
 

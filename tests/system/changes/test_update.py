@@ -139,10 +139,10 @@ def test_update_changes_all_rows_or_none():
                 ("UPDATE stock SET _deleted = true", "42703", "no column _deleted"),
                 ("UPDATE stock SET n = 1, n = 2", "42601", "twice"),
                 ("UPDATE stock SET n = max(n)", "42803", "subquery"),
-                ("UPDATE stock SET n = 0 WHERE id IN (SELECT id FROM other)", "42702", "has no column id"),
-                ("UPDATE stock SET n = (SELECT n FROM other)", "42702", "has no column n"),
+                ("UPDATE stock SET n = 0 WHERE id IN (SELECT id FROM other)", "42702", "subquery selects id"),
+                ("UPDATE stock SET n = (SELECT n FROM other)", "42702", "subquery selects n"),
                 ("UPDATE stock SET n = (SELECT max(n) FROM other)", "42803", "subquery's own table"),
-                ("DELETE FROM stock WHERE id = (SELECT id FROM other)", "42702", "has no column id"),
+                ("DELETE FROM stock WHERE id = (SELECT id FROM other)", "42702", "write stock.id"),
                 ("UPDATE events SET id = 1", "0A000", "is a stream"),
                 ("DELETE FROM events WHERE id = 1 RETURNING id", "0A000", "declared table"),
                 ("UPDATE keyed SET n = 1", "0A000", "Send the row again")):
