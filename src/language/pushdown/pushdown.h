@@ -30,6 +30,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <limits>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -67,9 +68,10 @@ struct PushedScan {
         bool is_json = false;       // column -> path instead
         std::size_t lookup = none;  // it is not the stream's, but the value `sql` of this lookup's row
         std::string sql = {};
+        bool is_series = false;  // weir_series(column) instead, and it has no path
         bool reads_like(const Member& other) const {
             return column == other.column && path == other.path && is_truth == other.is_truth &&
-                   is_json == other.is_json && lookup == other.lookup;
+                   is_json == other.is_json && lookup == other.lookup && is_series == other.is_series;
         }
     };
     // A joined table, which must have at most one row for each key. Without a partner its members are NULL.
@@ -197,9 +199,16 @@ struct PushedScan {
             exact_sum,  // of DECIMALs, as the next one
             exact_avg,
         };
-        enum class End : std::uint8_t { row, peers, partition };
+        // Its ends are distances from the current row. PRECEDING is negative, and UNBOUNDED is infinite.
+        struct Frame {
+            enum class Unit : std::uint8_t { rows, range, groups };
+            static constexpr double unbounded = std::numeric_limits<double>::infinity();
+            Unit unit = Unit::rows;
+            double start = -unbounded, end = 0;
+            bool operator==(const Frame&) const = default;
+        };
         Kind kind = Kind::row_number;
-        End frame_end = End::row;                                  // a frame starts with its partition
+        Frame frame = {};
         std::size_t value = none, fallback = none, filter = none;  // terms
         std::string count = "1";  // SQL: the distance of lag and lead, or the number of tiles
         std::size_t output = 0;   // which has no term

@@ -77,6 +77,18 @@ class WindowWorld {
         }
     }
 
+    std::string moving_query() {
+        const std::string unit = pick({"ROWS", "RANGE", "GROUPS"});
+        const std::string frame =
+            pick({"2 PRECEDING AND CURRENT ROW", "30 PRECEDING AND 1 PRECEDING", "1 PRECEDING AND 3 FOLLOWING",
+                  "1 FOLLOWING AND UNBOUNDED FOLLOWING", "2 FOLLOWING AND 1 FOLLOWING"});
+        return concat("SELECT id, ",
+                      pick({"sum(n)", "sum(r)", "avg(d)", "min(t)", "max(r)", "count(*) FILTER (WHERE n > 1)",
+                            "first_value(t)", "last_value(n)"}),
+                      " OVER (", pick({"", "PARTITION BY t "}), "ORDER BY ",
+                      pick({"n", "n DESC", "id", "n NULLS LAST"}), " ", unit, " BETWEEN ", frame, ") FROM s");
+    }
+
   private:
     static constexpr std::int64_t start_ms = 1'500'000'000'000;
 
@@ -187,6 +199,28 @@ TEST_CASE("window operator: generated queries on one and on eight threads, and w
     }
     CHECK(with_windows > queries * 8 / 10);
     CHECK(spilled > queries / 2);
+}
+
+// tests/system/sql/test_frames.py compares the results with PostgreSQL's.
+TEST_CASE("window operator: moving frames give the same rows on any number of threads and when they spill") {
+    SmallShard shard;
+    WindowWorld world(shard, 1, 20);
+    os::TaskPool threads("weir-scan", {.threads = 7});
+    CountingSpillDisk disk(32 * limits::mib);
+    store::SpillSpace space(&disk, 0);
+    BothPaths alone(shard),
+        cramped(shard, {.threads = &threads, .rows_min = 0, .group_bytes_max = 4'000, .spill = &space});
+    alone.runs_plain = cramped.runs_plain = false;
+    for (int i = 0; i < 60; ++i) {
+        const std::string text = world.moving_query();
+        INFO(text);
+        const BothPaths::Answers answers = alone.run(text);
+        CHECK(answers.windows > 0);
+        CHECK_FALSE(answers.pushed.starts_with("error"));
+        disk.written = 0;
+        CHECK(cramped.run(text).pushed == answers.pushed);
+        CHECK(disk.written > 0);
+    }
 }
 
 TEST_CASE("window operator: a partition may be far larger than the memory, and one order is sorted once") {

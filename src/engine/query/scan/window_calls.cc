@@ -1,20 +1,19 @@
 // The results of window functions over sorted rows (windows.h). A call reads ahead and behind through cursors that each
-// hold one block, so its memory does not depend on the size of a partition.
-#include "query/row_source.h"
+// hold one block, so its memory does not depend on the size of a partition. Both ends of a frame only move forwards,
+// so each row enters and leaves an aggregate once.
+#include "query/scan/frame_aggregate.h"
 #include "query/scan/windows.h"
-#include "record/exact_number.h"
-#include "store/exact_sum.h"
-#include "store/native_functions.h"
 
 #include <algorithm>
 #include <cmath>
+#include <optional>
 #include <utility>
 
 namespace weir::query {
 namespace {
 
 using CallKind = sql::PushedScan::WindowCall::Kind;
-using FrameEnd = sql::PushedScan::WindowCall::End;
+using FrameUnit = sql::PushedScan::WindowCall::Frame::Unit;
 
 // After an error it sets `status` and reads NULLs, which keeps checks out of the loops over rows.
 class ColumnCursor {
@@ -47,54 +46,80 @@ class ColumnCursor {
     Vector values_;
 };
 
-// The aggregate of a frame that only grows. It computes what store/aggregate_functions.cc does.
-class FrameAggregate {
-  public:
-    // `value` is not NULL. False: the result stays the same.
-    bool add(CallKind kind, const store::Value& value) {
-        ++count_;
-        if (kind == CallKind::min || kind == CallKind::max) {
-            if (count_ > 1 && store::order_of(value, borrow(kept_)) * (kind == CallKind::min ? 1 : -1) >= 0)
-                return false;
-            kept_ = own(value);
-        } else if (kind == CallKind::exact_sum || kind == CallKind::exact_avg) {
-            (decimals_ ? *decimals_ : decimals_.emplace()).add(value.text);
-        } else if (value.type == store::ValueType::real) {
-            reals_.add(value.real);
-            has_reals_ = true;
-        } else {
-            whole_ += value.integer;
-        }
-        return true;
-    }
+// The current row, and where its partition and its peers are. An end is the row behind the last one.
+struct RowPlace {
+    std::size_t row = 0;
+    std::size_t start = 0, end = 0;
+    std::size_t peers_start = 0, peers_end = 0, dense_rank = 0;
+};
 
-    // False: it overflows.
-    bool show(CallKind kind, VectorBuilder& out) const {
-        if (kind == CallKind::count) {
-            out.add_integer(count_);
-        } else if (kind == CallKind::min || kind == CallKind::max || (count_ == 0 && kind != CallKind::total)) {
-            out.add(borrow(kept_));
-        } else if (decimals_) {
-            const auto held = kind == CallKind::exact_avg ? decimals_->mean(count_) : decimals_->total();
-            out.add(held ? store::Value::of(std::string_view(*held)) : store::Value::null());
-            return held.has_value();
-        } else if (kind == CallKind::sum && !has_reals_) {
-            out.add_integer(static_cast<std::int64_t>(whole_));
-            return whole_ == static_cast<std::int64_t>(whole_);
-        } else {
-            const double real = reals_.read(whole_, kind == CallKind::avg ? static_cast<std::uint64_t>(count_) : 1);
-            out.add(std::isnan(real) ? store::Value::null() : store::Value::of(real));
+// Follows the start or the end of a frame through the rows.
+class FrameEdge {
+  public:
+    FrameEdge(const BoundCall& bound, bool is_end, ColumnCursor cursor)
+        : unit_(bound.call->frame.unit),
+          distance_(is_end ? bound.call->frame.end : bound.call->frame.start),
+          is_unbounded_(std::isinf(distance_)),
+          steps_(is_unbounded_ ? 0 : static_cast<std::int64_t>(distance_)),
+          is_end_(is_end),
+          key_(bound.key),
+          cursor_(std::move(cursor)) {}
+
+    static std::size_t column_for(const BoundCall& bound) {
+        return bound.call->frame.unit == FrameUnit::range ? bound.key.term : boundary_column;
+    }
+    bool needs_peers() const { return unit_ != FrameUnit::rows && !is_unbounded_; }
+
+    // It must be called for each row in turn.
+    std::size_t at(const RowPlace& place) {
+        if (is_unbounded_) return distance_ < 0 ? place.start : place.end;
+        if (unit_ == FrameUnit::rows)
+            return static_cast<std::size_t>(std::clamp(moved(place.row), static_cast<std::int64_t>(place.start),
+                                                       static_cast<std::int64_t>(place.end)));
+        if (place.row == place.start) {
+            row_ = place.start;
+            dense_rank_ = 1;
         }
-        return true;
+        if (place.row != place.peers_start) return row_;
+        if (distance_ == 0) return row_ = is_end_ ? place.peers_end : place.peers_start;
+        unit_ == FrameUnit::groups ? pass_groups(place) : pass_range(place);
+        return row_;
     }
 
   private:
-    store::int128 whole_ = 0;
-    std::int64_t count_ = 0;
-    bool has_reals_ = false;
-    store::ExactSum reals_;
-    std::optional<record::DecimalSum> decimals_;
-    OwnedValue kept_;  // the first of the least or greatest values
+    std::int64_t moved(std::size_t from) const { return static_cast<std::int64_t>(from) + steps_ + (is_end_ ? 1 : 0); }
+
+    void pass_groups(const RowPlace& place) {
+        while (row_ < place.end && dense_rank_ < moved(place.dense_rank))
+            if (++row_ < place.end && cursor_.code(row_) != 0) ++dense_rank_;
+    }
+
+    // As in PostgreSQL, the distance is added to the current row's key. Only its peers are in range of any other value.
+    void pass_range(const RowPlace& place) {
+        store::Value limit = (own_key_ ? *own_key_ : own_key_.emplace(cursor_)).at(place.row);
+        if (!limit.is_number()) {
+            row_ = is_end_ ? place.peers_end : place.peers_start;
+            return;
+        }
+        std::int64_t whole = 0;
+        const bool is_whole = limit.type == store::ValueType::integer && static_cast<double>(steps_) == distance_ &&
+                              !__builtin_add_overflow(limit.integer, key_.is_descending ? -steps_ : steps_, &whole);
+        limit = is_whole ? store::Value::of(whole)
+                         : store::Value::of(limit.as_double() + (key_.is_descending ? -distance_ : distance_));
+        while (row_ < place.end && order_by_key(key_, cursor_.at(row_), limit) < (is_end_ ? 1 : 0))
+            ++row_;
+    }
+
+    const FrameUnit unit_;
+    const double distance_;
+    const bool is_unbounded_;
+    const std::int64_t steps_;
+    const bool is_end_;
+    const sql::PushedScan::SortKey key_;
+    ColumnCursor cursor_;                  // at the edge
+    std::optional<ColumnCursor> own_key_;  // at the current row
+    std::size_t row_ = 0;
+    std::int64_t dense_rank_ = 0;  // of `row_`
 };
 
 // The first tiles each get one of the rows that are left over.
@@ -106,28 +131,33 @@ std::size_t tile_of(std::size_t place, std::size_t rows, std::size_t tiles) {
 // Computes one call for the rows of one lane.
 class CallRun {
   public:
-    CallRun(const SourceRows& rows, const BoundCall& bound, std::size_t first_row, const store::Reader& reader)
+    CallRun(const SourceRows& rows, const BoundCall& bound, std::size_t first_row, const SourceBudget& budget)
         : call_(*bound.call),
           count_(bound.count),
           rows_(rows.rows()),
-          partitions_(rows, boundary_column, reader, status_),
-          peers_(rows, boundary_column, reader, status_),
-          values_(rows, call_.value, reader, status_),
-          fallbacks_(rows, call_.fallback, reader, status_),
-          filter_(rows, call_.filter, reader, status_),
-          row_(first_row) {}
+          candidate_bytes_max_(budget.context.block_bytes_max / budget.width(rows.largest_bytes())),
+          reader_(*budget.context.reader),
+          partitions_(cursor(rows, boundary_column)),
+          peers_(partitions_),
+          fallbacks_(cursor(rows, call_.fallback)),
+          front_{cursor(rows, call_.value), cursor(rows, call_.filter)},
+          back_(front_),
+          frame_start_(bound, false, cursor(rows, FrameEdge::column_for(bound))),
+          frame_end_(bound, true, cursor(rows, FrameEdge::column_for(bound))),
+          place_{first_row},
+          aggregate_(call_) {}
 
     // Returns the packed results of the next rows, up to `end`.
     Result<std::string> advance_to(std::size_t end) {
-        VectorBuilder out(end - row_);
-        const bool needs_peers =
-            call_.frame_end == FrameEnd::peers || (call_.kind >= CallKind::rank && call_.kind <= CallKind::cume_dist);
-        for (shown_ = sql::PushedScan::none; row_ < end; ++row_) {
-            if (row_ >= end_) begin_partition();
-            if (needs_peers && row_ >= peers_end_) {
-                peers_start_ = row_;
-                peers_end_ = next_boundary(peers_, begins_peers);
-                ++dense_rank_;
+        VectorBuilder out(end - place_.row);
+        const bool needs_peers = frame_start_.needs_peers() || frame_end_.needs_peers() ||
+                                 (call_.kind >= CallKind::rank && call_.kind <= CallKind::cume_dist);
+        for (shown_ = sql::PushedScan::none; place_.row < end && status_; ++place_.row) {
+            if (place_.row >= place_.end) begin_partition();
+            if (needs_peers && place_.row >= place_.peers_end) {
+                place_.peers_start = place_.row;
+                place_.peers_end = next_boundary(peers_, begins_peers);
+                ++place_.dense_rank;
             }
             add_result(out);
             if (out.vector().bytes.size() > block_text_bytes_max)
@@ -138,21 +168,35 @@ class CallRun {
     }
 
   private:
+    // Reads the rows that enter the aggregate, or those that leave it.
+    struct Arguments {
+        ColumnCursor values, filter;
+        std::size_t row = 0;  // the next one
+
+        // NULL: the row does not count.
+        store::Value take() {
+            const std::size_t taken = row++;
+            if (filter.has_column() && filter.code(taken) == 0) return store::Value::null();
+            return values.has_column() ? values.at(taken) : store::Value::of(std::int64_t{1});
+        }
+    };
+
+    ColumnCursor cursor(const SourceRows& rows, std::size_t column) { return {rows, column, reader_, status_}; }
+    void fail(const char* why) {
+        if (status_) status_ = Error{Errc::unsupported, why};
+    }
+
     std::size_t next_boundary(ColumnCursor& boundaries, Code least) const {
-        std::size_t row = row_ + 1;
+        std::size_t row = place_.row + 1;
         while (row < rows_ && boundaries.code(row) < least)
             ++row;
         return row;
     }
     void begin_partition() {
-        start_ = aggregated_ = row_;
-        end_ = next_boundary(partitions_, begins_partition);
-        dense_rank_ = 0;
+        place_.start = place_.row;
+        place_.end = next_boundary(partitions_, begins_partition);
+        place_.dense_rank = 0;
         shown_ = sql::PushedScan::none;
-        if (call_.kind >= CallKind::count) aggregate_ = {};
-    }
-    std::size_t frame_end() const {
-        return call_.frame_end == FrameEnd::row ? row_ + 1 : call_.frame_end == FrameEnd::peers ? peers_end_ : end_;
     }
 
     void add_result(VectorBuilder& out) {
@@ -160,56 +204,68 @@ class CallRun {
         const auto share = [&out](std::size_t part, std::size_t all) {
             out.add(store::Value::of(all == 0 ? 0.0 : static_cast<double>(part) / static_cast<double>(all)));
         };
-        const auto pick = [&](std::size_t row) {
-            return std::exchange(shown_, row) == row ? out.repeat() : out.add(values_.at(row));
-        };
+        const std::size_t row = place_.row, before = row - place_.start;
         switch (call_.kind) {
             case CallKind::row_number:
-                return number(row_ - start_ + 1);
+                return number(before + 1);
             case CallKind::rank:
-                return number(peers_start_ - start_ + 1);
+                return number(place_.peers_start - place_.start + 1);
             case CallKind::dense_rank:
-                return number(dense_rank_);
+                return number(place_.dense_rank);
             case CallKind::percent_rank:
-                return share(peers_start_ - start_, end_ - start_ - 1);
+                return share(place_.peers_start - place_.start, place_.end - place_.start - 1);
             case CallKind::cume_dist:
-                return share(peers_end_ - start_, end_ - start_);
+                return share(place_.peers_end - place_.start, place_.end - place_.start);
             case CallKind::ntile:
-                return number(tile_of(row_ - start_, end_ - start_, count_));
+                return number(tile_of(before, place_.end - place_.start, count_));
             case CallKind::lag:
-                return out.add(count_ <= row_ - start_ ? values_.at(row_ - count_) : fallbacks_.at(row_));
+                return out.add(count_ <= before ? front_.values.at(row - count_) : fallbacks_.at(row));
             case CallKind::lead:
-                return out.add(count_ < end_ - row_ ? values_.at(row_ + count_) : fallbacks_.at(row_));
+                return out.add(count_ < place_.end - row ? front_.values.at(row + count_) : fallbacks_.at(row));
             case CallKind::first_value:
-                return pick(start_);
             case CallKind::last_value:
-                return pick(frame_end() - 1);
+                return add_picked(frame_start_.at(place_), frame_end_.at(place_), out);
             default:
-                return add_aggregate(out);
+                return add_aggregate(frame_start_.at(place_), frame_end_.at(place_), out);
         }
     }
 
-    void add_aggregate(VectorBuilder& out) {
-        bool has_changed = std::exchange(shown_, row_) == sql::PushedScan::none;
-        for (const std::size_t end = frame_end(); aggregated_ < end; ++aggregated_) {
-            if (filter_.has_column() && filter_.code(aggregated_) == 0) continue;
-            const store::Value value =
-                values_.has_column() ? values_.at(aggregated_) : store::Value::of(std::int64_t{1});
-            if (value.type != store::ValueType::null && aggregate_.add(call_.kind, value)) has_changed = true;
+    void add_picked(std::size_t start, std::size_t end, VectorBuilder& out) {
+        const std::size_t row = start >= end ? rows_ : call_.kind == CallKind::first_value ? start : end - 1;
+        if (std::exchange(shown_, row) == row) return out.repeat();
+        out.add(row == rows_ ? store::Value::null() : front_.values.at(row));
+    }
+
+    void add_aggregate(std::size_t start, std::size_t end, VectorBuilder& out) {
+        bool has_changed = std::exchange(shown_, place_.row) == sql::PushedScan::none;
+        if (start >= front_.row) {
+            if (aggregate_.clear()) has_changed = true;
+            front_.row = back_.row = start;
+        }
+        if (aggregate_.is_extreme()) {
+            if (aggregate_.drop_before(start)) has_changed = true;
+        } else {
+            while (back_.row < start)
+                if (aggregate_.remove(back_.take())) has_changed = true;
+        }
+        while (front_.row < end) {
+            const std::size_t row = front_.row;
+            if (aggregate_.add(row, front_.take())) has_changed = true;
+            if (aggregate_.candidate_bytes() > candidate_bytes_max_) return fail("a frame does not fit in memory");
         }
         if (!has_changed) return out.repeat();
-        if (!aggregate_.show(call_.kind, out) && status_) status_ = Error{Errc::unsupported, "numeric overflow"};
+        if (!aggregate_.show(out)) fail("numeric overflow");
     }
 
     const sql::PushedScan::WindowCall& call_;
-    const std::size_t count_, rows_;
+    const std::size_t count_, rows_, candidate_bytes_max_;
+    const store::Reader& reader_;
     Status status_;
-    ColumnCursor partitions_, peers_, values_, fallbacks_, filter_;
-    std::size_t row_;
-    std::size_t start_ = 0, end_ = 0;  // of its partition
-    std::size_t peers_start_ = 0, peers_end_ = 0, dense_rank_ = 0;
-    std::size_t shown_ = 0;       // the row that the last result came from. none: that result cannot be repeated
-    std::size_t aggregated_ = 0;  // the first row that `aggregate_` lacks
+    ColumnCursor partitions_, peers_, fallbacks_;
+    Arguments front_, back_;  // `aggregate_` has the rows between them
+    FrameEdge frame_start_, frame_end_;
+    RowPlace place_;
+    std::size_t shown_ = 0;  // the row that the last result came from. none: that result cannot be repeated
     FrameAggregate aggregate_;
 };
 
@@ -232,7 +288,7 @@ Status add_window_results(SourceRows& rows, const std::vector<BoundCall>& calls,
     const auto compute = [&](std::size_t i) -> Status {
         CallTask& task = tasks[i];
         if (!task.run) {
-            task.run = std::make_unique<CallRun>(rows, *task.bound, task.lane.lead_in, *budget.context.reader);
+            task.run = std::make_unique<CallRun>(rows, *task.bound, task.lane.lead_in, budget);
             (void)TRY(task.run->advance_to(rows.start_of(task.lane.first_block)));
         }
         task.results = TRY(task.run->advance_to(rows.start_of(task.lane.first_block + 1)));

@@ -1,7 +1,5 @@
 #include "query/scan/windows.h"
 
-#include "store/native_functions.h"
-
 #include <algorithm>
 #include <utility>
 
@@ -77,12 +75,6 @@ Result<SourceRowsPtr> collect_rows(ScanPass& pass, const std::shared_ptr<SourceB
     return rows;
 }
 
-int order_by_key(const sql::PushedScan::SortKey& key, const store::Value& a, const store::Value& b) {
-    const bool is_null = a.type == store::ValueType::null;
-    if (is_null != (b.type == store::ValueType::null)) return is_null == key.has_nulls_first ? -1 : 1;
-    return key.is_descending ? store::order_of(b, a) : store::order_of(a, b);
-}
-
 // Errors: cancelled (the rows are not in the window's order).
 Result<Vector> boundaries_of(const SourceRows& rows, const PushedWindow& window, std::size_t block) {
     Vector out;
@@ -127,6 +119,7 @@ Result<std::vector<WindowLane>> mark_boundaries(SourceRows& rows, const PushedWi
 }
 
 Result<std::vector<BoundCall>> bind_calls(const ScanPass& pass, const PushedWindow& window) {
+    const sql::PushedScan::SortKey key = window.keys.empty() ? BoundCall().key : window.keys.back();
     std::vector<BoundCall> calls;
     for (const sql::PushedScan::WindowCall& call : window.calls) {
         const OwnedValue count = TRY(pass.evaluator->constant(call.count));
@@ -135,7 +128,7 @@ Result<std::vector<BoundCall>> bind_calls(const ScanPass& pass, const PushedWind
             return Error{Errc::unsupported, "the argument of a window function is not a count"};
         if (std::ranges::count(pass.outputs, call.output) > 0)
             calls.push_back({&call, static_cast<std::size_t>(count.integer),
-                             column_of_output(pass.evaluator->scan(), call.output)});
+                             column_of_output(pass.evaluator->scan(), call.output), key});
     }
     return calls;
 }

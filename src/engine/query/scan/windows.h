@@ -13,6 +13,7 @@
 #include "pushdown/pushdown.h"
 #include "query/scan/source_rows.h"
 #include "query/scan/terms.h"
+#include "store/native_functions.h"
 
 #include <cstddef>
 #include <memory>
@@ -20,6 +21,13 @@
 #include <vector>
 
 namespace weir::query {
+
+// Below zero: `a` comes first.
+inline int order_by_key(const sql::PushedScan::SortKey& key, const store::Value& a, const store::Value& b) {
+    const bool is_null = a.type == store::ValueType::null;
+    if (is_null != (b.type == store::ValueType::null)) return is_null == key.has_nulls_first ? -1 : 1;
+    return key.is_descending ? store::order_of(b, a) : store::order_of(a, b);
+}
 
 // ---- windows.cc
 
@@ -56,10 +64,11 @@ struct WindowLane {
 };
 struct BoundCall {
     const sql::PushedScan::WindowCall* call = nullptr;
-    std::size_t count = 1;   // the value of its `count`
-    std::size_t column = 0;  // for its results
+    std::size_t count = 1;                                   // the value of its `count`
+    std::size_t column = 0;                                  // for its results
+    sql::PushedScan::SortKey key = {sql::PushedScan::none};  // the window's last one, in which a RANGE is measured
 };
-// Errors: unsupported (a sum overflows, or there is no room).
+// Errors: unsupported (a sum overflows, or there is no room for results or for the candidates of min and max).
 Status add_window_results(SourceRows& rows, const std::vector<BoundCall>& calls, const std::vector<WindowLane>& lanes,
                           const SourceBudget& budget);
 

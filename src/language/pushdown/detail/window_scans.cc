@@ -8,6 +8,7 @@
 #include "types/words.h"
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
 namespace weir::sql {
@@ -23,14 +24,14 @@ struct KnownWindowFunction {
     std::string_view frame = {};  // that SQLite puts in the place of the written one
 };
 constexpr KnownWindowFunction known_window_functions[] = {
-    {"row_number", PushedCall::Kind::row_number, "ROWS to CURRENT ROW"},
-    {"rank", PushedCall::Kind::rank, "RANGE to CURRENT ROW"},
-    {"dense_rank", PushedCall::Kind::dense_rank, "RANGE to CURRENT ROW"},
-    {"percent_rank", PushedCall::Kind::percent_rank, "GROUPS from CURRENT ROW"},
-    {"cume_dist", PushedCall::Kind::cume_dist, "GROUPS from 1 FOLLOWING"},
-    {"ntile", PushedCall::Kind::ntile, "ROWS from CURRENT ROW"},
-    {"lag", PushedCall::Kind::lag, "ROWS to CURRENT ROW"},
-    {"lead", PushedCall::Kind::lead, "ROWS to UNBOUNDED FOLLOWING"},
+    {"row_number", PushedCall::Kind::row_number, "ROWS UNBOUNDED PRECEDING to CURRENT ROW"},
+    {"rank", PushedCall::Kind::rank, "RANGE UNBOUNDED PRECEDING to CURRENT ROW"},
+    {"dense_rank", PushedCall::Kind::dense_rank, "RANGE UNBOUNDED PRECEDING to CURRENT ROW"},
+    {"percent_rank", PushedCall::Kind::percent_rank, "GROUPS CURRENT ROW to UNBOUNDED FOLLOWING"},
+    {"cume_dist", PushedCall::Kind::cume_dist, "GROUPS 1 FOLLOWING to UNBOUNDED FOLLOWING"},
+    {"ntile", PushedCall::Kind::ntile, "ROWS CURRENT ROW to UNBOUNDED FOLLOWING"},
+    {"lag", PushedCall::Kind::lag, "ROWS UNBOUNDED PRECEDING to CURRENT ROW"},
+    {"lead", PushedCall::Kind::lead, "ROWS UNBOUNDED PRECEDING to UNBOUNDED FOLLOWING"},
     {"first_value", PushedCall::Kind::first_value},
     {"last_value", PushedCall::Kind::last_value},
     {"count", PushedCall::Kind::count},
@@ -52,6 +53,42 @@ syntax::Window spelled_out(syntax::Window window, const syntax::Select& select) 
         window.base = (*named)->base;
     }
     return window;
+}
+
+// Nothing: the distance is not a literal, or a double does not hold it exactly.
+std::optional<double> frame_distance(const syntax::Window::Bound& bound) {
+    const double sign = bound.words.ends_with("PRECEDING") ? -1 : 1;
+    if (bound.distance == nullptr) return bound.words == "CURRENT ROW" ? 0 : sign * PushedCall::Frame::unbounded;
+    const syntax::Expr& literal = bound.distance->bare();
+    const auto distance = literal.kind == syntax::Kind::number ? number_from<double>(literal.text) : std::nullopt;
+    return distance && *distance < 0x1p53 ? std::optional(sign * *distance) : std::nullopt;
+}
+
+// Nothing: only SQLite computes such a frame, or reports what is wrong with it.
+std::optional<PushedCall::Frame> frame_of(const syntax::Window& written) {
+    using Unit = PushedCall::Frame::Unit;
+    PushedCall::Frame frame{written.unit == "ROWS"     ? Unit::rows
+                            : written.unit == "GROUPS" ? Unit::groups
+                                                       : Unit::range};
+    if (!written.exclude.empty()) return std::nullopt;
+    for (const syntax::Window::Bound& bound : written.bounds) {
+        const std::optional<double> distance = frame_distance(bound);
+        if (!distance || (frame.unit != Unit::range && *distance != std::floor(*distance))) return std::nullopt;
+        if (frame.unit == Unit::range && bound.distance != nullptr && written.order_by.size() != 1) return std::nullopt;
+        (&bound == written.bounds.data() ? frame.start : frame.end) = *distance;
+    }
+    return frame;
+}
+
+// Returns the same text for frames that SQLite takes for equal.
+std::string frame_words(const syntax::Window& written) {
+    const auto words = [&written](std::size_t end, std::string_view usual) {
+        if (end >= written.bounds.size()) return std::string(usual);
+        const syntax::Window::Bound& bound = written.bounds[end];
+        return bound.distance == nullptr ? bound.words : concat(bound.distance->bare().text, " ", bound.words);
+    };
+    return concat(written.unit.empty() ? "RANGE" : written.unit, " ", words(0, "UNBOUNDED PRECEDING"), " to ",
+                  words(1, "CURRENT ROW"));
 }
 
 // Applies one of the two rules of window_scans.h to the SELECT that reads a stream or a source.
@@ -209,18 +246,14 @@ class SourcePlanner {
         PushedCall call{known->kind};
         FramedWindow wanted{{}, std::string(known->frame)};
         if (wanted.frame.empty()) {
-            const std::string end = written.bounds.size() == 2 ? written.bounds[1].words : "CURRENT ROW";
-            const bool is_running = end == "CURRENT ROW";
-            if (!written.exclude.empty() || (!is_running && end != "UNBOUNDED FOLLOWING") ||
-                (!written.bounds.empty() && written.bounds[0].words != "UNBOUNDED PRECEDING"))
-                return false;
-            wanted.frame = concat(written.unit.empty() ? "RANGE" : written.unit, " to ", end);
-            call.frame_end = !is_running              ? PushedCall::End::partition
-                             : written.unit == "ROWS" ? PushedCall::End::row
-                                                      : PushedCall::End::peers;
+            const std::optional<PushedCall::Frame> frame = frame_of(written);
+            if (!frame) return false;
+            call.frame = *frame;
+            wanted.frame = frame_words(written);
         }
         if (!take_keys(written, wanted.window) || !take_arguments(node, call)) return false;
-        needs_all_rows_ = needs_all_rows_ || !wanted.window.keys.empty() || call.frame_end != PushedCall::End::row;
+        needs_all_rows_ = needs_all_rows_ || !wanted.window.keys.empty() ||
+                          call.frame.unit != PushedCall::Frame::Unit::rows || std::isinf(call.frame.end);
         const auto found = std::ranges::find_if(windows_, [&wanted](const FramedWindow& other) {
             return other.frame == wanted.frame && other.window.sorts_like(wanted.window);
         });
