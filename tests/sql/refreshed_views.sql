@@ -95,3 +95,17 @@ ALTER TABLE stock ALTER COLUMN qty TYPE REAL;
 --> warning: this breaks materialized view doubled: the column qty is now REAL
 ALTER MATERIALIZED VIEW doubled REBUILD;
 REFRESH MATERIALIZED VIEW doubled WITH DATA;
+
+-- A refused view with a window is told what to write in the window's place, if the rest of its query is valid.
+CREATE MATERIALIZED VIEW spread AS SELECT window_start, stddev_samp(price), mode(site) FROM TUMBLE(sales, 1h) GROUP BY window_start;
+--> error: read FROM sales and write bucket(ts, '1h') for window_start. Then end the statement with REFRESH EVERY 1m
+CREATE MATERIALIZED VIEW spread AS SELECT window_start, mode(site) FROM HOP(sales, ts, INTERVAL '1' MINUTE, INTERVAL '10' MINUTE) GROUP BY 1 LATENESS 1h;
+--> error: bucket(ts, '1 minute') for window_start, and combine each window's buckets with OVER (ORDER BY ... RANGE ...). Then replace the clauses after it with REFRESH EVERY 1m
+CREATE MATERIALIZED VIEW spread AS SELECT site, window_end, mode(price) FROM SESSION(sales, 30m) GROUP BY site, window_end;
+--> error: number the sessions with lag() and sum()
+CREATE MATERIALIZED VIEW spread AS SELECT window_start, mode(site) FROM TUMBLE(sales, 1d) ZONE 'Europe/Berlin' GROUP BY 1;
+--> error: bucket(ts, '1d', 'Europe/Berlin') for window_start
+CREATE MATERIALIZED VIEW spread AS SELECT window_start, mode(site) FROM TUMBLE(sales, 1h) OFFSET 15m GROUP BY 1;
+--> error: bucket(ts - INTERVAL '15m', '1h') + INTERVAL '15m' for window_start
+CREATE MATERIALIZED VIEW spread AS SELECT site, mode(price) FROM sales WINDOW TUMBLING (SIZE 10 SECONDS) GROUP BY site;
+--> error: group by bucket(time, size) in the place of WINDOW. Then end the statement with REFRESH EVERY 1m

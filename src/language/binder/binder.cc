@@ -1095,11 +1095,14 @@ class Binder {
         const std::string name = lower_ascii(table.name);
         const Node& whole = *typed_.part(table.span);
         if (name == "tumble" || name == "hop" || name == "session")
-            typed_.fail(whole.token,
-                        table.name +
-                            "() can only be used in CREATE MATERIALIZED VIEW without REFRESH EVERY: "
-                            "query such a view, or GROUP BY bucket(ts, '1h')",
-                        Errc::unsupported);
+            typed_.fail(
+                whole.token,
+                table.name +
+                    "() can only be used in CREATE MATERIALIZED VIEW without REFRESH EVERY: query such a view, or " +
+                    (name == "session" ? "number the sessions with lag() and sum(), as the manual's page "
+                                         "\"Sessions, funnels, retention and paths\" shows"
+                                       : "GROUP BY bucket(ts, '1h')"),
+                Errc::unsupported);
         if (const std::string_view instead = types::instead_of(name); !instead.empty())
             typed_.fail_near(whole, concat("there is no function ", name, "(): write ", instead));
         // It is bound as the call that it looks like.

@@ -4,12 +4,14 @@
 #include "base/limits.h"
 #include "base/number_text.h"
 #include "base/text.h"
+#include "binder/edits.h"
 #include "binder/unnest.h"
 #include "record/time.h"
 #include "sql/parse/parsers.h"
 #include "sql/same_sql.h"
 #include "syntax/parser.h"
 #include "types/functions.h"
+#include "types/words.h"
 
 #include <algorithm>
 #include <tuple>
@@ -106,11 +108,53 @@ bool is_volatile_part(const syntax::Expr& part) {
     if (const types::Alias* alias = types::find_alias(part.text, part.args.size()))
         return is_volatile_query(concat("SELECT ", alias->form));
     const types::Function* function = types::find_function(part.text, part.args.size());
-    if (function == nullptr || function->kind != types::Kind::scalar) return false;
+    if (function == nullptr) return false;
+    if (function->kind != types::Kind::scalar) return function->flows == types::Flows::clock;
     // Without a time, date(), strftime(format) and others take the present one.
     const bool lacks_time = (part.args.empty() && function->parameters.count > 0) ||
                             (part.args.size() == 1 && (part.text == "strftime" || part.text == "age"));
     return lacks_time || function->flows == types::Flows::clock || function->flows == types::Flows::chance;
+}
+
+// A view's query without the words behind its window, which the grammar of queries lacks.
+struct WindowWords {
+    std::string query, zone = {}, offset = {};
+    std::string kind = {};  // of ksqlDB's WINDOW TUMBLING (...)
+};
+WindowWords cut_window_words(std::string_view query) {
+    WindowWords out{std::string(query)};
+    const Result<std::vector<Token>> read = tokenize(query);
+    for (std::size_t at = 1; read && at + 2 < read.value().size(); ++at) {
+        const std::vector<Token>& tokens = read.value();
+        std::size_t last = at + 1;
+        if (tokens[at].is_word("ZONE") && !tokens[at - 1].is_word("TIME") && tokens[last].kind == TokenKind::string) {
+            out.zone = tokens[last].text;
+        } else if (tokens[at].is_word("OFFSET") && tokens[last].kind == TokenKind::duration) {
+            out.offset = concat("INTERVAL ", quote_string(tokens[last].text));
+        } else if (tokens[at].is_word("WINDOW") && tokens[last].is_one_of({"TUMBLING", "HOPPING", "SESSION"}) &&
+                   tokens[at + 2].is("(")) {
+            out.kind = lower_ascii(tokens[last].text);
+            while (last + 2 < tokens.size() && !tokens[last].is(")"))
+                ++last;
+        } else {
+            continue;
+        }
+        std::fill_n(&out.query[tokens[at].position], tokens[last].end() - tokens[at].position, ' ');
+    }
+    return out;
+}
+
+// Returns SQL that cuts the time as a TUMBLE does, or as the slide of a HOP.
+std::string bucket_for(const syntax::Tree& tree, const syntax::Table& window, const WindowWords& words,
+                       std::string time) {
+    const syntax::Expr* const named = syntax::window_time_column(window);
+    time = named != nullptr ? std::string(tree.text(named->span)) : quoted_if_needed(time);
+    const bool is_third = window.args.size() > 2 && (named != nullptr || same_word(window.name, "hop"));
+    const syntax::Expr& length = *window.args[is_third ? 2 : 1];
+    std::string size = length.kind == syntax::Kind::interval ? length.args[0]->text : length.text;
+    if (length.kind == syntax::Kind::interval && !length.text.empty()) append_all(size, " ", length.text);
+    return concat("bucket(", time, words.offset.empty() ? "" : " - ", words.offset, ", ", quote_string(size),
+                  words.zone.empty() ? "" : ", ", words.zone, words.offset.empty() ? ")" : ") + ", words.offset);
 }
 
 }  // namespace
@@ -181,6 +225,37 @@ std::optional<AsRefreshed> as_refreshed(std::string_view statement) {
     view.value().refresh.every_ms = 60'000;
     cursor.back_to(end);
     return AsRefreshed{std::move(view).value(), !cursor.at_end()};
+}
+
+std::optional<WithoutWindow> without_window(std::string_view query,
+                                            const std::function<std::string(const std::string&)>& time_of_stream) {
+    const WindowWords words = cut_window_words(query);
+    const auto parsed = syntax::read_query(words.query, syntax::Grammar::weir);
+    if (!parsed) return std::nullopt;
+    const syntax::Tree& tree = parsed.value().tree;
+    std::vector<Edit> edits;
+    std::string kind = words.kind, advice = "group by bucket(time, size) in the place of WINDOW", start = "now()";
+    for (const syntax::Select& select : tree.selects) {
+        for (const syntax::Table* table : tables_of(select.from)) {
+            if (table->args.size() < 2 || !types::has_word("tumble hop session", lower_ascii(table->name))) continue;
+            kind = lower_ascii(table->name);
+            const std::string_view stream = tree.text(table->args[0]->span);
+            edits.push_back(replacing(tree, table->span, std::string(stream)));
+            start = bucket_for(tree, *table, words, time_of_stream(syntax::dotted_name(table->args[0]->path)));
+            advice = concat("read FROM ", stream, " and write ", start, " for window_start");
+        }
+    }
+    if (kind.empty()) return std::nullopt;
+    if (kind.starts_with("hop")) advice += ", and combine each window's buckets with OVER (ORDER BY ... RANGE ...)";
+    if (kind == "session")
+        advice =
+            "number the sessions with lag() and sum(), as the manual's page \"Sessions, funnels, retention and "
+            "paths\" shows";
+    for (const syntax::Expr& expr : tree.exprs)
+        if (!expr.path.empty() && types::has_word("window_start window_end", lower_ascii(expr.path.back().text)))
+            edits.push_back(replacing(tree, expr.span, concat("(", start, ")")));
+    keep_names(tree, edits);
+    return WithoutWindow{apply_edits(words.query, 0, words.query.size(), edits).sql, std::move(advice)};
 }
 
 std::vector<std::string> distinct_column_names(std::vector<std::string> names) {

@@ -11,6 +11,7 @@
 #include "sql/view_statements.h"
 
 #include <cstddef>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -37,6 +38,14 @@ struct AsRefreshed {
     bool drops_clauses = false;  // such as LATENESS
 };
 std::optional<AsRefreshed> as_refreshed(std::string_view statement);
+
+// Queries have no TUMBLE, HOP or SESSION. `advice` says what to write instead. `query` is valid if the rest of the
+// original is, and serves only to check that. Nothing: the query has no such window.
+struct WithoutWindow {
+    std::string query, advice;
+};
+std::optional<WithoutWindow> without_window(std::string_view query,
+                                            const std::function<std::string(const std::string&)>& time_of_stream);
 
 // Gives a result's columns names that a view can have. The second `n` becomes `n_2`.
 std::vector<std::string> distinct_column_names(std::vector<std::string> names);

@@ -146,6 +146,19 @@ Checked<std::string> translated_view(Engine& engine, const Job& job, const Comma
     return sql::canonical(view);
 }
 
+// Returns what a refreshed view would be if a client sent it to this port. Nothing: it would be refused.
+std::optional<sql::CreateView> as_sent_here(Engine& engine, const Job& job, const sql::CreateView& view,
+                                            const pgsql::Session& session) {
+    Checked<Command> command = parse_command("CREATE MATERIALIZED VIEW " + sql::refreshed_text(view, "\n"));
+    if (!command || command.value().query_end == 0) return std::nullopt;
+    Checked<std::string> text = translated_view(engine, job, command.value(), session);
+    if (!text) return std::nullopt;
+    Result<sql::CreateView> parsed = sql::parse_as<sql::CreateView>(text.value());
+    if (!parsed) return std::nullopt;
+    parsed.value().or_replace = view.or_replace;
+    return std::move(parsed).value();
+}
+
 }  // namespace
 
 // If the translation keeps its error, the statement is as the client wrote it, and runs with our meaning.
@@ -318,6 +331,9 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
                      .must_hold = change.returns_rows || (may_hold && is_in_block) || !portal.further_parts.empty(),
                      .holds_edits = may_edit && holds_edits,
                      .earlier = may_edit ? held_.find(change.table) : nullptr};
+    own.translate_view = [&](const sql::CreateView& view) {
+        return as_sent_here(engine, job, view, dialect_session());
+    };
     const std::vector<Problem> differences =
         command.has_subquery ? engine.differences(job, command, dialect_session()) : std::vector<Problem>();
     if (job.is_strict && !differences.empty() &&

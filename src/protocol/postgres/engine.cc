@@ -137,8 +137,9 @@ statement::Request request_for(const statement::Context& context, const Job& job
 // Returns the warnings. `is_translated`: the request is a query whose text the client has not written.
 // `change` is set for a change of rows.
 Checked<Warnings> run_request(const statement::Context& context, const Job& job, const statement::Request& request,
-                              JobSink& sink, bool is_translated, const OwnStatement* change = nullptr) {
-    statement::Outcome outcome = statement::execute(context, job.caller, request, sink);
+                              JobSink& sink, bool is_translated, const OwnStatement* change = nullptr,
+                              const statement::TranslateView& translate = {}) {
+    statement::Outcome outcome = statement::execute(context, job.caller, request, sink, translate);
     const bool is_insert = outcome.elsewhere && sql::same_word(sql::first_word(request.text), "INSERT");
     if (is_insert && change != nullptr && change->must_hold) {
         const Status can_hold =
@@ -421,7 +422,8 @@ Checked<Answer> Engine::run_own(const Job& job, const Command& command, const Ow
     const Result<Warnings> doubts =
         own.is_translated || command.query_end != 0 ? check_translated(context_, job, request, command) : Warnings();
     if (!doubts) return problem_of(doubts.error());
-    auto warnings = run_request(context_, job, request, sink, false, command.is_translated ? &own : nullptr);
+    auto warnings =
+        run_request(context_, job, request, sink, false, command.is_translated ? &own : nullptr, own.translate_view);
     if (!warnings && own.is_translated) warnings.error().position = -1;
     answer.warnings = doubts.value();
     add_all(answer.warnings, TRY(std::move(warnings)));

@@ -9,6 +9,7 @@
 #include "postgres/backends.h"
 #include "postgres/command.h"
 #include "postgres/spool.h"
+#include "statement/execute.h"
 
 #include <atomic>
 #include <cstdint>
@@ -18,11 +19,6 @@
 #include <string>
 #include <string_view>
 #include <vector>
-
-namespace weir::statement {
-struct Context;
-struct HeldRows;
-}  // namespace weir::statement
 
 namespace weir::postgres {
 
@@ -53,6 +49,7 @@ struct OwnStatement {
     bool must_hold = false;               // fail if the rows cannot be held
     bool holds_edits = false;             // as in statement::Request
     const statement::HeldRows* earlier = nullptr;  // as there
+    statement::TranslateView translate_view = {};
 };
 
 class Engine {

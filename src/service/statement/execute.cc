@@ -156,8 +156,13 @@ std::optional<Request> respelled_query(const Request& sent, const sql::Statement
 }  // namespace
 
 Outcome execute(const Context& context, const auth::Caller& caller, const Request& request, query::ResultSink& sink) {
+    return execute(context, caller, request, sink, {});
+}
+
+Outcome execute(const Context& context, const auth::Caller& caller, const Request& request, query::ResultSink& sink,
+                const TranslateView& translate) {
     Result<sql::Statement> read = parse_one(request.text);
-    if (!read) return with_refresh_advice(context, caller, request.text, std::move(read).error());
+    if (!read) return with_refresh_advice(context, caller, request.text, std::move(read).error(), translate);
     sql::Statement& parsed = read.value();
     // Once: nothing is left to respell.
     if (const auto respelled = respelled_query(request, parsed)) return execute(context, caller, *respelled, sink);
@@ -184,7 +189,7 @@ Outcome execute(const Context& context, const auth::Caller& caller, const Reques
         std::holds_alternative<sql::CreateStream>(parsed))
         if (auto elsewhere = check_shard(run, parsed)) return std::move(*elsewhere);
     if (!outcome.summary && std::holds_alternative<sql::CreateView>(parsed))
-        outcome.summary = with_refresh_advice(context, caller, request.text, outcome.summary.error());
+        outcome.summary = with_refresh_advice(context, caller, request.text, outcome.summary.error(), translate);
     if (!outcome.summary)
         outcome.summary = report_if_protected(context.catalog, context.auth, caller, outcome.summary.error());
     if (outcome.summary) add_all(outcome.summary.value().warnings, doubts);

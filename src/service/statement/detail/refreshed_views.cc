@@ -260,17 +260,27 @@ Outcome refresh_view(const Run& run, const std::string& name) {
     return changed(run, catalog::Changed{true, view->id, {}});
 }
 
-Error with_refresh_advice(const Context& context, const auth::Caller& caller, std::string_view statement,
-                          Error refusal) {
+Error with_refresh_advice(const Context& context, const auth::Caller& caller, std::string_view statement, Error refusal,
+                          const TranslateView& translate) {
     const Errc code = refusal.code;
     const bool is_about_query = code == Errc::invalid_argument || code == Errc::unsupported ||
                                 code == Errc::forbidden || code == Errc::not_found;
     if (!is_about_query || caller.role != auth::Role::admin || context.catalog.snapshot()->format < Format::v7)
         return refusal;
-    const std::optional<sql::AsRefreshed> other = sql::as_refreshed(statement);
-    if (!other || !caller.streams.has(other->view.name) || !RefreshedDefinition(context, caller, other->view).make())
-        return refusal;
+    std::optional<sql::AsRefreshed> other = sql::as_refreshed(statement);
+    if (!other || !caller.streams.has(other->view.name)) return refusal;
+    const auto time_of_stream = [&context](const std::string& name) {
+        const auto present = context.catalog.snapshot();
+        const record::StreamPtr stream = present->stream(present->declared_name(name));
+        const int column = stream == nullptr ? -1 : stream->schema.event_time;
+        return column < 0 ? std::string("_append_time") : stream->schema.columns[static_cast<std::size_t>(column)].name;
+    };
+    const std::optional<sql::WithoutWindow> plain = sql::without_window(other->view.query.sql, time_of_stream);
+    if (plain) other->view.query = {plain->query};
+    const std::optional<sql::CreateView> view = translate ? translate(other->view) : other->view;
+    if (!view || !RefreshedDefinition(context, caller, *view).make()) return refusal;
     append_all(refusal.detail, refusal.detail.ends_with('?') ? " " : ". ", "To run this query on a schedule instead, ",
+               plain ? concat(plain->advice, ". Then ") : "",
                other->drops_clauses ? "replace the clauses after it with" : "end the statement with",
                " REFRESH EVERY 1m");
     return refusal;
