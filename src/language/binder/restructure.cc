@@ -5,6 +5,7 @@
 #include "base/limits.h"
 #include "base/number_text.h"
 #include "binder/clauses/gap_filling.h"
+#include "binder/clauses/metric_rates.h"
 #include "binder/clauses/spellings.h"
 #include "binder/edits.h"
 #include "binder/from_columns.h"
@@ -37,6 +38,13 @@ bool fills_gaps(const syntax::Select& select) {
                                [](const syntax::Expr* part) { return contains(*part, is_gapfill_call); });
 }
 
+bool reads_metrics(const syntax::Query& query, const syntax::Select& select) {
+    std::vector<const syntax::Expr*> parts = parts_of(select);
+    for (const syntax::Sort& sort : query.order_by)
+        if (query.selects.size() == 1) parts.push_back(sort.value);
+    return std::ranges::any_of(parts, [](const syntax::Expr* part) { return contains(*part, is_metric_call); });
+}
+
 std::string made_up_column(std::size_t index) {
     return concat("\"column ", index + 1, "\"");
 }
@@ -46,14 +54,19 @@ class Step {
   public:
     Step(std::string_view text, const syntax::Tree& tree, const syntax::Query& query, const syntax::Select& select,
          FromColumns from)
-        : text_(text), tree_(tree), select_(select), from_(std::move(from)), span_(select.span) {
+        : text_(text),
+          tree_(tree),
+          select_(select),
+          from_(std::move(from)),
+          span_(select.span),
+          reads_metrics_(reads_metrics(query, select)) {
         if (query.selects.size() > 1) return;
         order_by_ = query.order_by;
         span_.last = query.order_end;
     }
 
     // The whole statement.
-    Result<Placed> run() {
+    Result<Placed> run(const FindShape& find) {
         origin_ = span_.first;
         const auto asof = std::ranges::find_if(from_.tables, &syntax::Table::is_asof);
         if (const auto filter = std::ranges::find_if(from_.tables, only_filters); filter != from_.tables.end())
@@ -66,6 +79,8 @@ class Step {
             TRY(fill_gaps());
         else if (select_.has_rollup || std::ranges::any_of(select_.group_by, is_rollup_call))
             TRY(rollup());
+        else if (reads_metrics_ && select_.qualify == nullptr && select_.distinct_on.empty())
+            TRY(measure_metrics(find));
         else
             filter_rows();
         // The items around a subquery keep their names.
@@ -102,7 +117,7 @@ class Step {
         append(apply_edits(text_, tree_.begin(span), tree_.end(span), edits));
     }
     // For a place where SQLite would not see the aliases of the items.
-    void copy_without_aliases(const Expr& expr) {
+    std::vector<Edit> aliases_expanded(const Expr& expr) const {
         std::vector<Edit> edits;
         walk(expr, [&](const Expr& part) {
             if (const syntax::Item* item = select_.aliased(part);
@@ -110,8 +125,9 @@ class Step {
                 edits.push_back(replacing(tree_, part.span, concat("(", tree_.text(item->span), ")")));
             return true;
         });
-        copy(expr.span, std::move(edits));
+        return edits;
     }
+    void copy_without_aliases(const Expr& expr) { copy(expr.span, aliases_expanded(expr)); }
     // QUALIFY reads results, so there the alias of an aggregate or a window function hides a column, wherever such a
     // call can stand.
     void expand_results(const Expr& expr, bool is_in_window, bool is_in_aggregate, std::vector<Edit>& edits) const {
@@ -503,7 +519,7 @@ class Step {
             }
             write(",");
         }
-        write(" count(*)");  // the total is one row also without another aggregate
+        write(reads_metrics_ ? " 1" : " count(*)");  // the total is one row also without another aggregate
         copy({select_.items_end, select_.from_end});
         if (select_.where != nullptr) {
             write(" WHERE");
@@ -615,6 +631,27 @@ class Step {
         return {};
     }
 
+    // counter_rate() and its relatives: as for ROLLUP, the rest reads the groups.
+
+    Status measure_metrics(const FindShape& find) {
+        origin_ = select_.span.first;
+        if (std::ranges::count(select_.items, nullptr, &syntax::Item::value) > 0)
+            return tree_.error(origin_, "beside a rate or a histogram's percentile, name the columns in place of *");
+        (void)TRY(grouping_sets());
+        const std::size_t key_count = grouped_.size();
+        const std::vector<Edit> edits = TRY(regrouped_clauses(key_count));
+        const std::span<const Expr* const> all = grouped_;
+        const Placed groups =
+            TRY(metric_groups({text_, tree_, select_, from_, find, all.first(key_count), all.subspan(key_count),
+                               [this](const Expr& expr) { return aliases_expanded(expr); }}));
+        copy({span_.first, select_.items_end}, edits);
+        open_rows(grouped_.size());
+        append(groups);
+        write(") SELECT * FROM \"all rows\")");
+        copy({select_.group_end, span_.last}, edits);
+        return {};
+    }
+
     // QUALIFY and DISTINCT ON: a subquery gives the items and what these clauses and ORDER BY read.
 
     // The subquery's column for a term of DISTINCT ON or ORDER BY. `added` are the columns behind the items.
@@ -681,6 +718,7 @@ class Step {
     const syntax::Select& select_;
     const FromColumns from_;
     TokenSpan span_;  // that is replaced: with ORDER BY, unless that belongs to a UNION or the like
+    const bool reads_metrics_;
     std::vector<syntax::Sort> order_by_;
     std::vector<const Expr*> grouped_;  // the columns of a ROLLUP: keys first
     std::size_t origin_ = 0;            // the token that errors in written text point to
@@ -707,11 +745,11 @@ Result<std::optional<Placed>> next_step(std::string_view text, const syntax::Tre
     }
     for (const syntax::Query& query : tree.queries) {
         for (const syntax::Select* select : query.selects) {
-            if (!needs_a_step(*select)) continue;
+            if (!needs_a_step(*select) && !reads_metrics(query, *select)) continue;
             std::vector<Edit> edits = number_parameters(tree);  // first, because steps copy and move parameters
             if (edits.empty())
                 return std::optional(
-                    TRY(Step(text, tree, query, *select, TRY(FromColumns::of(tree, *select, find))).run()));
+                    TRY(Step(text, tree, query, *select, TRY(FromColumns::of(tree, *select, find))).run(find)));
             keep_names(tree, edits);
             return std::optional(apply_edits(text, 0, text.size(), edits));
         }

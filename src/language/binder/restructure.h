@@ -1,6 +1,6 @@
 // Clauses that SQLite does not have become subqueries and window functions, before the query is bound: ASOF JOIN,
-// SEMI JOIN, ANTI JOIN, GROUP BY ALL, ROLLUP, CUBE, QUALIFY, DISTINCT ON, gap filling, and the forms of spellings.h
-// and unnest.h.
+// SEMI JOIN, ANTI JOIN, GROUP BY ALL, ROLLUP, CUBE, QUALIFY, DISTINCT ON, gap filling, the rates of metrics, and the
+// forms of spellings.h and unnest.h.
 #pragma once
 
 #include "base/result.h"

@@ -227,7 +227,13 @@ constexpr Function all[] = {
      "the type of the value: null, true, false, integer, real, text, array or object"},
     {"json_valid", of(document), to_boolean, since_1, "text", "whether the text is valid JSON"},
 
-    // OpenTelemetry metrics
+    // OpenTelemetry and Prometheus metrics. The binder replaces the first three (binder/clauses/metric_rates.h)
+    {"counter_increase", of(number), to_real, never, "value",
+     "how much a metric's counters grew in the group's time, summed over series", aggregate},
+    {"counter_rate", of(number), to_real, clock, "value",
+     "the increase of a metric's counters per second of the group's time, summed over series", aggregate},
+    {"histogram_percentile", of(number), to_real, never, "0.99",
+     "an estimate of the percentile of the values that a metric's histograms counted in the group's time", aggregate},
     {"otel_delta", of(document, document, timestamp), to_json, never, "point, previous, since",
      "a metric's point as the change from the previous one; a first point counts if its series began at or after "
      "since"},
@@ -363,6 +369,8 @@ constexpr Function all[] = {
     {"weir_ltrim", of(text, text), to_text, since_7},
     {"weir_milliseconds", of(value), to_first, since_3},
     {"weir_number", of(value), to_numeric},
+    {"weir_histogram_percentile", many(6, of(number, number, value)), to_real, never, "", "", aggregate},
+    {"weir_series", of(value), to_integer, never},
     {"weir_only", of(value), to_first, never, "", "", aggregate},
     {"weir_has_field", many(4, of(text)), to_boolean, since_8},
     {"weir_has_text", at_least(2, of(text, text, text, text)), to_boolean, since_8},

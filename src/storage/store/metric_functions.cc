@@ -1,5 +1,13 @@
 // Rates and percentiles of OpenTelemetry metrics. A point is the JSON that OTLP or remote write stores.
 //
+// The binder writes counter_rate() and its relatives (binder/clauses/metric_rates.h) with these two:
+//
+//   weir_series(point)                    the same number for all points of one series (metric_series.h)
+//   weir_histogram_percentile(q, weight, low, high, counts, previous)
+//                                         aggregate: a percentile of buckets, and of the changes of whole histograms
+//
+// The older functions read whole points:
+//
 //   otel_series(point)                    the same text for all points of one series
 //   otel_delta(point, previous, since)    the point with delta temporality
 //   otel_rate(delta)                      aggregate: the increase per second, summed over series
@@ -12,6 +20,7 @@
 #include "schemas/json_tree.h"
 #include "store/detail/aggregate_calls.h"
 #include "store/detail/function_table.h"
+#include "store/metric_series.h"
 
 #include <algorithm>
 #include <array>
@@ -99,31 +108,38 @@ struct MetricPoint {
     BucketCounts positive = {}, negative = {};
 };
 
+// Reads only the numbers of a point.
+MetricPoint numbers_of_point(const PointJson& json) {
+    const auto number = [&json](std::string_view name) { return finite_number(json.find(name)); };
+    MetricPoint point{.json = &json,
+                      .amount = number("value").value_or(number("count").value_or(0)),
+                      .sum = number("sum"),
+                      .bounds = finite_numbers(json.find("explicit_bounds")),
+                      .counts = finite_numbers(json.find("bucket_counts")),
+                      .zero_count = number("zero_count").value_or(0),
+                      .positive = exponential_counts(json.find("positive")),
+                      .negative = exponential_counts(json.find("negative"))};
+    if (const std::optional<double> scale = number("scale"))
+        point.scale = static_cast<int>(std::clamp(*scale, -histogram_scale_max, histogram_scale_max));
+    return point;
+}
+
 // Returns nothing for a gauge, a point without a recorded value, and JSON that is not a point.
 std::optional<MetricPoint> metric_point(schemas::JsonTree& tree, sqlite3_value* argument) {
     const PointJson* json = point_json(tree, argument);
     if (json == nullptr) return std::nullopt;
     const auto number = [json](std::string_view name) { return finite_number(json->find(name)); };
-    const std::optional<double> amount = number("value") ? number("value") : number("count");
     const std::optional<std::int64_t> end_ms = record::parse_rfc3339(json->text_of("timestamp"));
     const bool is_cumulative = is_cumulative_point(*json), is_stale = std::fmod(number("flags").value_or(0), 2) != 0;
-    if (!amount || !end_ms || is_stale || (!is_cumulative && json->text_of("temporality") != "delta"))
+    if ((!number("value") && !number("count")) || !end_ms || is_stale ||
+        (!is_cumulative && json->text_of("temporality") != "delta"))
         return std::nullopt;
     const PointJson* monotonic = json->find("monotonic");
-    MetricPoint point{.json = json,
-                      .is_cumulative = is_cumulative,
-                      .is_monotonic = monotonic == nullptr || monotonic->is_true(),
-                      .end_ms = *end_ms,
-                      .start_ms = record::parse_rfc3339(json->text_of("start_time")),
-                      .amount = *amount,
-                      .sum = number("sum"),
-                      .bounds = finite_numbers(json->find("explicit_bounds")),
-                      .counts = finite_numbers(json->find("bucket_counts")),
-                      .zero_count = number("zero_count").value_or(0),
-                      .positive = exponential_counts(json->find("positive")),
-                      .negative = exponential_counts(json->find("negative"))};
-    if (const std::optional<double> scale = number("scale"))
-        point.scale = static_cast<int>(std::clamp(*scale, -histogram_scale_max, histogram_scale_max));
+    MetricPoint point = numbers_of_point(*json);
+    point.is_cumulative = is_cumulative;
+    point.is_monotonic = monotonic == nullptr || monotonic->is_true();
+    point.end_ms = *end_ms;
+    point.start_ms = record::parse_rfc3339(json->text_of("start_time"));
     return point;
 }
 
@@ -289,6 +305,12 @@ class MetricRate {
 
 using CountsByEnds = std::map<std::pair<double, double>, double>;
 
+// Reads the label le.
+std::optional<double> bound_of_label(std::string_view le) {
+    const std::optional<double> bound = number_from<double>(le.substr(le.starts_with('+') ? 1 : 0));
+    return bound && !std::isnan(*bound) ? bound : std::nullopt;
+}
+
 // Prometheus's classic histograms. Each bucket is a counter of its own, which counts the values up to its label le.
 // The buckets of one scrape have the same time.
 class BucketSeries {
@@ -297,9 +319,8 @@ class BucketSeries {
     bool add(const MetricPoint& point) {
         const PointJson* labels = point.json->find("attributes");
         if (labels == nullptr || point.json->find("value") == nullptr) return false;
-        const std::string_view le = labels->text_of("le");
-        const std::optional<double> bound = number_from<double>(le.substr(le.starts_with('+') ? 1 : 0));
-        if (!bound || std::isnan(*bound)) return false;
+        const std::optional<double> bound = bound_of_label(labels->text_of("le"));
+        if (!bound) return false;
         std::string histogram(point.json->text_of("event_type"));
         if (const PointJson* resource = point.json->find("resource")) schemas::append_canonical(*resource, histogram);
         for (const PointJson& label : *labels)
@@ -343,26 +364,32 @@ class BucketSeries {
 };
 
 // Values count as evenly spread in their bucket. Buckets may overlap, so series can differ in bounds and scale.
-class MetricPercentile {
+class MetricDistribution {
   public:
-    void add(sqlite3_context* context, std::span<sqlite3_value*> arguments) {
-        share_ = sqlite3_value_type(arguments[1]) == SQLITE_NULL ? -1 : sqlite3_value_double(arguments[1]);
-        if (share_ < 0 || share_ > 1) return fail_with(context, "a percentile is a number from 0 to 1, such as 0.99");
-        const std::optional<MetricPoint> point = delta_argument(context, tree_, arguments[0]);
-        if (point && series_.add(*point) && series_.samples() > bucket_samples_max)
-            return fail_with(context, concat("a group has more than ", bucket_samples_max,
-                                             " samples of buckets; filter, or group by time or by a label"));
-        if (!point || point->amount <= 0) return;
-        least_ = std::min(least_, finite_number(point->json->find("min")).value_or(-unbounded));
-        most_ = std::max(most_, finite_number(point->json->find("max")).value_or(unbounded));
-        const std::vector<double>& bounds = point->bounds;
-        for (std::size_t i = 0; i < point->counts.size() && i <= bounds.size(); ++i)
-            add_bucket(i == 0 ? -unbounded : bounds[i - 1], i == bounds.size() ? unbounded : bounds[i],
-                       point->counts[i]);
-        if (point->scale) add_exponential(*point, *point->scale);
-        check_metric_parts(context, counts_.size());
+    // False: the call has failed.
+    bool set_share(sqlite3_context* context, sqlite3_value* share) {
+        share_ = sqlite3_value_type(share) == SQLITE_NULL ? -1 : sqlite3_value_double(share);
+        if (share_ >= 0 && share_ <= 1) return true;
+        fail_with(context, "a percentile is a number from 0 to 1, such as 0.99");
+        return false;
     }
-    static void remove(sqlite3_context*, std::span<sqlite3_value*>) {}  // it is not registered for OVER
+    void add_point(const MetricPoint& point, double weight) {
+        if (point.amount <= 0 || weight <= 0) return;
+        least_ = std::min(least_, finite_number(point.json->find("min")).value_or(-unbounded));
+        most_ = std::max(most_, finite_number(point.json->find("max")).value_or(unbounded));
+        const std::vector<double>& bounds = point.bounds;
+        for (std::size_t i = 0; i < point.counts.size() && i <= bounds.size(); ++i)
+            add_counted(i == 0 ? -unbounded : bounds[i - 1], i == bounds.size() ? unbounded : bounds[i],
+                        point.counts[i] * weight);
+        if (point.scale) add_exponential(point, *point.scale, weight);
+    }
+    void add_bucket(double low, double high, double count) {
+        least_ = -unbounded;
+        most_ = unbounded;
+        add_counted(low, high, count);
+    }
+    std::size_t size() const { return counts_.size(); }
+
     void show(sqlite3_context* context) const {
         const std::vector<Bucket> buckets = finite_buckets();
         if (buckets.empty()) return;
@@ -384,23 +411,21 @@ class MetricPercentile {
         double low, high, count;
     };
 
-    void add_bucket(double low, double high, double count) {
+    void add_counted(double low, double high, double count) {
         if (count > 0 && low <= high) counts_[{low, high}] += count;
     }
-    void add_exponential(const MetricPoint& point, int scale) {
+    void add_exponential(const MetricPoint& point, int scale, double weight) {
         const auto edge = [scale](std::int64_t i) { return std::exp2(std::ldexp(static_cast<double>(i), -scale)); };
-        add_bucket(0, 0, point.zero_count);
+        add_counted(0, 0, point.zero_count * weight);
         for (const auto& [index, count] : point.positive)
-            add_bucket(edge(index), edge(index + 1), count);
+            add_counted(edge(index), edge(index + 1), count * weight);
         for (const auto& [index, count] : point.negative)
-            add_bucket(-edge(index + 1), -edge(index), count);
+            add_counted(-edge(index + 1), -edge(index), count * weight);
     }
     // Without min and max, the first bucket begins at 0, and the last one has all its values at its lower bound.
     std::vector<Bucket> finite_buckets() const {
         std::vector<Bucket> buckets;
-        CountsByEnds counts = counts_;
-        series_.add_to(counts);
-        for (const auto& [ends, count] : counts) {
+        for (const auto& [ends, count] : counts_) {
             double low = std::max(ends.first, least_), high = std::min(ends.second, most_);
             if (std::isinf(low) && std::isinf(high)) continue;
             if (std::isinf(low)) low = std::min(0.0, high);
@@ -421,19 +446,79 @@ class MetricPercentile {
         return count;
     }
 
-    schemas::JsonTree tree_;
     CountsByEnds counts_;
-    BucketSeries series_;
     double least_ = unbounded, most_ = -unbounded;
     double share_ = 0;
 };
 
+class MetricPercentile {
+  public:
+    void add(sqlite3_context* context, std::span<sqlite3_value*> arguments) {
+        if (!values_.set_share(context, arguments[1])) return;
+        const std::optional<MetricPoint> point = delta_argument(context, tree_, arguments[0]);
+        if (point && series_.add(*point) && series_.samples() > bucket_samples_max)
+            return fail_with(context, concat("a group has more than ", bucket_samples_max,
+                                             " samples of buckets; filter, or group by time or by a label"));
+        if (point) values_.add_point(*point, 1);
+        check_metric_parts(context, values_.size());
+    }
+    static void remove(sqlite3_context*, std::span<sqlite3_value*>) {}  // it is not registered for OVER
+    void show(sqlite3_context* context) const {
+        CountsByEnds counts;
+        series_.add_to(counts);
+        MetricDistribution all = values_;
+        for (const auto& [ends, count] : counts)
+            all.add_bucket(ends.first, ends.second, count);
+        all.show(context);
+    }
+
+  private:
+    schemas::JsonTree tree_;
+    MetricDistribution values_;
+    BucketSeries series_;
+};
+
+// A row is either `weight` values between two labels le, or `weight` times the change from `previous` to `counts`.
+class HistogramPercentile {
+  public:
+    void add(sqlite3_context* context, std::span<sqlite3_value*> arguments) {
+        if (!values_.set_share(context, arguments[0])) return;
+        const double weight = sqlite3_value_double(arguments[1]);
+        if (const PointJson* json = point_json(tree_, arguments[4])) {
+            const MetricPoint now = numbers_of_point(*json);
+            const PointJson* before = point_json(tree_before_, arguments[5]);
+            const auto change = before == nullptr ? std::nullopt : point_difference(now, numbers_of_point(*before));
+            values_.add_point(change ? *change : now, weight);
+        } else if (const std::optional<double> high = bound_of_label(argument_text(arguments[3]))) {
+            values_.add_bucket(bound_of_label(argument_text(arguments[2])).value_or(-unbounded), *high, weight);
+        }
+        check_metric_parts(context, values_.size());
+    }
+    static void remove(sqlite3_context*, std::span<sqlite3_value*>) {}  // it is not registered for OVER
+    void show(sqlite3_context* context) const { values_.show(context); }
+
+  private:
+    schemas::JsonTree tree_, tree_before_;
+    MetricDistribution values_;
+};
+
+void give_metric_series(sqlite3_context* context, int, sqlite3_value** arguments) {
+    if (const std::optional<std::int64_t> series = metric_series_of(argument_text(arguments[0])))
+        return sqlite3_result_int64(context, *series);
+    fail_with(context,
+              "rates and histograms need the events of OpenTelemetry or Prometheus metrics, and this query reads "
+              "another event. Leave it out with WHERE, or subtract lag(x) OVER (PARTITION BY ... ORDER BY ...)");
+}
+
 }  // namespace
 
 Status register_metric_functions(sqlite3* db) {
-    constexpr ScalarFunction functions[] = {{"otel_series", 1, give_otel_series}, {"otel_delta", 3, give_otel_delta}};
+    constexpr ScalarFunction functions[] = {{"otel_series", 1, give_otel_series},
+                                            {"otel_delta", 3, give_otel_delta},
+                                            {"weir_series", 1, give_metric_series}};
     TRY(register_scalars(db, functions));
     TRY((add_aggregate<MetricRate, false>(db, nullptr, "otel_rate", 1)));
+    TRY((add_aggregate<HistogramPercentile, false>(db, nullptr, "weir_histogram_percentile", 6)));
     return add_aggregate<MetricPercentile, false>(db, nullptr, "otel_percentile", 2);
 }
 

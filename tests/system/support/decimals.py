@@ -9,7 +9,8 @@ from support.targets import becomes
 
 HELD = re.compile(rb"[\x01-\x03]|\\u000[1-3]")  # the first byte of a held value, also as JSON escapes it
 # These depend on the clock or on chance, or tell a whole DECIMAL such as 13 from the REAL 13.0.
-INCOMPARABLE = "now random randomblob ago mask_hash search current_date current_time current_timestamp"
+INCOMPARABLE = ("now random randomblob ago mask_hash search current_date current_time current_timestamp "
+                "counter_increase counter_rate histogram_percentile")
 
 
 def answer_to(server, statement, params=""):

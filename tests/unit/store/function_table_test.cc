@@ -36,7 +36,8 @@ TEST_CASE("every function that a query may call has a row, and every row has a f
     }
     for (const types::Function& row : types::all_functions()) {
         INFO(row.name);
-        CHECK((row.kind == types::Kind::table || names.contains(row.name)));
+        const bool is_replaced_by_binder = row.name.starts_with("counter_") || row.name == "histogram_percentile";
+        CHECK((row.kind == types::Kind::table || is_replaced_by_binder || names.contains(row.name)));
     }
 }
 

@@ -2,6 +2,7 @@
 
 #include "query/view_db.h"
 #include "record/json_look_up.h"
+#include "store/metric_series.h"
 #include "store/native_functions.h"
 
 #include <algorithm>
@@ -20,7 +21,7 @@ constexpr Code skipped_rows_min = 2'048;  // fewer are read sooner than the log 
 struct MemberReader {
     std::size_t column = 0;
     std::optional<record::JsonLookUp> look_up;  // none: the column itself
-    bool is_truth = false, is_json = false;
+    bool is_truth = false, is_json = false, is_series = false;
 };
 
 record::JsonLookUp look_up_of(const std::vector<std::string>& path) {
@@ -93,9 +94,11 @@ BlockReader::BlockReader(StreamTableParts parts, std::vector<store::SourceColumn
     }
     for (const store::SourceColumn& column : columns_)
         keys_.emplace_back(column.name, std::vector<std::string>());
-    for (const sql::PushedScan::Member& member : members_)
+    for (const sql::PushedScan::Member& member : members_) {
         keys_.emplace_back(is_looked_up(keys_.size()) ? "" : columns_[member.column].name, member.path, member.is_truth,
                            member.is_json);
+        if (member.is_series) keys_.back().text += series_mark;
+    }
     for (const Bound& bound : bounds_) {
         if (static_cast<int>(bound.input) != parts_.stream->schema.time_column() || bound.lets_nulls_pass) continue;
         const bool has_equal = (bound.orders & order_bit(0)) != 0;
@@ -295,9 +298,10 @@ Status BlockReader::read_log(Block& block, std::span<const std::size_t> inputs) 
     std::vector<std::pair<Vector*, MemberReader>> targets;
     for (const std::size_t input : inputs) {
         MemberReader reader{input, std::nullopt};
-        if (input >= columns_.size())
-            reader = {members_[input - columns_.size()].column, look_up_of(members_[input - columns_.size()].path),
-                      keys_[input].is_truth, keys_[input].is_json};
+        if (input >= columns_.size()) {
+            const sql::PushedScan::Member& member = members_[input - columns_.size()];
+            reader = {member.column, look_up_of(member.path), member.is_truth, member.is_json, member.is_series};
+        }
         used[reader.column] = true;
         targets.emplace_back(&block.inputs[input].emplace(), std::move(reader));
         targets.back().first->codes.resize(block.stretch.rows());
@@ -309,7 +313,11 @@ Status BlockReader::read_log(Block& block, std::span<const std::size_t> inputs) 
         found.push_back(row);
         for (auto& [vector, reader] : targets) {
             store::Value value = scan.column(static_cast<int>(reader.column));
-            if (reader.look_up && value.type != store::ValueType::null) {
+            if (reader.is_series) {
+                const std::optional<std::int64_t> series = store::metric_series_of(value.text);
+                if (!series) return Error{Errc::unsupported, "an event is not a point of a metric"};
+                value = store::Value::of(*series);
+            } else if (reader.look_up && value.type != store::ValueType::null) {
                 padded.assign(value.text).append(record::JsonLookUp::padding_bytes, '\0');
                 const record::JsonPiece piece = reader.look_up->find({padded.data(), value.text.size()});
                 if (piece.kind == record::JsonPiece::Kind::malformed) return Error{Errc::unsupported, "malformed JSON"};

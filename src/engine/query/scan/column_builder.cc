@@ -12,6 +12,7 @@
 #include "query/scan/word_index.h"
 #include "record/event_shapes.h"
 #include "record/member_scanner.h"
+#include "store/metric_series.h"
 #include "store/native_functions.h"
 
 #include <algorithm>
@@ -149,6 +150,7 @@ class ColumnFileBuilder {
                 input.twin->leave_twin();
             input.add(rows_, input.present);
         }
+        add_series(event.bytes);
         unmeasured_bytes_ += event.bytes.size() + stored.key.size() + stored.headers.size() + 64;
         events_.push_back(static_cast<Code>(rows_++));
         if (unmeasured_bytes_ < 64 * limits::kib) return true;
@@ -179,6 +181,9 @@ class ColumnFileBuilder {
             store_input(input, {columns_[input.column].name});
         store_members();
         metadata_.emplace_back(truth_mark, "");
+        if (series_ && series_->values() > 0)
+            metadata_.emplace_back(concat(InputKey(columns_[value_].name, {}).text, series_mark),
+                                   store_chunk("series", parquet::Type::int64, series_->take(rows_)));
         if (words_) {
             auto [words, ids] = words_->finish(rows_);
             metadata_.emplace_back(words_mark, store_chunk(words_mark, parquet::Type::blob, std::move(words)));
@@ -202,6 +207,13 @@ class ColumnFileBuilder {
   private:
     store::Value decoded(std::size_t c, std::string& unescaped) const {
         return column_value(schema_.columns[c], decoded_, c, 0, [&unescaped]() -> std::string& { return unescaped; });
+    }
+
+    void add_series(std::string_view event) {
+        if (const std::optional<std::int64_t> series = series_ ? store::metric_series_of(event) : std::nullopt)
+            series_->add_number(rows_, *series);
+        else
+            series_.reset();
     }
 
     void read_by_walk(const record::StoredEvent& event) {
@@ -458,6 +470,7 @@ class ColumnFileBuilder {
     std::deque<BuiltInput> plain_, members_;
     std::deque<JsonRoot> roots_;
     std::optional<WordIndexBuilder> words_;
+    std::optional<parquet::ChunkBuilder> series_{std::in_place};  // while all events are points of metrics
     std::size_t rows_ = 0, unmeasured_bytes_ = 0, shaped_events_ = 0;
     Selection events_;  // the rows that are no gaps
     std::string padded_, scratch_;

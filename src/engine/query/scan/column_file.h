@@ -35,6 +35,10 @@
 //
 // The keys `words` and `ids` give the columns of the word index (word_index.h), if the file has one.
 //
+// If all events are points of metrics, their labels need not be read to tell the series apart:
+//
+//   "_value"#                 11     the series of each (store/metric_series.h)
+//
 // From format 7 on, a file of version 2 derives some columns from others (derived_values.h). Such a column stores only
 // its least and greatest value, for the statistics:
 //
@@ -66,7 +70,7 @@ namespace weir::query {
 
 inline constexpr std::string_view column_file_kind = "weirhouse columns", column_file_version = "1";  // in the metadata
 inline constexpr std::string_view deriving_file_version = "2", derived_mark = "^";
-inline constexpr std::string_view input_in_log = "log", truth_mark = "?", json_mark = "[]";
+inline constexpr std::string_view input_in_log = "log", truth_mark = "?", json_mark = "[]", series_mark = "#";
 inline constexpr std::string_view short_mark = "~", long_mark = "!", words_mark = "words", ids_mark = "ids";
 
 struct ColumnFileName {

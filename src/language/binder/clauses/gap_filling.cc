@@ -1,47 +1,13 @@
 #include "binder/clauses/gap_filling.h"
 
 #include "base/concat.h"
+#include "binder/clauses/time_bounds.h"
 
 #include <string_view>
 #include <utility>
 
 namespace weir::sql {
 namespace {
-
-// The times to fill. An empty bound is unknown.
-struct GapRange {
-    std::string start, finish;  // `finish` is not included
-
-    void limit(const syntax::Tree& tree, const syntax::Expr& value, bool is_start, bool is_included) {
-        const std::string time = concat("CAST(", tree.text(value.span), " AS TIMESTAMP)",
-                                        !is_start && is_included ? " + INTERVAL '1 ms'" : "");
-        std::string& bound = is_start ? start : finish;
-        bound = bound.empty() ? time : concat(is_start ? "greatest(" : "least(", bound, ", ", time, ")");
-    }
-};
-
-GapRange range_in(const syntax::Tree& tree, const syntax::Expr* where,
-                  const std::function<bool(const syntax::Expr&)>& is_time) {
-    using syntax::Op;
-    GapRange range;
-    const auto limit = [&](const syntax::Expr& value, bool is_start, bool is_included) {
-        if (!contains(value, [](const syntax::Expr& part) { return part.kind == syntax::Kind::column; }))
-            range.limit(tree, value, is_start, is_included);
-    };
-    for (const syntax::Expr* test : conjuncts(where)) {
-        if (test->kind == syntax::Kind::between && !test->is_negated && is_time(test->args[0]->bare())) {
-            limit(*test->args[1], true, true);
-            limit(*test->args[2], false, true);
-        }
-        const bool is_less = test->is(Op::less) || test->is(Op::less_equal);
-        if (!is_less && !test->is(Op::greater) && !test->is(Op::greater_equal)) continue;
-        for (const std::size_t side : {0U, 1U})
-            if (is_time(test->args[side]->bare()))
-                limit(*test->args[1 - side], is_less == (side == 1),
-                      test->is(Op::less_equal) || test->is(Op::greater_equal));
-    }
-    return range;
-}
 
 // The value in the nearest row up to this one that passes the test and has a value.
 std::string nearest_value(const FilledRows& rows, std::string_view test, std::string_view value, bool looks_ahead) {
@@ -76,7 +42,7 @@ Result<GapBuckets> gap_buckets(const syntax::Tree& tree, const syntax::Expr& cal
     const std::size_t count = call.args.size();
     if (count < 2 || count > 5)
         return tree.error(call.token, "write time_bucket_gapfill(size, time [, zone] [, start, finish])");
-    GapRange given, range = range_in(tree, where, is_time);
+    TimeBounds given, range = time_bounds_in(tree, where, is_time);
     for (std::size_t i = count - 2; count >= 4 && i < count; ++i)
         if (call.args[i]->bare().kind != syntax::Kind::null) given.limit(tree, *call.args[i], i + 2 == count, false);
     if (!given.start.empty()) range.start = std::move(given.start);

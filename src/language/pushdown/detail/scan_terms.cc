@@ -263,6 +263,13 @@ void ScanTerms::find_truth(ScanNode type) {
 }
 
 void ScanTerms::find_member(ScanNode node) {
+    if (node->is_call("weir_series") && node->args.size() == 1) {
+        const Facts& point = facts_.at(operand_at(node, 0));
+        if (point.root == none || point.is_member) return;
+        facts_.at(node).root = point.root;
+        facts_.at(node).is_member = facts_.at(node).is_series = true;
+        return;
+    }
     const bool is_call = node->is_call("json_extract") && node->over == nullptr;
     if ((!is_call && !node->is(NodeOp::member) && !node->is(NodeOp::member_value)) || node->args.size() != 2) return;
     const Facts& json = facts_.at(operand_at(node, 0));
@@ -296,6 +303,7 @@ std::size_t ScanTerms::input_of(ScanNode node) {
     const Facts& facts = facts_.at(node);
     if (!facts.is_member) return facts.column;
     PushedScan::Member member{"", facts.root, facts.path, facts.is_truth, facts.is_json, facts.lookup};
+    member.is_series = facts.is_series;
     if (facts.joined != nullptr) {
         member.column = facts.joined->place;
         member.sql = quoted_name(facts.joined->name);

@@ -85,9 +85,9 @@ class ScanTerms {
         std::size_t item = none;    // it names this item of the SELECT
         std::size_t root = none;    // it reads `path` out of this JSON column
         std::vector<std::string> path;
-        bool is_member = false;  // with ->>, or as the next two say
+        bool is_member = false;  // with ->>, or as the next three say
         bool is_truth = false;   // see PushedScan::Member
-        bool is_json = false;
+        bool is_json = false, is_series = false;
         bool is_own = true;  // it follows from a row of the table alone
         bool has_input = false, has_collation = false;
         bool is_aggregate = false;

@@ -42,7 +42,8 @@ constexpr std::array<std::pair<std::string_view, AggregateKind>, 26> aggregates 
 }};
 // Aggregates of SQLite and of the dialect's plan that views do not have yet.
 constexpr std::string_view other_aggregates =
-    "group_concat string_agg json_group_array json_group_object array_agg json_agg jsonb_agg grouparray mode corr";
+    "group_concat string_agg json_group_array json_group_object array_agg json_agg jsonb_agg grouparray mode corr "
+    "counter_increase counter_rate histogram_percentile";
 // The binder rewrites these, so no table of functions has them.
 constexpr std::string_view rewritten_functions = "convert_from date_bin grouping substring";
 // Those that a view has under another name.
