@@ -193,10 +193,14 @@ test("the builder charts the rate of a Prometheus counter and a percentile of it
   await reading(page, /^p95, rate of delay_seconds_bucket.*rate 2 to 2/);
   await choose("Metric", "size");
   await reading(page, /^Mean of size by quantile.*0\.99 0 to 45/);
-  await choose("Metric", "hits_total");
+  await page.goto(`${node.url}/s/prometheus_metrics/chart?metric=size&chart=number`);
+  await page.getByText(/^22\.[78]/).first().waitFor(); // the mean of the quantile 0.99 alone
+  await choose("Quantile", "0.5");
+  await page.getByText(/^4\.[56]/).first().waitFor();
+  await page.goto(`${node.url}/s/prometheus_metrics/chart?metric=hits_total`);
   await reading(page, /^Rate of hits_total.* 1 \/s to 1 \/s/);
   await choose("Measure 1", "increase");
-  await reading(page, /^Increase of hits_total.* to 120/);
+  await reading(page, /^Increase of hits_total.* to 60/);
   await choose("Type", "gauge");
   await reading(page, /^Mean of hits_total.* 0 to 540/);
   await choose("Metric", "faults");

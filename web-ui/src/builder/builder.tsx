@@ -39,7 +39,19 @@ import { Choice } from "../ui/choice.tsx";
 import { Copy } from "../ui/copy.tsx";
 import { Icon } from "../ui/icons.tsx";
 import { Empty, Shown } from "../ui/states.tsx";
-import { type Measure, type Metric, metricOf, type Plan, pointsOf, splitName, statementOf, titleOf, unitOf, waysOf } from "./statement.ts";
+import {
+  type Measure,
+  type Metric,
+  metricOf,
+  type Plan,
+  pointsOf,
+  quantileSql,
+  splitName,
+  statementOf,
+  titleOf,
+  unitOf,
+  waysOf,
+} from "./statement.ts";
 
 const types = [
   ["columns", "Columns"],
@@ -62,7 +74,7 @@ interface Found {
   from: number;
   to: number;
   metrics: string[];
-  metric?: Metric & { examples: string[] }; // the chosen one
+  metric?: Metric & { examples: string[]; quantiles: string[] }; // the chosen one
   range: string[]; // as conditions
 }
 
@@ -95,14 +107,16 @@ async function describe(info: StreamInfo, found: Found, asked: string | null, si
   const name = found.metrics.find((one) => one === asked) ?? found.metrics[0];
   if (name === undefined) return found;
   const points = `FROM ${ident(eventsName(info))}${whereOf([...found.range, `event_type = ${quote(name)}`])}`;
-  const [type, unit, grows, ...events] = (
+  const [type, unit, grows, labels, ...events] = (
     await sql(
-      `SELECT max(_value ->> 'type'), max(_value ->> 'unit'), max(_value ->> 'monotonic'), min(CAST(_value AS TEXT)), max(CAST(_value AS TEXT)) ${points}`,
+      `SELECT max(_value ->> 'type'), max(_value ->> 'unit'), max(_value ->> 'monotonic'), group_concat(DISTINCT ${quantileSql}), min(CAST(_value AS TEXT)), max(CAST(_value AS TEXT)) ${points}`,
       { signal },
     )
   ).rows[0]!;
   const examples = events.map((event) => String(event ?? "{}"));
-  return { ...found, metric: { ...metricOf(name, String(type), String(unit ?? ""), Number(grows) > 0, examples), examples } };
+  const metric = metricOf(name, String(type), String(unit ?? ""), Number(grows) > 0, examples);
+  const quantiles = metric.isScraped && labels ? String(labels).split(",").sort() : [];
+  return { ...found, metric: { ...metric, examples, quantiles } };
 }
 
 export function Builder(props: Props) {
@@ -152,7 +166,7 @@ function Built({ info, fields, found }: Props & { found: Found }) {
   const stored = found.metric;
   const isGuessed = stored?.isScraped && guessedKinds.some(([id]) => id === stored.kind);
   const kind = guessedKinds.find(([id]) => id === asked("kind") && id !== stored?.kind)?.[0];
-  const metric = isGuessed && kind ? { ...stored, kind, isRetyped: true } : stored;
+  const metric = isGuessed && kind ? { ...stored, kind } : stored;
   const ways = waysOf(metric);
   const numbers = [...new Set([...measuresOf(fields), ...fields.filter((field) => field.kind === "number")])];
   const takenBy = (how: string) => (ways[how]!.takes === "any" ? fields : ways[how]!.takes ? numbers : []);
@@ -172,6 +186,12 @@ function Built({ info, fields, found }: Props & { found: Found }) {
     wanted === "number"
       ? undefined
       : (splits.find((field) => field.name === asked("by")) ?? quantile ?? (wanted === "bars" ? splits[0] : undefined));
+  // Without that split, the chart shows one quantile: the chosen one, the one that the filter names, or a usual one.
+  const quantiles = metric && by !== quantile ? metric.quantiles : [];
+  const shownQuantile =
+    [asked("quantile"), ...(filterText(fields).match(/[\d.]*\d/g) ?? []), "0.95", "0.99", "0.9"].find((one) => quantiles.includes(one)) ??
+    quantiles.at(-1);
+  const measured = metric && { ...metric, quantile: shownQuantile };
   // Over time, the series are either the measures or the values of the split.
   const most = wanted === "number" || (by && wanted !== "bars") ? 1 : measuresMost;
   const texts = [...new Set(query.value.getAll("measure"))].filter((text) => offered.includes(text.split(":")[0]!));
@@ -192,24 +212,26 @@ function Built({ info, fields, found }: Props & { found: Found }) {
   const size = buckets.find((one) => one === asked("bucket"));
   const isOverTime = chart === "line" || chart === "columns";
   const zone = isOverTime && !hasDays && f.durationMs(size ?? fitting)! >= 3_600_000 && shownZone() !== "UTC" ? shownZone() : undefined;
-  const time = timeOf({ info, fields });
+  // Rates need the bare column, to read the points around the range.
+  const time = metric && metric.kind !== "gauge" && info.settings.event_time ? ident(info.settings.event_time) : timeOf({ info, fields });
   const status = fields.find((field) => /(^|[._])status(_?code)?$/i.test(field.name) && field.kind === "number");
   const hasShare = measures.some((m) => m.how === "share");
   const part = asked("share") || (status ? `${status.name}:>=500` : fields.some((field) => field.isLevel) ? "level:>=error" : "");
+  const needsRange = !isOverTime && measures.some((m) => m.how === "rate"); // which it divides by
   const planOf = (age: string | undefined): Plan => ({
     stream: eventsName(info),
     time,
-    metric,
+    metric: measured,
     measures,
     by,
     filter: filterText(fields),
     share: { words: part, sql: part ? filterSql(part, fields) : "true" },
     conditions: [
       ...(age ? [`${time} >= ago('${age}')`] : rangeSql(info, time)),
-      ...(metric ? pointsOf(metric) : []),
+      ...(!age && needsRange ? [`${time} BETWEEN ${timeLiteral(found.from)} AND ${timeLiteral(found.to)}`] : []),
+      ...(measured ? pointsOf(measured) : []),
       ...filterOf(searched),
     ],
-    since: age ? `ago('${age}')` : timeLiteral(timeNow("from_ms") ?? 0),
     bucket: !isOverTime ? undefined : size ? `'${size}'` : `'${fitting}' ${autoMark(least)}`,
   });
   const age = isNarrowed() || ageNow(info) === "all" ? undefined : ageNow(info).replace("24h", "1d");
@@ -229,6 +251,7 @@ function Built({ info, fields, found }: Props & { found: Found }) {
       share: hasShare ? [part] : [],
       by: by ? [by.name] : [],
       metric: metric ? [metric.name] : [],
+      quantile: shownQuantile === undefined ? [] : [shownQuantile],
     });
     return { title, display, width: chart === "number" ? 1 : 2, sql, form: formFor(sql, { ...form, title }) };
   };
@@ -249,6 +272,9 @@ function Built({ info, fields, found }: Props & { found: Found }) {
           )}
           {metric && isGuessed && (
             <Pick label="Type" of={[...guessedKinds]} now={metric.kind} set={(id) => setQuery({ kind: id, measure: undefined })} />
+          )}
+          {shownQuantile !== undefined && (
+            <Pick label="Quantile" of={quantiles.map((one) => [one, one])} now={shownQuantile} set={(one) => setQuery({ quantile: one })} />
           )}
           {measures.map((m, i) => (
             <div class="builder-measure" key={i}>

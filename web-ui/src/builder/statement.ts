@@ -9,7 +9,7 @@ export interface Metric {
   kind: "counter" | "histogram" | "summary" | "gauge" | "buckets"; // buckets: a counter for each value of the label le
   unit: string;
   isScraped: boolean;
-  isRetyped?: boolean; // the user has corrected the kind that its name suggests
+  quantile?: string; // of a Prometheus summary that is not split by them: the one that is shown
 }
 
 // `examples`: some of its events. Prometheus has the unit and the kind of a histogram only in the name.
@@ -28,10 +28,10 @@ export function metricOf(name: string, type: string, unit: string, grows: boolea
   return { name, kind, isScraped, unit: isScraped ? (/_(seconds|bytes)(_total|_sum|_bucket)?$/.exec(name)?.[1] ?? "") : unit };
 }
 
-// A failed scrape leaves a stale marker. It is filtered out, so that the next sample is compared with the one before the gap.
+export const quantileSql = "_value ->> '$.attributes.quantile'";
 export const pointsOf = (metric: Metric) => [
   `event_type = ${quote(metric.name)}`,
-  ...(metric.isScraped ? ["_value ->> 'flags' IS NULL"] : []),
+  ...(metric.quantile === undefined ? [] : [`${quantileSql} = ${quote(metric.quantile)}`]),
 ];
 
 interface Way {
@@ -48,9 +48,13 @@ const percentiles = (sql: (of: string, share: number) => string, takes?: "number
     ]),
   );
 const simple = (label: string, call: string, takes?: "number"): Way => ({ label, sql: (of) => `${call}(${of})`, takes });
-const rate = simple("Rate per second", "otel_rate");
-const estimates = percentiles((delta, share) => `otel_percentile(${delta}, ${share})`);
-const mean: Way = { label: "Mean", sql: (delta) => `total(${delta} ->> 'sum') / nullif(sum(${delta} ->> 'count'), 0)` };
+const rate = (member: string, filter = ""): Way => ({
+  label: "Rate per second",
+  sql: () => `counter_rate(_value ->> '${member}')${filter}`,
+});
+const increase = (member: string) => `counter_increase(_value ->> '${member}')`;
+const estimates = percentiles((_, share) => `histogram_percentile(${share})`);
+const mean: Way = { label: "Mean", sql: () => `${increase("sum")} / nullif(${increase("count")}, 0)` };
 
 const ways: Record<Metric["kind"] | "events", Record<string, Way>> = {
   events: {
@@ -63,13 +67,10 @@ const ways: Record<Metric["kind"] | "events", Record<string, Way>> = {
     max: simple("Maximum", "max", "number"),
     distinct: { label: "Distinct values", sql: (of) => `count(DISTINCT ${of})`, takes: "any" },
   },
-  counter: { rate, increase: { label: "Increase", sql: (delta) => `sum(${delta} ->> 'value')`, addsUp: true } },
-  histogram: { ...estimates, mean, rate },
-  buckets: {
-    ...estimates,
-    rate: { ...rate, sql: (delta) => `otel_rate(${delta}) FILTER (WHERE ${delta} ->> '$.attributes.le' = '+Inf')` },
-  }, // that bucket counts every value
-  summary: { mean, rate },
+  counter: { rate: rate("value"), increase: { label: "Increase", sql: () => increase("value"), addsUp: true } },
+  histogram: { ...estimates, mean, rate: rate("count") },
+  buckets: { ...estimates, rate: rate("value", " FILTER (WHERE _value ->> '$.attributes.le' = '+Inf')") }, // that bucket counts every value
+  summary: { mean, rate: rate("count") },
   gauge: { mean: simple("Mean", "avg"), min: simple("Minimum", "min"), max: simple("Maximum", "max") },
 };
 export const waysOf = (metric: Metric | undefined) => ways[metric?.kind ?? "events"];
@@ -82,7 +83,6 @@ export interface Plan {
   stream: string;
   time: string;
   conditions: string[];
-  since: string; // the start of the time range, as SQL
   metric?: Metric;
   measures: Measure[];
   filter: string; // in words
@@ -98,24 +98,12 @@ export function measureName({ how, of }: Measure, all: Measure[]) {
 }
 export const splitName = (by: Field) => (by.isDeclared ? by.name : columnName(by.name));
 
-export function statementOf({ stream, time, conditions, since, metric, measures, share, by, bucket }: Plan): string {
-  const isDelta = metric !== undefined && metric.kind !== "gauge";
+export function statementOf({ stream, time, conditions, metric, measures, share, by, bucket }: Plan): string {
   const argument = ({ how, of }: Measure) =>
-    isDelta ? "delta" : how === "share" ? share.sql : !of ? "_value ->> 'value'" : how === "distinct" ? of.sql : numberSql(of);
-  const keys = [
-    ...(bucket ? [`bucket(${isDelta ? "point_time" : time}, ${bucket}) AS time`] : []),
-    ...(by ? [isDelta ? ident(splitName(by)) : fieldItem(by)] : []),
-  ];
+    how === "share" ? share.sql : !of ? "_value ->> 'value'" : how === "distinct" ? of.sql : numberSql(of);
+  const keys = [...(bucket ? [`bucket(${time}, ${bucket}) AS time`] : []), ...(by ? [fieldItem(by)] : [])];
   const values = measures.map((m) => `${waysOf(metric)[m.how]!.sql(argument(m))} AS ${measureName(m, measures)}`);
-  const events = `FROM ${ident(stream)}${whereOf(conditions).replace(" WHERE", isDelta ? "\n  WHERE" : "\nWHERE")}`;
-  const point = metric?.isRetyped ? "json_set(_value, '$.temporality', 'cumulative')" : "_value";
-  const from = !isDelta
-    ? events
-    : `FROM (
-  SELECT ${time} AS point_time,${by ? ` ${fieldItem(by)},` : ""}
-    otel_delta(${point}, lag(${point}) OVER (PARTITION BY otel_series(_value) ORDER BY ${time}), ${since}) AS delta
-  ${events}
-)`;
+  const from = `FROM ${ident(stream)}${whereOf(conditions).replace(" WHERE", "\nWHERE")}`;
   const tail = bucket ? `\nGROUP BY ${by ? "1, 2" : "1"} ORDER BY 1` : by ? "\nGROUP BY 1 ORDER BY 2 DESC" : "";
   return `SELECT ${[...keys, ...values].join(",\n  ")}\n${from}${tail}`;
 }
@@ -131,7 +119,8 @@ export function titleOf({ stream, metric, measures, filter, share, by }: Plan): 
           : `${m.how}${m.of && (of.size > 1 || i === measures.length - 1) ? ` of ${m.of.name}` : ""}`,
     )
     .join(", ");
-  const title = `${names}${metric ? ` of ${metric.name}` : ""}${filter && ` with ${filter}`}${by ? ` by ${by.name.replace(/^(attributes|resource)\./, "")}` : ""}`;
+  const quantile = metric?.quantile === undefined ? "" : `, quantile ${metric.quantile}`;
+  const title = `${names}${metric ? ` of ${metric.name}` : ""}${quantile}${filter && ` with ${filter}`}${by ? ` by ${by.name.replace(/^(attributes|resource)\./, "")}` : ""}`;
   return title.replace(/^(?!p\d)./, (first) => first.toUpperCase()).slice(0, 200);
 }
 
