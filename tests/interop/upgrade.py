@@ -122,7 +122,10 @@ SHARED_STATEMENTS = [
     """CREATE QUERY {}searched DISPLAY '{"stream":"typed","search":"q=x"}' AS SELECT 1 AS n""",
 ]
 # Only the new program knows these. They must wait for the new format.
-NEW_STATEMENTS: list[str] = []
+NEW_STATEMENTS: list[str] = [
+    "CREATE MATERIALIZED VIEW {}few_pairs AS SELECT count(*) AS n FROM {}typed a JOIN {}typed b ON a.n = b.n "
+    "MAX 100 PAIRS PER KEY",
+]
 
 JSON_EVENTS = """\
 {"id":"a","n":1,"price":1.5,"ok":true,"note":"x","ts":"2024-05-01T10:00:00Z"}

@@ -1,5 +1,5 @@
-// The groups and partitions of a row view whose results are above a limit. They get NULL, or only the rows that fit, so
-// that one of them cannot stop the view for all others. Owner: the apply thread.
+// The groups, partitions and join keys of a row view whose results are above a limit. They get NULL, or only the rows
+// that fit, so that one of them cannot stop the view for all others. Owner: the apply thread.
 //
 //   key     name                                     value
 //   ff fd   step u16 | column be16 | group's key     none
@@ -47,6 +47,7 @@ class OversizedGroups {
     const Summary& summary() const { return summary_; }  // as of the last end_entry()
 
     std::function<bool()> is_allowed = [] { return true; };
+    std::function<bool()> allows_join_keys = [] { return true; };  // from format 8 on
 
   private:
     Status summarise();

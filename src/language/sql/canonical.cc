@@ -201,7 +201,8 @@ std::string canonical(const CreateView& statement) {
     append_all(out, quoted_if_needed(statement.name), statement.is_protected ? " PROTECTED" : "");
     if (statement.is_row_view) {
         return concat(
-            out, " AS (", statement.query.sql, ")", keep, history,
+            out, " AS (", statement.query.sql, ")", keep,
+            statement.key_pairs_max == 0 ? "" : concat(" MAX ", statement.key_pairs_max, " PAIRS PER KEY"), history,
             semantics_text(statement.semantics == 0 ? view_semantics : statement.semantics, statement.printed), tail);
     }
     out += " AS SELECT ";

@@ -68,6 +68,8 @@ struct RowAsOf {
     bool operator==(const RowAsOf&) const = default;
 };
 
+constexpr std::uint64_t key_pairs_default = 1'000'000;  // a view can only lower it
+
 struct RowJoin {
     enum class Kind : std::uint8_t {
         look_up,  // each left row with its first partner, or with NULLs. It keeps its key
@@ -85,6 +87,8 @@ struct RowJoin {
     // high end.
     std::optional<std::array<RowRange, 2>> ranges = {};
     std::optional<RowAsOf> as_of = {};  // of a look-up
+    std::uint64_t key_pairs_max = 0;    // of one join key with several rows on each side
+    bool is_many_to_many = false;       // its equalities have the whole key of neither side
 };
 
 // One comparison of a time with now() plus an offset.

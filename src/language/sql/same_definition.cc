@@ -136,7 +136,8 @@ bool has_grouping_clause(const CreateView& view) {
 ViewDifference view_difference(const CreateView& stored, const CreateView& wanted, bool has_bare_members) {
     if (stored.refresh != wanted.refresh) return ViewDifference::rows;
     if (stored.is_row_view) {
-        const bool is_same = stored.keep_ms == wanted.keep_ms && !has_grouping_clause(wanted) &&
+        const bool is_same = stored.keep_ms == wanted.keep_ms && stored.key_pairs_max == wanted.key_pairs_max &&
+                             !has_grouping_clause(wanted) &&
                              is_same_query(stored.query.sql, wanted.query.sql, {stored.semantics, has_bare_members});
         return is_same ? ViewDifference::none : ViewDifference::rows;
     }

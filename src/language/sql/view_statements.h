@@ -136,8 +136,9 @@ struct CreateView {
     // How many statements have added or dropped columns since its rows were computed. Both need format 6.
     std::uint32_t revision = 0;
     std::vector<ViewColumnHistory> histories = {};
-    RefreshRule refresh = {};   // needs format 7
-    bool is_protected = false;  // needs format 7
+    RefreshRule refresh = {};         // needs format 7
+    bool is_protected = false;        // needs format 7
+    std::uint64_t key_pairs_max = 0;  // MAX n PAIRS PER KEY of a row view; 0: not said. Needs format 8
 
     bool is_refreshed() const { return refresh.every_ms > 0; }
 };

@@ -838,6 +838,7 @@ Result<Changed> LocalCatalog::create(const sql::CreateView& sent) {
         TRY(sql::require_semantics(format, statement.semantics));
     if (statement.from_retained) TRY(require_format(format, Format::v3, "FROM RETAINED"));
     if (statement.keeps_history) TRY(require_format(format, Format::v5, "KEEP HISTORY"));
+    if (statement.key_pairs_max > 0) TRY(require_format(format, Format::v8, "MAX ... PAIRS PER KEY"));
     if (statement.rebuilds)
         return make_error(Errc::invalid_argument, "REBUILD is a statement of its own: ALTER MATERIALIZED VIEW ",
                           sql::quoted_if_needed(statement.name), " REBUILD");

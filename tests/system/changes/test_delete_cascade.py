@@ -3,6 +3,7 @@ import json
 from concurrent.futures import ThreadPoolExecutor
 
 from support.harness import Server, wait_for, wait_live
+from support.health import ELEMENTS, too_many_pairs
 from support.row_joins import reason_for_stop
 
 FLOWS = {
@@ -108,15 +109,13 @@ def test_delete_says_that_no_event_moves_up_among_the_first_rows() -> None:
 
 def test_delete_says_that_it_does_not_reach_a_stopped_view() -> None:
     with Server() as server:
-        for table in "ab":
-            server.sql(f"CREATE TABLE {table} (id INTEGER PRIMARY KEY, k INTEGER)")
-            server.sql(f"INSERT INTO {table} VALUES (-1, 0)")
-        for name, select in {"pairs": "SELECT a.id, count(*) AS n FROM a JOIN b ON b.k = a.k GROUP BY a.id",
+        server.sql("CREATE TABLE a (id INTEGER PRIMARY KEY, k INTEGER)")
+        server.sql("INSERT INTO a VALUES (-1, 0)")
+        for name, select in {"pairs": f"SELECT a.id, count(*) AS n FROM {ELEMENTS.format('a')} GROUP BY a.id",
                              "fine": "SELECT id FROM a WHERE k = 0"}.items():
             server.sql(f"CREATE MATERIALIZED VIEW {name} AS {select}")
             wait_live(server, name)
-        for table in "ab":
-            server.post(table, "\n".join(json.dumps({"id": number, "k": 1}) for number in range(1001)))
+        server.sql(too_many_pairs("a"))
         reason_for_stop(server, "pairs")
         for statement in ["EXPLAIN DELETE FROM a WHERE id = -1", "DELETE FROM a WHERE id = -1 CASCADE",
                           "DELETE FROM a WHERE id = -1"]:
@@ -124,7 +123,7 @@ def test_delete_says_that_it_does_not_reach_a_stopped_view() -> None:
             assert not rows["pairs"][0] and rows["pairs"][1].startswith("not reached: it has stopped"), rows
             assert "stopped" not in (rows["fine"][1] or ""), rows
         assert server.sql("SELECT count(*) FROM pairs WHERE id = -1 UNION ALL SELECT count(*) FROM fine") == [[1], [0]]
-        server.sql("DELETE FROM b WHERE k = 1")
+        server.sql("DELETE FROM a WHERE k = 1")
         server.sql("ALTER MATERIALIZED VIEW pairs REBUILD")
         wait_for(lambda: server.sql("SELECT count(*) FROM pairs") == [[0]], "the rebuilt view lacks the row")
 

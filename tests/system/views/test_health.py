@@ -150,10 +150,10 @@ def test_health_of_stopped_views_outlasts_a_restart_and_hides_its_cause_from_lim
         for restart in server.kill, server.stop, None:
             assert ops.sql(EVERYTHING) == before
             warning, = json.loads(ops.attempt("SELECT * FROM shop_reads LIMIT 1")[1])["warnings"]
-            assert "since 2" in warning and "the view shop_t_pairs has stopped: too many pairs" in warning
+            assert "since 2" in warning and "the view shop_t_pairs has stopped: json_each makes" in warning
             for status, body in (ops.attempt("SELECT * FROM shop_never LIMIT 1"),
                                  ops.ask("GET", "/v1/views/shop_never/tail")):
-                assert status == 409 and "too many pairs" in body, body
+                assert status == 409 and "json_each makes" in body, body
             if restart:
                 restart()
                 server.start()

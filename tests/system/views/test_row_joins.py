@@ -1,10 +1,12 @@
 """Joins and subqueries in views over changing rows, each against its own SELECT run as a query."""
 import json
+import random
 import re
 
-from support.harness import Server
+from support.harness import Server, wait_for
+from support.health import unhealthy, warnings
 from support.keys import Client, keys_variable
-from support.row_joins import change, check, define, follow_changes, reason_for_stop
+from support.row_joins import change, check, define, follow_changes
 from support.row_views import START, create, refusal, send
 from support.targets import Receiver, becomes, settings
 
@@ -129,21 +131,68 @@ def test_row_joins_refusals_say_where_why_and_what_works():
             assert words in detail and rest.startswith(where), (select, detail, rest)
 
 
-def test_row_joins_with_too_many_pairs_stop_and_name_the_join():
+def test_row_joins_leave_out_a_key_with_too_many_pairs():
     with Server() as server:
         define(server, {"pairs": "SELECT count(*) AS n FROM a JOIN b AS partners ON partners.k = a.k",
                         "tested": "SELECT id FROM a WHERE EXISTS (SELECT 1 FROM b WHERE b.id > a.id) SEMANTICS 6",
                         "fine": "SELECT count(*) AS n FROM a JOIN b ON b.id = a.k"})
         for table in "ab":
-            send(server, table, [{"id": i, "k": 1} for i in range(1001)])
+            send(server, table, [{"id": i, "k": 1} for i in range(1001)] + [{"id": -1, "k": 2}, {"id": -2, "k": 2}])
         for _ in range(2):
-            assert "too many pairs: the join with partners has 1001 and 1001 rows" in reason_for_stop(server, "pairs")
-            assert "too many pairs: the join with (SELECT 1 FROM b WHERE" in reason_for_stop(server, "tested")
-            assert server.sql("SELECT * FROM fine") == [[1001]]
+            wait_for(lambda: unhealthy(server) == {"pairs": "incomplete", "tested": "incomplete"}, "their health")
+            assert server.sql("SELECT * FROM pairs UNION ALL SELECT * FROM fine") == [[4], [1003]]
             server.kill()
             server.start()
         server.stop()
         assert server.cli("doctor", "--data", server.data + "/d").returncode == 0
+
+
+def test_row_joins_with_a_low_limit_have_the_rows_of_all_other_keys():
+    """Keys pass the limit and return while rows move between them."""
+    joins = ["SELECT x.id, y.id AS other FROM {x} x JOIN {y} y ON y.k = x.k",
+             "SELECT x.id, y.id AS other FROM {x} x FULL JOIN {y} y ON y.k = x.k",
+             "SELECT x.id, y.id AS other FROM {x} x LEFT JOIN {y} y ON y.k = x.k AND y.id + x.id <> 9 {old}",
+             "SELECT id FROM {x} x WHERE NOT EXISTS (SELECT 1 FROM {y} y WHERE y.k = x.k AND y.id > x.id) {old}"]
+    large = ("SELECT l.k FROM l JOIN r ON r.k = l.k GROUP BY 1 "
+             "HAVING count(*) > 12 AND count(DISTINCT l.id) > 1 AND count(DISTINCT r.id) > 1")
+    small = {side: f"(SELECT * FROM {table} WHERE k IS NULL OR k NOT IN ({large}))" for side, table in ("xl", "yr")}
+    chance, seen = random.Random(1), set()
+    with Server() as server:
+        for table in "lr":
+            server.sql(f"CREATE TABLE {table} (id INTEGER PRIMARY KEY, k INTEGER)")
+        for v, join in enumerate(joins):
+            text = join.format(x="l", y="r", old="") + " MAX 12 PAIRS PER KEY" + " SEMANTICS 6" * ("{old}" in join)
+            create(server, f"v{v}", text)
+        for step in range(30):
+            send(server, "lr"[step % 2], [{"id": chance.randrange(14), "k": chance.choice([1, 1, 2, 3, None])}
+                                          for _ in range(5)])
+            if step == 15:
+                server.kill()
+                server.start()
+            for v, join in enumerate(joins):
+                wanted = server.sql(join.format(**small, old=""))
+                assert sorted(server.sql(f"SELECT * FROM v{v}"), key=repr) == sorted(wanted, key=repr), (step, join)
+            has_large = bool(server.sql(large))
+            wait_for(lambda: len(unhealthy(server)) == len(joins) * has_large, "their health")
+            seen.add((step > 10, has_large))
+        assert {(True, True), (True, False)} <= seen
+
+
+def test_row_joins_count_the_pairs_that_pass_and_advise_a_limit():
+    select = "SELECT x.k, count(*) AS n FROM t x JOIN t y ON y.k = x.k AND y.id <> x.id GROUP BY 1"
+    with Server() as server:
+        server.sql("CREATE TABLE t (id INTEGER PRIMARY KEY, k INTEGER)")
+        assert "MAX 10000 PAIRS PER KEY" in warnings(server, f"CREATE MATERIALIZED VIEW v AS {select}")[0]
+        assert not warnings(server, f"CREATE OR REPLACE MATERIALIZED VIEW v AS {select} MAX 500 PAIRS PER KEY")
+        wait_for(lambda: b"MAX 500 PAIRS PER KEY" in server.cli("definitions").stdout, "the replacement")
+        send(server, "t", [{"id": i, "k": min(i // 3, 1)} for i in range(100)])
+        assert server.sql("SELECT * FROM v") == [[0, 6]]
+        wait_for(lambda: unhealthy(server) == {"v": "incomplete"}, "its health")
+        server.sql("DELETE FROM t WHERE id > 12")
+        assert server.sql("SELECT * FROM v ORDER BY k") == [[0, 6], [1, 90]] and not unhealthy(server)
+        for text, words in [(select + " MAX 2000000 PAIRS PER KEY", "1000000"), (select + " MAX 9 PAIRS", "PER KEY"),
+                            ("SELECT k, count(*) AS n FROM t GROUP BY 1 MAX 9 PAIRS PER KEY", "no join")]:
+            assert words in refusal(server, "CREATE MATERIALIZED VIEW w AS " + text)[0], text
 
 
 def test_row_joins_sources_of_subqueries_are_dependencies_and_need_the_key():

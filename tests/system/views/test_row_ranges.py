@@ -59,8 +59,8 @@ def test_row_ranges_invoices_meet_only_the_rate_of_their_day():
             assert status == 200 and not json.loads(body).get("warnings"), body
         create(server, "counts_all", WITH_RATES["by_day"] + " SEMANTICS 6")
         send(server, "invoices", invoices)
-        assert "too many pairs: the join with r has 1000 and 1100 rows" in row_joins.reason_for_stop(
-            server, "counts_all")
+        assert server.sql("SELECT name, health FROM sys.health WHERE health <> 'current'") == [
+            ["counts_all", "incomplete"]]
         for name in WITH_RATES:
             assert server.sql(f"SELECT * FROM {name}") == [[1000, total]], name
         server.kill()

@@ -54,6 +54,7 @@ Status Applier::Flows::open_follower(View& view, FlowPlan& plan) {
                                       items_a_key * self_.options_.groups_max, output));
         view.timelines.push_back(&view.rows->state());
         view.rows->oversized().is_allowed = [this] { return self_.format() >= Format::v7; };
+        view.rows->oversized().allows_join_keys = [this] { return self_.format() >= Format::v8; };
         view.rows->look_into_tables([this, &view](const RowFlow::RowQuestion& question, SqlRow& row) {
             return find_told_row(view, question, row);
         });

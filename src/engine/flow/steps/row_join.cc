@@ -14,6 +14,7 @@
 #include <map>
 #include <numeric>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -37,8 +38,14 @@ store::Value as_join_key(const store::Value& value, const record::Column& column
 // Takes one slice of changes of one side.
 class JoinSlice {
   public:
-    JoinSlice(const JoinStep& step, std::size_t side)
-        : step_(step), join_(step.plan.join), state_(step.state), side_(side), other_(1 - side) {}
+    // `moves_key`: the changes take the rows of a key out of the join, or bring them back.
+    JoinSlice(const JoinStep& step, std::size_t side, bool moves_key = false)
+        : step_(step),
+          join_(step.plan.join),
+          state_(step.state),
+          side_(side),
+          other_(1 - side),
+          sets_keys_aside_(!moves_key && step.oversized.allows_join_keys()) {}
 
     Status change(std::span<RowChange> changes) {
         std::vector<Slots> slots;
@@ -47,14 +54,13 @@ class JoinSlice {
             Slot before = TRY(slot_of(one.before));
             slots.push_back({std::move(before), TRY(slot_of(one.after))});
         }
-        if (join_.kind != Kind::look_up && !join_.counts_passing) TRY(count_rows(slots));
+        if (join_.kind != Kind::look_up) return change_rows(changes, slots);
         for (std::size_t i = 0; i < changes.size(); ++i) {
-            TRY(join_.kind != Kind::look_up ? change_pairs(changes[i], slots[i])
-                : side_ == 0                ? look_up(changes[i], slots[i].before.key, slots[i].after.key)
-                                            : change_partner(changes[i], slots[i].before.key, slots[i].after.key));
+            TRY(side_ == 0 ? look_up(changes[i], slots[i].before.key, slots[i].after.key)
+                           : change_partner(changes[i], slots[i].before.key, slots[i].after.key));
             step_.on_visited(std::exchange(visited_, 0));
         }
-        return store_counts();
+        return {};
     }
 
   private:
@@ -150,24 +156,48 @@ class JoinSlice {
 
     // ---- Limits
 
-    // Counts the rows of each join key as they will be after the slice, so that no pair is made beyond a limit.
-    Status count_rows(const std::vector<Slots>& all) {
-        std::map<std::string_view, std::int64_t> growth;
+    using RowCounts = std::array<std::uint64_t, 2>;
+
+    bool is_beyond_limit(RowCounts rows) const {
+        return rows[0] > 1 && rows[1] > 1 && rows[0] * rows[1] > join_.key_pairs_max;
+    }
+
+    Result<RowCounts> read_counts(const std::string& place) {
+        WireReader in(TRY(state_.get_name(place, "")).value_or(""));
+        return RowCounts{in.u64(), in.u64()};
+    }
+
+    static std::map<std::string, std::int64_t> growth_of(const std::vector<Slots>& all) {
+        std::map<std::string, std::int64_t> growth;
         for (const Slots& slots : all) {
             if (slots.before == slots.after) continue;
             if (!slots.before.key.empty()) --growth[slots.before.key];
             if (!slots.after.key.empty()) ++growth[slots.after.key];
         }
+        return growth;
+    }
+
+    // Counts the rows of each join key as they will be after the slice, so that no pair is made beyond a limit.
+    Status count_rows(std::span<RowChange> changes, std::vector<Slots>& all) {
+        std::map<std::string, std::int64_t> growth = growth_of(all);
+        for (const auto& [key, more] : growth) {
+            if (!sets_keys_aside_ || more <= 0) continue;
+            RowCounts rows = TRY(read_counts(concat(step_.prefix, "n", key)));
+            rows[side_] += static_cast<std::uint64_t>(more);
+            if (is_beyond_limit(rows)) TRY(set_aside(key));
+        }
+        for (std::size_t i = 0; i < changes.size(); ++i)
+            TRY(take_rows_aside(changes[i], all[i]));
+        if (!keys_aside_.empty()) growth = growth_of(all);
         const std::uint64_t pairs_before = TRY(count_pairs(state_));
         std::uint64_t pairs = pairs_before;
         for (const auto& [key, more] : growth) {
             const std::string place = concat(step_.prefix, "n", key);
-            WireReader in(TRY(state_.get_name(place, "")).value_or(""));
-            std::array<std::uint64_t, 2> rows{in.u64(), in.u64()};
+            RowCounts rows = TRY(read_counts(place));
             rows[side_] += static_cast<std::uint64_t>(more);
-            if (rows[0] > 1 && rows[1] > 1 && rows[0] * rows[1] > key_pairs_max)
+            if (is_beyond_limit(rows))
                 return too_many(concat("has ", rows[0], " and ", rows[1], " rows with one join key, and the limit is ",
-                                       key_pairs_max, " pairs"));
+                                       join_.key_pairs_max, " pairs"));
             if (join_.kind == Kind::pairs) pairs += static_cast<std::uint64_t>(more) * rows[other_];
             TRY(put_numbers(place, rows));
         }
@@ -201,14 +231,19 @@ class JoinSlice {
 
     Status count_pairs_of(const std::string& key, Pairs lost, Pairs won) {
         KeyCounts& counts = *TRY(counts_of(key));
-        const std::uint64_t pairs_max = std::max(key_pairs_max, row_pairs_max * (counts.rows[0] + counts.rows[1]));
-        const auto beyond = [&](std::uint64_t limit, std::string_view what) {
+        const std::uint64_t pairs_max =
+            std::max(join_.key_pairs_max, row_pairs_max * (counts.rows[0] + counts.rows[1]));
+        const auto beyond = [&](std::uint64_t limit, std::string_view what) -> Status {
+            if (sets_keys_aside_) {
+                key_beyond_limit_ = key;
+                return {};
+            }
             return too_many(concat("has ", counts.rows[0], " and ", counts.rows[1],
                                    " rows with one join key, and the limit is ", limit, what));
         };
         counts.pairs.compared += won.compared - lost.compared;
         if (won.compared > lost.compared && counts.pairs.compared > compared_pairs_factor * pairs_max)
-            return beyond(compared_pairs_factor * pairs_max, " comparisons of them");
+            TRY(beyond(compared_pairs_factor * pairs_max, " comparisons of them"));
         if (join_.kind != Kind::pairs) return {};
         counts.pairs.passing += won.passing - lost.passing;
         view_pairs_ += won.passing - lost.passing;
@@ -220,9 +255,11 @@ class JoinSlice {
         for (const auto& [key, counts] : counts_)
             TRY(put_numbers(concat(step_.prefix, "n", key),
                             std::array{counts.rows[0], counts.rows[1], counts.pairs.passing, counts.pairs.compared}));
+        counts_.clear();
         if (view_pairs_ == view_pairs_before_) return {};
         // Later joins may have changed the view's number during the slice.
         const std::uint64_t pairs = TRY(count_pairs(state_)) + view_pairs_ - view_pairs_before_;
+        view_pairs_before_ = view_pairs_;
         return put_numbers(all_pairs_key, {&pairs, 1});
     }
 
@@ -242,7 +279,94 @@ class JoinSlice {
                        "; DROP it, and CREATE it with more equalities in that join, or group one side first"));
     }
 
+    // ---- Oversized keys
+
+    OversizedGroups::Place oversized_place(const std::string& key) const { return {step_.prefix, 0, key}; }
+    std::string place_aside(std::size_t side, const std::string& key) const {
+        return concat(step_.prefix, side == 0 ? "L" : "R", key);
+    }
+
+    // Stores a row of an oversized key, or erases it if `row` is empty.
+    Status put_aside(std::size_t side, const std::string& key, std::string_view name, std::string_view row) {
+        const std::string place = place_aside(side, key), counts = concat(step_.prefix, "N", key);
+        if (!TRY(row.empty() ? state_.erase_name(place, name) : state_.put_name(place, name, row))) return {};
+        RowCounts rows = TRY(read_counts(counts));
+        rows[side] = row.empty() ? rows[side] - 1 : rows[side] + 1;
+        return put_numbers(counts, rows);
+    }
+
+    // Takes those versions of a row out of its change that have an oversized key.
+    Status take_rows_aside(RowChange& change, Slots& slots) {
+        const auto take = [&](Slot& slot, std::string& row, bool comes) -> Status {
+            if (slot.key.empty() || !TRY(step_.oversized.has(oversized_place(slot.key)))) return {};
+            TRY(put_aside(side_, slot.key, change.key, comes ? row : ""));
+            keys_aside_.insert(std::exchange(slot, {}).key);
+            row.clear();
+            return {};
+        };
+        if (!sets_keys_aside_) return {};
+        TRY(take(slots.before, change.before, false));
+        return take(slots.after, change.after, true);
+    }
+
+    // Calls `take` with slices of the items at a place, which it must remove.
+    Status drain(const std::string& place, const std::function<Status(StateItems& items)>& take) {
+        for (;;) {
+            StateItems items = TRY(read_items(state_, place, "", slice_rows_max, slice_bytes_max));
+            if (items.empty()) return {};
+            TRY(take(items));
+            TRY(spill_if_large(state_, step_.drafts));
+        }
+    }
+
+    Status set_aside(const std::string& key) {
+        TRY(store_counts());
+        for (std::size_t side = 0; side < 2; ++side) {
+            TRY(drain(step_.place_of(side, key), [&](StateItems& items) -> Status {
+                std::vector<RowChange> removals;
+                for (const auto& [name, value] : items) {
+                    const RowChange& removal = removals.emplace_back(RowChange{
+                        name.substr(join_.ranges ? range_name_bytes : 0), std::string(kept_of(side, value).row), {}});
+                    TRY(put_aside(side, key, removal.key, removal.before));
+                }
+                return JoinSlice(step_, side, true).change(removals);
+            }));
+        }
+        keys_aside_.insert(key);
+        return step_.oversized.add(oversized_place(key), too_many("has a key with too many rows"));
+    }
+
+    Status bring_back(const std::string& key) {
+        TRY(step_.oversized.remove(oversized_place(key)));
+        for (std::size_t side = 0; side < 2; ++side) {
+            TRY(drain(place_aside(side, key), [&](StateItems& items) -> Status {
+                std::vector<RowChange> additions;
+                for (auto& [name, row] : items) {
+                    TRY(put_aside(side, key, name, ""));
+                    additions.push_back({std::move(name), {}, std::move(row)});
+                }
+                return JoinSlice(step_, side, true).change(additions);
+            }));
+        }
+        return {};
+    }
+
     // ---- A row has any number of partners
+
+    Status change_rows(std::span<RowChange> changes, std::vector<Slots>& slots) {
+        if (!join_.counts_passing) TRY(count_rows(changes, slots));
+        for (std::size_t i = 0; i < changes.size(); ++i) {
+            if (join_.counts_passing) TRY(take_rows_aside(changes[i], slots[i]));
+            if (changes[i].before.empty() && changes[i].after.empty()) continue;
+            TRY(change_pairs(changes[i], slots[i]));
+            step_.on_visited(std::exchange(visited_, 0));
+            if (!key_beyond_limit_.empty()) TRY(set_aside(std::exchange(key_beyond_limit_, {})));
+        }
+        TRY(store_counts());
+        for (const std::string& key : keys_aside_)
+            if (!is_beyond_limit(TRY(read_counts(concat(step_.prefix, "N", key))))) TRY(bring_back(key));
+        return {};
+    }
 
     // A row as it is stored. `partners` is only known on a side that counts them.
     struct Kept {
@@ -395,7 +519,10 @@ class JoinSlice {
     const sql::RowJoin& join_;
     stream::Timeline& state_;
     std::size_t side_, other_;
-    std::uint64_t visited_ = 0;  // by the current change
+    const bool sets_keys_aside_;        // else a key beyond its limit stops the view
+    std::set<std::string> keys_aside_;  // the oversized keys that this slice has changed
+    std::string key_beyond_limit_;      // by the current change
+    std::uint64_t visited_ = 0;         // by the current change
     std::map<std::string, KeyCounts> counts_;
     std::uint64_t view_pairs_ = 0, view_pairs_before_ = 0;
     std::vector<store::Value> values_;

@@ -7,6 +7,11 @@
 //   'l' or 'r' | join key  the row's key  the row. If it matters whether it has partners, their number (u64) is first
 //   'n' | join key                        the numbers of left and right rows (u64 each). With `counts_passing`, also
 //                                         those of the pairs that pass and of the pairs that are compared
+//   'L' or 'R' | join key  the row's key  a row of an oversized key
+//   'N' | join key                        the numbers of those rows
+//
+// A key with too many pairs is oversized (row_oversized.h). The join goes on as if neither side had rows with that key,
+// until so few are left that they cannot pass the limit. A row without its partners would be wrong in an outer join.
 //
 // A look-up has none of those numbers. With ranges, a name begins with the row's range (row_ranges.h). ASOF has its own
 // layout (row_asof.cc). The pairs of all joins of the view are counted under the key ff ff.
@@ -15,6 +20,7 @@
 
 #include "base/result.h"
 #include "flow/row_changes.h"
+#include "flow/row_oversized.h"
 #include "sql/row_plan.h"
 #include "store/expression.h"
 #include "stream/timeline.h"
@@ -30,8 +36,7 @@
 
 namespace weir::apply {
 
-constexpr std::uint64_t key_pairs_max = 1'000'000;  // of one join key with several rows on each side
-// With `counts_passing`, a join key may also have so many pairs for each of its rows.
+// With `counts_passing`, a join key may have so many pairs for each of its rows, if that is more than its limit.
 constexpr std::uint64_t row_pairs_max = 10;
 constexpr std::uint64_t compared_pairs_factor = 100;  // it may compare so many times the pairs that it may have
 
@@ -41,6 +46,7 @@ struct JoinStep {
     store::Expression* condition;  // the rest of ON, over the left and the right row; null: there is none
     stream::Timeline& state;
     stream::StateDrafts& drafts;
+    OversizedGroups& oversized;
     std::uint64_t items_max;                        // of the state's items and the view's pairs together
     std::function<Status(RowChange&&)> on_change;   // may use `state`
     std::function<void(std::uint64_t)> on_visited;  // is told how many rows of the other side a change has read

@@ -92,6 +92,7 @@ Status RowFlow::change_side(Step& step, std::size_t side, std::span<RowChange> c
                      step.where.get(),
                      *state_,
                      drafts_,
+                     oversized_,
                      items_max_,
                      [&](RowChange&& change) { return emit(step, std::move(change)); },
                      [this](std::uint64_t rows) { count_cost(rows); }};

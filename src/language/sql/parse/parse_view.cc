@@ -24,6 +24,7 @@ bool begins_view_clause(const Cursor& cursor, std::size_t at) {
     if (word.is_word("EMIT")) return next.is_word("CHANGES") || next.is_word("FINAL");
     if (word.is_word("FROM")) return (next.is_word("NOW") && !cursor.token(at + 2).is("(")) || next.is_word("RETAINED");
     if (word.is_word("KEEP") && next.is_word("FOREVER")) return true;
+    if (word.is_word("MAX")) return next.kind == TokenKind::number && cursor.token(at + 2).is_word("PAIRS");
     if ((word.is_word("ALLOW") && next.is_word("PARTIAL")) || (word.is_word("FOLLOW") && next.is_word("TABLES")))
         return !cursor.token(at - 1).is_one_of({"FROM", "JOIN"});
     return is_value && word.is_one_of({"LATENESS", "KEEP", "SEMANTICS"});
@@ -160,6 +161,10 @@ Result<bool> parse_row_view_clauses(Cursor& cursor, TokenSpan query, CreateView&
         view.keep_ms = cursor.accept({"FOREVER"}) ? record::retain_forever_ms : TRY(cursor.duration("KEEP"));
         if (view.keep_ms == 0) return cursor.error(cursor.previous(), "KEEP needs a duration above zero");
     }
+    if (cursor.accept({"MAX"})) {
+        view.key_pairs_max = static_cast<std::uint64_t>(TRY(cursor.integer("MAX", 4, key_pairs_default)));
+        if (!cursor.accept({"PAIRS", "PER", "KEY"})) return cursor.unexpected({"PAIRS PER KEY"});
+    }
     cursor.accept({"EMIT", "CHANGES"});
     if (!follows_tables) cursor.accept({"FOLLOW", "TABLES"});
     view.from_retained = cursor.accept({"FROM", "RETAINED"});
@@ -224,7 +229,7 @@ Result<CreateView> parse_either_view(Cursor& cursor, std::size_t first, CreateVi
     const bool may_be_over_table = query &&
                                    (after.kind == TokenKind::end || after.is(";") || after.is_word("SEMANTICS")) &&
                                    has_window_with_time(tree, *query.value(), grouping.error());
-    const bool follows_tables = has_any_word(cursor, {bounds.end, cursor.tokens().size()}, {"FOLLOW"});
+    const bool follows_tables = has_any_word(cursor, {bounds.end, cursor.tokens().size()}, {"FOLLOW", "PAIRS"});
     if (!query && has_any_word(cursor, span, {"PROCTIME"}) && traits.reads_clock)
         return cursor.unsupported(cursor.token(first),
                                   "a view that reads the clock cannot have FOR SYSTEM_TIME AS OF PROCTIME(). Leave "

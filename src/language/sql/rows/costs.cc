@@ -22,6 +22,13 @@ void RowViewPlanner::warn_of_costly_joins() {
         has_one_row.push_back(step.kind == Kind::source
                                   ? step.source->view && step.source->primary_key.empty()
                                   : makes_one || (follows_one && step.kind != Kind::each && step.kind != Kind::window));
+        if (step.kind == Kind::join && step.join.kind == RowJoin::Kind::pairs && step.join.is_many_to_many &&
+            !step.keys.empty() && !step.join.ranges && view_.key_pairs_max == 0)
+            plan_.warnings.push_back(
+                concat(step.join.name.empty() ? "a join" : step.join.name,
+                       " can have several rows on each side, so one frequent key can make a million pairs, and hold up "
+                       "all flows of the shard. To leave such a key out earlier, end the statement with MAX 10000 "
+                       "PAIRS PER KEY"));
         if (step.kind != Kind::join || !step.keys.empty() || follows_one) continue;
         const auto has_high_end = [](const RowRange& range) { return range[1].column >= 0; };
         if (step.join.as_of || (step.join.ranges && std::ranges::all_of(*step.join.ranges, has_high_end))) continue;

@@ -159,9 +159,12 @@ Status RowViewPlanner::add_join(RowRelation& rows, RowRelation right, JoinType t
     // EXISTS needs no whole key, so it also finds the partners that a conversion to the key's type would miss.
     const bool can_look_up = type != JoinType::full && type != JoinType::exists && !is_asof;
     const auto whole_key = can_look_up ? find_whole_key(right, rows, conditions) : std::nullopt;
+    const bool has_no_whole_key = !find_whole_key(right, rows, conditions) && !find_whole_key(rows, right, conditions);
     JoinSides sides{{rows, right}, {all_of(rows), all_of(right)}, {.kind = RowStep::Kind::join}};
     RowConditions rest = TRY(add_join_keys(sides, std::move(conditions), whole_key));
-    RowJoin join{.name = where.name};
+    RowJoin join{.name = where.name,
+                 .key_pairs_max = view_.key_pairs_max > 0 ? view_.key_pairs_max : key_pairs_default,
+                 .is_many_to_many = has_no_whole_key};
     if (is_asof) {
         join.as_of = TRY(take_as_of(sides, rest, where.token));
     } else if (type == JoinType::exists) {

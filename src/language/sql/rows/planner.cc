@@ -25,6 +25,11 @@ Result<RowPlan> RowViewPlanner::plan(const syntax::Query& query) {
                           "a view needs an aggregate or GROUP BY, or ORDER BY ... LIMIT, if it reads a stream; "
                           "CREATE STREAM ... AS SELECT filters and reshapes events"));
     follow_expiry(TRY(plan_rollup()));
+    const auto has_pairs = [](const RowStep& step) {
+        return step.kind == RowStep::Kind::join && step.join.kind != RowJoin::Kind::look_up;
+    };
+    if (view_.key_pairs_max > 0 && std::ranges::none_of(plan_.steps, has_pairs))
+        return cursor_.error(0, "no join of this view has several partners for a row: leave MAX ... PAIRS PER KEY out");
     warn_of_costly_joins();
     warn_of_growth();
     if (rows.columns.size() > limits::columns_max) return cursor_.error(0, "a view has at most 200 columns");
