@@ -161,7 +161,7 @@ class ErasingHistory {
         for (std::size_t number = 0; number < cluster::voters_min; number++)
             if (const Node* node = three_.machine(number).node())
                 waits = waits ||
-                        std::string_view(node->applier->counters().erasing.load()).starts_with("wait for a backup");
+                        std::string_view(node->applier->counters().purge_step.load()).starts_with("wait for a backup");
         for (std::size_t number = 0; waits && number < cluster::voters_min; number++)
             three_.machine(number).world.clock.advance_ms(601'000);
     }

@@ -1,6 +1,7 @@
 #include "server/node_metrics.h"
 
 #include "os/usage.h"
+#include "query/storage_use.h"
 #include "store/reader.h"
 
 #include <algorithm>
@@ -17,6 +18,7 @@ using Samples = std::vector<obs::Metrics::Sample>;
 
 // The oldest streams have series of their own, so that a series does not come and go with the traffic.
 constexpr std::size_t named_streams_max = 100;
+constexpr std::size_t sized_objects_max = 20;
 constexpr const char* other_streams = "(other)";  // no stream can have this name
 constexpr std::array stream_results{"stored", "duplicate", "dead_lettered", "refused"};
 
@@ -60,6 +62,18 @@ Samples read_stream_counters(const shard::Handle& shard, Clock& clock) {
         "SELECT name, coalesce(stored, 0), coalesce(duplicate, 0), coalesce(dead_lettered, 0), coalesce(refused, 0) "
         "FROM _objects o LEFT JOIN _counters c ON c.stream = o.id WHERE kind = 'stream' ORDER BY id";
     return shard.ready() && read_view_rows(shard, clock, sql, add) ? samples : Samples();
+}
+
+Result<Samples> read_largest_objects(const shard::Handle& shard, Clock& clock) {
+    if (shard.disk_hangs()) return Samples();
+    const auto reader = TRY(store::Reader::open(shard.data_dir() + "/view.db", [&] { return clock.monotonic_us(); }));
+    TRY(reader->begin_snapshot());
+    const std::vector<query::StorageUse> largest =
+        TRY(query::largest_objects(*reader, shard.data_dir(), sized_objects_max));
+    Samples samples;
+    for (const query::StorageUse& one : largest)
+        samples.push_back({{{"kind", one.kind}, {"object", one.name}}, static_cast<double>(one.bytes)});
+    return samples;
 }
 
 // Each row has the values of `labels`, and then the number.
@@ -128,6 +142,11 @@ void register_stream_metrics(obs::Metrics& metrics, const shard::Handle& shard, 
     metrics.on_scrape("weir_stream_events_total",
                       "Events received since the stream was created, by stream and outcome.", true,
                       [&shard, &clock] { return read_stream_counters(shard, clock); });
+    metrics.on_scrape("weir_object_bytes", "Disk space of the 20 largest streams, tables and views on this node.",
+                      false, [&shard, &clock] {
+                          Result<Samples> samples = read_largest_objects(shard, clock);
+                          return samples ? std::move(samples).value() : Samples();
+                      });
 }
 
 void register_group_metrics(obs::Metrics& metrics, const shard::Handle& shard, Clock& clock) {

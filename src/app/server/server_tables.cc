@@ -6,6 +6,7 @@
 #include "definitions/archive_objects.h"
 #include "definitions/tables.h"
 #include "login/stored.h"
+#include "query/storage_use.h"
 #include "query/stored_tables.h"
 
 #include <nlohmann/json.hpp>
@@ -181,6 +182,24 @@ query::ServerTable deletions_table(std::function<std::shared_ptr<const apply::Ob
         return rows;
     };
     return table;
+}
+
+query::ServerTable storage_table(std::string shard_dir, std::string data_dir) {
+    const auto read = [shard_dir = std::move(shard_dir), data_dir = std::move(data_dir)]() -> Result<Rows> {
+        const auto reader = TRY(store::Reader::open(shard_dir + "/view.db", [] { return std::int64_t{0}; }));
+        TRY(reader->begin_snapshot());
+        const std::vector<query::StorageUse> all = TRY(query::all_storage(*reader, shard_dir, data_dir));
+        Rows rows;
+        for (const query::StorageUse& one : all)
+            rows.push_back({text_value(one.name), text_value(one.kind), number_value(one.bytes)});
+        return rows;
+    };
+    // If view.db cannot be read, the query's worker fails too, and says why.
+    return {"sys.storage", query::RowsFrom::this_node, query::typed_columns("name TEXT, kind TEXT, bytes INTEGER"),
+            [read] {
+                Result<Rows> rows = read();
+                return rows ? std::move(rows).value() : Rows();
+            }};
 }
 
 query::ServerTable metrics_table(const obs::Metrics& metrics) {

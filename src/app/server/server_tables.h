@@ -36,6 +36,7 @@ query::ServerTable keys_table(std::function<std::shared_ptr<const login::InForce
 query::ServerTable hooks_table(std::function<std::vector<auth::Hook>()> hooks, const obs::Metrics& metrics);
 
 // sys.metrics(name, labels, value): what /metrics shows when the query comes. `metrics` outlives the table.
+query::ServerTable storage_table(std::string shard_dir, std::string data_dir);
 query::ServerTable metrics_table(const obs::Metrics& metrics);
 
 // sys.history(time, events_stored, ...) and sys.history_day: a column a series of /v1/metrics/history, in the steps

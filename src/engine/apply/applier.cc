@@ -9,6 +9,7 @@
 #include "apply/ids/dedup_ids.h"
 #include "base/check.h"
 #include "base/limits.h"
+#include "definitions/archive_objects.h"
 #include "definitions/kept_offsets.h"
 #include "definitions/tables.h"
 #include "durable/field_sampler.h"
@@ -533,6 +534,7 @@ Result<std::int64_t> Applier::settle(bool force) {
         // An empty log gives back more room than the copy takes.
         if (recovered_ && database_->may_copy_log()) (void)TRY(database_->truncate_log());
         if (recovered_ && !paused_) TRY(upkeep_->step(false));
+        if (recovered_) TRY(purge_->step(now_us, false));
         if (!writes_nothing) return 100'000;
     }
     database_->resume_log_copy();
@@ -540,6 +542,7 @@ Result<std::int64_t> Applier::settle(bool force) {
     if (!recovered_ && applied() >= options_.readable_from) {
         TRY(commit_rows(false));
         rewrites_->recover();
+        if (is_held(objects_.all()) && room) rewrites_->finish_removals();
         if (unsettled_ && room) TRY(commit_rows(false));
         begin_reads(now_us);
     }
@@ -574,7 +577,7 @@ Result<std::int64_t> Applier::settle(bool force) {
     database_->resume_log_copy();  // under load, a table may keep a transaction open at all other times
     if (recovered_ && has_room && !paused_ && options_.measures_sizes) TRY(upkeep_->measure());
     TRY(ids_->begin_job());
-    const bool is_purging = recovered_ && has_room && TRY(purge_->step(now_us));
+    const bool is_purging = recovered_ && TRY(purge_->step(now_us, has_room));
     if (recovered_ && !checkpoints_.is_running() && (!checkpoint_is_current() || is_copy_due())) {
         if (checkpoints_.is_due(now_us, checkpoint_every_us) || reclaims || is_copy_due() || ids_->need_checkpoint() ||
             database_->undo().needs_checkpoint() || dirty_bytes() >= options_.checkpoint_dirty_bytes) {

@@ -119,8 +119,10 @@ struct ApplyCounters {  // read by metrics
         checkpoints{0}, log_syncs{0}, spills{0};
     std::atomic<std::uint64_t> late{0}, checkpoint_us{0}, checkpoint_index{0};
     std::atomic<std::uint64_t> deletions{0}, erased_index{0};  // purge.h
-    std::atomic<const char*> erasing{""};                      // its next step; "": it has none
-    std::atomic<std::uint64_t> erasing_room{0};                // the free bytes that this step waits for; 0: none
+    // The present step of the purge ("": none), for how long it has waited there, and the free bytes that it waits for.
+    std::atomic<const char*> purge_step{""};
+    std::atomic<std::uint64_t> purge_waited_ms{0}, purge_room{0};
+    std::atomic<bool> is_erasing{false};  // that step is for a DELETE
     // Events by outcome since recovery ended, whichever node received them.
     std::atomic<std::uint64_t> stored{0}, duplicate{0}, dead_lettered{0}, refused{0};
     std::atomic<std::uint64_t> rewritten_index{0}, rewritten_segments{0}, removed_records{0}, rewrites_waiting{0};

@@ -3,6 +3,7 @@
 #include "apply/detail/state.h"
 #include "apply/disk_space.h"
 #include "apply/erasing/purge.h"
+#include "apply/erasing/upkeep.h"
 #include "apply/flows/build.h"
 #include "apply/ids/dedup_ids.h"
 #include "base/check.h"
@@ -60,6 +61,7 @@ Status Applier::begin_checkpoint() {
         if (!view->changed) continue;
         view->changed = false;
         TRY(view->collect_checkpoint(changes));
+        if (options_.measures_sizes) upkeep_->note_storing(id);
         TRY(changes.add({object_key('v', id), Flows::record_of(*view).encode()}));
     }
     TRY(names_.collect(changes));
@@ -107,6 +109,7 @@ void Applier::checkpoint_done(CheckpointDone&& done) {
     ids_->checkpoint_done(done);
     flows_->drop_seeds();
     database_->undo().checkpoint_done();
+    upkeep_->checkpoint_done();
     purge_->checkpoint_done(done.has_rewritten_state);
     outputs_.checkpointed(done.applied.index, done.applied.term);
     database_->copy_log();

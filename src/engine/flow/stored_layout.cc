@@ -158,6 +158,9 @@ Result<bool> StoredRows::erase_slice(std::size_t rows_max) {
         if (has_values) TRY(read_item(*table_, layout_, *next, stale.emplace_back(pass_->after, "").second));
     }
     next->reset();
+    // A row that shrinks in place would leave the rest of its page unused.
+    for (const auto& [key, item] : stale)
+        TRY(write(key, {}));
     for (const auto& [key, item] : stale)
         TRY(write(key, item));
     if (has_more) return false;

@@ -1,8 +1,12 @@
 #include "stream/detail/lmdb_environment.h"
 
+#include <algorithm>
 #include <cerrno>
+#include <cstring>
+#include <fcntl.h>
 #include <filesystem>
 #include <system_error>
+#include <vector>
 
 namespace weir::stream::detail {
 
@@ -80,6 +84,34 @@ Status LmdbTransaction::commit(const std::string& dir) {
     const auto space = std::filesystem::space(dir, failed);
     if (code == EIO && !failed && space.available < full_bytes_max) code = ENOSPC;
     return lmdb_error(code, "commit");
+}
+
+// LMDB lists free pages in its table 0. A value there is a count, and then so many page numbers.
+Status LmdbTransaction::release_free_pages() const {
+    MDB_cursor* cursor = nullptr;
+    TRY(lmdb_status(mdb_cursor_open(txn(), 0, &cursor), "open a cursor"));
+    std::vector<std::size_t> pages;
+    for (MDB_val key{}, value{}; mdb_cursor_get(cursor, &key, &value, MDB_NEXT) == MDB_SUCCESS;) {
+        const std::size_t known = pages.size();
+        std::size_t count = 0;
+        if (value.mv_size >= sizeof count) std::memcpy(&count, value.mv_data, sizeof count);
+        if (count == 0 || count >= value.mv_size / sizeof count) continue;
+        pages.resize(known + count);
+        std::memcpy(&pages[known], static_cast<const char*>(value.mv_data) + sizeof count, count * sizeof count);
+    }
+    mdb_cursor_close(cursor);
+    std::ranges::sort(pages);
+    int file = -1;
+    TRY(lmdb_status(mdb_env_get_fd(environment_->env(), &file), "look"));
+    const std::uint64_t page_bytes = environment_->page_bytes();
+    for (std::size_t first = 0, end = 1; first < pages.size(); first = end++) {
+        while (end < pages.size() && pages[end] == pages[end - 1] + 1)
+            ++end;
+        if (::fallocate(file, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, static_cast<off_t>(pages[first] * page_bytes),
+                        static_cast<off_t>((end - first) * page_bytes)) != 0)
+            break;  // the pages stay, and LMDB uses them again
+    }
+    return {};
 }
 
 }  // namespace weir::stream::detail

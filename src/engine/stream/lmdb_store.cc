@@ -12,8 +12,12 @@
 // deletes them too. Opening the store carries out what is left, or forgets it where 255 'z' is absent.
 //
 //   orders   of each change: kind u8 (0 delete, 1 put, 2 delete a prefix) | key size u32 | key | value size u32 | value
+//
+// The file never shrinks, except by rewrite(). That needs room for a copy. So when disk space is short, the blocks of
+// free pages are given back in place, which leaves holes in the file.
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "base/limits.h"
 #include "base/reason.h"
 #include "base/wire.h"
 #include "os/mapped_file.h"
@@ -22,6 +26,7 @@
 #include "os/thread.h"
 #include "stream/detail/lmdb_environment.h"
 #include "stream/detail/lmdb_free_pages.h"
+#include "stream/detail/lmdb_sizes.h"
 #include "stream/state_store.h"
 
 #include <algorithm>
@@ -40,11 +45,12 @@ using detail::lmdb_error;
 using detail::lmdb_status;
 using detail::LmdbEnvironment;
 using detail::LmdbEnvironmentPtr;
+using detail::LmdbSizes;
 using Transaction = detail::LmdbTransaction;
 
 constexpr std::size_t plain_key_bytes_max = 480;
 constexpr std::uint64_t scratch_commit_bytes = 8 << 20;  // without a sync a commit costs little
-constexpr std::uint64_t rewrite_spare_bytes = 64 << 20;  // that stay free beside the copy
+constexpr std::uint64_t released_bytes_min = 4 << 20;
 
 MDB_val val_of(std::string_view bytes) {
     return {bytes.size(), const_cast<char*>(bytes.data())};
@@ -97,7 +103,6 @@ Result<Item> decode_item(std::string_view raw_key, std::string_view bytes) {
     return item;
 }
 
-constexpr std::string_view left_prefix = "\xff";
 constexpr std::string_view orders_prefix = "\xffo";
 constexpr std::string_view orders_end = "\xffz";
 
@@ -137,6 +142,8 @@ class LmdbStore final : public StateStore {
         }
         TRY(std::move(opened));
         TRY(check_end(dir + "/data.mdb"));
+        kept_bytes_ = std::filesystem::file_size(dir + "/data.mdb", made);
+        counts_sizes_ = TRY(LmdbSizes::are_counted(TRY(begin_reading())));
         return with_disk_space([this] { return finish_commit(); });
     }
 
@@ -179,7 +186,17 @@ class LmdbStore final : public StateStore {
     }
 
     Status commit_after(const StateSource& before, const std::vector<StateChange>& changes) override {
-        return with_disk_space([&] { return try_to_commit(before, changes); });
+        TRY(with_disk_space([&] { return try_to_commit(before, changes); }));
+        if (is_scratch_) return {};
+        const std::uint64_t live = TRY(live_bytes(""));
+        kept_bytes_ = std::max(kept_bytes_, live);
+        const bool is_short = kept_bytes_ - live >= released_bytes_min && free_bytes() < 2 * limits::disk_reserve_bytes;
+        return is_short ? release_free_pages() : Status();
+    }
+
+    Result<std::uint64_t> live_bytes(std::string_view owner) override {
+        const Transaction reading = TRY(begin_reading());
+        return owner.empty() ? LmdbSizes::live_bytes(reading) : LmdbSizes::live_bytes(reading, owner);
     }
 
     Result<std::unique_ptr<StateStore>> make_scratch() override {
@@ -193,8 +210,9 @@ class LmdbStore final : public StateStore {
         const std::string path = dir_ + "/data.mdb", copy = dir_ + "/rewritten";
         std::error_code failed;
         std::filesystem::remove(copy, failed);
-        if (std::filesystem::space(dir_, failed).available <
-            std::filesystem::file_size(path, failed) + rewrite_spare_bytes)
+        const std::uint64_t live = TRY(live_bytes(""));
+        if (!has_room_for_copy(live) && kept_bytes_ >= live + released_bytes_min) TRY(release_free_pages());
+        if (!has_room_for_copy(live))
             return make_error(Errc::disk_full, "state store: there is no room for a copy of ", path);
         if (Status copied = copy_items(copy); !copied) {
             std::filesystem::remove(copy, failed);
@@ -204,10 +222,47 @@ class LmdbStore final : public StateStore {
         if (failed)
             return Error{Errc::io, concat("state store: replace ", path, ": ", failed.message()), failed.value()};
         TRY(open_again(map_bytes_));
+        kept_bytes_ = 0;
         return os::make_real_disk()->sync_dir(dir_);
     }
 
   private:
+    std::uint64_t free_bytes() const {
+        std::error_code failed;
+        return std::filesystem::space(dir_, failed).available;
+    }
+
+    // A copy must not make the node refuse events. Where it does already, the copy may be what frees space.
+    bool has_room_for_copy(std::uint64_t bytes) const {
+        constexpr std::uint64_t reserve = limits::disk_reserve_bytes;
+        const std::uint64_t free = free_bytes();
+        return free >= bytes + (free < reserve ? reserve / 6 : reserve);
+    }
+
+    Status release_free_pages() {
+        TRY(open_again(map_bytes_));  // ends all reads of older snapshots
+        const Transaction reading = TRY(begin_reading());
+        kept_bytes_ = TRY(LmdbSizes::live_bytes(reading));
+        return reading.release_free_pages();
+    }
+
+    // Reads all keys of a store that has no sizes yet.
+    Status count_sizes() {
+        LmdbSizes sizes;
+        {
+            const Transaction reading = TRY(begin_reading());
+            TRY(walk(reading, "", [&sizes](MDB_cursor*, std::string_view key, std::string_view value) {
+                sizes.add(key, value.size());
+                return true;
+            }));
+        }
+        Transaction writing = TRY(begin());
+        TRY(sizes.store(writing));
+        TRY(writing.commit(dir_));
+        counts_sizes_ = true;
+        return {};
+    }
+
     Status copy_items(const std::string& path) const {
         const LmdbEnvironmentPtr copy =
             TRY(LmdbEnvironment::open(path, map_bytes_, MDB_NOTLS | MDB_NOSUBDIR | MDB_NOLOCK));
@@ -252,6 +307,7 @@ class LmdbStore final : public StateStore {
         // The disk was full when this was carried out, and it is made again. Its orders are there: written down anew
         // beside those that are left, a start could meet some of both.
         if (!is_scratch_ && TRY(get(orders_end))) return carry_out();
+        if (!is_scratch_ && !counts_sizes_) TRY(count_sizes());
         const std::vector<const StateChange*> ordered = in_order(changes);
         if (!is_scratch_ && (before || !TRY(fits(ordered)))) {
             TRY(write_down(before, ordered));
@@ -367,6 +423,7 @@ class LmdbStore final : public StateStore {
                           const std::function<bool(std::string_view, std::string_view)>& on_item) {
         Status status;
         TRY(walk(in, prefix, [&](MDB_cursor*, std::string_view raw_key, std::string_view raw_value) {
+            if (raw_key.starts_with(LmdbSizes::prefix)) return true;
             Result<Item> item = decode_item(raw_key, raw_value);
             if (!item) {
                 status = std::move(item).error();
@@ -402,8 +459,15 @@ class LmdbStore final : public StateStore {
             const std::string raw = stored_key(key);
             MDB_val raw_key = val_of(raw);
             MDB_val place{item_bytes(key, value), nullptr};  // written where it stays: a group's texts may be 15 MiB
-            const int code = mdb_put(writing_.txn(), writing_.environment().table(), &raw_key, &place, MDB_RESERVE);
+            const MDB_dbi table = writing_.environment().table();
+            int code = mdb_put(writing_.txn(), table, &raw_key, &place, MDB_RESERVE | MDB_NOOVERWRITE);
+            if (code == MDB_KEYEXIST) {  // `place` is the old value
+                sizes_.remove(raw, std::exchange(place.mv_size, item_bytes(key, value)));
+                raw_key = val_of(raw);
+                code = mdb_put(writing_.txn(), table, &raw_key, &place, MDB_RESERVE);
+            }
             TRY(lmdb_status(code, "put"));
+            sizes_.add(raw, place.mv_size);
             write_item(key, value, static_cast<char*>(place.mv_data));
             writing_.environment().was_read(2 * os::MappedFile::random_read_bytes);  // the page, and a free one's place
             spent_ += page_bytes() + place.mv_size;  // a long key is there, too: count(DISTINCT) of long texts
@@ -413,7 +477,12 @@ class LmdbStore final : public StateStore {
         Status remove(std::string_view key) {
             const std::string raw = stored_key(key);
             MDB_val raw_key = val_of(raw);
-            const int code = mdb_del(writing_.txn(), writing_.environment().table(), &raw_key, nullptr);
+            MDB_val old{};
+            int code = mdb_get(writing_.txn(), writing_.environment().table(), &raw_key, &old);
+            if (code == MDB_SUCCESS) {
+                sizes_.remove(raw, old.mv_size);
+                code = mdb_del(writing_.txn(), writing_.environment().table(), &raw_key, nullptr);
+            }
             if (code != MDB_SUCCESS && code != MDB_NOTFOUND) return lmdb_error(code, "delete");
             spent_ += page_bytes();
             return {};
@@ -427,6 +496,7 @@ class LmdbStore final : public StateStore {
                 is_done = spent_ < bytes_max;
                 if (!is_done) return false;
                 spent_ += key.size() + value.size();  // neighbours share their pages
+                sizes_.remove(key, value.size());
                 deleted = mdb_cursor_del(at, 0);
                 return deleted == MDB_SUCCESS;
             }));
@@ -444,7 +514,10 @@ class LmdbStore final : public StateStore {
             return first;
         }
 
-        Status commit() { return writing_.commit(store_.dir_); }
+        Status commit() {
+            if (store_.counts_sizes_) TRY(sizes_.store(writing_));
+            return writing_.commit(store_.dir_);
+        }
 
       private:
         std::uint64_t page_bytes() const { return writing_.environment().page_bytes(); }
@@ -452,6 +525,7 @@ class LmdbStore final : public StateStore {
         const LmdbStore& store_;
         std::uint64_t spent_ = 0;
         Transaction writing_;
+        LmdbSizes sizes_;
     };
 
     Result<Transaction> begin() const { return Transaction::to_write(environment_.get()); }
@@ -589,7 +663,7 @@ class LmdbStore final : public StateStore {
         if (TRY(get(orders_end))) return carry_out();
         for (bool is_done = false; !is_done;) {
             Spending part(*this, TRY(begin()));
-            is_done = TRY(part.remove_prefix(left_prefix, commit_bytes_));
+            is_done = TRY(part.remove_prefix(orders_prefix, commit_bytes_));
             TRY(part.commit());
         }
         return {};
@@ -598,7 +672,8 @@ class LmdbStore final : public StateStore {
     const std::uint64_t commit_bytes_;
     std::string dir_;
     std::uint64_t map_bytes_ = 0;
-    bool is_scratch_ = false;
+    std::uint64_t kept_bytes_ = 0;  // the most live bytes since free pages were last given back
+    bool is_scratch_ = false, counts_sizes_ = false;
     os::Snapshot<LmdbEnvironment> environment_{nullptr};  // null: it is being opened again
 };
 

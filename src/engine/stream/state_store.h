@@ -26,6 +26,10 @@ struct StateChange {
 using OnStateChange = std::function<Status(std::string_view key, std::optional<std::string_view> value)>;
 using StateSource = std::function<Status(const OnStateChange& on_change)>;
 
+// A key that begins with this letter belongs to the owner that its first bytes name, which is a flow.
+constexpr char state_owner_letter = 'o';
+constexpr std::size_t state_owner_bytes = 9;
+
 class StateReader {
   public:
     virtual ~StateReader() = default;
@@ -45,9 +49,11 @@ class StateStore : public StateReader {
     // An empty store beside this one for what need not outlive the process: what a commit there changes may be seen in
     // parts, is never synced, and after an error may be there in parts.
     virtual Result<std::unique_ptr<StateStore>> make_scratch() = 0;
-    // Writes its file anew, so that nothing is left of what was deleted. On the thread that commits. Errors: disk_full
-    // (nothing has changed), corrupt, io.
+    // Writes its file anew, so that nothing is left of what was deleted. That takes room for live_bytes(). On the
+    // thread that commits. Errors: disk_full (no item has changed), corrupt, io.
     virtual Status rewrite() { return {}; }
+    // What the items of an owner take on the disk, or all items for an empty one. Cost: two reads.
+    virtual Result<std::uint64_t> live_bytes(std::string_view /*owner*/) { return std::uint64_t{0}; }
 };
 
 // LMDB at `dir` (made when absent), map of `map_bytes` (reserved, sparse), which grows when it is full. Values carry a

@@ -18,10 +18,10 @@ bool frees_disk_space(const log::Entry& entry) {
     return std::ranges::any_of(entry.sections, [](const log::Section& section) {
         if (const auto* retain = std::get_if<log::Retain>(&section))
             return retain->appended_before_ms != INT64_MIN || retain->bytes_kept >= 0;
-        // The next three are the entries of a DELETE of dead letters.
+        // The next three are the entries of a DELETE of dead letters, or of the rows of a table.
         if (const auto* put = std::get_if<log::ObjectPut>(&section)) return put->kind == apply::deletion_kind_name;
         if (const auto* erase = std::get_if<log::Erase>(&section))
-            return erase->step == log::Erase::Step::hidden_events;
+            return erase->step == log::Erase::Step::hidden_events || erase->step == log::Erase::Step::keyed_rows;
         if (const auto* remove = std::get_if<log::Remove>(&section)) return remove->partition == dead_letter_partition;
         if (const auto* define = std::get_if<log::DefineStream>(&section)) return define->version > 1;
         return std::holds_alternative<log::DropStream>(section) || std::holds_alternative<log::DropView>(section) ||

@@ -779,8 +779,9 @@ ScrubState Shard::scrub_state() const {
         state.damage = damage + ". It heals with the next checkpoint: keep the server running";
     state.healed_files += flusher_->counters().healed_files;
     state.erased = applier_->counters().erased_index;
-    state.erasing = applier_->counters().erasing.load();
-    if (const std::uint64_t room = applier_->counters().erasing_room; room > 0)
+    if (!applier_->counters().is_erasing) return state;
+    state.erasing = applier_->counters().purge_step.load();
+    if (const std::uint64_t room = applier_->counters().purge_room; room > 0)
         state.erasing =
             concat("wait for disk space: it needs ", room / limits::mib + 1, " MiB free to ", state.erasing);
     return state;

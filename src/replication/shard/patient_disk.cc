@@ -96,6 +96,7 @@ class PatientStore final : public stream::StateStore {
     }
     Result<std::unique_ptr<StateStore>> make_scratch() override { return store_.make_scratch(); }
     Status rewrite() override { return store_.rewrite(); }
+    Result<std::uint64_t> live_bytes(std::string_view owner) override { return store_.live_bytes(owner); }
 
   private:
     stream::StateStore& store_;

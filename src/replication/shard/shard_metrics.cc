@@ -58,7 +58,16 @@ void register_metrics(obs::Metrics& metrics, const MetricSources& of) {
     counter("weir_table_slices_total",
             "Slices of background work on dropped tables, dropped columns and table compaction.", apply.upkeep_slices);
     one("weir_deletion_pending", "1 while files of this node may still hold bytes that a DELETE has removed.", false,
-        [&apply] { return *apply.erasing.load() != '\0' ? 1 : 0; });
+        [&apply] { return apply.is_erasing ? 1 : 0; });
+    metrics.on_scrape("weir_cleanup_step_seconds",
+                      "How long the removal of deleted, dropped or expired data has been at its present step.", false,
+                      [&apply] {
+                          const char* const step = apply.purge_step;
+                          if (*step == '\0') return std::vector<obs::Metrics::Sample>();
+                          const double seconds = static_cast<double>(apply.purge_waited_ms.load()) / 1000;
+                          return std::vector<obs::Metrics::Sample>{{{{"step", step}}, seconds}};
+                      });
+    gauge("weir_cleanup_needed_bytes", "The free disk space that this step waits for; 0: none.", apply.purge_room);
     counter("weir_applied_entries_total", "Log entries applied.", apply.entries);
     counter("weir_applied_records_total", "Records applied, dead letters included.", apply.records);
     counter("weir_apply_entries_from_wal_total", "Entries that apply read back from the write-ahead log.",

@@ -171,3 +171,16 @@ def test_after_restore_a_clone_begins_its_own_history():
         assert server.stop() == 0
         assert vault.run("verify").count("is intact") == 2
         assert [vault.restored(COUNT, "--history", one) for one in (first, own)] == [[[20]], [[13]]]
+
+
+def test_after_restore_deleted_events_are_never_shown():
+    with Vault() as vault:
+        with Server(env=vault.env) as server:
+            server.sql("CREATE STREAM s (n INTEGER, text TEXT) PARTITIONS 8")
+            vault.wait_for(server)
+            server.sql("INSERT INTO s SELECT value, hex(randomblob(500)) FROM generate_series(1, 4000)")
+            vault.wait_for(server)
+            server.sql("DELETE FROM s WHERE n % 2 = 0")
+            moment = last_moment(vault, server)
+        with Server(data=vault.restore("--to", moment)[0]) as copy:
+            assert copy.sql("SELECT count(*) FROM s") == [[2000]]

@@ -478,9 +478,37 @@ TEST_CASE("a page that lost a key, or shows its keys in another order, is corrup
         const Status read = store.value()->scan("", [](std::string_view, std::string_view) { return true; });
         REQUIRE_FALSE(read);
         CHECK(read.error().code == Errc::corrupt);
-        CHECK(read.error().detail.find(is_lost ? "2 values are found, and there were 3" : "out of order") !=
+        CHECK(read.error().detail.find(is_lost ? "3 values are found, and there were 4" : "out of order") !=
               std::string::npos);
     }
+}
+
+TEST_CASE("the size of an owner follows its items, through large commits, a rewrite and a restart") {
+    const test::TempDir dir;
+    auto store = open_lmdb(dir.file("state"), map_bytes, 16 * page_bytes).value();
+    const std::string small = "o00000001", large = "o00000002";
+    const auto write = [&](const std::string& owner, int count, std::optional<std::string> value) {
+        std::vector<StateChange> changes;
+        for (int i = 0; i < count; ++i)
+            changes.push_back({owner + std::to_string(1000 + i), value});
+        REQUIRE(store->commit(changes));
+    };
+    const auto percent_of = [&](const std::string& owner) {
+        return (store->live_bytes(owner).value() * 20 + store->live_bytes("").value() / 2) /
+               store->live_bytes("").value() * 5;
+    };
+    write(small, 1000, std::string(200, 's'));
+    write(large, 4000, std::string(20, 'l'));
+    write(large, 4000, std::string(200, 'l'));
+    CHECK((percent_of(small) == 20 && percent_of(large) == 80));
+    write(large, 3000, std::nullopt);
+    REQUIRE(store->rewrite());
+    store.reset();
+    store = open_lmdb(dir.file("state"), map_bytes).value();
+    CHECK((percent_of(small) == 50 && percent_of(large) == 50));
+    REQUIRE(store->commit({{large, std::nullopt, true}}));
+    CHECK(store->live_bytes(large).value() == 0);
+    CHECK(percent_of(small) >= 95);
 }
 
 TEST_CASE("a rewritten store has its items, and no byte of deleted ones") {

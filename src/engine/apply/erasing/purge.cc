@@ -1,6 +1,7 @@
 #include "apply/erasing/purge.h"
 
 #include "apply/detail/state.h"
+#include "apply/disk_space.h"
 #include "apply/erasing/rewrites.h"
 #include "apply/erasing/upkeep.h"
 #include "base/number_text.h"
@@ -119,7 +120,7 @@ Status Applier::Purge::add(log::ObjectPut record, std::int64_t append_ms) {
     return self_.database_->exec(drops);
 }
 
-void Applier::Purge::go_to(Step step) {
+void Applier::Purge::publish(std::int64_t now_us, bool has_room) {
     static constexpr std::array texts{"",
                                       "rewrite segments",
                                       "rewrite the state of flows",
@@ -129,40 +130,48 @@ void Applier::Purge::go_to(Step step) {
                                       "remove old files",
                                       "remove the old write-ahead log, once all running nodes have it",
                                       "wait for a backup, copy or scrub that still has old files"};
+    ApplyCounters& counters = self_.counters_;
+    const bool has_deletion = wanted_.value > counters.erased_index;
+    const bool cannot_begin = step_ == Step::none && !has_room && (has_deletion || left_.any());
+    const bool awaits_refresh = !is_deletion_ && last_ready_deletion() < wanted_;
+    if (step_ == Step::none && !awaits_refresh) step_since_us_ = now_us;
+    const char* next = texts.at(static_cast<std::size_t>(step_));
+    if (awaits_refresh) next = "wait for the run of a refreshed view";
+    if (cannot_begin) next = "write a checkpoint";
+    counters.purge_step = next;
+    counters.purge_waited_ms = static_cast<std::uint64_t>(std::max<std::int64_t>(now_us - step_since_us_, 0) / 1000);
+    counters.purge_room = !has_room && *next != '\0' ? self_.disk_space_->wanted_bytes()
+                          : step_ == Step::segments  ? self_.rewrites_->room_wanted()
+                                                     : wanted_bytes_;
+    counters.is_erasing = is_deletion_ || awaits_refresh || (cannot_begin && has_deletion);
+}
+
+void Applier::Purge::go_to(Step step) {
     step_ = step;
-    self_.counters_.erasing = is_deletion_ ? texts.at(static_cast<std::size_t>(step)) : "";
-    self_.counters_.erasing_room = 0;
+    step_since_us_ = self_.clock_.monotonic_us();
+    wanted_bytes_ = 0;
 }
 
 void Applier::Purge::wait_for_room(Step step, std::uint64_t bytes) {
-    go_to(step);
+    step_ = step;
     retry_us_ = self_.clock_.monotonic_us() + room_retry_us;
-    self_.counters_.erasing_room = is_deletion_ ? bytes + self_.options_.disk_reserve_bytes : 0;
+    wanted_bytes_ = bytes + self_.options_.disk_reserve_bytes;
 }
 
-std::uint64_t Applier::Purge::state_bytes() const {
-    const auto file = self_.disk_.open(self_.options_.dir + "/state/data.mdb", os::OpenMode::read);
-    const Result<std::uint64_t> bytes = file ? file.value()->size() : file.error();
-    return bytes ? bytes.value() : 0;
-}
-
+// The checkpoint is also for the undo records of tables. A retry still counts as a wait for room.
 bool Applier::Purge::take_state_turn() {
     if (step_ != Step::state || self_.clock_.monotonic_us() < retry_us_) return false;
     in_round_.in_state |= std::exchange(has_stale_state_, false);
-    const auto free_bytes = self_.disk_.free_bytes(self_.options_.dir);
-    if (const std::uint64_t bytes = state_bytes();
-        in_round_.in_state && free_bytes && free_bytes.value() < bytes + self_.options_.disk_reserve_bytes) {
-        wait_for_room(Step::state, bytes);
-        return false;
-    }
-    go_to(Step::checkpoint);  // also for the undo records of tables
+    step_ = Step::checkpoint;
     return in_round_.in_state;
 }
 
 void Applier::Purge::checkpoint_done(bool has_rewritten_state) {
     if (step_ != Step::checkpoint) return;
     if (has_rewritten_state) in_round_.in_state = false;
-    in_round_.in_state ? wait_for_room(Step::state, state_bytes()) : go_to(Step::rows);
+    if (!in_round_.in_state) return go_to(Step::rows);
+    const Result<std::uint64_t> bytes = self_.state_.live_bytes("");
+    wait_for_room(Step::state, bytes ? bytes.value() : 0);
 }
 
 // They are hard links to segments, and copies of the stores (shard/copy_server.h).
@@ -236,18 +245,17 @@ Status Applier::Purge::end_round() {
     return {};
 }
 
-Result<bool> Applier::Purge::step(std::int64_t now_us) {
-    for (bool goes_on = true; goes_on;) {  // ends: the last step leads to none
+Result<bool> Applier::Purge::step(std::int64_t now_us, bool has_room) {
+    for (bool goes_on = has_room; goes_on;) {  // ends: the last step leads to none
         const bool is_wanted = last_ready_deletion().value > self_.counters_.erased_index;
         // A node that is away can hold a round at the log for days, and the stores must not wait for that.
         const bool may_clean = is_due(now_us) && (step_ == Step::none || step_ == Step::log);
         if (!is_deletion_ && step_ != Step::checkpoint && (is_wanted || may_clean)) begin_round(is_wanted);
         goes_on = now_us >= retry_us_ && TRY(take_step(now_us));
     }
-    if (!is_deletion_)
-        self_.counters_.erasing = last_ready_deletion() < wanted_ ? "wait for the run of a refreshed view" : "";
-    update_clean_marker();
-    return is_deletion_;
+    if (has_room) update_clean_marker();
+    publish(now_us, has_room);
+    return has_room && is_deletion_;
 }
 
 Result<bool> Applier::Purge::rewrite_rows() {
@@ -276,7 +284,6 @@ Result<bool> Applier::Purge::take_step(std::int64_t now_us) {
         case Step::checkpoint:
             return false;
         case Step::segments:
-            self_.counters_.erasing_room = is_deletion_ ? self_.rewrites_->room_wanted() : 0;
             if (self_.rewritten() < round_) return false;
             go_to(in_round_.in_rows ? Step::state : Step::old_files);
             return true;

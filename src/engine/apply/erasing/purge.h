@@ -40,7 +40,8 @@ class Applier::Purge {
     // The deletions after this entry wait until a run has replaced the rows of this refreshed view. 0: none waits.
     void await_run(ObjectId view, LogIndex after);
     // Goes on as far as it can. True: a DELETE waits for more. Errors end the process.
-    Result<bool> step(std::int64_t now_us);
+    // Without room for a checkpoint, it only says that it waits.
+    Result<bool> step(std::int64_t now_us, bool has_room);
 
     bool take_state_turn();  // whether the checkpoint that begins is to rewrite the state store
     void checkpoint_done(bool has_rewritten_state);
@@ -63,7 +64,7 @@ class Applier::Purge {
     void wait_for_room(Step step, std::uint64_t bytes);
     Result<bool> take_step(std::int64_t now_us);  // false: it has to wait
     Result<bool> rewrite_rows();
-    std::uint64_t state_bytes() const;
+    void publish(std::int64_t now_us, bool has_room);
     void remove_old_column_files();
     std::vector<std::string> copies_under_way() const;
     std::string marker_path() const { return self_.options_.dir + "/erased"; }
@@ -79,6 +80,8 @@ class Applier::Purge {
     bool is_deletion_ = false;     // the present round is for one
     bool has_stale_state_ = false, has_clean_marker_ = false;
     Step step_ = Step::none;
+    std::uint64_t wanted_bytes_ = 0;  // of free disk space, that the step waits for
+    std::int64_t step_since_us_ = 0;
     std::int64_t retry_us_ = 0, left_since_us_ = 0, last_events_us_ = 0;
     std::uint64_t records_ = 0;             // applied up to last_events_us_
     std::int64_t log_from_ms_ = INT64_MIN;  // a round clears the log of everything that was appended before

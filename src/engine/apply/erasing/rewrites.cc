@@ -632,14 +632,22 @@ Status Applier::Rewrites::finish_for(const View& view) {
         (void)adopt();  // what has failed is tried again
         job_.reset();
     }
-    for (const Stream* stream : view.sources()) {
-        for (PartitionNo p = 0; p < std::ssize(stream->partitions); p++) {
-            while (!find({stream->def->id, p})->rewrites().waiting.empty()) {
-                if (!job_) begin({stream->def->id, p}, self_.options_.disk_min_bytes);
-                job_->step(self_.disk_, [] { return true; });
-                TRY(adopt());
-            }
-        }
+    for (const Stream* stream : view.sources())
+        for (PartitionNo p = 0; p < std::ssize(stream->partitions); p++)
+            TRY(finish({stream->def->id, p}));
+    return {};
+}
+
+void Applier::Rewrites::finish_removals() {
+    for (const auto& [place, due] : due_)
+        if (find(place) != nullptr && has_removes(find(place)->rewrites()) && !finish(place)) return;
+}
+
+Status Applier::Rewrites::finish(const Place& place) {
+    while (!find(place)->rewrites().waiting.empty()) {
+        if (!job_) begin(place, self_.options_.disk_min_bytes);
+        job_->step(self_.disk_, [] { return true; });
+        TRY(adopt());
     }
     return {};
 }

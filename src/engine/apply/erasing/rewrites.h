@@ -48,6 +48,9 @@ class Applier::Rewrites {
     static bool hold_up(const View& view);  // rewrites wait in a stream that it reads
     // Does those here and now, for the entry "view live". Errors: as log::Rewrite::step().
     Status finish_for(const View& view);
+    // Does the rewrites of all DELETEs here and now, so that a restored shard never shows their events. A rewrite that
+    // fails is left to settle(). After recover().
+    void finish_removals();
 
   private:
     using Place = std::pair<ObjectId, PartitionNo>;
@@ -69,6 +72,7 @@ class Applier::Rewrites {
     std::uint64_t free_bytes() const;
     std::uint64_t free_bytes_min() const;
     void begin(const Place& place, std::uint64_t free_bytes_left);
+    Status finish(const Place& place);
     void begin_next();
     void begin_thinning();
     void look_at_readers();

@@ -27,6 +27,23 @@ Result<std::int64_t> tree_bytes(store::Database& database, const std::string& na
         name, measured_pages_max, rows);
 }
 
+// The same for a tree whose rows nobody counts. The pages on the way to its first leaf tell how many leaves it has.
+Result<std::int64_t> uncounted_tree_bytes(store::Database& database, const std::string& name) {
+    const auto pages = TRY(database.prepare("SELECT pagetype, ncell, pgsize FROM dbstat WHERE name = ?1 LIMIT ?2"));
+    pages->bind(1, store::Value::of(std::string_view(name)));
+    pages->bind(2, store::Value::of(measured_pages_max));
+    std::int64_t count = 0, bytes = 0, leaves = 0, all_leaves = 1, cells = 0;
+    for (; TRY(pages->step()); ++count) {
+        const std::string_view type = pages->column(0).text;
+        if (type == "internal" && leaves == 0) all_leaves *= pages->column(1).integer + 1;
+        leaves += type == "leaf" ? 1 : 0;
+        cells += pages->column(1).integer;
+        bytes += pages->column(2).integer;
+    }
+    if (cells == 0) return 0;
+    return count < measured_pages_max ? bytes : std::max(bytes, bytes * all_leaves / std::max<std::int64_t>(leaves, 1));
+}
+
 }  // namespace
 
 std::optional<std::int64_t> Applier::Upkeep::due_in_us() const {
@@ -166,7 +183,9 @@ Result<bool> Applier::Upkeep::work_on_tables(std::uint64_t free_bytes) {
         StoredRows* const stored = view->table ? view->table->stored_rows() : nullptr;
         const Work work = stored != nullptr ? TRY(stored->due_work(spare_bytes)) : Work::none;
         if (work == Work::none) continue;
-        if (!TRY(stored->work_slice(work, self_.options_.slice_rows))) return true;
+        const bool is_done = TRY(stored->work_slice(work, self_.options_.slice_rows));
+        if (work == Work::erase_columns) want_shrink();
+        if (!is_done) return true;
         obs::log(obs::Level::info, work == Work::compact ? "table_compacted" : "dropped_columns_erased",
                  {{"table", view->name}});
         if (self_.options_.measures_sizes) note_written(id);
@@ -184,9 +203,12 @@ Result<bool> Applier::Upkeep::work_on_tables(std::uint64_t free_bytes) {
 Status Applier::Upkeep::measure() {
     if (self_.database_->in_transaction()) return {};
     const std::int64_t began_us = self_.clock_.monotonic_us();
-    if (next_measure_us_ == 0)  // the last process may have ended before it measured them
-        for (const auto& [id, view] : self_.views_)
+    if (next_measure_us_ == 0) {  // the last process may have ended before it measured them
+        for (const auto& [id, view] : self_.views_) {
             note_written(id);
+            note_storing(id);  // the state store of an older version has no sizes until its next commit
+        }
+    }
     if (unmeasured_.empty()) unmeasured_.swap(written_);
     if (began_us < next_measure_us_ || unmeasured_.empty()) return {};
     next_measure_us_ = began_us + measure_every_us;
@@ -203,6 +225,8 @@ Status Applier::Upkeep::measure() {
             if (const auto measured = tree_bytes(database, tree, rows); measured && rows > 0) bytes += measured.value();
         }
         self_.views_.at(id)->stored_bytes = static_cast<std::uint64_t>(bytes);
+        bytes += static_cast<std::int64_t>(TRY(self_.state_.live_bytes(object_key(stream::state_owner_letter, id))));
+        if (const auto late = uncounted_tree_bytes(database, late_table(id)); late) bytes += late.value();
         if (bytes == TRY(database.integer("SELECT bytes FROM _sizes WHERE view = ?1", id.packed()))) continue;
         self_.exec_later(concat("REPLACE INTO _sizes VALUES (", id.packed(), ", ", bytes, ')'));
         self_.unsettled_ = true;

@@ -28,6 +28,11 @@ class Applier::Upkeep {
     bool is_freeing() const { return is_shrinking_ || is_busy_; }
     Status measure();  // updates _sizes for some of the flows that were written to
     void note_written(ObjectId flow) { written_.insert(flow); }
+    void note_storing(ObjectId flow) { storing_.insert(flow); }  // the checkpoint that begins has changes of its state
+    void checkpoint_done() {
+        written_.merge(storing_);
+        storing_.clear();
+    }
 
   private:
     Status find_dropped();
@@ -42,6 +47,7 @@ class Applier::Upkeep {
     bool is_shrinking_ = false, is_busy_ = false;
     std::int64_t next_us_ = 0, next_measure_us_ = 0;
     std::set<ObjectId> written_, unmeasured_;  // for the next round of measure(), and for this one
+    std::set<ObjectId> storing_;
 };
 
 }  // namespace weir::apply

@@ -67,6 +67,9 @@ class LmdbTransaction {
     const LmdbEnvironment& environment() const { return *environment_; }
     // `dir`: where the file is. A write that the disk had room for a part of is EIO to LMDB.
     Status commit(const std::string& dir);
+    // Gives the blocks of all free pages back to the file system, if that can make holes in a file. For a transaction
+    // that reads, while nothing writes, and no other transaction has an older snapshot.
+    Status release_free_pages() const;
 
   private:
     using Txn = std::unique_ptr<MDB_txn, decltype(&mdb_txn_abort)>;

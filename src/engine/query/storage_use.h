@@ -1,0 +1,30 @@
+// What takes the space in a node's data directory, for sys.storage, the metrics and the alerts about disks.
+//
+// Sizes are those of the blocks that files take on the disk. Any thread. Errors: those of reading view.db.
+#pragma once
+
+#include "base/result.h"
+#include "store/reader.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace weir::query {
+
+struct StorageUse {
+    std::string kind;  // of an object: stream, table, view or replacement. Else: log, reserve, store or other
+    std::string name;
+    std::int64_t bytes = 0;
+};
+
+// Returns the largest objects first, each with its events, dead letters, ids, column files, rows and state. They are
+// chosen by the sizes in view.db, so the cost is that of listing the files of `count` objects. `reader` has a snapshot.
+Result<std::vector<StorageUse>> largest_objects(store::Reader& reader, const std::string& shard_dir, std::size_t count);
+
+// Returns all objects, and what belongs to none. Together they are the data directory.
+Result<std::vector<StorageUse>> all_storage(store::Reader& reader, const std::string& shard_dir,
+                                            const std::string& data_dir);
+
+}  // namespace weir::query
