@@ -9,11 +9,14 @@ CREATE STREAM visits (
   DEDUP KEY (id) WITHIN 1h)
 RETAIN 30d MAX 1GB;
 
+-- Anybody can send new URLs, and the stream's MAX removes no rows of a view. So this one cuts them, and has a KEEP.
 CREATE MATERIALIZED VIEW page_views AS
-SELECT window_start, url_host(url) AS site, url_path(url) AS page, user_agent_device(agent) AS device, count(*) AS views
+SELECT window_start, left(url_host(url), 100) AS site, left(url_path(url), 200) AS page,
+  user_agent_device(agent) AS device, count(*) AS views
 FROM TUMBLE(visits, 1m)
 WHERE user_agent_device(agent) <> 'bot'
-GROUP BY 1, 2, 3, 4;
+GROUP BY 1, 2, 3, 4
+KEEP 30d;
 
 -- A token fixes :site. Every query must filter by it, including the choices of a variable.
 CREATE QUERY top_pages (:site TEXT, :count INTEGER DEFAULT 10) MAX AGE 1s

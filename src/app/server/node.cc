@@ -82,9 +82,11 @@ alert::Reloadable alert_settings(const Settings& settings, const login::InForce&
         {said.to, said.every_ms, said.lag_ms, said.silent_after_ms}, settings.connections, settings.door.label};
     now.public_url = said.public_url;
     if (settings.door.tls) now.certificate_expires_ms = settings.door.tls->certificate().valid_until_ms;
-    for (const login::Listed& one : keys.listed)
+    for (const login::Listed& one : keys.listed) {
         if (one.origin == "catalog" && one.expires_at_ms != 0)
             now.expiring_keys.push_back({one.key.name, one.created_at_ms, one.expires_at_ms});
+        if (one.as_public && one.state == login::KeyState::active) now.public_keys.push_back(one.key);
+    }
     return now;
 }
 
@@ -318,6 +320,7 @@ void Node::make_pools(const Opening& opening) {
                           nodes_table([this] { return shard_states(); }),
                           shards_table([this] { return shard_states(); }),
                           metrics_table(*metrics_),
+                          storage_table(pool.shard_dir, opening.settings.data_dir),
                           health_table(*catalog_),
                           undecoded_table(*catalog_),
                           keys_table([this] { return keyring_->now(); }),

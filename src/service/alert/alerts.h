@@ -53,6 +53,7 @@ struct Reloadable {
     std::optional<std::int64_t> certificate_expires_ms = std::nullopt;
     std::vector<ExpiringKey> expiring_keys = {};
     std::string public_url = {};  // of the page; "": messages have no link
+    std::vector<auth::ApiKey> public_keys = {};
 };
 
 // All of them outlive the alerts.

@@ -85,13 +85,36 @@ Findings check_slow_disks(const Health& health, const State&) {
     });
 }
 
+// Continues a sentence.
+std::string largest_text(const Health& health) {
+    std::string text;
+    for (const auto& [name, bytes] : health.largest)
+        append_all(text, text.empty() ? ". Largest: " : ", ", name, " (", people_bytes(bytes), ')');
+    return text;
+}
+
 Findings check_full_disks(const Health& health, const State&) {
-    return check_each_node(health, [](const cluster::NodeState& node) {
+    return check_each_node(health, [&health](const cluster::NodeState& node) {
         if (!node.is_disk_full) return std::string();
         return concat("The disk of ", node.name,
                       " is full, so that node refuses events. Add space, drop what you do not need, or lower a "
-                      "stream's RETAIN or MAX.");
+                      "stream's RETAIN or MAX",
+                      largest_text(health), '.');
     });
+}
+
+Findings check_cleanup(const Health& health, const State&) {
+    const Health::Cleanup& cleanup = health.cleanup;
+    if (cleanup.needed_bytes == 0 && cleanup.waited_ms <= static_cast<double>(health.reloadable.settings.lag_ms))
+        return Found();
+    const std::string wait =
+        cleanup.needed_bytes > 0
+            ? concat("It needs ", people_bytes(cleanup.needed_bytes), " of free disk space to ", cleanup.step,
+                     ". Add space, or drop what you do not need", largest_text(health))
+            : concat("For ", people_duration_ms(cleanup.waited_ms), ", its next step has been to ", cleanup.step);
+    return Found{{health.node, concat("The files of ", health.node, " still have data that ",
+                                      cleanup.is_for_deletion ? "a DELETE has removed" : "was dropped or has expired",
+                                      ". ", wait, '.')}};
 }
 
 Findings check_node_lag(const Health& health, const State&) {
@@ -233,14 +256,11 @@ Findings check_disk(const Health& health, const State& state) {
     const auto& samples = health.free_bytes;
     if (samples.empty()) return std::nullopt;
     const double left = samples.back().second;
-    std::string largest;
-    for (const auto& [name, bytes] : health.largest)
-        append_all(largest, largest.empty() ? ". Largest: " : ", ", name, " (", people_bytes(bytes), ')');
     const auto finding = [&](const std::string& more) {
         return Found{{health.node, concat("The disk of ", health.node, " has ", people_bytes(left), " free", more,
                                           ". Ingest stops when it is full: add space, drop what you do not need, or "
                                           "lower a stream's RETAIN or MAX",
-                                          largest, '.')}};
+                                          largest_text(health), '.')}};
     };
     if (left < free_bytes_min) return finding("");
     if (samples.size() <= trend_checks) return std::nullopt;
@@ -278,6 +298,13 @@ Findings check_key_expiry(const Health& health, const State&) {
                                           record::format_rfc3339(key.expires_at_ms),
                                           ". Give its clients a new key, and then run `weir key rm ", key.name, "`.")});
     }
+    return found;
+}
+
+Findings check_public_keys(const Health& health, const State&) {
+    Found found;
+    for (const auto& [stream, text] : health.exposed_streams)
+        found.push_back({stream, printable(cut_utf8(text, 1'000))});
     return found;
 }
 
@@ -567,8 +594,10 @@ constexpr std::array all_built_in{
     BuiltIn{"sys.disk_slow", "A disk is slow", Subject::own_node, check_slow_disks, Onset::urgent},
     BuiltIn{"sys.disk_full", "A disk is full", Subject::own_node, check_full_disks, Onset::at_once},
     BuiltIn{"sys.disk_space", "A disk will be full", Subject::own_node, check_disk},
+    BuiltIn{"sys.cleanup_waits", "Removed data stays on a disk", Subject::own_node, check_cleanup},
     BuiltIn{"sys.certificate", "A certificate expires", Subject::own_node, check_certificate},
     BuiltIn{"sys.key_expiry", "An API key expires", Subject::server, check_key_expiry},
+    BuiltIn{"sys.public_key", "One visitor can harm others through a public key", Subject::server, check_public_keys},
     BuiltIn{"sys.clock", "The clock differs from the log's time", Subject::server, check_clock},
     BuiltIn{"sys.query_lag", "Views and queries lag behind ingest", Subject::own_node, check_query_lag},
     BuiltIn{"sys.overloaded", "A node is overloaded", Subject::own_node, check_overload},

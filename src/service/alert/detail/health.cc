@@ -1,12 +1,16 @@
 #include "alert/detail/health.h"
 
 #include "alert/detail/model.h"
+#include "base/text.h"
+#include "catalog/clocks.h"
+#include "catalog/growing_views.h"
 #include "cluster/shards.h"
 #include "cluster/token_secrets.h"
 #include "definitions/archive_objects.h"
 #include "definitions/connector_state.h"
 #include "planner/refresh.h"
 #include "query/groups.h"
+#include "query/storage_use.h"
 #include "sql/statement.h"
 #include "statement/groups.h"
 #include "store/reader.h"
@@ -20,7 +24,7 @@ namespace {
 
 using Row = std::vector<store::Value>;
 
-constexpr std::size_t unapplied_max = 1000;
+constexpr std::size_t unapplied_max = 1000, measured_objects_max = 10, named_objects_max = 3;
 // A new type counts for this many checks, and then it is the normal one.
 constexpr std::int64_t new_type_checks = 360;
 // Counts that nobody reads wait some seconds for the checkpoint. Below this limit, that would look like a silence.
@@ -244,6 +248,33 @@ std::map<std::string, double> counter_totals(const Parts& parts, const char* met
     return totals;
 }
 
+Health::Cleanup read_cleanup(const obs::Metrics& metrics) {
+    const obs::Metrics::Reading step = metrics.read("weir_cleanup_step_seconds");
+    if (step.samples.empty()) return {};
+    return {step.samples[0].labels.at("step"), 1000 * step.value, metrics.read("weir_cleanup_needed_bytes").value,
+            metrics.read("weir_deletion_pending").value > 0};
+}
+
+std::map<std::string, std::string> exposed_streams(const apply::Definitions& present,
+                                                   const std::vector<auth::ApiKey>& public_keys) {
+    std::map<std::string, std::string> exposed;
+    if (public_keys.empty()) return exposed;
+    for (const auto& one : present.streams) {
+        const record::Stream& stream = *one.value;
+        const auto key =
+            std::ranges::find_if(public_keys, [&](const auth::ApiKey& each) { return each.streams.has(stream.name); });
+        const apply::ViewPtr flow = present.flow(stream.name);
+        if (key == public_keys.end() || (flow != nullptr && !stream.is_table())) continue;
+        std::vector<std::string> risks{catalog::trusted_clocks_warning(present, stream.name),
+                                       catalog::growing_views_warning(present, stream)};
+        std::erase(risks, "");
+        if (!risks.empty())
+            exposed[stream.name] = concat("Anybody can write to ", stream.name, " with the public key ", key->name,
+                                          ", and ", join_with(risks, ". Also, "), '.');
+    }
+    return exposed;
+}
+
 // Token secrets are compared among the nodes of all shards.
 void add_token_warnings(const cluster::Shards& shards, std::vector<cluster::NodeState>& nodes) {
     for (const cluster::ShardState& shard : cluster::with_token_secret_warnings(*shards.states()))
@@ -362,6 +393,7 @@ void read_node_health(const Parts& parts, Health& health) {
     health.throttled_keys.add(counter_totals(parts, "weir_key_throttled_total", "key"));
     health.dropped_syslog.add(counter_totals(parts, "weir_tcp_dropped_total", "listener"));
     health.archive_gaps.add(counter_totals(parts, "weir_archive_gaps_total"));
+    health.cleanup = read_cleanup(parts.metrics);
     auto& unapplied = health.unapplied;
     if (unapplied.size() < unapplied_max) unapplied.emplace_back(monotonic_ms, parts.own_shard.committed());
     while (!unapplied.empty() && unapplied.front().second <= parts.own_shard.visible())
@@ -380,13 +412,11 @@ Status read_shard_health(const Parts& parts, bool leads, Health& health) {
     health.limits.add(health.now_ms,
                       TRY(read_flow_limits(*reader, *parts.statements.catalog.snapshot(), copying_mirrors(parts))));
     health.largest.clear();
-    TRY(reader->query_internal(
-        "SELECT coalesce(f.kind, o.kind) || ' ' || o.name, coalesce(z.bytes, 0) + coalesce((SELECT sum(e.bytes) FROM "
-        "_ends e "
-        "WHERE e.stream = o.id), 0) AS size FROM _objects o LEFT JOIN _flows f ON f.id = o.id LEFT JOIN _sizes z ON "
-        "z.view = o.id "
-        "WHERE size > 0 AND o.kind IN ('stream', 'view') ORDER BY size DESC LIMIT 3",
-        [&health](const Row& row) { health.largest.emplace_back(row[0].text, row[1].as_double()); }));
+    const std::vector<query::StorageUse> largest =
+        TRY(query::largest_objects(*reader, parts.own_shard.data_dir(), measured_objects_max));
+    for (const query::StorageUse& one : largest)
+        if (one.bytes > 0 && health.largest.size() < named_objects_max)
+            health.largest.emplace_back(concat(one.kind, ' ', one.name), static_cast<double>(one.bytes));
     health.consumers.clear();
     health.old_transactions.clear();
     health.log_ahead_ms = leads ? parts.own_shard.append_clock_ms() - parts.statements.clock.wall_ms() : 0;
@@ -401,6 +431,7 @@ Status read_shard_health(const Parts& parts, bool leads, Health& health) {
     add_all_connectors(parts, {}, health.consumers);
     const auto present = parts.statements.catalog.snapshot();
     health.incomplete = incomplete_relations(*parts.statements.catalog.health());
+    health.exposed_streams = exposed_streams(*present, health.reloadable.public_keys);
     health.used_connections = connections_in_use(health, *present->objects);
     for (const query::ServerTable& table : parts.connector_tables)
         if (table.name == "sys.source_tables") drop_changes_of_mirrors(table, *present, health.type_changes);

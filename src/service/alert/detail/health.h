@@ -103,14 +103,22 @@ struct Health {
     std::map<ObjectId, Wait> waits;
     std::map<std::string, std::string> failed_refreshes;  // why, by view
     std::vector<std::pair<std::string, double>> largest;  // such as "table users", with its bytes; the largest first
+    // The removal of deleted, dropped or expired data from this node's files.
+    struct Cleanup {
+        std::string step;  // "": it has nothing to do
+        double waited_ms = 0, needed_bytes = 0;
+        bool is_for_deletion = false;
+    };
+    Cleanup cleanup;
 
     // Only on the leader.
     std::int64_t log_ahead_ms = 0;  // the append clock minus the wall clock
     std::vector<TypeChange> type_changes;
     std::vector<Consumer> consumers;
-    std::vector<catalog::Fault> incomplete;                        // without the relations that only read one of them
-    std::map<std::string, std::string> used_connections;           // with one user each, such as "sink out"
-    std::map<std::string, std::int64_t> old_transactions;          // their age, by transactional id
+    std::map<std::string, std::string> exposed_streams;    // what a visitor can do through a public key, by stream
+    std::vector<catalog::Fault> incomplete;                // without the relations that only read one of them
+    std::map<std::string, std::string> used_connections;   // with one user each, such as "sink out"
+    std::map<std::string, std::int64_t> old_transactions;  // their age, by transactional id
     std::optional<std::map<std::string, std::string>> sql_faults;  // of the last statement::SqlReview
 
     void add(Counts next);
