@@ -11,6 +11,7 @@ room(statement LEVEL 11 SOURCES detail/column_warnings.cc copy_in.cc execute.cc 
   detail/protection.cc
   detail/schema_steps.cc
   doubts.cc detail/definition_doubts.cc detail/name_doubts.cc
+  detail/full_disk.cc detail/token_conditions.cc detail/token_readers.cc
   USES base obs os record schemas syntax binder sql log dedup store stream definitions planner query consensus replica shard cluster
        auth catalog
   LIBS json)

@@ -53,8 +53,10 @@ struct Request {
     // Of gap filling and generate_series(); 0: no limit.
     std::int64_t series_rows_max = 0;
     bool has_exact_parameters = false;  // as in query::QueryRequest
-    std::int64_t arrived_us = 0;        // monotonic; the timeout runs from here
-    LogIndex committed = {};            // of the home shard, at arrival
+    // The numbers of parameters whose conditions are tested before all that can fail (detail/token_conditions.h).
+    std::vector<std::uint32_t> first_parameters = {};
+    std::int64_t arrived_us = 0;  // monotonic; the timeout runs from here
+    LogIndex committed = {};      // of the home shard, at arrival
     // Called before a read's first column. From `deadline_us` on, the sink must not wait for its client any more.
     std::function<void(const Freshness&, std::int64_t deadline_us)> on_read = {};
     query::Pool* pool =

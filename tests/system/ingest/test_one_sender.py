@@ -81,6 +81,62 @@ def test_one_sender_of_malformed_huge_and_future_events_leaves_other_customers_e
         wait_for(keeps_letter, "a new dead letter")
 
 
+def test_one_sender_of_odd_values_and_one_key_leaves_other_customers_their_answers():
+    queries = ["SELECT count(*) FROM visits WHERE url_parameter(url, 'cart') ->> 'tier' = 'gold' "
+               "AND url_host(url) = :site",
+               "SELECT count(*) FROM visits WHERE bucket(ts, '1d', url_parameter(url, 'zone')) > '2020-01-01' "
+               "AND url_host(url) = :site",
+               "SELECT sum(n) FROM page_pairs WHERE site = :site",
+               "SELECT sum(views) FROM page_views WHERE site = :site"]
+    with Server(env=BEHIND_PROXY) as server:
+        create_analytics(server)
+        rows(server, "CREATE MATERIALIZED VIEW page_pairs AS SELECT a.site, count(*) AS n FROM page_views a "
+                     "JOIN page_views b ON b.site = a.site GROUP BY 1 MAX 10000 PAIRS PER KEY")
+        for q, text in enumerate(queries):
+            rows(server, f"CREATE QUERY q{q} (:site TEXT) AS {text}")
+        key, now = public_key(server), server_ms(server)
+
+        def visit(address, urls):
+            events = [{"id": url, "ts": now, "url": url} for url in urls]
+            assert beacon(server, key, json.dumps(events), visitor(address))[0] == 200
+
+        def answers(site):
+            wanted = {"queries": [f"q{q}" for q in range(len(queries))], "parameters": {"site": site}}
+            token = json.loads(server.request("POST", "/v1/tokens", json.dumps(wanted), OPS)[2])["token"]
+            asked = [server.request("GET", f"/v1/queries/{name}/rows", None, {"Authorization": "Bearer " + token})
+                     for name in wanted["queries"]]
+            return [json.loads(body)["rows"][0][0] if status == 200 else status for status, _, body in asked]
+
+        visit(1, [f'https://shop.example/{n}?zone=UTC&cart={{"tier":"gold"}}' for n in range(3)])
+        wait_for(lambda: answers("shop.example") == [3, 3, 9, 3], "the first answers")
+        for address in range(2, 8):  # each sends all that it may at once
+            visit(address, [f"https://bad.example/{address}/{n}?zone=Nowhere&cart=undefined" for n in range(200)])
+        wait_for(lambda: answers("bad.example") == [400, 400, None, 1200], "the sender's own answers")
+        assert answers("shop.example") == [3, 3, 9, 3]
+        assert rows(server, "SELECT DISTINCT state FROM sys.views") == [["live"]]
+
+
+def test_one_sender_is_a_condition_while_a_public_key_lets_it_harm_others():
+    with Server(env=KEYS | {"WEIR_ALERTS_EVERY": "50ms"}) as server:
+        def condition():
+            return " ".join(row[0] for row in rows(server, "SELECT message FROM sys.conditions "
+                                                           "WHERE name = 'sys.public_key'"))
+
+        public_key(server, streams="s")
+        rows(server, "CREATE STREAM s (url TEXT, ts TIMESTAMP, EVENT TIME ts)")
+        for name, select in {
+                "total": "SELECT count(*) AS n FROM s",
+                "kept": "SELECT window_start, url, count(*) AS n FROM TUMBLE(s, 1m) GROUP BY 1, 2 KEEP 1d",
+                "recent": "SELECT url, count(*) AS n FROM s WHERE ts > now() - 1h GROUP BY 1",
+                "growing": "SELECT window_start, url, count(*) AS n FROM TUMBLE(s, 1m) GROUP BY 1, 2"}.items():
+            rows(server, f"CREATE MATERIALIZED VIEW {name} AS {select}")
+        wait_for(lambda: "SET CLOCKS UNTRUSTED" in condition() and "rows of growing," in condition(), "both risks")
+        rows(server, "ALTER STREAM s SET CLOCKS UNTRUSTED")
+        wait_for(lambda: "CLOCKS" not in condition() and "rows of growing, because" in condition(), "one risk")
+        rows(server, "DROP VIEW growing")
+        wait_for(lambda: not condition(), "its end")
+
+
 def test_one_sender_has_one_allowance_of_dead_letters_on_all_nodes():
     with Cluster(env=KEYS, headers=OPS) as cluster:
         cluster.start()

@@ -24,7 +24,8 @@ void RowViewPlanner::warn_of_costly_joins() {
                                   : makes_one || (follows_one && step.kind != Kind::each && step.kind != Kind::window));
         if (step.kind == Kind::join && step.join.kind == RowJoin::Kind::pairs && step.join.is_many_to_many &&
             !step.keys.empty() && !step.join.ranges && view_.key_pairs_max == 0)
-            plan_.warnings.push_back(
+            plan_.warnings.emplace_back(
+                WarningCode::slow_flow,
                 concat(step.join.name.empty() ? "a join" : step.join.name,
                        " can have several rows on each side, so one frequent key can make a million pairs, and hold up "
                        "all flows of the shard. To leave such a key out earlier, end the statement with MAX 10000 "

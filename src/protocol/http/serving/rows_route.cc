@@ -104,6 +104,19 @@ Answer answer_of_failed_run(Error error, bool is_holder, const std::string& text
     return refused(error, text);
 }
 
+// Whether a query may have failed at a value in a row, which may be another customer's.
+bool may_be_by_value(const statement::Outcome& outcome) {
+    if (outcome.summary) return false;
+    return outcome.summary.error().code == Errc::invalid_argument || outcome.summary.error().code == Errc::too_large;
+}
+
+std::vector<std::uint32_t> fixed_numbers(const Endpoint& endpoint, const auth::Grant& grant) {
+    std::vector<std::uint32_t> numbers;
+    for (std::uint32_t i = 0; i < endpoint.parameters.size(); ++i)
+        if (grant.fixed_value(endpoint.parameters[i].name) != nullptr) numbers.push_back(i + 1);
+    return numbers;
+}
+
 }  // namespace
 
 Result<TextRows> read_texts(const RouteContext& context, const Call& call, statement::Request request) {
@@ -148,7 +161,7 @@ Answer run_bound(const RouteContext& context, const Call& call, const BoundQuery
             if (!row.empty() && !row[0].empty()) return refused(failed_check(row[0], is_holder));
     }
     statement::Freshness read;
-    const statement::Request request{
+    statement::Request request{
         .text = query.endpoint->sql,
         .parameters = query.values,
         .timeout_ms = timeout_ms,
@@ -163,8 +176,14 @@ Answer run_bound(const RouteContext& context, const Call& call, const BoundQuery
         .query_zone = query.time_zone,
         .wants_buckets = query.is_for_page,
         .binding = query.endpoint->binding};
-    ServedRows rows(query.format, call);
-    const statement::Outcome outcome = statement::execute(context.statements, call.caller, request, rows);
+    std::optional<ServedRows> served(std::in_place, query.format, call);
+    statement::Outcome outcome = statement::execute(context.statements, call.caller, request, *served);
+    if (is_holder && served->fits() && may_be_by_value(outcome)) {
+        request.first_parameters = fixed_numbers(*query.endpoint, *call.grant);
+        served.emplace(query.format, call);
+        outcome = statement::execute(context.statements, call.caller, request, *served);
+    }
+    ServedRows& rows = *served;
     if (!rows.fits() || (outcome.summary && outcome.summary.value().truncated && !query.is_for_page))
         return refused(make_error(Errc::too_large, "the result has more than ", limits::sql_rows_default, " rows or ",
                                   served_bytes_max / limits::mib, " MiB; ask for less"));

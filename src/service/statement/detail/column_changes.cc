@@ -15,6 +15,7 @@
 #include "sql/flow_reads.h"
 #include "sql/row_plan.h"
 #include "statement/detail/placement.h"
+#include "statement/detail/token_readers.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -45,12 +46,15 @@ class ColumnChangeCheck {
         TRY(check_hidden_readers(dropped));
         warn_of_calls(dropped);
         if (present_.format < Format::v5) return std::move(warnings_);
-        const auto moves_rows = [](const sql::AlterStream::ColumnChange& change) {
-            return change.kind == ColumnChangeKind::type || change.kind == ColumnChangeKind::drop;
+        // From format 7 on, DROP COLUMN changes only the definition, and then frees space.
+        const auto moves_rows = [this](const sql::AlterStream::ColumnChange& change) {
+            return change.kind == ColumnChangeKind::type ||
+                   (change.kind == ColumnChangeKind::drop && present_.format < Format::v7);
         };
         if (stream_.is_table() && (!alter_.columns.empty() || std::ranges::any_of(alter_.changes, moves_rows)))
             TRY(check_disk_space(run_.context));
         TRY(check_room_for_new_types());
+        warn_of_tokens();
         warn_of_types();
         TRY(check_widened_flows());
         return check_new_names();
@@ -171,6 +175,34 @@ class ColumnChangeCheck {
                                ". Drop or change that column in its target, then use RESUME SINK ",
                                sql::quoted_if_needed(sink)));
             }
+        }
+    }
+
+    // A conversion can make two customers' ids one, such as '0042' and '42'. The server does not know which parameters
+    // its tokens fix, so this names all queries that compare the column with one.
+    void warn_of_tokens() {
+        for (const record::Column& column : next_.columns) {
+            const int c = stream_.schema.numbered(column.number);
+            if (c < 0) continue;
+            const record::Column& old = stream_.schema.columns[static_cast<std::size_t>(c)];
+            if (old.declared_type() == column.declared_type() || sql::is_wider(old, column)) continue;
+            const auto texts = [this](const char* kinds) {
+                const Result<NamedTexts> found = ask(
+                    unlimited_, concat("SELECT iif(kind = 'plain_view', name, kind || ' ' || name || coalesce(' (' || "
+                                       "nullif(part, '') || ')', '')), sql FROM sys.stored_sql WHERE kind IN ",
+                                       kinds));
+                return found ? found.value() : NamedTexts();
+            };
+            const std::vector<std::string> readers = comparing_with_parameter(
+                present_, stream_.name, old.name, texts("('query', 'dashboard')"), texts("('plain_view')"));
+            if (readers.empty()) continue;
+            warnings_.emplace_back(
+                WarningCode::changed_values,
+                concat("values of ", column.name, " that differ as ", old.declared_type(), " may be equal as ",
+                       column.declared_type(),
+                       ", such as '0042' and '42' as numbers. A token that fixes one then also reads ",
+                       "the rows of the other. Check the ids of your customers, because the column is compared with a ",
+                       "parameter in ", run_.caller.streams.is_limited() ? "saved queries" : join_with(readers, ", ")));
         }
     }
 

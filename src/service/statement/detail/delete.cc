@@ -21,6 +21,7 @@
 #include "sql/row_plan.h"
 #include "statement/detail/delete_search.h"
 #include "statement/detail/doubts.h"
+#include "statement/detail/full_disk.h"
 #include "statement/detail/id_changes.h"
 #include "statement/detail/placement.h"
 #include "statement/detail/plain_views.h"
@@ -77,6 +78,8 @@ class Deletion {
         warn_of_erasing_wait(run_, scanned_, warnings_);
         LogIndex index = home_.visible();
         if (!statement_.is_explained) {
+            if (const record::StreamPtr table = table_with_keys(); table && is_any_disk_full(run_.context))
+                row_keys_max_ = TRY(deleted_rows_that_fit(run_, *table, erased_row_keys_max));
             TRY(check_names_unchanged());
             index = TRY(carry_out());
             wait_for_nodes(index);
@@ -115,14 +118,21 @@ class Deletion {
 
     // ---- Searching
 
+    // Returns the target, if it is a table whose rows go by their keys, and nothing else is to be rewritten.
+    record::StreamPtr table_with_keys() const {
+        const record::StreamPtr table = visible_->stream(statement_.name);
+        const bool is_alone = all_->format >= Format::v7 && !statement_.cascade;
+        return table != nullptr && table->is_table() && is_alone ? table : nullptr;
+    }
+
     Status check_can_begin() const {
         // Deleting dead letters writes little except what is left of their own files.
         const bool is_of_letters = visible_->source(statement_.name) == nullptr &&
                                    sql::companion_suffix(statement_.name) == sql::dead_letters_suffix;
-        if (home_.disk_full() && !is_of_letters)
+        if (home_.disk_full() && !is_of_letters && table_with_keys() == nullptr)
             return Error{Errc::disk_full,
                          "DELETE rewrites files, and the disk is full: free space, then send it again. DROP, a DELETE "
-                         "of dead letters and "
+                         "of dead letters or of a table's rows without CASCADE, and "
                          "ALTER STREAM ... SET RETAIN work on a full disk. RETAIN counts from an event's arrival"};
         const auto is_built = [](const auto& flow) {
             return flow.value->state.is_building() || !flow.value->replacement.is_null();
@@ -159,7 +169,7 @@ class Deletion {
             return make_error(Errc::not_found, "there is no stream, table or view named ", name);
         Doomed doomed{concat(owner->name, suffix), is_late ? "late rows" : "dead letters", owner->id};
         TRY(is_late ? search_.find_rows(doomed, nullptr) : search_.find_dead_letters(doomed));
-        if (!doomed.offsets.empty() && !is_late && home_.disk_full() && all_->format >= Format::v7)
+        if (!doomed.offsets.empty() && !is_late && is_any_disk_full(run_.context) && all_->format >= Format::v7)
             trim_ = log::Trim{owner->id, dead_letter_partition, TRY(search_.first_kept_letter(doomed))};
         streams_.push_back(owner->name);
         parts_.push_back({std::move(doomed)});
@@ -656,8 +666,7 @@ class Deletion {
     Status log_keys(const Doomed& doomed) {
         const auto step = doomed.kind == "late rows" ? log::Erase::Step::late_rows : log::Erase::Step::rows;
         for (std::span<const record::Fingerprint> left = doomed.keys; !left.empty();) {
-            const auto some =
-                left.first(std::min(left.size(), doomed.row_keys ? erased_row_keys_max : erased_keys_max));
+            const auto some = left.first(std::min(left.size(), doomed.row_keys ? row_keys_max_ : erased_keys_max));
             log::Erase erase{
                 doomed.id, doomed.row_keys ? log::Erase::Step::keyed_rows : step, {some.begin(), some.end()}};
             for (const record::Fingerprint& key : some)
@@ -840,8 +849,9 @@ class Deletion {
     std::vector<std::string> streams_;    // that lose events or dead letters
     std::string mark_;                    // for the next entry
     Warnings warnings_;
-    Warnings refusals_;   // of EXPLAIN, from before the search
-    std::string notice_;  // of EXPLAIN
+    Warnings refusals_;                               // of EXPLAIN, from before the search
+    std::string notice_;                              // of EXPLAIN
+    std::size_t row_keys_max_ = erased_row_keys_max;  // in one entry
     bool has_changed_ = false;
 };
 

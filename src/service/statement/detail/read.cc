@@ -6,6 +6,7 @@
 #include "statement/detail/plain_views.h"
 #include "statement/detail/query_health.h"
 #include "statement/detail/run.h"
+#include "statement/detail/token_conditions.h"
 
 #include <algorithm>
 #include <chrono>
@@ -59,6 +60,8 @@ Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::st
     const std::optional<ExpandedQuery> expanded = TRY(ExpandedQuery::make(run, text, candidate));
     query.sql = std::move(text);
     if (expanded) query.sql = expanded->text();
+    if (!run.request.first_parameters.empty())
+        query.sql = with_token_conditions_first(query.sql, run.request.first_parameters);
     if (context.catalog.snapshot()->format >= Format::v7) {
         if (expanded) query.bindings = expanded->bindings();
         if (!run.request.binding.empty()) query.bindings.push_back({"", run.request.binding});
