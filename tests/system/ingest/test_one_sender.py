@@ -122,8 +122,9 @@ def test_one_sender_is_a_condition_while_a_public_key_lets_it_harm_others():
             return " ".join(row[0] for row in rows(server, "SELECT message FROM sys.conditions "
                                                            "WHERE name = 'sys.public_key'"))
 
-        public_key(server, streams="s")
-        rows(server, "CREATE STREAM s (url TEXT, ts TIMESTAMP, EVENT TIME ts)")
+        public_key(server, streams="s,trusting")
+        rows(server, "CREATE STREAM trusting (ts TIMESTAMP, EVENT TIME ts)")
+        rows(server, "CREATE STREAM s (url TEXT, ts TIMESTAMP, EVENT TIME ts CLOCKS UNTRUSTED)")
         for name, select in {
                 "total": "SELECT count(*) AS n FROM s",
                 "kept": "SELECT window_start, url, count(*) AS n FROM TUMBLE(s, 1m) GROUP BY 1, 2 KEEP 1d",
@@ -131,7 +132,7 @@ def test_one_sender_is_a_condition_while_a_public_key_lets_it_harm_others():
                 "growing": "SELECT window_start, url, count(*) AS n FROM TUMBLE(s, 1m) GROUP BY 1, 2"}.items():
             rows(server, f"CREATE MATERIALIZED VIEW {name} AS {select}")
         wait_for(lambda: "SET CLOCKS UNTRUSTED" in condition() and "rows of growing," in condition(), "both risks")
-        rows(server, "ALTER STREAM s SET CLOCKS UNTRUSTED")
+        rows(server, "ALTER STREAM trusting SET CLOCKS UNTRUSTED")
         wait_for(lambda: "CLOCKS" not in condition() and "rows of growing, because" in condition(), "one risk")
         rows(server, "DROP VIEW growing")
         wait_for(lambda: not condition(), "its end")
