@@ -39,9 +39,14 @@ def ask(server, statement, **members):
     return status, json.loads(answer)
 
 
+def unexpected_doubts(answer):
+    """Query 8 groups by a name that is both a column and the alias of another expression."""
+    return [doubt for doubt in harness.doubts_of(answer) if "GROUP BY ca_zip" not in doubt]
+
+
 def rows_of(server, statement):
     status, answer = ask(server, statement)
-    assert status == 200, (statement, answer)
+    assert status == 200 and not unexpected_doubts(answer), (statement, answer)
     return answer["rows"]
 
 
@@ -60,6 +65,7 @@ def create(server, number, query):
     """Returns whether the view is a refreshed one."""
     statement = f"CREATE MATERIALIZED VIEW q{number} AS {query}"
     status, answer = ask(server, statement)
+    assert not unexpected_doubts(answer), (number, answer)
     if status != 200:
         assert answer["detail"].endswith(ADVICE), (number, answer)
         rows_of(server, f"{statement}\nREFRESH EVERY 1h")

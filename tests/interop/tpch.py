@@ -101,7 +101,8 @@ def test_tpch_queries_as_views_equal_duckdb():
             duck.execute(f"DELETE FROM {table} WHERE rowid NOT IN (SELECT min(rowid) FROM {table} GROUP BY {key})")
             send(server, duck, table, f"hash({key}) % 4 = 0")
         for number, query in queries.items():
-            server.sql(f"CREATE MATERIALIZED VIEW q{number} AS {query}")
+            status, _, answer = server.sql_answer(f"CREATE MATERIALIZED VIEW q{number} AS {query}")
+            assert status == 200 and not harness.doubts_of(json.loads(answer)), (number, answer)
             harness.wait_live(server, f"q{number}")
         for table, key in reversed(KEYS.items()):
             send(server, duck, table, f"hash({key}) % 4 <> 0")

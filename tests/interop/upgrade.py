@@ -125,6 +125,7 @@ SHARED_STATEMENTS = [
 NEW_STATEMENTS: list[str] = [
     "CREATE MATERIALIZED VIEW {}few_pairs AS SELECT count(*) AS n FROM {}typed a JOIN {}typed b ON a.n = b.n "
     "MAX 100 PAIRS PER KEY",
+    "CREATE STREAM {}ninth (n INTEGER CHECK (abs(n) > 0) SEMANTICS 9)",
 ]
 
 JSON_EVENTS = """\

@@ -39,3 +39,30 @@ SELECT id FROM loans;
 --> id
 --> 2
 --> 3
+
+-- It stays a number of days behind aggregates, subqueries and views, and becomes so many days as an INTERVAL.
+CREATE MATERIALIZED VIEW lengths AS SELECT id, due - lent AS days FROM loans;
+CREATE MATERIALIZED VIEW long_loans AS SELECT id FROM lengths WHERE days > INTERVAL '31 days';
+CREATE MATERIALIZED VIEW longest AS
+  SELECT max(due - lent) AS days, avg(due - lent) AS mean, max(due - lent) > INTERVAL '20 days' AS is_long FROM requests;
+CREATE MATERIALIZED VIEW refreshed AS SELECT id, due - lent AS days FROM loans REFRESH EVERY 1h;
+SELECT id, l.days, l.days > INTERVAL '31 days' AS a, r.days > INTERVAL '31 days' AS b, id IN (SELECT id FROM long_loans) AS c
+FROM lengths l JOIN refreshed r USING (id);
+--> id | days | a | b | c
+--> 2  | 30   | 0 | 0 | 0
+--> 3  | 2192 | 1 | 1 | 1
+SELECT days, is_long, days > INTERVAL '20 days' AS a, mean > INTERVAL '17 days' AS b FROM longest;
+--> days | is_long | a | b
+--> 25   | true    | 1 | 1
+CREATE TABLE terms (id INTEGER PRIMARY KEY, days INTEGER, length INTERVAL, lent DATE);
+INSERT INTO terms SELECT id, days, days, '2026-01-01' FROM lengths WHERE id = 2;
+INSERT INTO terms VALUES (4, 0, DATE '2026-01-03' - DATE '2026-01-01', NULL), (5, 0, INTERVAL '1 second', '2026-01-01');
+UPDATE terms SET length = DATE '2026-01-02' - lent WHERE id = 5;
+SELECT id, days, length FROM terms;
+--> id | days | length
+--> 2  | 30   | 2592000000
+--> 4  | 0    | 172800000
+--> 5  | 0    | 86400000
+SELECT (due - lent)::interval AS a, TIMESTAMP '2026-01-01' + (due - lent) AS b FROM loans WHERE id = 2;
+--> a          | b
+--> 2592000000 | 2026-01-31 00:00

@@ -85,6 +85,7 @@ sql::BoundSql binding_from(const Json& json) {
         if (const Json& hidden = binding_field(one, "hidden"); hidden.is_number_unsigned())
             table.hidden = std::min(hidden.get<std::size_t>(), table.columns.size());
         table.has_members = binding_field(one, "has_members") == true;
+        table.replaced = binding_string(binding_field(one, "replaced"));
         bound.tables.push_back(std::move(table));
     }
     return bound;
@@ -99,6 +100,7 @@ Json binding_json(const sql::BoundSql& bound) {
         if (table.has_members) one["has_members"] = true;
         if (!table.renamed.empty()) one["renamed"] = table.renamed;
         if (!table.identities.empty()) one["identities"] = table.identities;
+        if (!table.replaced.empty()) one["replaced"] = table.replaced;
         json["tables"].push_back(std::move(one));
     }
     return json;

@@ -2,7 +2,8 @@
 // member with the bindings of its texts (sql/bound_sql.h), which only the server writes:
 //
 //   {"digest": hex, "replaces": checksum, "texts": [{"part", "bound": BINDING, "earlier": [BINDING]}]}
-//   BINDING = {"sql", "columns", "tables": [{"name", "columns", "hidden", "has_members", "renamed", "identities"}]}
+//   BINDING = {"sql", "columns", "tables": [{"name", "columns", "hidden", "has_members", "renamed", "identities",
+//                                           "replaced"}]}
 //
 // The node that proposes an entry binds; apply only stores. Pure functions.
 #pragma once

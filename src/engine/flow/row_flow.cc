@@ -31,7 +31,7 @@ Result<std::unique_ptr<RowFlow>> RowFlow::open(sql::RowPlan plan, stream::Timeli
         std::ranges::copy(step.plan.right_schema.columns, std::back_inserter(schema.columns));
         const auto compile = [&schema](const std::vector<std::string>& sql) {
             return store::Expression::compile(schema, sql, store::Use::again, {.batch_bytes = 16 * limits::mib},
-                                              store::Semantics::eighth);
+                                              store::Semantics::ninth);
         };
         std::vector<std::string> computed;
         for (const sql::RowTerm& term : step.plan.terms)

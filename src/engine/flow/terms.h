@@ -33,7 +33,7 @@ class Terms {
         }
         if (expressions.empty()) return {};
         expression_ = TRY(store::Expression::compile(schema, expressions, store::Use::again,
-                                                     {.batch_bytes = 16 * limits::mib}, store::Semantics::eighth));
+                                                     {.batch_bytes = 16 * limits::mib}, store::Semantics::ninth));
         return {};
     }
     // One term, which is 1 where the condition holds and else 0. An empty condition makes none.

@@ -34,7 +34,7 @@ struct RefreshState {
     bool was_erased = false;                      // and has had no result since
     std::int64_t behind_since_ms = 0;             // 0: no run is late or has failed
     std::string failure = {};                     // of the last run
-    log::Refresh::Fault inherited = {};
+    log::Refresh::Fault inherited = {};           // with the health `current`, its cause is the doubts of the run
     // Its rows may have data of the DELETEs from this entry on, so the next run erases them. 0: no DELETE waits.
     LogIndex erases_from = {};
     bool has_erased_inputs = false;  // since its result. Known from format 8 on

@@ -342,7 +342,7 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
         }
         if (!taken.convert.empty()) aggregate.input = called(taken.convert, aggregate.input);
         aggregate.is_exact = taken.is_exact;
-        aggregate.takes_reals = told == "REAL";
+        aggregate.takes_reals = told == "REAL" || told == sql::real_days;
         if (aggregate.is_exact) type.clear();
         if (aggregate.kind == stream::Aggregate::count_star && !item.filter_sql.empty()) {
             aggregate.kind = stream::Aggregate::count;

@@ -4,12 +4,13 @@
 #include "binder/tokens.h"
 #include "definitions/stored_sql.h"
 
+#include <span>
 #include <utility>
 #include <vector>
 
 namespace weir::query {
 
-Status check_bindings(CatalogReader& catalog, const QueryRequest& request) {
+Result<Warnings> check_bindings(CatalogReader& catalog, const QueryRequest& request) {
     using Named = std::pair<std::string, sql::BoundSql>;
     std::vector<Named> texts;
     texts.reserve(request.bindings.size());
@@ -31,7 +32,16 @@ Status check_bindings(CatalogReader& catalog, const QueryRequest& request) {
     for (const auto& [view, text] : texts)
         if (std::optional<sql::Drift> drift = relations.drift(text); drift && first)
             first = prefixed(Status(std::move(drift->error)), view.empty() ? "" : "in view " + view + ": ");
-    if (first || missing.empty() || !request.scope.is_limited()) return first;
+    Warnings doubts;
+    for (const auto& [view, text] : std::span(texts).first(first ? texts.size() : 0)) {
+        sql::BoundSql present = relations.bind(text);
+        present.note_replaced_columns(text);
+        if (const std::string doubt = present.replacement_doubt(); !doubt.empty())
+            doubts.emplace_back(WarningCode::changed_meaning,
+                                concat(view.empty() ? "this SQL" : "view " + view, doubt));
+    }
+    if (first) return doubts;
+    if (missing.empty() || !request.scope.is_limited()) return first.error();
     // The full message could reveal a table outside the key's scope.
     return with_reason(Reason::no_such_table, make_error(Errc::not_found, "no such table: ", missing), missing);
 }

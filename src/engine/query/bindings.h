@@ -7,7 +7,8 @@
 
 namespace weir::query {
 
+// Returns the doubts about columns that were created again.
 // Errors: invalid_argument (a name has another meaning, or a binding is malformed); not_found.
-Status check_bindings(CatalogReader& catalog, const QueryRequest& request);
+Result<Warnings> check_bindings(CatalogReader& catalog, const QueryRequest& request);
 
 }  // namespace weir::query

@@ -1,6 +1,7 @@
 #include "query/catalog_reader.h"
 
 #include "base/ascii.h"
+#include "base/text.h"
 #include "binder/search.h"
 #include "binder/tokens.h"
 #include "definitions/registry.h"
@@ -370,7 +371,8 @@ Status CatalogReader::add_system_table(const std::string& name) {
         select.replace(at, leader.size(), store::quote_text(leader_));
     // Stored bytes are not in view.db: they differ from node to node.
     const bool has_stored_bytes = name == "sys.streams";
-    if (!scope_.is_limited() && !has_stored_bytes) return reader_.add_view(name, select);
+    const bool has_doubts = name == "sys.views";
+    if (!scope_.is_limited() && !has_stored_bytes && !has_doubts) return reader_.add_view(name, select);
     // A limited key gets a copy of its rows. With a view, the reader would let it count the rows of the tables below.
     OwnedRows rows;
     if (name == "sys.plain_views") rows = TRY(plain_views_in_scope(select));
@@ -385,7 +387,7 @@ Status CatalogReader::add_system_table(const std::string& name) {
             visible.insert(row[0].text);
     }
     TRY(reader_.query_internal(select, [&](const Row& row) {
-        if (!visible.contains(row[system->object_column].text)) return;
+        if (scope_.is_limited() && !visible.contains(row[system->object_column].text)) return;
         // A saved query can have the name of a stream that the key sees.
         if (name == "sys.lineage" && apply::find_catalog_kind(row[2].text) != nullptr) return;
         OwnedRow kept(row.size());
@@ -398,6 +400,11 @@ Status CatalogReader::add_system_table(const std::string& name) {
         }
         rows.push_back(std::move(kept));
     }));
+    if (has_doubts) {
+        TRY(forget_outdated_doubts());
+        for (OwnedRow& row : rows)
+            row.back() = text_or_null(join_with(TRY(doubts_of_flow(row[0].text)), "\n"));
+    }
     if (has_stored_bytes) {
         std::map<ObjectId, std::int64_t> differences = read_stored_differences(disk_, shard_dir_);
         const auto bytes = std::ranges::find(system->columns, "bytes", &TableColumns::value_type::first);

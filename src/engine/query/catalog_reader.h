@@ -16,6 +16,7 @@
 #include "query/stream_table.h"
 #include "record/fingerprint.h"
 #include "record/stream.h"
+#include "sql/flow_doubts.h"
 #include "sql/joined_row.h"
 #include "sql/view_statements.h"
 #include "store/reader.h"
@@ -87,6 +88,10 @@ class CatalogReader {
     // The doubts of a query's names (binder/names.h), as far as the samples show them. Errors: the same.
     Result<Warnings> name_doubts(std::string_view query);
 
+    // A doubt for each of these TEXT columns whose first rows have only numbers. Their tables have been added. It runs
+    // statements, so it replaces the reader's warnings.
+    Warnings numbers_in_text(const std::vector<sql::Member>& columns, const store::ReadLimits& limits);
+
     // A query over streams of more bytes than these leaves the page cache as it was (os::File::read_aside).
     void set_cached_bytes_max(std::uint64_t bytes) { cached_bytes_max_ = bytes; }
 
@@ -141,7 +146,11 @@ class CatalogReader {
     Result<sql::TableShape> shape_of_view(const sql::CreateView& view, const record::Stream& stream);
     Result<sql::FindStream> sources_of(const sql::CreateView& view);
     Result<bool> is_in_scope(ObjectId id);
+    // doubts.cc. The second needs the first once in each query.
+    Status forget_outdated_doubts();
+    Result<std::vector<std::string>> doubts_of_flow(const std::string& name);
     // explain_view.cc
+    Result<std::vector<std::string>> explain_state(std::string_view name);
     Status explain_rows(ObjectId id, const sql::CreateView& view, std::vector<std::string>& lines);
     Result<std::vector<std::string>> explain_flow(const Table& table);
     Status explain_joins(ObjectId id, const std::vector<sql::Join>& joins, std::vector<std::string>& lines);
@@ -185,6 +194,8 @@ class CatalogReader {
     // Parsed definitions, kept from query to query: by id, checked by version, or by what they were made of.
     std::unordered_map<ObjectId, record::StreamPtr> streams_;
     std::unordered_map<ObjectId, ViewShape> view_shapes_;
+    std::map<std::string, sql::FlowDoubts> flow_doubts_;  // by name, while all definitions have this checksum
+    std::uint32_t doubts_checksum_ = 0;
     std::shared_ptr<ScanCounters> counters_;
 };
 

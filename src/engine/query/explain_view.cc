@@ -270,6 +270,14 @@ Status CatalogReader::explain_rows(ObjectId id, const sql::CreateView& view, std
 }
 
 Result<std::vector<std::string>> CatalogReader::explain_view(std::string_view name) {
+    std::vector<std::string> lines = TRY(explain_state(name));
+    TRY(forget_outdated_doubts());
+    for (const std::string& doubt : TRY(doubts_of_flow(table_named(name)->object.name)))
+        lines.push_back("warning: " + doubt);
+    return lines;
+}
+
+Result<std::vector<std::string>> CatalogReader::explain_state(std::string_view name) {
     const Table* const table = table_named(name);
     if (table != nullptr && table->kind == Kind::stream && table->stream->is_derived) return explain_flow(*table);
     if (table != nullptr && table->kind == Kind::view && !table->object.is_view) return explain_flow(*table);

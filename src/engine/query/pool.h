@@ -51,6 +51,8 @@ struct QueryRequest {
     // Another shard can read these two from format 7 on.
     bool has_exact_parameters = false;  // see sql::Argument
     bool wants_identities = false;      // in the summary
+    // A bit for each parameter that is not exact in spite of that, from the lowest on. Needs format 8.
+    std::uint64_t amount_parameters = 0;
 };
 
 struct QueryColumn {

@@ -76,7 +76,7 @@ class ViewPages final : public ShortReads {
         if (!can_be_parameters(page, *catalog_->find(page.table))) return no_page();
         if (page.literals.empty() && !bind_as_they_are(page, request.parameters, *catalog_->find(page.table)))
             return no_page();
-        TRY(check_bindings(*catalog_, request));
+        if (!TRY(check_bindings(*catalog_, request)).empty()) return no_page();  // only a worker gives warnings
         const sql::RewrittenQuery& query = *TRY(rewritten(page));
         TRY(catalog_->add_tables(query.tables));
         std::vector<store::Value> parameters;
@@ -84,6 +84,9 @@ class ViewPages final : public ShortReads {
             parameters.push_back(borrow(value));
         BoundedSink rows(sink, query);
         const store::ReadLimits limits{.rows_max = request.rows_max, .steps_max = steps_max, .will_come_again = true};
+        const bool is_served = !request.bindings.empty();
+        if (!query.warnings.empty() || (!is_served && !catalog_->numbers_in_text(query.ordered_texts, limits).empty()))
+            return no_page();
         const bool is_cut = TRY(reader_->run(query.sql, parameters, limits, rows));
         if (!rows.is_whole) return Error{Errc::too_large, "the page has too many bytes"};
         return QuerySummary{catalog_->applied(), is_cut, rows.rows};
@@ -117,6 +120,11 @@ class ViewPages final : public ShortReads {
                 type == "JSON" || type == "ANY" || type == sql::some_json || type == sql::some_document;
             const bool converts = is_json || (has_real && (type == "TEXT" || type == sql::some_text));
             if (converts && !parameters.empty() && sql::find_named(page.compared, name)) return false;
+            for (const auto& [column, place] : page.bounds) {
+                const bool is_text = place < parameters.size() && parameters[place].type == store::ValueType::text;
+                if (!is_text && (type == "TEXT" || type == sql::some_text) && sql::same_word(column, name))
+                    return false;
+            }
         }
         if (std::ranges::all_of(parameters, &std::string::empty, &OwnedValue::text)) return true;
         return std::ranges::all_of(shape.columns, [&page](const auto& column) {
@@ -178,9 +186,16 @@ std::optional<OwnedValue> literal_of(const sql::Token& token) {
 
 void take_literals(std::string_view sql, const std::vector<sql::Token>& tokens, PageStatement& page) {
     page.text = sql;
-    for (std::size_t i = 2; i < tokens.size(); ++i)
-        if (tokens[i].kind == sql::TokenKind::parameter)
-            page.compared.push_back(tokens[i - 1].kind == sql::TokenKind::op ? sql::token_value(tokens[i - 2]) : "");
+    for (std::size_t i = 2; i < tokens.size(); ++i) {
+        if (tokens[i].kind != sql::TokenKind::parameter) continue;
+        const bool is_compared = tokens[i - 1].kind == sql::TokenKind::op;
+        const std::size_t number = tokens[i].text == "?" ? page.compared.size() + 1
+                                   : tokens[i].text.starts_with('?')
+                                       ? leading_number<std::size_t>(tokens[i].text.substr(1))
+                                       : 0;
+        page.compared.push_back(is_compared ? sql::token_value(tokens[i - 2]) : "");
+        if (is_compared && !tokens[i - 1].is("=")) page.bounds.emplace_back(page.compared.back(), number - 1);
+    }
     if (!page.compared.empty()) return;
     page.text.clear();
     std::size_t from = 0;

@@ -83,7 +83,8 @@ std::vector<StoredTable> make_stored_tables() {
              "name TEXT, stream TEXT, state TEXT, progress REAL, rows INTEGER, seen INTEGER, filtered INTEGER, "
              "windowed INTEGER, late INTEGER, kind TEXT, windows TEXT, replacement_progress REAL, unmatched INTEGER, "
              "overflows INTEGER, clock TIMESTAMP, expensive_changes INTEGER, expensive_rows INTEGER, "
-             "limit_used REAL, nearest_limit TEXT, bytes INTEGER, refreshed_at TIMESTAMP, refresh_ms INTEGER"),
+             "limit_used REAL, nearest_limit TEXT, bytes INTEGER, refreshed_at TIMESTAMP, refresh_ms INTEGER, "
+             "doubts TEXT"),
          "SELECT o.name AS name, s.name AS stream, o.state AS state, o.progress AS progress, coalesce(v.row_count, 0) "
          "AS rows, coalesce(v.seen, 0) AS seen, coalesce(v.filtered, 0) AS filtered, "
          "coalesce(v.windowed, 0) AS windowed, coalesce(v.late, 0) AS late, coalesce(f.kind, o.kind) AS kind, "
@@ -91,7 +92,8 @@ std::vector<StoredTable> make_stored_tables() {
          "coalesce(f.unmatched, 0) AS unmatched, coalesce(x.results, 0) AS overflows, t.clock AS clock, "
          "coalesce(e.changes, 0) AS expensive_changes, coalesce(e.rows, 0) AS expensive_rows, "
          "u.share AS limit_used, u.name AS nearest_limit, coalesce(z.bytes, 0) AS bytes, "
-         "nullif(json_extract(q.m0, '$.ran_at'), 0) AS refreshed_at, json_extract(q.m0, '$.duration_ms') AS refresh_ms "
+         "nullif(json_extract(q.m0, '$.ran_at'), 0) AS refreshed_at, json_extract(q.m0, '$.duration_ms') AS "
+         "refresh_ms, NULL AS doubts "
          "FROM main._objects o LEFT JOIN main._overflows x ON x.view = o.id LEFT JOIN main._sizes z ON z.view = o.id "
          "LEFT JOIN main._row_views t ON t.view = o.id LEFT JOIN main._costs e ON e.view = o.id "
          "LEFT JOIN main._flows f ON f.id = o.id LEFT JOIN main._limits u ON u.view = o.id "

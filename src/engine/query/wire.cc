@@ -198,6 +198,7 @@ std::string query_frame(const QueryRequest& request) {
             out(request.time_zone, request.wants_buckets);
         if (needs_format7) out(request.series_rows_max);
         if (has_binding_fields(request)) binding_fields(out, request);
+        if (request.has_exact_parameters && request.amount_parameters != 0) out(request.amount_parameters);
     });
 }
 
@@ -216,6 +217,10 @@ Result<QueryRequest> read_query(std::string_view body) {
     if (in.goes_on()) {
         binding_fields(in, request);
         in.require(has_binding_fields(request));
+    }
+    if (in.goes_on()) {
+        in(request.amount_parameters);
+        in.require(request.has_exact_parameters && request.amount_parameters != 0);
     }
     for (const TableRows& table : request.tables)
         in.require(!table.columns.empty());

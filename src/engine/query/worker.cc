@@ -260,9 +260,11 @@ class ChannelSink final : public store::RowSink {
 
 std::vector<sql::Argument> arguments_of(const QueryRequest& request) {
     std::vector<sql::Argument> arguments;
+    std::uint64_t amounts = request.amount_parameters;
     for (const OwnedValue& value : request.parameters) {
         sql::Argument& argument = arguments.emplace_back();
-        argument.is_exact = request.has_exact_parameters;
+        argument.is_exact = request.has_exact_parameters && (amounts & 1U) == 0;
+        amounts >>= 1U;
         argument.is_text = value.type == store::ValueType::text;
         if (value.type != store::ValueType::blob) argument.text = value.text;
         if (value.type == store::ValueType::integer) append_integer(argument.text, value.integer);
@@ -471,7 +473,7 @@ class QueryWorker {
     Result<Done> run_in_snapshot(const QueryRequest& request, std::int64_t deadline_us) {
         TRY(catalog_->begin(request));
         identities_.clear();
-        TRY(check_bindings(*catalog_, request));
+        const Warnings of_bindings = TRY(check_bindings(*catalog_, request));
         const auto explain = read_explain(request.sql);
         if (explain && explain->is_view) return answer_lines(TRY(catalog_->explain_view(explain->text)));
         if (explain && explain->is_describe) {
@@ -571,6 +573,10 @@ class QueryWorker {
         done.warnings.insert(done.warnings.end(), query.warnings.begin(), query.warnings.end());
         for (Warning& warning : reader_->warnings())
             done.warnings.push_back(std::move(warning));
+        add_all(done.warnings, of_bindings);
+        // What one customer has sent must not give the served queries of all others a doubt.
+        if (!request.has_exact_parameters)
+            add_all(done.warnings, catalog_->numbers_in_text(query.ordered_texts, {.deadline_us = deadline_us}));
         return done;
     }
 

@@ -24,12 +24,13 @@ std::string aggregate_type(AggregateKind kind, const std::string& given, int sem
         if (kind == AggregateKind::avg) return record::DecimalType().name();
         return kind >= AggregateKind::approx_quantile ? "REAL" : argument;
     }
-    const bool is_number = argument == "INTEGER" || argument == "REAL";
+    const bool is_number = argument == "INTEGER" || argument == "REAL" || is_days_type(argument);
     const bool is_duration =
         argument == some_duration || (semantics >= 4 && (argument == "INTERVAL" || argument == real_duration));
     const bool gives_real = kind == AggregateKind::avg ||
                             (kind >= AggregateKind::approx_quantile && kind != AggregateKind::percentile_disc);
     if (is_duration && keeps_duration(kind)) return std::string(gives_real ? real_duration : argument);
+    if (gives_real && is_days_type(argument) && keeps_duration(kind)) return std::string(real_days);
     if (gives_real) return semantics >= 4 && is_mean(kind) && argument == "TIMESTAMP" ? argument : "REAL";
     if (kind == AggregateKind::percentile_disc && (argument == "TIMESTAMP" || argument == record::microseconds_type))
         return argument;
@@ -51,7 +52,7 @@ AggregateArguments aggregate_arguments(AggregateKind kind, std::string_view valu
     if (value_type == record::microseconds_type) return {};
     if (is_decimal_type(value_type)) return {.convert = sums ? "" : "weir_exact_real", .is_exact = sums};
     if (sums && old_decimal_named(value_type)) return {.convert = "weir_exact", .is_exact = true};
-    return {.may_be_text = value_type != "INTEGER" && value_type != "REAL"};
+    return {.may_be_text = value_type != "INTEGER" && value_type != "REAL" && !is_days_type(value_type)};
 }
 
 std::string_view sort_function(std::string_view type, int semantics) {

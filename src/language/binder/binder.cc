@@ -3,6 +3,7 @@
 #include "base/ascii.h"
 #include "base/reason.h"
 #include "base/text.h"
+#include "binder/doubts.h"
 #include "binder/tokens.h"
 #include "binder/typing/decimals.h"
 #include "binder/typing/equality.h"
@@ -10,6 +11,7 @@
 #include "binder/typing/inference.h"
 #include "binder/typing/microseconds.h"
 #include "binder/typing/name_uses.h"
+#include "binder/typing/operand_types.h"
 #include "binder/typing/scope.h"
 #include "binder/typing/steps.h"
 #include "binder/typing/time_of_day.h"
@@ -145,8 +147,8 @@ struct Common {
 class Binder {
   public:
     Binder(const syntax::Tree& tree, int semantics, const FindShape* find, std::span<const Argument> arguments = {},
-           std::string_view zone = {})
-        : tree_(tree), typed_(tree, semantics, find != nullptr, arguments, zone), find_(find) {}
+           std::string_view zone = {}, bool is_flow = false)
+        : tree_(tree), typed_(tree, semantics, find != nullptr && !is_flow, arguments, zone), find_(find) {}
 
     Result<RewrittenQuery> statement(const Query& whole) {
         Node* all = typed_.part({0, whole.span.last});
@@ -163,6 +165,12 @@ class Binder {
                 out_.written_parameters = std::max<std::size_t>(out_.written_parameters, expr.number);
         if (whole.span.first == 0) out_.column_types = std::move(shown_);
         if (whole.span.first == 0) out_.buckets = outputs.buckets();
+        return std::move(out_);
+    }
+
+    RewrittenQuery flow(const Query& whole) {
+        reads_of(whole, true);
+        out_.warnings = typed_.warnings();
         return std::move(out_);
     }
 
@@ -186,7 +194,8 @@ class Binder {
             TypedTree::replace(*value, *typed_.formed("$1 -> $2", *value, value->args));
             value->type = of::json | of::computed;
         }
-        const TypeSet type = typed_.is_early() ? value->type : common_type(value->type);
+        TypeSet type = typed_.is_early() ? value->type : common_type(value->type);
+        if (typed_.semantics() < 9) type = type.without(of::days);
         const bool stays_decimal = typed_.semantics() >= 5 && type.is_old_decimal() && type.is(of::real);
         return BoundExpression{TRY(print_in_place(expr, *value)),
                                stays_decimal ? old_decimal_name({0, type.scale}) : name_of(type)};
@@ -465,6 +474,27 @@ class Binder {
         node.type.bits |= given.bits;
     }
 
+    // A member that is read as a document may be text that holds one, as the lines of Loki and Docker are. A flow has
+    // its bare names written out already (bind_members()).
+    void open_text(Node& document) {
+        if (!converts_ || typed_.semantics() < 9 || !document.is(Op::member)) return;
+        const bool is_written_out = !typed_.is_query() && document.args[0]->kind == Kind::column &&
+                                    literal_of(*document.args[1]).value_or("").starts_with("$.");
+        if (document.written == nullptr || is_written_out)
+            TypedTree::replace(document, *typed_.call("weir_document", document, {typed_.detach(document)}));
+    }
+
+    const Member* stored_text_of(const Source& source, const Column& column) {
+        if (source.table.empty() || column.is_hidden || !column.type.is(of::text) || column.type.has(of::uuid))
+            return column.stored_text;
+        return &stored_texts_.emplace_back(Member{source.table, column.name});
+    }
+
+    void note_order(const Member* text) {
+        std::vector<Member>& all = out_.ordered_texts;
+        if (text != nullptr && all.size() < warnings_max && std::ranges::count(all, *text) == 0) all.push_back(*text);
+    }
+
     // `expr` gets a hole in `owner`.
     Node& expression(const Expr& expr, Scope& scope, Node& owner) {
         Node* node = import(expr.bare(), scope);
@@ -523,6 +553,8 @@ class Binder {
                 TypedTree::replace(operand, *typed_.formed("$1 -> $2", operand, operand.args));
         }
         if (reads_) note_member(node);
+        if (node.kind != Kind::call && !node.args.empty() && takes_json(node, 0)) open_text(*node.args[0]);
+        if (node.calls({"min", "max"}) && node.args.size() == 1) note_order(node.args[0]->stored_text);
         if (find_ != nullptr && written.is_call("search")) note_search(written, scope);
         if (const std::optional<Member> below = member_below_payload(scope, written);
             below && std::ranges::count(out_.members, *below) == 0)
@@ -536,6 +568,7 @@ class Binder {
             note_meaning(written.span.first, dotted_name(written.path),
                          result_names_.contains(&written) ? Meaning{Meaning::Kind::alias} : meaning_of(found, scope));
         if (found.column != nullptr && !member) node.bucket = found.column->bucket;
+        if (found.column != nullptr && !member) node.stored_text = stored_text_of(*found.source, *found.column);
         if (node.type.has(held_types) && typed_.semantics() < 5)
             typed_.fail_near(node, concat("a ", held_name(node.type), " column needs SEMANTICS 5"));
         if (member) member_names_.push_back(member->name.substr(0, member->name.find('.')));
@@ -572,9 +605,26 @@ class Binder {
              --first)
             open += tree_.tokens[first].is(")") ? 1 : tree_.tokens[first].is("(") ? -1 : 0;
         call.source = tree_.text({written.span.first, first});
+        // In a frame that moves, SQLite's min() and max() can give a value that FILTER has left out.
+        const types::Function* function = function_called(written.text, call.args.size());
+        const bool filters_itself = typed_.is_query() && written.filter != nullptr && written.over != nullptr &&
+                                    call.args.size() == 1 && function != nullptr &&
+                                    function->parameters.at(0) == types::Takes::ordered;
+        if (filters_itself) first = written.filter->span.last + 1;
         call.tail = typed_.part({first, written.span.last});
-        condition(written.filter, scope, *call.tail);
+        if (filters_itself)
+            filter_value(*call.args[0], *import(written.filter->bare(), scope));
+        else
+            condition(written.filter, scope, *call.tail);
         if (written.over != nullptr) window(*written.over, scope, *call.tail);
+    }
+
+    void filter_value(Node& value, Node& filter) {
+        const Node& own = *typed_.detach(value);
+        typed_.number_parameters();
+        TypedTree::replace(value, *typed_.formed("CASE WHEN $1 THEN $2 END", own, {&filter, typed_.detach(own)}));
+        if (own.has_given_type) value.give_type(own.type);
+        value.stored_text = own.stored_text;
     }
 
     void window(const syntax::Window& over, Scope& scope, Node& owner) {
@@ -583,6 +633,7 @@ class Binder {
         Node* key = nullptr;
         for (const syntax::Sort& sort : over.order_by) {
             key = &expression(*sort.value, scope, owner);
+            if (&sort == over.order_by.data()) note_order(key->stored_text);
             convert_sort_key(typed_, *key);
         }
         const bool measures =
@@ -630,9 +681,10 @@ class Binder {
         for (const Select* one : whole.selects) {
             const std::size_t first = branches.size();
             select(*one, scopes.emplace_back(Scope{.parent = parent, .select = one}), owner, branches);
-            warn_of_ungrouped(typed_, scopes.back(), *one,
-                              std::span(whole.order_by).first(whole.selects.size() > 1 ? 0 : whole.order_by.size()),
-                              &whole == outermost_, is_aggregate);
+            if (!is_view_)
+                warn_of_ungrouped(typed_, scopes.back(), *one,
+                                  std::span(whole.order_by).first(whole.selects.size() > 1 ? 0 : whole.order_by.size()),
+                                  &whole == outermost_, is_aggregate);
             if (one->compound != Compound::none && one->compound != Compound::union_all)
                 branches[first].token = one->span.first - 1;
             for (std::size_t b = first; b < branches.size(); ++b) {
@@ -649,13 +701,15 @@ class Binder {
                 branches.size() == 1 && one.aliased(sort.value->bare()) == nullptr)
                 note_aliases(hidden_aliases(tree_, scopes.front(), one, *sort.value, is_aggregate), one);
             if (is_view_) note_result_names(sort.value, *whole.selects[0]);
-            sort_term(*sort.value, scopes.front(), branches, owner);
+            const Member* text = sort_term(*sort.value, scopes.front(), branches, owner);
+            if (&sort == whole.order_by.data()) note_order(text);
         }
         Scope outside{parent};
         for (const Expr* count : {whole.limit, whole.offset})
             if (count != nullptr) decimal_to_real(typed_, expression(*count, outside, owner));
         check_precedence(whole);
         const bool is_recursive = common != nullptr && common_of(*common).reads_itself;
+        check_column_types(branches);
         unite_microseconds(branches, owner, is_recursive);
         unite_decimals(branches, owner, is_recursive);
         unite_spellings(branches, owner);
@@ -729,6 +783,17 @@ class Binder {
     void refuse_pair(std::size_t token, const std::string& what, const std::string& instead) {
         typed_.fail(token, what + " compares a TIMESTAMP with text, which it never equals: " + instead,
                     Errc::unsupported);
+    }
+
+    void check_column_types(const std::vector<Outputs>& branches) {
+        for (std::size_t c = 0; c < branches[0].values.size(); ++c) {
+            TypeSet earlier;
+            for (const Outputs& branch : branches) {
+                if (c >= branch.values.size()) continue;
+                check_branches(typed_, earlier, branch.columns[c].type);
+                earlier = earlier | branch.columns[c].type;
+            }
+        }
     }
 
     // Where a branch gives a TIMESTAMP(6), all do or none does. `is_recursive`: as below.
@@ -983,6 +1048,7 @@ class Binder {
         if (one.alias) column.name = *one.alias;
         column.bucket = bucket_of(node);
         column.value = &value;
+        column.stored_text = node.stored_text;
         outputs.add(std::move(column), &node);
     }
 
@@ -1007,6 +1073,7 @@ class Binder {
                 Column shown = column;
                 shown.is_merged = false;
                 if (uses_ && shown.stream.empty() && &column == event_of(source)) shown.stream = source.table;
+                shown.stored_text = stored_text_of(source, column);
                 outputs.add(std::move(shown), nullptr);
                 note_read(source, column, ColumnRead::By::star, one.span);
                 if (reads_ && qualifier.empty())
@@ -1153,6 +1220,7 @@ class Binder {
                     typed_.warn(WarningCode::mixed_types, concat("USING and NATURAL compare column ", column.name,
                                                                  " by its text; to compare its values, write ON a.",
                                                                  column.name, " = b.", column.name));
+                check_joined(typed_, left->type, column.type);
                 if (never_equal(left->type, column.type))
                     refuse_pair(word, concat(tree_.tokens[word].text, " ", column.name),
                                 concat("write ON a.", column.name, " = b.", column.name));
@@ -1178,7 +1246,7 @@ class Binder {
             typed_.number_parameters();
         }
         group_by_value(typed_, key);
-        if (term.kind != Kind::column || term.path.size() != 1) return;
+        if (term.kind != Kind::column || term.path.size() != 1 || is_view_) return;
         const std::string& name = term.path[0].text;
         const auto is_other = [&name](const syntax::Item& other) {
             return other.alias && same_word(*other.alias, name) && other.value->bare().kind != Kind::column;
@@ -1201,7 +1269,8 @@ class Binder {
         return std::nullopt;
     }
 
-    void sort_term(const Expr& term, Scope& scope, const std::vector<Outputs>& branches, Node& owner) {
+    // Returns the stored TEXT column that it sorts by, or null.
+    const Member* sort_term(const Expr& term, Scope& scope, const std::vector<Outputs>& branches, Node& owner) {
         const Outputs& first = branches[0];
         const std::optional<std::size_t> column = output_named(term.bare(), first);
         if (const Expr& name = term.bare(); column && meanings_)
@@ -1213,16 +1282,22 @@ class Binder {
                 typed_.warn(
                     WarningCode::mixed_types,
                     "ORDER BY after UNION sorts text from JSON as text, so '10' is before '9'; write CAST(x AS REAL)");
-            return;
+            return nullptr;
         }
-        if (column && reads_) return;  // it reads the result
+        const Member* const text = column ? first.columns[*column].stored_text : nullptr;
+        if (column && reads_) return text;  // it reads the result
         Node* value = column && *column < first.values.size() ? first.values[*column] : nullptr;
-        if (value == nullptr) return convert_sort_key(typed_, expression(term, scope, owner));
-        if (!value->type.is_json()) return;
+        if (value == nullptr) {
+            Node& own = expression(term, scope, owner);
+            convert_sort_key(typed_, own);
+            return column ? text : own.stored_text;
+        }
+        if (!value->type.is_json()) return text;
         Node* key = typed_.detach(*value);
         typed_.number_parameters();
         convert_sort_key(typed_, *key);
         owner.holes.push_back({tree_.text(term.span), key});
+        return nullptr;
     }
 
     const syntax::Tree& tree_;
@@ -1233,6 +1308,7 @@ class Binder {
     const Query* outermost_ = nullptr;
     std::vector<std::string> measured_windows_;  // that a RANGE with a distance builds on
     std::vector<Common> commons_;                // of the WITHs around the present query, the innermost last
+    std::deque<Member> stored_texts_;            // that nodes and columns point to
     std::deque<Expr> calls_;                     // for functions in FROM
     std::vector<std::string> member_names_;      // the first part of each bare name that was read as a member
     std::size_t mentions_ = 0, forward_reads_ = 0;
@@ -1293,6 +1369,10 @@ std::vector<NameUse> name_uses(const syntax::Tree& tree, const Query& query, con
 
 std::vector<TimeBucket> query_buckets(const syntax::Tree& tree, const Query& query, const FindShape& find) {
     return Binder(tree, view_semantics, &find).buckets_of(query);
+}
+
+RewrittenQuery flow_as_query(const syntax::Tree& tree, const Query& query, const FindShape& find, int semantics) {
+    return Binder(tree, semantics, &find, {}, {}, true).flow(query);
 }
 
 Reads expression_reads(const syntax::Tree& tree, const Expr& expr, std::span<const NamedShape> sources) {

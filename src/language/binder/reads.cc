@@ -107,6 +107,8 @@ TableShape source_shape(const record::Stream& source) {
     if (!source.is_table()) return shape;
     shape.columns.resize(source.schema.columns.size() - 1);  // without _deleted
     shape.hidden = 0;
+    for (std::size_t c = 0; source.view && c < source.view->types.size(); ++c)
+        if (is_days_type(source.view->types[c])) shape.columns[c].second = source.view->types[c];
     return shape;
 }
 

@@ -42,6 +42,12 @@ inline constexpr std::string_view some_uuid = "UUID?";
 inline constexpr std::string_view some_date = "DATE?";
 inline constexpr std::string_view some_duration = "DURATION?";
 inline constexpr std::string_view real_duration = "REAL DURATION?";  // such as an average
+// A difference of two DATEs, and an average of such. They are numbers, which count days beside an INTERVAL.
+inline constexpr std::string_view some_days = "DAYS?";
+inline constexpr std::string_view real_days = "REAL DAYS?";
+inline bool is_days_type(std::string_view type) {
+    return type == some_days || type == real_days;
+}
 // A condition and a JSON document that are computed. Results show them as 1 or 0, and as a string.
 inline constexpr std::string_view some_condition = "CONDITION?";
 inline constexpr std::string_view some_document = "DOCUMENT?";
@@ -111,7 +117,8 @@ struct RewrittenQuery {
     std::vector<Member> members;
     // Not 0: the text has so many parameters, but `sql` has literals for some. It numbers the rest, and may take fewer.
     std::size_t written_parameters = 0;
-    std::vector<TimeBucket> buckets;  // by result column; may be shorter than the result
+    std::vector<TimeBucket> buckets;    // by result column; may be shorter than the result
+    std::vector<Member> ordered_texts;  // the stored TEXT columns that min(), max() or the first key of ORDER BY reads
 
     std::size_t user_position(std::size_t rewritten) const;
 };

@@ -23,6 +23,8 @@ namespace weir::sql {
 //      arithmetic. A number that is compared with now() is seconds or milliseconds by its size. Needs format 6
 //   8  a key that a join's comparison converts is not unique, a row view finds the members of events as a query does,
 //      a time zone can come from a column, and date - date compares with an INTERVAL as days. Needs format 7
-constexpr int view_semantics = 8;
+//   9  least(), coalesce(), nullif() and CASE convert a member as a comparison does, a member may be JSON inside text,
+//      and date - date stays a number of days behind aggregates, subqueries and views. Needs format 8
+constexpr int view_semantics = 9;
 
 }  // namespace weir::sql

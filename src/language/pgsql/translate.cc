@@ -95,6 +95,7 @@ std::vector<Column> Translator::result_columns(Selected& whole) {
         if (type == Type::regclass || type == Type::regtype || type == Type::regproc) item.value = as_text(item.value);
         columns.push_back(
             {item.name, type == Type::span ? Type::interval : item.value.type, item.value.shown_modifier()});
+        columns.back().has_months = type == Type::span;
     }
     return columns;
 }

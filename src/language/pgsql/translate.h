@@ -23,6 +23,7 @@ struct Column {
     std::int32_t modifier = -1;  // as in pg_attribute.atttypmod
     bool is_uuid = false;        // its type is text, unless the session has set weir.uuid
     Type strict_type = type;     // with weir.strict: int2 or int4 for a column with that range
+    bool has_months = false;     // of a result: an interval that is held as text (types.h)
 
     Type shown_type(bool shows_uuids, bool is_strict) const {
         return is_uuid && shows_uuids ? Type::uuid : is_strict ? strict_type : type;

@@ -241,7 +241,11 @@ BoundSql BoundSql::bound_to(const FindShape& find) const {
             if (!find_named(next.tables, name, &Table::name)) next.tables.push_back({name});
     }
     for (Table& table : next.tables)
-        if (const TableShape* shape = find(table.name)) table = bound_table(table.name, *shape);
+        if (const TableShape* shape = find(table.name)) {
+            std::string replaced = std::move(table.replaced);
+            table = bound_table(table.name, *shape);
+            table.replaced = std::move(replaced);
+        }
     return next;
 }
 
@@ -330,6 +334,28 @@ bool BoundSql::has_replaced_column(const BoundSql& present) const {
         }
     }
     return false;
+}
+
+void BoundSql::note_replaced_columns(const BoundSql& before) {
+    if (!before.has_replaced_column(*this)) return;
+    for (const std::string& query : queries_in(*this)) {
+        const Result<Reads> reads = query_reads(query, finder_in(*this));
+        for (const ColumnRead& read : reads ? reads.value().columns : std::vector<ColumnRead>()) {
+            const Table* old = find_named(before.tables, read.table, &Table::name);
+            if (old == nullptr) continue;
+            Table& table = tables[static_cast<std::size_t>(old - before.tables.data())];
+            const std::string_view was = identity_in(*old, read.column), is = identity_in(table, read.column);
+            if (!was.empty() && !is.empty() && was != is && table.replaced.empty()) table.replaced = read.column;
+        }
+    }
+}
+
+std::string BoundSql::replacement_doubt() const {
+    const auto table = std::ranges::find_if_not(tables, &std::string::empty, &Table::replaced);
+    if (table == tables.end()) return {};
+    return concat(" reads column ", table->replaced, " of ", table->name,
+                  ", and that column or its table was created again after the SQL was saved. If it still means the "
+                  "same, save the SQL again");
 }
 
 std::string BoundSql::meanings() const {

@@ -40,6 +40,8 @@ struct BoundSql {
         std::vector<std::string> renamed = {};
         // Of the first columns, as in TableShape. They show a rename that nobody has noted, as in another shard.
         std::vector<std::string> identities = {};
+        // A column that the text reads, and that another one has replaced since the text was saved. Empty: none.
+        std::string replaced = {};
         bool operator==(const Table&) const = default;
     };
 
@@ -57,6 +59,8 @@ struct BoundSql {
     void note(const Renaming& renaming);  // records a rename, and leaves the text unchanged
 
     bool has_replaced_column(const BoundSql& present) const;  // in bound_to(), a name has another identity
+    void note_replaced_columns(const BoundSql& before);       // of which this is the bound_to()
+    std::string replacement_doubt() const;                    // it follows a subject. Empty: no column is replaced
     std::string meanings() const;                             // what each name means, as text for comparisons
     // Returns the columns of its result. Nothing: a table is unknown, or it is no query.
     std::optional<TableShape> result_shape(const FindShape& find) const;

@@ -84,7 +84,7 @@ void renumber_columns(CreateView& view, const record::Stream& source, const reco
 
 record::Column column_of_type(const std::string& name, const std::string& type) {
     record::Column column = member_column(name, std::nullopt);
-    const std::string stored = stored_type(type);
+    const std::string stored = is_days_type(type) ? shown_type(type) : stored_type(type);
     if (stored == some_uuid) {
         types::set_type(column, types::Type::text);
         column.subtype = record::Subtype::uuid;

@@ -325,6 +325,7 @@ constexpr Function all[] = {
     {"weir_date_modifier", of(value), to_text, since_3},
     {"weir_decimal", at_least(1, of(value, value)), to_real, since_3},
     {"weir_decode", of(text, text), to_blob, never},
+    {"weir_document", of(value), to_json, since_9},
     {"weir_duration_part", of(value, value), to_numeric, since_3},
     {"weir_escaped", of(value), to_text, never},
     {"weir_exact", of(value), to_decimal, since_5},

@@ -101,6 +101,8 @@ DescribedCode described(WarningCode code) {
             return {"outdated_view", WarningClass::doubt};
         case WarningCode::stops_flows:
             return {"stops_flows", WarningClass::doubt};
+        case WarningCode::doubtful_input:
+            return {"doubtful_input", WarningClass::doubt};
     }
     return {};
 }

@@ -62,6 +62,7 @@ enum class WarningCode : std::uint8_t {
     other_dialect,
     outdated_view,
     stops_flows,
+    doubtful_input,
 };
 
 struct Warning {

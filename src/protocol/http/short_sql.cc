@@ -2,6 +2,7 @@
 
 #include "auth/activity.h"
 #include "base/limits.h"
+#include "catalog/wrong_results.h"
 #include "http/detail/read_wait.h"
 #include "http/detail/result_writer.h"
 #include "http/detail/sql_request.h"
@@ -101,6 +102,10 @@ Result<query::QuerySummary> ShortSql::read_page(const Call& call, SqlRequest req
     if (const catalog::HealthReport::Ptr health = parts_.catalog.health(); !health->is_all_current()) {
         const auto page = query::parse_page_statement(request.statement);
         if (!page || !health->faults_of(page->table).empty()) return for_a_worker();  // only statements word warnings
+    }
+    if (const auto present = parts_.catalog.snapshot(); catalog::has_wrong_results(*present)) {
+        const auto page = query::parse_page_statement(request.statement);
+        if (!page || !catalog::wrong_results(*present, page->table).empty()) return for_a_worker();
     }
     query::QueryRequest query;
     query.sql = std::move(request.statement);

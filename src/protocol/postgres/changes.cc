@@ -111,10 +111,33 @@ std::string with_instants(const std::string& query, const std::vector<pgsql::Col
     return concat("SELECT ", join_with(values, ", "), " FROM (", query, "\n) AS q (", join_with(names, ", "), ')');
 }
 
+// Returns the SQL that makes a value of our own type out of a translation's column (pgsql/types.h).
+std::string own_value(const pgsql::Column& column, const std::string& name) {
+    using pgsql::Type;
+    if (column.has_months)
+        return concat("CAST(weir_span_months(", name, ") * 2592000000 + weir_span_rest(", name, ") AS INTERVAL)");
+    if (column.type == Type::time) return concat("CAST(", name, " AS TIME)");
+    if (column.type == Type::numeric) return concat("CAST(", name, " AS DECIMAL)");
+    if (column.type == Type::float4 || column.type == Type::float8) return concat("CAST(", name, " AS REAL)");
+    return name;
+}
+
+// Returns the translation with values that a view can store. Empty: it has those already.
+std::string with_own_types(const pgsql::Translation& translation) {
+    std::vector<std::string> items;
+    bool converts = false;
+    for (const pgsql::Column& column : translation.columns) {
+        const std::string name = concat('c', items.size()), value = own_value(column, name);
+        converts = converts || value != name;
+        items.push_back(concat(value, " AS ", name));
+    }
+    return converts ? concat("SELECT ", join_with(items, ", "), " FROM (", translation.sql, "\n)") : "";
+}
+
 // Translates the query of a view with REFRESH EVERY into our own SQL, and returns the whole CREATE. That text keeps
 // PostgreSQL's meaning and the session's zone wherever it is sent.
 Checked<std::string> translated_view(Engine& engine, const Job& job, const Command& command,
-                                     const pgsql::Session& session) {
+                                     const pgsql::Session& session, std::vector<std::string>& notices) {
     Result<sql::CreateView> parsed = sql::parse_as<sql::CreateView>(command.without_query());
     if (!parsed) return problem_of(parsed.error());
     sql::CreateView& view = parsed.value();
@@ -131,18 +154,27 @@ Checked<std::string> translated_view(Engine& engine, const Job& job, const Comma
         names.push_back(translation.columns[names.size()].name);
     names = sql::distinct_column_names(std::move(names));
     if (session.time_zone != "UTC") view.refresh.session_zone = session.time_zone;
-    if (session.time_zone != "UTC" && std::ranges::any_of(translation.columns, is_local_time)) {
+    const bool converts_times = session.time_zone != "UTC" && std::ranges::any_of(translation.columns, is_local_time);
+    pgsql::Translation stored = translation;
+    if (converts_times) {
         query.text = with_instants(query.text, translation.columns);
-        const pgsql::Translation converted = TRY(engine.translate(job, query, session, {}));
-        if (converted.error) return Problem{converted.error->state, converted.error->message};
-        view.query = {converted.sql};
-        // The GROUP BY is now in a subquery. Where the clock skips an hour, two local times become one instant.
-        const std::vector<std::size_t> key = sql::grouped_columns({translation.sql});
-        const auto is_converted = [&](std::size_t c) { return is_local_time(translation.columns.at(c)); };
-        if (view.refresh.primary_key.empty() && std::ranges::none_of(key, is_converted))
-            for (const std::size_t c : key)
-                view.refresh.primary_key.push_back(names[c]);
+        stored = TRY(engine.translate(job, query, session, {}));
+        if (stored.error) return Problem{stored.error->state, stored.error->message};
     }
+    const std::string converted = with_own_types(stored);
+    view.query = {converted.empty() ? stored.sql : converted};
+    for (std::size_t c = 0; c < stored.columns.size(); ++c)
+        if (stored.columns[c].has_months)
+            notices.push_back(concat("column ", names[c],
+                                     " is stored with 30 days for each month; to keep months and "
+                                     "years, select extract(... FROM x) or x::text in the view"));
+    if (view.query.sql == translation.sql || !view.refresh.primary_key.empty()) return sql::canonical(view);
+    // The GROUP BY is now in a subquery. Where the clock skips an hour, two local times become one instant.
+    const std::vector<std::size_t> key = sql::grouped_columns({translation.sql});
+    const auto may_merge = [&](std::size_t c) { return converts_times && is_local_time(translation.columns.at(c)); };
+    if (std::ranges::none_of(key, may_merge))
+        for (const std::size_t c : key)
+            view.refresh.primary_key.push_back(names[c]);
     return sql::canonical(view);
 }
 
@@ -170,8 +202,8 @@ Checked<pgsql::Translation> Session::translate_change(const Prepared& prepared,
     std::string text = command.text;
     if (command.query_end != 0) {
         const Job job = TRY(begin_job());
-        translation.sql =
-            TRY(located(translated_view(*engine_, job, command, dialect_session()), text, prepared.text_character));
+        translation.sql = TRY(located(translated_view(*engine_, job, command, dialect_session(), translation.notices),
+                                      text, prepared.text_character));
         return translation;
     }
     if (command.tag.starts_with("CREATE") || command.tag == "ALTER TABLE") {

@@ -52,7 +52,8 @@ struct Request {
     std::int64_t rows_max = limits::sql_rows_default;
     // Of gap filling and generate_series(); 0: no limit.
     std::int64_t series_rows_max = 0;
-    bool has_exact_parameters = false;  // as in query::QueryRequest
+    bool has_exact_parameters = false;  // both as in query::QueryRequest
+    std::uint64_t amount_parameters = 0;
     // The numbers of parameters whose conditions are tested before all that can fail (detail/token_conditions.h).
     std::vector<std::uint32_t> first_parameters = {};
     std::int64_t arrived_us = 0;  // monotonic; the timeout runs from here

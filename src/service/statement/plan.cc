@@ -7,9 +7,11 @@
 #include "catalog/trial.h"
 #include "cluster/shard_calls.h"
 #include "definitions/registry.h"
+#include "planner/restate.h"
 #include "record/now_default.h"
 #include "sql/alter_view.h"
 #include "sql/difference.h"
+#include "sql/flow_doubts.h"
 #include "sql/protection.h"
 #include "sql/same_sql.h"
 #include "sql/script.h"
@@ -207,8 +209,19 @@ class Planner {
         if (const Status allowed = check_doubts(context_, caller_, SqlUse::definition, warnings); !allowed)
             step = goal.step("refused", proposal.statement, {allowed.error().detail});
         step.rows = fate.word();
+        for (const Warning& warning : warnings)
+            if (class_of(warning.code) == WarningClass::doubt) step.doubts.push_back(warning.text);
         step.notice = std::move(fate.notice);
         return true;
+    }
+
+    PlanStep unchanged_step(const Goal& goal) const {
+        PlanStep step = goal.step("unchanged", {}, goal.notes);
+        const auto present = context_.catalog.snapshot();
+        sql::TableShape shape;
+        step.doubts = texts_of(sql::flow_doubts(goal.object->create, apply::query_shapes(*present, shape)).warnings);
+        step.notes.insert(step.notes.end(), step.doubts.begin(), step.doubts.end());
+        return step;
     }
 
     Goal* goal_of(const std::string& relation) {
@@ -515,7 +528,7 @@ class Planner {
             else if (!breakage.empty())
                 all.push_back(goal.step("refused", {}, {breakage}));
             else if (goal.taken.empty())
-                unchanged.push_back(goal.step("unchanged", {}, goal.notes));
+                unchanged.push_back(unchanged_step(goal));
         }
         all.insert(all.end(), undroppable_.begin(), undroppable_.end());
         for (const Goal& goal : unlisted_) {

@@ -5,6 +5,7 @@
 #include "cluster/shard_calls.h"
 #include "definitions/saved_query.h"
 #include "sql/same_sql.h"
+#include "sql/script.h"
 #include "statement/detail/sql_check.h"
 #include "statement/freshness.h"
 
@@ -35,6 +36,15 @@ bool has_same_parameters(const std::string& first, const std::string& second) {
     };
     const auto these = apply::declared_parameters(first), those = apply::declared_parameters(second);
     return these && those && std::ranges::equal(these.value(), those.value(), is_same);
+}
+
+Warnings type_doubts(SqlCheck& check, const sql::BoundSql& text) {
+    Warnings doubts;
+    for (const sql::ScriptStatement& statement : sql::statements_of(text.sql))
+        if (const auto query =
+                sql::rewrite_query(statement.text, [&check](auto name) { return check.relations.find(name); }))
+            add_all(doubts, query.value().warnings);
+    return doubts;
 }
 
 }  // namespace
@@ -74,6 +84,11 @@ Result<catalog::Changed> save_sql(const Context& context, const apply::CatalogKi
                                   concat(where, " now reads another column: ", drift->error.detail));
         keeps_meaning = keeps_meaning && !drift;
         text.bound = check.relations.bind(text.bound);
+        for (sql::BoundSql::Table& table : text.bound.tables)
+            table.replaced.clear();
+        // A plain view and an alert get theirs from the trial of their query.
+        for (const Warning& doubt : next.has_tokens() ? type_doubts(check, text.bound) : Warnings())
+            warnings.emplace_back(doubt.code, concat(where, ": ", doubt.text));
     }
     constexpr std::size_t parameters = apply::QueryMember::parameters;
     if (old.kind != nullptr && kind.name == log::saved_query_kind_name &&

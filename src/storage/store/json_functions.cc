@@ -7,10 +7,12 @@
 //   x ->> '$.a[0]', x ->> 0
 // An integer beyond 64 bits is text, with all its digits; objects and arrays are text without blanks.
 //
+//   weir_document(x)        the object or array that a JSON string holds, else x
 //   weir_json_number(x)     a number as it is, of text the number that it says, else NULL
 //   weir_json_like(x, y)    that where y is a number, else x
 #include "base/ascii.h"
 #include "record/json_look_up.h"
+#include "record/json_syntax.h"
 #include "store/detail/function_table.h"
 #include "store/native_functions.h"
 
@@ -99,6 +101,17 @@ void read_json(sqlite3_context* context, int, sqlite3_value** arguments) {
         sqlite3_set_auxdata(context, 1, made.release(), [](void* old) { delete static_cast<Access*>(old); });
 }
 
+void document_in_string(sqlite3_context* context, int, sqlite3_value** arguments) {
+    const std::string_view json = text_of_value(arguments[0]);
+    if (!json.starts_with('"')) return sqlite3_result_value(context, arguments[0]);
+    const std::string padded = std::string(json).append(JsonLookUp::padding_bytes, '\0');
+    std::string scratch;
+    JsonLookUp whole{std::vector<JsonStep>()};
+    const std::string_view text =
+        trimmed(value_of_piece(whole.find(std::string_view(padded).substr(0, json.size())), scratch).text);
+    give_string(context, text.find_first_of("{[") == 0 && record::is_json(text) ? text : json);
+}
+
 void json_number(sqlite3_context* context, int, sqlite3_value** arguments) {
     const int type = sqlite3_value_type(arguments[0]);
     if (type == SQLITE_INTEGER || type == SQLITE_FLOAT) return sqlite3_result_value(context, arguments[0]);
@@ -117,6 +130,7 @@ Status register_json_functions(sqlite3* db) {
     constexpr ScalarFunction json_functions[] = {{"->>", 2, read_json<Gives::value>},
                                                  {"->", 2, read_json<Gives::json>},
                                                  {"json_extract", 2, read_json<Gives::extract>},
+                                                 {"weir_document", 1, document_in_string},
                                                  {"weir_json_number", 1, json_number},
                                                  {"weir_json_like", 2, json_like}};
     return register_scalars(db, json_functions, nullptr, gives_subtype);

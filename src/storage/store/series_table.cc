@@ -7,6 +7,7 @@
 #include "record/time_math.h"
 #include "store/detail/function_table.h"
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <optional>
@@ -57,7 +58,7 @@ int series_fault(sqlite3_vtab* table, const char* message, Reason reason = {}) {
     return detail::result_code_of(reason);
 }
 
-int series_plan(sqlite3_vtab* table, sqlite3_index_info* plan) {
+int series_plan(sqlite3_vtab*, sqlite3_index_info* plan) {
     std::array<bool, series_arguments_max + 1> is_given{};
     for (int i = 0; i < plan->nConstraint; ++i) {
         const auto& constraint = plan->aConstraint[i];
@@ -67,8 +68,11 @@ int series_plan(sqlite3_vtab* table, sqlite3_index_info* plan) {
         is_given[static_cast<std::size_t>(column)] = true;
         plan->aConstraintUsage[i] = {column, 1};
     }
-    if (!is_given[1] || !is_given[2]) return series_fault(table, "needs a first and a last value");
-    plan->estimatedCost = 100;
+    // SQLite also asks for a plan for each side of an OR, without the arguments. Such a plan must never win.
+    const bool has_ends = is_given[1] && is_given[2];
+    if (!has_ends)
+        std::fill_n(plan->aConstraintUsage, plan->nConstraint, sqlite3_index_info::sqlite3_index_constraint_usage{});
+    plan->estimatedCost = has_ends ? 100 : 1e50;
     plan->estimatedRows = 100;
     return SQLITE_OK;
 }
@@ -84,6 +88,7 @@ int series_begin(sqlite3_vtab_cursor* raw, int, const char*, int count, sqlite3_
     auto& cursor = *static_cast<SeriesCursor*>(raw);
     cursor.is_over = true;
     cursor.row = 0;
+    if (count < 2) return series_fault(raw->pVtab, "needs a first and a last value");
     if (has_null(count, arguments)) return SQLITE_OK;
     const Value first = series_argument(arguments[0]), last = series_argument(arguments[1]);
     const Value step = count > 2 ? series_argument(arguments[2]) : Value::of(std::int64_t{1});

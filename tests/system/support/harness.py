@@ -283,6 +283,12 @@ def send_all(server, lines, size):
     return total
 
 
+def doubts_of(answer):
+    """Returns the warnings of a parsed answer that are doubts."""
+    pairs = zip(answer.get("warnings", []), answer.get("warning_codes", []))
+    return [text for text, code in pairs if code["class"] == "doubt"]
+
+
 def problem(answer):
     """Status, code and position of a refused statement."""
     status, headers, body = answer

@@ -179,7 +179,8 @@ class TestCommand {
         TestSession session(call_, *node, options_.is_careful);
         TRY(run_steps(session, setup, false, report));
         if (!report.failures.empty()) return {};
-        if (const Status applied = session.apply_pipeline(pipeline_.text); !applied) {
+        const Result<std::vector<std::string>> applied = session.apply_pipeline(pipeline_.text);
+        if (!applied) {
             if (std::exchange(pipeline_fault_, applied.error().detail) == applied.error().detail)
                 return make_error(applied.error().code, pipeline_.path, ": the pipeline cannot be applied, as above");
             return make_error(applied.error().code, pipeline_.path, ": the pipeline cannot be applied\n",
@@ -188,6 +189,7 @@ class TestCommand {
                               "stream, create that in ",
                               setup_path.native());
         }
+        show_doubts(pipeline_.path + ": ", applied.value());
         TRY(run_steps(session, test, options_.updates, report));
         if (report.edits.empty()) return {};
         const std::string file = std::filesystem::canonical(test.path, ignored);
@@ -197,12 +199,19 @@ class TestCommand {
         return {};
     }
 
-    Status run_steps(TestSession& session, const TestScript& script, bool updates, TestReport& report) const {
+    // Each once, although the pipeline and setup.sql run again for every file.
+    void show_doubts(const std::string& place, const std::vector<std::string>& doubts) {
+        for (const std::string& doubt : doubts)
+            if (shown_doubts_.insert(place + doubt).second) call_.console.say("warning: ", printable(place + doubt));
+    }
+
+    Status run_steps(TestSession& session, const TestScript& script, bool updates, TestReport& report) {
         for (const TestStep& step : script.steps) {
             if (is_stopped(stop_fd_)) return Error{Errc::cancelled, "interrupted"};
             const std::string place = concat(script.path, ':', step.line, ": ");
             const StepOutcome outcome =
                 TRY(prefixed(session.run(step, std::filesystem::path(script.path).parent_path()), place));
+            if (!step.only_reads() && step.expected.warnings.empty()) show_doubts(place, outcome.doubts);
             for (const Mismatch& mismatch : mismatches_of(step, outcome)) {
                 if (updates && mismatch.edit)
                     report.edits.push_back(*mismatch.edit);
@@ -218,7 +227,8 @@ class TestCommand {
     const Call& call_;
     const TestOptions& options_;
     const int stop_fd_;
-    TestScript pipeline_;         // empty: there is none
+    TestScript pipeline_;  // empty: there is none
+    std::set<std::string> shown_doubts_;
     std::string pipeline_fault_;  // the last one that was reported
 };
 

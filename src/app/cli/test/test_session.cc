@@ -4,6 +4,7 @@
 #include "base/encodings.h"
 #include "base/limits.h"
 #include "base/number_text.h"
+#include "base/warning.h"
 #include "binder/tokens.h"
 #include "cli/client/raw_json.h"
 #include "cli/detail/json.h"
@@ -33,6 +34,12 @@ Result<StepOutcome> step_outcome_of(const Client::Outcome& answer, bool is_order
     const std::vector<RawMember> members = TRY(raw_members(answer.answer.body));
     for (const Json& warning : parse_or_null(raw_member(members, "warnings")))
         outcome.warnings.push_back(string_of(warning));
+    // A test defines its flows before it has events, so every member is unknown then.
+    const Json codes = parse_or_null(raw_member(members, "warning_codes"));
+    for (std::size_t i = 0; codes.is_array() && i < std::min(codes.size(), outcome.warnings.size()); ++i)
+        if (string_of(member(codes[i], "class")) == name_of(WarningClass::doubt) &&
+            string_of(member(codes[i], "code")) != name_of(WarningCode::unknown_member))
+            outcome.doubts.push_back(outcome.warnings[i]);
     if (const Json notice = parse_or_null(raw_member(members, "notice")); notice.is_string())
         outcome.warnings.push_back(string_of(notice));
     return outcome;
@@ -83,18 +90,23 @@ Result<TestSession::Printed> TestSession::run_weir(const std::vector<std::string
     return printed;
 }
 
-Status TestSession::apply_pipeline(const std::string& script) {
+Result<std::vector<std::string>> TestSession::apply_pipeline(const std::string& script) {
     const std::string path = node_.folder() + "/pipeline.sql", text = pipeline_for_test(script, subjects_);
-    if (sql::split_statements(text).empty()) return {};
+    std::vector<std::string> doubts;
+    if (sql::split_statements(text).empty()) return doubts;
     TRY(os::replace_file(*os::make_real_disk(), path, text));
-    std::vector<std::string> words{"apply", path};
+    std::vector<std::string> words{"apply", path, "-o", "json"};
     if (is_careful_) words.emplace_back("--careful");
     const Printed printed = TRY(run_weir(words));
     if (printed.exit != Exit::ok) return Error{Errc::invalid_argument, printed.err};
     TRY(node_.settle());
     StepOutcome built;
     TRY(count_dead_letters(built));
-    if (built.dead_letters == 0) return {};
+    const Json plan = parse_or_null(printed.out);
+    for (const Json& step : member(plan, "steps"))
+        for (const Json& doubt : member(step, "doubts"))
+            doubts.push_back(concat(string_of(member(step, "name")), ": ", string_of(doubt)));
+    if (built.dead_letters == 0) return doubts;
     return make_error(Errc::invalid_argument,
                       "the rows of setup.sql cause dead letters; insert them in a test that expects those",
                       built.dead_letter_examples);

@@ -22,6 +22,7 @@ struct StepOutcome {
     bool is_ordered = false;
     std::optional<std::int64_t> changed = {};
     std::vector<std::string> warnings = {};
+    std::vector<std::string> doubts = {};  // those of the warnings that are doubts about the statement's text
     std::int64_t dead_letters = 0;
     std::string dead_letter_examples = {};  // each after a line feed
 };
@@ -31,8 +32,8 @@ class TestSession {
     // Both outlive the session.
     TestSession(const Call& call, server::TestNode& node, bool is_careful);
 
-    // Errors: invalid_argument, with what `weir apply` has said.
-    Status apply_pipeline(const std::string& script);
+    // Returns the doubts about its definitions. Errors: invalid_argument, with what `weir apply` has said.
+    Result<std::vector<std::string>> apply_pipeline(const std::string& script);
     // Returns when the flows have caught up. `folder` has the files that the step names.
     // Errors, which no test can expect: timed_out, cancelled (Ctrl-C), too_large (the result).
     Result<StepOutcome> run(const TestStep& step, const std::filesystem::path& folder);

@@ -549,6 +549,10 @@ void Applier::tell_view(const View& view) {
     told.kept_before_ms = named.history.kept_before_ms;
     told.has_row_per_group = named.op && named.plan.row_per_group;
     told.wrong_results = named.wrong_results;
+    if (const auto run =
+            named.is_refreshed ? RefreshState::of(objects_.all(), named.id).inherited : log::Refresh::Fault();
+        run.health == 0 && !run.why.empty())
+        told.wrong_results.push_back("at its last refresh, " + run.why);
     if (named.unknown_zone_ms != 0)
         told.wrong_results.push_back(
             concat("it has computed NULL for an unknown time zone, last in the hour from ",

@@ -30,7 +30,10 @@ std::vector<Applier::View*> Applier::Flows::queriers_of(ObjectId input) const {
 Status Applier::Flows::put_refresh_state(const View& view, const RefreshState& state) {
     const ObjectName name = RefreshState::name_of(view.id);
     self_.purge_->await_run(view.id, state.erases_from);
-    return self_.change_objects(self_.objects_.put({name.first, name.second, state.body()}, self_.last_append_ms()));
+    const log::Refresh::Fault before = RefreshState::of(self_.objects_.all(), view.id).inherited;
+    TRY(self_.change_objects(self_.objects_.put({name.first, name.second, state.body()}, self_.last_append_ms())));
+    if (before.why != state.inherited.why) self_.tell_view(view);
+    return {};
 }
 
 Status Applier::Flows::ask_for_first_run(const View& view, bool was_erased) {

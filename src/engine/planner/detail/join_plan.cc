@@ -35,7 +35,7 @@ class StreamJoinPlanner {
         for (std::size_t c = 0; c < right_.count; ++c)
             right.columns[c].name = row.schema().columns[right_.first + c].name;
         plan_.joined = row.schema();
-        plan_.semantics = store::Semantics::eighth;
+        plan_.semantics = store::Semantics::ninth;
         plan_.is_left_join = join_.kind == sql::Join::Kind::left;
     }
 
@@ -235,7 +235,7 @@ Result<std::vector<stream::JoinedColumn>> kept_columns(const sql::JoinedRow& row
         expressions.push_back(value.sql);
     std::erase(expressions, std::string());
     std::vector<bool> used =
-        TRY(store::Expression::compile(row.schema(), expressions, store::Use::again, {}, store::Semantics::eighth))
+        TRY(store::Expression::compile(row.schema(), expressions, store::Use::again, {}, store::Semantics::ninth))
             ->columns_used();
     for (const stream::Input& value : projection.values)
         if (value.column >= 0) used[static_cast<std::size_t>(value.column)] = true;

@@ -344,6 +344,8 @@ void note_why_text(const SampledField& field, bool is_table, const ProposedColum
     static const TextPattern year(R"((?:^|\D)((?:19|20)\d\d|1\d{9}|1\d{12})(?:\D|$))");
     static const TextPattern quantity(R"(^((?:-?\d[\d,]*[.,]\d+ ?|\d+ )\pL{1,3}|P(?:\d+D)?T[\d.HMS]+)$)");
     static const TextPattern integer(R"(^(0|-?[1-9]\d*)$)");
+    static const TextPattern amount(R"(^-?(0|[1-9]\d*)(\.\d+)?$)");
+    const auto has_point = [](const std::string& text) { return text.find('.') != std::string::npos; };
     const auto is_huge = [](const std::string& text) { return !number_from<std::int64_t>(text); };
     const std::vector<std::string> texts = present_texts(field, is_table);
     const std::string& first = texts.at(0);
@@ -370,6 +372,10 @@ void note_why_text(const SampledField& field, bool is_table, const ProposedColum
     else if (all_match(quantity))
         notes.push_back(concat("column ", column.name, " is TEXT, because values such as \"", first,
                                "\" have a unit or other letters. To read a number in them, add a column with MATCH"));
+    else if (all_match(amount) && std::ranges::any_of(texts, has_point) && !are_versions(field))
+        notes.push_back(concat("column ", column.name, " is TEXT, because its numbers are in quotes, such as \"", first,
+                               "\". It sorts as text, so 9.5 comes after 10.5. If they are quantities, declare ",
+                               column.name, " REAL"));
 }
 
 // Tells of values that may mean more than their type says.

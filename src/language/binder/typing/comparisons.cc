@@ -223,7 +223,7 @@ class Comparisons {
                 if (c < row.parts.size()) parts.push_back(row.parts[c]);
             spell_parameters(parts, all[c]);
             if (typed_.semantics() >= 8) days_to_interval(parts, all[c]);
-            if (!typed_.is_early()) warn_of_pairs(parts);
+            if (!typed_.is_early()) warn_of_units(parts);
             if (!all[c].is_time()) {
                 compare_uuids(typed_, parts);
                 if (asks == Asks::equality && compare_documents(typed_, parts)) continue;
@@ -239,9 +239,12 @@ class Comparisons {
 
     // Times and JSON convert a parameter when it comes. The other types have their rules only for literals.
     void spell_parameters(const Nodes& parts, TypeSet all) {
-        if (all.is_time() || all.is_json() ||
-            !all.has(of::date | of::moment | of::clock | of::number | of::boolean | of::interval))
-            return;
+        if (all.is_time() || all.is_json()) return;
+        for (Node* part : all.has(of::text) ? parts : Nodes()) {
+            const Argument* given = typed_.argument_of(*part);
+            if (given != nullptr && !given->is_text && !given->text.empty()) part->give_type(of::number);
+        }
+        if (!all.has(of::date | of::moment | of::clock | of::number | of::boolean | of::interval)) return;
         for (Node* part : parts) {
             const Argument* given = typed_.argument_of(*part);
             if (given != nullptr && given->is_text && !given->text.empty()) typed_.spell_parameter(*part);
@@ -257,20 +260,9 @@ class Comparisons {
                 typed_.convert(*part, "86400000 * $1", of::interval | of::computed);
     }
 
-    void warn_of_pairs(const Nodes& parts) {
-        const auto some = [&parts](TypeSet type) {
-            return std::ranges::any_of(parts, [type](const Node* part) { return part->type.is(type); });
-        };
-        const auto warn = [this](std::string_view pair) {
-            typed_.warn(WarningCode::mixed_types, concat(pair, "; these types do not compare, so CAST one of them"));
-        };
-        if (some(of::stamp) && some(of::interval)) warn("a TIMESTAMP is compared with a length of time");
-        if (some(of::stamp) && some(of::boolean)) warn("a TIMESTAMP is compared with a condition");
-        if (some(of::clock) && some(of::number | of::interval | of::boolean | of::date))
-            warn("a time of day is compared with a number or a date");
-        if (some(of::blob) && some(of::number | of::text | of::literal | of::stamp))
-            warn("a BLOB is compared with another type");
-        for (Node* part : some(of::interval) ? parts : Nodes())
+    void warn_of_units(const Nodes& parts) {
+        if (std::ranges::none_of(parts, [](const Node* part) { return part->type.is(of::interval); })) return;
+        for (Node* part : parts)
             if (part->type.is(of::number)) check_milliseconds(typed_, *part, "that is compared with a length of time");
     }
 
@@ -398,7 +390,7 @@ class Comparisons {
             // In lower(payload->>'paid') and paid::text, true has become '1'.
             convert(*sides.texts[0], "weir_json_like(weir_json_order($1), $2)", {words_of(literals)});
         } else if (sides.has_date && sides.has_number) {
-            typed_.warn(WarningCode::mixed_types, "a date is compared with a number; write a date as '2026-03-01'");
+            return;  // these do not compare (operand_types.h)
         } else if (!sides.json.empty()) {
             json_values(sides, asks);
         } else if (sides.has_number && literals.empty()) {

@@ -6,7 +6,9 @@
 #include "binder/typing/equality.h"
 #include "binder/typing/inference.h"
 #include "binder/typing/microseconds.h"
+#include "binder/typing/operand_types.h"
 #include "binder/typing/steps.h"
+#include "record/json_look_up.h"
 #include "record/time.h"
 #include "types/functions.h"
 
@@ -21,6 +23,11 @@ namespace {
 
 constexpr TypeSet shown_text = of::text | of::computed;
 constexpr TypeSet read_number = of::number | of::computed;
+
+void days_to_interval(TypedTree& typed, Node& value) {
+    if (typed.semantics() >= 9 && value.type.has(of::days) && value.type.is(of::number))
+        typed.apply(value, "86400000 * $1", of::interval | of::computed | (value.type & of::real));
+}
 
 class Conversions {
   public:
@@ -38,6 +45,7 @@ class Conversions {
     }
 
     void step(Node& node) {
+        check_operands(typed_, node);
         convert_microseconds(typed_, node);
         convert_decimals(typed_, node);
         if (node.kind == Kind::call && !node.args.empty()) call(node);
@@ -102,6 +110,8 @@ class Conversions {
     void call(Node& node) {
         const types::Function* function = types::find_function(node.text, node.args.size());
         if (function == nullptr || special_call(node)) return;
+        if (node.text == "weir_interval") days_to_interval(typed_, *node.args[0]);
+        if (node.text == "nullif" && node.args.size() == 2) equate_members(node.args);
         const Nodes args = node.args;
         const TypeSet first = args[0]->type;
         if (node.written != nullptr ? node.written->is_distinct : node.source.starts_with("count(DISTINCT"))
@@ -207,8 +217,39 @@ class Conversions {
                         "format() and printf() take %s, %d, %.2f and %Q; they do not know {}, %L, %I or %1$s");
     }
 
+    // nullif() gives its first argument back, so text that is no number stays as it is.
+    void equate_members(const Nodes& sides) {
+        if (typed_.semantics() < 9 || sides[0]->type.is_json() == sides[1]->type.is_json()) return;
+        Node &member = *sides[sides[0]->type.is_json() ? 0 : 1], &other = *sides[sides[0]->type.is_json() ? 1 : 0];
+        const Argument* given = typed_.argument_of(other);
+        const bool may_say_number =
+            is_string(other) ? record::number_of_text(other.text) || other.text == "true" || other.text == "false"
+                             : other.type.is_text() || given != nullptr;
+        if (other.type.is(of::boolean)) {
+            typed_.apply(member, "weir_boolean($1)", of::boolean);
+        } else if (other.type.is_number() || (given != nullptr && !given->is_text)) {
+            typed_.apply(member, "weir_json_order($1)", of::any);
+        } else if (may_say_number) {
+            typed_.number_parameters();
+            typed_.apply(member, "weir_json_as($1, $2)", of::any, {&other});
+        }
+    }
+
+    // Beside a time, a member is a time. With text among the branches, the time becomes text instead.
+    void members_to_time(const Nodes& values) {
+        const auto is_time = [](const Node* value) { return value->type.is_pure_time(); };
+        const auto is_text = [this](const Node* value) {
+            return value->type.is_text() || (is_string(*value) && !record::parse_time(value->text));
+        };
+        if (typed_.semantics() < 9 || std::ranges::none_of(values, is_time) || std::ranges::any_of(values, is_text))
+            return;
+        for (Node* value : values)
+            if (value->type.is(of::json | of::any)) typed_.apply(*value, "weir_try_timestamp($1)", of::timestamp);
+    }
+
     // `is_chosen`: the result is any of them, and not only the first.
     void branches(const Nodes& values, bool is_chosen) {
+        members_to_time(values);
         if (!typed_.is_early() && is_chosen) {
             const TypeSet all = common_type(values);
             for (Node* value : values)
@@ -276,7 +317,7 @@ class Conversions {
         if (node.args.size() != (has_key ? 2U : 1U)) return;
         if (!event_order_.empty())
             typed_.add_argument(node, typed_.verbatim(event_order_, node));
-        else if (!has_key)
+        else if (!has_key && typed_.is_query())
             typed_.warn(
                 WarningCode::undefined_order,
                 "first() and last() found no time to go by, so they take the rows as they come; write first(x ORDER BY "
@@ -289,15 +330,6 @@ class Conversions {
             if (operand->is(Op::concat) && operand->parentheses == 0 && !node.is(Op::negate))
                 typed_.warn(WarningCode::misleading_syntax,
                             "|| is computed before + - * and /; write (a * 100) || '%'");
-            if (operand->type.is(of::clock))
-                typed_.warn(
-                    WarningCode::mixed_types,
-                    "a time of day is text, so only its hour is added or subtracted; compute with TIMESTAMPs and "
-                    "INTERVALs, such as ts::date + INTERVAL '10:30:00'");
-            if (operand->type.is(of::date) && !is_sum(node))
-                typed_.warn(
-                    WarningCode::mixed_types,
-                    "a date is text, so only its year is computed with; for its milliseconds write epoch_ms(x)");
             if (!is_sum(node)) to_number(*operand, summed_products_.contains(&node));
         }
     }
@@ -315,6 +347,7 @@ class Conversions {
             return;
         }
         for (Node* term : values) {
+            if (!all.counts_days && all.measure >= Measure::duration) days_to_interval(typed_, *term);
             const Measure measure = measure_in_sum(typed_, *term);
             const bool is_time =
                 measure == Measure::other && (all.has_bare_time || (all.counts_days && is_string(*term)));
@@ -379,6 +412,7 @@ void convert_operands(TypedTree& typed, Node& root, std::string_view event_order
 }
 
 void convert_condition(TypedTree& typed, Node& condition) {
+    check_condition(typed, condition);
     if (condition.type.has(of::decimal)) typed.apply(condition, "weir_exact_sign($1)", of::integer | of::computed);
     if (condition.type.is_json()) typed.convert(condition, "weir_boolean($1)", of::boolean);
 }
@@ -394,6 +428,7 @@ void promote(TypedTree& typed, Node& number) {
 }
 
 void convert_branch(TypedTree& typed, Node& branch, TypeSet all) {
+    if (all.has(of::interval)) days_to_interval(typed, branch);
     const TypeSet type = branch.type;
     if (all.is_time() && (type.is(of::date) || (branch.kind == Kind::string && record::parse_time(branch.text))))
         typed.apply(branch, "weir_timestamp($1)", of::timestamp);

@@ -26,7 +26,8 @@ bool has_only_members(TypeSet all) {
 // 'true', a UUID and a document keep their own rules.
 bool is_plain_argument(const TypedTree& typed, const Node& side, TypeSet all) {
     const Argument* given = typed.argument_of(side);
-    if (given == nullptr || !given->is_text) return given != nullptr;
+    if (given == nullptr || !given->is_exact) return false;
+    if (!given->is_text) return true;
     return has_only_members(all) && !spells_document(typed, side) && !same_text(given->text, "true") &&
            !same_text(given->text, "false");
 }

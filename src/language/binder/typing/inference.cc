@@ -39,6 +39,8 @@ constexpr auto named_sets = std::to_array<std::pair<std::string_view, TypeSet>>(
     {some_duration, of::interval | of::computed},
     {real_duration, of::interval | of::real | of::computed},
     {some_condition, of::condition},
+    {some_days, of::integer | of::days | of::computed},
+    {real_days, of::real | of::days | of::computed},
     {some_document, of::json | of::computed},
 });
 
@@ -194,6 +196,7 @@ std::string_view fixed_name_of(TypeSet set) {
     if (set.is(of::json)) return either("JSON", some_document);
     if (set.is_json()) return some_json;
     if (set.is(of::boolean)) return either("BOOLEAN", some_condition);
+    if (set.has(of::days) && (set.is(of::integer) || set.is(of::real))) return set.is(of::real) ? real_days : some_days;
     if (set.is(of::integer | of::boolean)) return "INTEGER";
     if (set.is(of::real) && !set.has(of::wide)) return "REAL";
     if (set.is_number() || set.is(of::instant)) return some_number;
@@ -241,7 +244,7 @@ TypeSet infer(const TypedTree& typed, Node& node) {
     TypeSet marks = below & (node.calls({"weir_utc", "weir_timestamp"}) ? of::spelled : of::spelled | of::local);
     if (node.is(Op::member_value) || (!typed.is_early() && below.has(of::any | of::boolean)))
         marks = marks | of::spelled;
-    if (below.has(of::given) || (node.kind == Kind::parameter && typed.has_exact_parameters()))
+    if (below.has(of::given) || (typed.argument_of(node) != nullptr && typed.argument_of(node)->is_exact))
         marks = marks | of::given;
     if (typed.is_early()) return early::type_of(typed, node) | marks;
     if (node.kind == Kind::collate || node.is(Op::unary_plus)) return node.args[0]->type;

@@ -1,4 +1,5 @@
 // The first step of steps.h: other dialects' syntax and function names become SQLite's.
+#include "base/ascii.h"
 #include "binder/tokens.h"
 #include "binder/typing/early_rules.h"
 #include "binder/typing/steps.h"
@@ -203,11 +204,21 @@ std::optional<std::size_t> size_argument(const Node& call) {
     return call.calls({"bucket", "tostartofinterval"}) ? std::optional<std::size_t>(1) : std::nullopt;
 }
 
+// In Grafana, Elasticsearch and Moment.js, a capital M is a month.
+void warn_of_capital_m(TypedTree& typed, const std::string& length) {
+    const std::size_t digits = length.find_first_not_of("0123456789");
+    if (digits == 0 || digits == std::string::npos || trimmed(std::string_view(length).substr(digits)) != "M") return;
+    const std::string count = length.substr(0, digits);
+    typed.warn(WarningCode::assumed_unit,
+               concat("'", length, "' is minutes; write '", count, "m' for that, or INTERVAL '", count, " months'"));
+}
+
 // Writes that argument as '15m' or '3mo'. `length`: its value, if it is a constant interval. False: it is no constant.
 bool write_size(TypedTree& typed, const Node& call, Node& size, std::optional<record::Interval> length) {
     const bool is_unit = call.text.ends_with("trunc");
     const std::optional<std::string> text = plain_literal(size);
     if (!text && !length && !is_unit && (size.kind != Kind::number || size.parentheses > 0)) return false;
+    if (text) warn_of_capital_m(typed, *text);
     const std::int64_t least = call.text == "ago" ? 0 : 1;
     if (text && !is_unit && record::parse_duration_ms(*text).value_or(-1) >= least) return true;
     if (text) length = is_unit ? record::interval_of_unit(*text) : record::parse_interval(*text);
@@ -311,6 +322,7 @@ class PlainForms {
 
     Plain interval_of(Node& node, const std::string& text, const Node& cause) {
         warn_if_rounded(text);
+        warn_of_capital_m(typed_, text);
         const auto unit = record::interval_of_unit(std::string_view(text).substr(text.find_last_of(" 0123456789") + 1));
         const bool is_days = node.kind != Kind::duration && unit && is_whole_days(*unit);  // 7d is 168 hours
         if (const auto length = record::parse_interval(text))

@@ -23,8 +23,10 @@ void make_one_value(TypedTree& typed, Node& row);
 //   a part of JSON  a BOOLEAN, JSON, a time      true or false; the document itself; a string
 //   a sort key    JSON                           text that says a number is that number
 //   a term        a date beside a number         days
+//   an interval   date - date                    its days
 //   a quotient      INTEGER and REAL branches      a REAL
 //   a branch        a date beside a time           a time; beside other text, the time becomes text
+//                 JSON beside a time             a time, except in a UNION
 //
 // microseconds.h and decimals.h have the rules of TIMESTAMP(6) and DECIMAL, which come first.
 //
@@ -58,7 +60,7 @@ void check_milliseconds(TypedTree& typed, Node& number, std::string_view what);
 //   JSON, a UUID        another way to write it   see equality.h
 //
 // What is certain to need no conversion stays as it is, so that scans can prune by it. Other pairs keep SQLite's
-// meaning and get a warning. In SEMANTICS 2, what was converted once stays as it is: a CHECK is read again from its
+// meaning (operand_types.h). In SEMANTICS 2, what was converted once stays as it is: a CHECK is read again from its
 // printed text.
 void convert_comparisons(TypedTree& typed, Node& root);
 

@@ -55,11 +55,12 @@ struct Node {
     std::vector<TypeSet> columns = {};      // of `query`, as far as each is known by its position
 
     TypeSet type = of::unknown;
-    bool has_given_type = false;      // a column, a subquery or a cast to JSON: nothing is inferred
-    bool keeps_microseconds = false;  // it is the cast that AT TIME ZONE 'UTC' has become
-    int converted_in = 0;             // the step
-    bool counts_days = false;         // an interval that was written in days or weeks
-    TimeBucket bucket = {};           // of a column
+    bool has_given_type = false;          // a column, a subquery or a cast to JSON: nothing is inferred
+    bool keeps_microseconds = false;      // it is the cast that AT TIME ZONE 'UTC' has become
+    int converted_in = 0;                 // the step
+    bool counts_days = false;             // an interval that was written in days or weeks
+    TimeBucket bucket = {};               // of a column
+    const Member* stored_text = nullptr;  // of a column: the TEXT column of a table that it shows
 
     std::string_view source = {};
     std::vector<Hole> holes = {};

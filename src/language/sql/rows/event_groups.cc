@@ -294,7 +294,7 @@ class RowViewPlanner::EventGroups {
             if (needs_its_context(*factor) || !is_own(*factor)) continue;
             const TypedTerm term = TRY(planner_.term_of(own_, *factor));
             const bool is_exact = is_decimal_type(term.type);
-            if (!is_exact && term.type != "INTEGER" && term.type != "REAL") continue;
+            if (!is_exact && term.type != "INTEGER" && term.type != "REAL" && !is_days_type(term.type)) continue;
             const std::size_t value = planner_.place(map_, term);
             const std::string sum =
                 add_partial({.kind = AggregateKind::sum, .value = value, .needed = value, .is_exact = is_exact},

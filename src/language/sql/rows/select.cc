@@ -85,7 +85,7 @@ Status RowViewPlanner::plan_result(RowScope& scope, const syntax::Query& query, 
             const bool is_counted = sort.value->kind == syntax::Kind::number && expressions_.semantics() >= 7;
             if (is_counted) TRY(result_term(scope, *sort.value, map, items));  // both only for their errors
             if (!is_counted) TRY(scope.write(*TRY(scope.item_or(*sort.value, false))));
-            plan_.warnings.emplace_back(WarningCode::undefined_order, std::string(ignored_order_warning));
+            plan_.warnings.emplace_back(WarningCode::flow_behavior, std::string(ignored_order_warning));
             continue;
         }
         const std::size_t column = place(map, in_order(TRY(result_term(scope, *sort.value, map, items))));

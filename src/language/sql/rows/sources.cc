@@ -118,6 +118,7 @@ Result<RowRelation> RowViewPlanner::plan_source(const syntax::Table& table, std:
         RowColumn& column = rows.columns.emplace_back(
             new_column(shape.columns[c].first, source.view ? source.view->types[c] : shape.columns[c].second));
         if (expressions_.semantics() < 5 && old_decimal_named(column.type)) column.type = "REAL";
+        if (expressions_.semantics() < 9 && is_days_type(column.type)) column.type = shown_type(column.type);
         column.source = static_cast<int>(rows.step);
         column.is_hidden = c >= source.schema.first_record_column;
         column.source_column = rows.columns.size() - 1;

@@ -18,11 +18,12 @@ std::optional<std::string> united_type(const std::string& first, const std::stri
         return std::ranges::count(names, a) > 0 && std::ranges::count(names, b) > 0;
     };
     if (are_among({"TEXT", some_text, some_uuid})) return std::string(some_text);
+    if (are_among({"INTEGER", some_days})) return std::string(some_days);
     if (are_among({"INTEGER", "BOOLEAN"})) return "INTEGER";
-    if (are_among({"INTEGER", "REAL", some_number})) return std::string(some_number);
+    if (are_among({"INTEGER", "REAL", some_number, some_days, real_days})) return std::string(some_number);
     if (are_among({"TIMESTAMP", record::microseconds_type})) return std::string(record::microseconds_type);
     const auto digits_of = [](const std::string& type) {
-        return type == "INTEGER" ? record::DecimalType{0, 0} : record::DecimalType::named(type);
+        return type == "INTEGER" || type == some_days ? record::DecimalType{0, 0} : record::DecimalType::named(type);
     };
     const std::optional<record::DecimalType> one = digits_of(a), other = digits_of(b);
     if (!one || !other) return std::nullopt;
@@ -105,7 +106,7 @@ Result<RowRelation> RowViewPlanner::plan_union(const syntax::Query& query, const
                       "for the first rows, write SELECT * FROM (... UNION ALL ...) ORDER BY x LIMIT n");
     if (!query.order_by.empty())
         plan_.warnings.emplace_back(
-            WarningCode::undefined_order,
+            WarningCode::flow_behavior,
             "ORDER BY is ignored, because the rows of a view have no order: sort when you query it");
     std::vector<std::string> united(all[0].columns.size());
     for (std::size_t c = 0; c < united.size(); ++c)

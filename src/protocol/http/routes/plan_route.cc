@@ -78,6 +78,7 @@ Result<Answer> handle_plan(const RouteContext& context, const Call& call, const 
                              {"action", step.action},
                              {"statement", step.statement},
                              {"notes", RawJson{json_strings(step.notes)}},
+                             JsonMember("doubts", RawJson{json_strings(step.doubts)}).only_if(!step.doubts.empty()),
                              {"rows", step.rows},
                              {"notice", step.notice}});
     return json_answer({{"steps", RawJson{list + ']'}}});

@@ -167,6 +167,7 @@ Answer run_bound(const RouteContext& context, const Call& call, const BoundQuery
         .timeout_ms = timeout_ms,
         .series_rows_max = is_holder ? holder_buckets_max : 0,
         .has_exact_parameters = true,
+        .amount_parameters = amount_parameters(*query.endpoint, call.grant.get()),
         .arrived_us = call.arrived_us,
         .committed = call.committed,
         .on_read = [&read](const statement::Freshness& freshness, std::int64_t) { read = freshness; },

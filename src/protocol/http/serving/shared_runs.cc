@@ -29,6 +29,7 @@ std::string name_of_run(const Call& call) {
     out.u8(call.grant != nullptr ? 1 : 0);
     out.u8(static_cast<std::uint8_t>(query.format));
     out.u8(query.requires_current ? 1 : 0);
+    out.u64(amount_parameters(*query.endpoint, call.grant.get()));
     // A text with the same digest may have its parameters in another order.
     for (const apply::DeclaredParameter& one : query.endpoint->parameters)
         out.bytes(one.name);

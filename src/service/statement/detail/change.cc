@@ -7,8 +7,10 @@
 #include "catalog/pasts.h"
 #include "definitions/registry.h"
 #include "planner/flow_plan.h"
+#include "planner/restate.h"
 #include "record/now_default.h"
 #include "sql/flow.h"
+#include "sql/flow_doubts.h"
 #include "sql/settle_stream.h"
 #include "statement/detail/column_changes.h"
 #include "statement/detail/column_warnings.h"
@@ -59,8 +61,7 @@ void warn_of_members(const Run& run, const std::vector<std::string>& expressions
     if (!query || query.value().members.empty()) return;
     EachRow none;
     if (const auto ran = read_rows(run, run.context.own_queries, std::move(text), none))
-        for (const Warning& warning : ran.value().warnings)
-            outcome.summary.value().warnings.push_back(warning);
+        add_all(outcome.summary.value().warnings, ran.value().warnings);
 }
 
 void warn_of_members(const Run& run, const sql::FlowQuery& query, Outcome& outcome) {
@@ -103,6 +104,25 @@ void warn_of_arrival(const sql::CreateView& view, Outcome& outcome) {
 }
 
 using Snapshot = std::shared_ptr<const catalog::CatalogSnapshot>;
+
+// Adds the doubts that the definition's SELECT and CHECKs would have in a query.
+void warn_of_doubts(const Run& run, const sql::Statement& definition, Outcome& outcome) {
+    if (!outcome.summary) return;
+    const Snapshot present = run.context.catalog.snapshot();
+    sql::TableShape shape;
+    const sql::FlowDoubts doubts = sql::flow_doubts(definition, apply::query_shapes(*present, shape));
+    Warnings& warnings = outcome.summary.value().warnings;
+    add_all(warnings, doubts.warnings);
+    for (const sql::Member& text : doubts.ordered_texts) {  // only a worker can look at its values
+        EachRow none;
+        const auto ran = read_rows(run, run.context.own_queries,
+                                   concat("SELECT 1 FROM ", sql::quoted_name(text.stream), " ORDER BY ",
+                                          sql::quoted_name(text.name), " LIMIT 0"),
+                                   none);
+        for (const Warning& warning : ran ? ran.value().warnings : Warnings())
+            if (warning.code == WarningCode::mixed_types) add_once(warnings, warning);
+    }
+}
 
 // Adds the planner's warnings about a new flow. It plans the flow again to get them.
 void warn_of_plan(const Run& run, const std::string& name, Outcome& outcome) {
@@ -356,6 +376,7 @@ Outcome perform(const Run& run, const sql::CreateStream& as_written) {
         warn_of_lost_digits(column, present->format, outcome);
     if (const record::StreamPtr made = catalog.snapshot()->stream(create.name); made != nullptr && outcome.has_changed)
         std::ranges::move(warnings_of_columns(create, *made), std::back_inserter(outcome.summary.value().warnings));
+    if (writes) warn_of_doubts(run, as_written, outcome);
     if (!as_written.query) warn_of_unread_values(run, stream, create.name, outcome);
     if (as_written.query) warn_if_stopped(run, create.name, outcome);
     if (as_written.query) note_partial_join(run, create.name, outcome);
@@ -408,6 +429,7 @@ Outcome perform(const Run& run, const sql::CreateView& as_written) {
     const bool is_row_view = stored && stored.value().is_row_view;
     warn_of_plan(run, create.name, outcome);
     warn_of_hidden_fields(run, create.name, outcome);
+    if (writes) warn_of_doubts(run, as_written, outcome);
     if (writes) warn_of_untyped_columns(run, create.name, create.query.sql, outcome);
     if (is_row_view) {
         if (writes) warn_of_members_in_query(run, create.query.sql, outcome);
@@ -560,9 +582,8 @@ Outcome perform(const Run& run, const sql::ChangeAlert& change) {
     Outcome outcome = changed(run, result);
     if (!outcome.summary || change.verb != sql::ChangeAlert::Verb::create) return outcome;
     // Nobody reads the warnings of its checks, so its author gets those that the text alone gives.
-    Warnings& warnings = outcome.summary.value().warnings;
     if (const auto query = sql::rewrite_query(change.query, [](std::string_view) { return nullptr; }))
-        warnings.insert(warnings.begin(), query.value().warnings.begin(), query.value().warnings.end());
+        add_all(outcome.summary.value().warnings, query.value().warnings);
     return outcome;
 }
 

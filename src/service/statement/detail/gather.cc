@@ -90,6 +90,7 @@ class Gatherer {
         asked.wants_buckets = asked.wants_buckets && format >= Format::v6;
         if (format < Format::v7) asked.series_rows_max = 0;
         asked.has_exact_parameters = asked.has_exact_parameters && format >= Format::v7;
+        if (format < Format::v8) asked.amount_parameters = 0;
         asked.wants_identities = !is_system && format >= Format::v7;
         rows_call_fields(out, is_system, wants_faults, run_.request.min_index);
         out.raw(query::encode_query(asked));

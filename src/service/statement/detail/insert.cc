@@ -335,7 +335,8 @@ class Inserter {
     // Stores full batches, unless the rows must stay together. Returns the events that it has not stored.
     // A rehearsal stores nothing.
     Result<std::string> read_lines(bool is_rehearsal = false) {
-        const RowEvents events = TRY(RowEvents::make(*stream_, insert_.columns, run_.request.time_zone));
+        RowEvents events = TRY(RowEvents::make(*stream_, insert_.columns, run_.request.time_zone));
+        events.find_days(run_.context, insert_.query);
         const std::size_t count = events.columns().size();
         const bool is_upsert = stream_->is_table() && insert_.on_conflict && !insert_.on_conflict->assignments.empty();
         const bool is_one_batch =
@@ -365,6 +366,7 @@ class Inserter {
         });
         TRY(read_own_query(events, rows));
         warn_of_positions(rows.described);
+        add_all(summary_.warnings, events.doubts(rows.described));
         add_all(summary_.warnings, doubts_);
         TRY(check_change(run_.context, run_.caller, run_.request, summary_.warnings));
         if (is_rehearsal) return lines;

@@ -245,7 +245,9 @@ Outcome perform(const Run& run, const sql::CreatePlainView& create) {
         return {std::move(error)};
     }
     // The same query has other columns after an ALTER of what it reads.
-    if (same_query_columns == columns && plain_view_works(run.context, view.name))
+    const auto bound = apply::bound_plain_view(*run.context.catalog.snapshot()->objects, view.name);
+    if (same_query_columns == columns && plain_view_works(run.context, view.name) &&
+        (!bound || bound->replacement_doubt().empty()))
         return changed(run, catalog::Changed{});
     TRY(check_disk_space(run.context));
     apply::ObjectBody body = view.body();

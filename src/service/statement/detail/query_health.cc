@@ -5,6 +5,7 @@
 #include "binder/reads.h"
 #include "catalog/pasts.h"
 #include "catalog/schema_faults.h"
+#include "catalog/wrong_results.h"
 #include "definitions/partial_joins.h"
 #include "planner/restate.h"
 #include "planner/widening.h"
@@ -46,20 +47,6 @@ void keep_columns_read(const catalog::CatalogSnapshot& present, const query::Que
     });
 }
 
-// Adds the known wrong results of the relation, and those of the flows that it is computed from.
-void add_wrong_results(const catalog::CatalogSnapshot& present, std::string_view relation, std::vector<Fault>& faults) {
-    const auto* const read = present.views.find(relation);
-    if (read == nullptr) return;
-    std::set<ObjectId> upstream{read->value->id};
-    for (std::size_t known = 0; std::exchange(known, upstream.size()) != upstream.size();)  // until none is added
-        for (const auto& [name, flow] : present.views)
-            if (upstream.contains(flow->id)) upstream.insert(flow->sources.begin(), flow->sources.end());
-    for (const auto& [name, flow] : present.views)
-        for (const std::string& why : flow->wrong_results)
-            if (upstream.contains(flow->id))
-                faults.push_back({.relation = read->value->name, .why = concat(name, " may have wrong values: ", why)});
-}
-
 std::string message_for(const Run& run, const Fault& fault) {
     if (fault.health == Health::current && !fault.column.empty()) return fault.why;  // it names only what is read
     if (fault.health == Health::current)
@@ -93,9 +80,7 @@ Status check_fault(const Run& run, const Fault& fault, Warnings& warnings) {
 std::vector<Fault> faults_of_query(const Context& context, const query::QueryRequest& query) {
     const catalog::HealthReport::Ptr report = context.catalog.health();
     const catalog::SchemaFaults& schemas = report->schemas();
-    const auto& flows = report->definitions()->views;
-    const bool has_wrong_results =
-        std::any_of(flows.begin(), flows.end(), [](const auto& flow) { return !flow.value->wrong_results.empty(); });
+    const bool has_wrong_results = catalog::has_wrong_results(*report->definitions());
     if (report->is_all_current() && !has_wrong_results && !schemas.concerns_queries()) return {};
     // EXPLAIN and DESCRIBE read no rows, and the worker says what is wrong with any other text that does not parse.
     const auto reads = sql::query_reads(query.sql, [](std::string_view) { return nullptr; });
@@ -103,7 +88,10 @@ std::vector<Fault> faults_of_query(const Context& context, const query::QueryReq
     std::vector<Fault> faults;
     for (const std::string& table : reads.value().tables) {
         std::ranges::copy(report->faults_of(catalog::relation_of_table(table)), std::back_inserter(faults));
-        if (has_wrong_results) add_wrong_results(*report->definitions(), catalog::relation_of_table(table), faults);
+        if (!has_wrong_results) continue;
+        const std::string relation = report->definitions()->declared_name(catalog::relation_of_table(table));
+        for (std::string& why : catalog::wrong_results(*report->definitions(), relation))
+            faults.push_back({.relation = relation, .why = std::move(why)});
     }
     const auto is_concerned = [&](const std::string& table) { return schemas.concerns(*report->definitions(), table); };
     if (std::ranges::any_of(reads.value().tables, is_concerned))
@@ -144,7 +132,10 @@ Status check_health(const Run& run, const query::QueryRequest& query, Freshness&
         if (fault.health == Health::current && !fault.column.empty() && run.request.hides_causes) continue;
         std::string message = message_for(run, fault);
         if (freshness.warnings.size() < health_warnings_max)
-            add_once(freshness.warnings, {WarningCode::not_current, std::move(message)});
+            add_once(freshness.warnings,
+                     {fault.health == Health::current && fault.column.empty() ? WarningCode::doubtful_input
+                                                                              : WarningCode::not_current,
+                      std::move(message)});
     }
     add_all(freshness.warnings, doubts);
     std::erase_if(faults, [](const Fault& fault) { return fault.health == Health::current; });

@@ -71,6 +71,7 @@ Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::st
     query.rows_max = run.request.rows_max;
     query.series_rows_max = run.request.series_rows_max;
     query.has_exact_parameters = run.request.has_exact_parameters;
+    if (query.has_exact_parameters) query.amount_parameters = run.request.amount_parameters;
     query.now_ms = clock.wall_ms();
     query.append_ms = context.catalog.home().append_clock_ms();
     query.scope = run.caller.streams;

@@ -98,6 +98,14 @@ Result<RefreshInputs> unchanged_inputs(const Run& run, const sql::CreateView& vi
     return inputs;
 }
 
+// The doubts travel as a fault whose health is `current`, or behind the cause of a real one.
+void note_doubts(const Warnings& warnings, log::Refresh::Fault& fault) {
+    for (const Warning& warning : warnings)
+        if (class_of(warning.code) == WarningClass::doubt)
+            append_all(fault.why, fault.why.empty() ? "" : ". Also, ", warning.text);
+    fault.why.resize(cut_utf8(fault.why, refresh_reason_bytes_max).size());
+}
+
 Result<bool> compute_refresh(const Context& context, query::Pool& worker, const sql::CreateView& view,
                              log::Refresh& entry, const std::function<bool()>& is_wanted) {
     const auth::Caller caller{.peer = "view " + view.name, .name = {}, .only_reads = true};
@@ -134,6 +142,7 @@ Result<bool> compute_refresh(const Context& context, query::Pool& worker, const 
                           ": make it faster, or give the view a longer TIMEOUT");
     if (!read) return read.error();
     entry.changes = TRY(rows.take_changes(context, entry.view));
+    note_doubts(read.value().warnings, entry.inherited);
     // Nothing tells the refresher of late events, or of a new plain view in another shard.
     const auto is_late = [](const std::string& table) { return sql::companion_suffix(table) == sql::late_suffix; };
     return sql::is_volatile_query(inputs.expanded) || std::ranges::any_of(table_names(inputs.expanded), is_late) ||

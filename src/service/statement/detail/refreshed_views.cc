@@ -22,6 +22,9 @@
 namespace weir::statement {
 namespace {
 
+// Its query runs by the newest rules, so a later number would only keep older versions from reading the definition.
+constexpr int refreshed_semantics = 8;
+
 // Makes the stored definition of a view as it was sent.
 class RefreshedDefinition {
   public:
@@ -34,7 +37,7 @@ class RefreshedDefinition {
         request_.timeout_ms = limits::sql_timeout_ms_default;
         request_.worst_health.reset();
         view_.printed.clear();
-        view_.semantics = sql::view_semantics;
+        view_.semantics = refreshed_semantics;
     }
 
     Result<sql::CreateView> make() {
@@ -90,8 +93,9 @@ class RefreshedDefinition {
         const auto exact = sql::exact_column_types(
             inputs.expanded, [this](std::string_view name) { return check_.relations.find(name); });
         for (std::size_t c = 0; c < names.size(); ++c) {
-            const bool is_exact =
-                exact && c < exact.value().size() && sql::shown_type(exact.value()[c]) == result_types_[c];
+            const bool is_exact = exact && c < exact.value().size() &&
+                                  sql::shown_type(exact.value()[c]) == result_types_[c] &&
+                                  (!sql::is_days_type(exact.value()[c]) || check_.definitions().format >= Format::v8);
             sql::set_note(view_, concat(sql::printed_column, names[c]),
                           is_exact ? sql::stored_type(exact.value()[c]) : result_types_[c]);
             sql::set_note(view_, concat(sql::printed_result, result_names_[c]), result_types_[c]);

@@ -3,6 +3,8 @@
 #include "base/encodings.h"
 #include "base/json_text.h"
 #include "base/reason.h"
+#include "binder/doubts.h"
+#include "binder/exact_types.h"
 #include "binder/rewrite.h"
 #include "record/exact_number.h"
 #include "record/json_look_up.h"
@@ -11,8 +13,10 @@
 #include "record/time.h"
 #include "record/time_math.h"
 #include "record/time_rule.h"
+#include "statement/detail/sql_check.h"
 
 #include <algorithm>
+#include <cmath>
 
 namespace weir::statement {
 namespace {
@@ -138,9 +142,41 @@ Result<RowEvents> RowEvents::make(const record::Stream& stream, const std::vecto
     return events;
 }
 
+void RowEvents::find_days(const Context& context, const std::string& query, std::span<const std::size_t> places,
+                          const query::TableRows* brought) {
+    if (std::ranges::count(columns_, record::Subtype::interval, &record::Column::subtype) == 0) return;
+    SqlCheck check(context);
+    const sql::TableShape own =
+        brought == nullptr ? sql::TableShape() : sql::TableShape{brought->name, brought->columns};
+    const auto types = sql::exact_column_types(
+        query, [&](std::string_view name) { return name == own.name ? &own : check.relations.find(name); });
+    for (std::size_t c = 0; types && c < columns_.size(); ++c) {
+        const std::size_t place = c < places.size() ? places[c] : c;
+        if (columns_[c]->subtype == record::Subtype::interval && place < types.value().size() &&
+            sql::is_days_type(types.value()[place]))
+            days_.push_back(c);
+    }
+}
+
+Warnings RowEvents::doubts(const std::vector<query::QueryColumn>& types, std::span<const std::size_t> places) const {
+    Warnings all;
+    for (std::size_t c = 0; c < (places.empty() ? columns_.size() : places.size()); ++c) {
+        const std::size_t place = places.empty() ? c : places[c];
+        if (place >= types.size()) continue;
+        if (auto doubt =
+                sql::binder::assignment_doubt(columns_[c]->name, sql::shape_type(*columns_[c]), types[place].type))
+            all.push_back(std::move(*doubt));
+    }
+    return all;
+}
+
 void RowEvents::append(std::string& lines, const std::vector<query::QueryColumn>& types, const std::vector<Value>& row,
                        const std::vector<std::size_t>& omitted) const {
-    append_event(lines, event_, types, row, omitted, zone_);
+    constexpr std::int64_t ms_a_day = 86'400'000;
+    std::vector<Value> converted = days_.empty() ? std::vector<Value>() : row;
+    for (const std::size_t place : days_)
+        if (row[place].is_number()) converted[place] = Value::of(std::round(row[place].as_double() * ms_a_day));
+    append_event(lines, event_, types, days_.empty() ? row : converted, omitted, zone_);
     lines += '\n';
 }
 

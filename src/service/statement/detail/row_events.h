@@ -6,10 +6,12 @@
 #include "record/schema.h"
 #include "record/session_zone.h"
 #include "record/stream.h"
+#include "statement/context.h"
 #include "store/value.h"
 
 #include <cstddef>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -31,6 +33,12 @@ class RowEvents {
                                   const std::string& time_zone);
 
     const std::vector<const record::Column*>& columns() const { return columns_; }
+    // Finds the INTERVAL columns that get a difference of DATEs, which a result shows as a plain number. `places` has
+    // each column's place in the query's result, or is empty if that is its own. `brought` may be null.
+    void find_days(const Context& context, const std::string& query, std::span<const std::size_t> places = {},
+                   const query::TableRows* brought = nullptr);
+    // Returns the doubts about values of these types. `places`: as above.
+    Warnings doubts(const std::vector<query::QueryColumn>& types, std::span<const std::size_t> places = {}) const;
     // Appends a line of NDJSON. `types` and `row` have an entry for each column. The line has no members for the
     // places in `omitted`.
     void append(std::string& lines, const std::vector<query::QueryColumn>& types, const std::vector<store::Value>& row,
@@ -40,6 +48,7 @@ class RowEvents {
     EventMember event_;
     std::vector<const record::Column*> columns_;
     std::optional<record::SessionZone> zone_;
+    std::vector<std::size_t> days_;  // places in a row
 };
 
 }  // namespace weir::statement

@@ -192,6 +192,7 @@ bool SqlCheck::complete(apply::StoredSql& object) {
         sql::BoundSql next = relations.bind(text.bound);
         if (next.tables == text.bound.tables || relations.drift(text.bound)) continue;
         if (!text.bound.has_replaced_column(next) && next.meanings() == text.bound.meanings()) continue;
+        next.note_replaced_columns(text.bound);
         text.bound = std::move(next);
         is_changed = is_here;
     }

@@ -81,8 +81,9 @@ class TableEditor {
     Result<EditedRows> compute() {
         const std::vector<std::size_t> returned = TRY(returned_places(run_, table_));
         TRY(resolve_assignments());
-        const RowEvents events = TRY(make_events());
+        RowEvents events = TRY(make_events());
         TRY(bring_rows());
+        if (!values_.empty()) events.find_days(run_.context, make_query(false).text(), written_, &brought_);
         TRY(check_no_aggregate());
         TRY(read(events, false));
         if (has_held_rows_) TRY(read(events, true));
@@ -277,6 +278,7 @@ class TableEditor {
         if (reads_held) return {};
         for (std::size_t c = width_ + values_.size(); joins() && c < rows.described.size(); ++c)
             match_columns_.push_back(rows.described[c]);
+        if (!values_.empty()) add_all(out_.warnings, events.doubts(rows.described, written_));
         return {};
     }
 

@@ -1,0 +1,61 @@
+#include "sql/flow_doubts.h"
+
+#include "base/text.h"
+#include "binder/doubts.h"
+#include "binder/tokens.h"
+#include "syntax/parser.h"
+
+#include <algorithm>
+#include <string>
+#include <variant>
+
+namespace weir::sql {
+namespace {
+
+// Returns false if the text is no query.
+bool add_doubts_of(const std::string& query, int semantics, const FindShape& find, FlowDoubts& all) {
+    constexpr int first_with_all_types = 5;
+    const auto parsed = syntax::read_query(query, syntax::Grammar::weir);
+    if (!parsed) return false;
+    const RewrittenQuery bound =
+        binder::flow_as_query(parsed.value().tree, *parsed.value().root, find,
+                              semantics == 0 ? view_semantics : std::max(semantics, first_with_all_types));
+    add_all(all.warnings, bound.warnings);
+    all.members.insert(all.members.end(), bound.members.begin(), bound.members.end());
+    all.ordered_texts.insert(all.ordered_texts.end(), bound.ordered_texts.begin(), bound.ordered_texts.end());
+    return true;
+}
+
+std::string select_as_query(const FlowQuery& select) {
+    std::vector<std::string> items;
+    for (const FlowItem& item : select.items)
+        if (!item.is_star) items.push_back(item.value.sql + "\n");
+    if (!select.delete_when.sql.empty()) items.push_back(concat("NOT (", select.delete_when.sql, "\n)"));
+    return concat("SELECT ", items.empty() ? "1" : join_with(items, ", "), " FROM ", quoted_name(select.stream),
+                  joins_text(select.alias, select.joins), select.where.sql.empty() ? "" : "\nWHERE ", select.where.sql);
+}
+
+}  // namespace
+
+FlowDoubts flow_doubts(const Statement& statement, const FindShape& find) {
+    FlowDoubts all;
+    if (const auto* view = std::get_if<CreateView>(&statement); view != nullptr && !view->is_refreshed()) {
+        if (add_doubts_of(view->query.sql, view->semantics, find, all)) return all;
+        // The canonical text lacks what only views can say, such as FOR SYSTEM_TIME.
+        if (const Result<CreateView> plain = stored_view(canonical(*view)))
+            add_doubts_of(plain.value().query.sql, view->semantics, find, all);
+    }
+    const auto* stream = std::get_if<CreateStream>(&statement);
+    if (stream == nullptr) return all;
+    if (stream->query && !stream->query->is_from_topic)
+        for (const FlowQuery* select : stream->query->selects())
+            add_doubts_of(select_as_query(*select), stream->query->semantics, find, all);
+    for (const record::Column& column : stream->schema.columns) {
+        const std::string& check = column.check_as_written;
+        if (!check.empty())
+            add_doubts_of(concat("SELECT 1 FROM ", quoted_name(stream->name), " WHERE ", check), 0, find, all);
+    }
+    return all;
+}
+
+}  // namespace weir::sql

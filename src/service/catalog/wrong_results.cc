@@ -1,0 +1,30 @@
+#include "catalog/wrong_results.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+namespace weir::catalog {
+
+bool has_wrong_results(const apply::Definitions& present) {
+    return std::any_of(present.views.begin(), present.views.end(),
+                       [](const auto& flow) { return !flow.value->wrong_results.empty(); });
+}
+
+std::vector<std::string> wrong_results(const apply::Definitions& present, std::string_view relation) {
+    std::vector<std::string> found;
+    const auto* const read = present.views.find(relation);
+    if (read == nullptr) return found;
+    std::set<ObjectId> upstream{read->value->id};
+    // A refreshed view's last run has brought those of its inputs along.
+    for (std::size_t known = 0; std::exchange(known, upstream.size()) != upstream.size();)  // until none is added
+        for (const auto& [name, flow] : present.views)
+            if (upstream.contains(flow->id) && !flow->is_refreshed)
+                upstream.insert(flow->sources.begin(), flow->sources.end());
+    for (const auto& [name, flow] : present.views)
+        for (const std::string& why : flow->wrong_results)
+            if (upstream.contains(flow->id)) found.push_back(concat(name, " may have wrong values: ", why));
+    return found;
+}
+
+}  // namespace weir::catalog

@@ -1,0 +1,55 @@
+-- Whether the text '007' equals the number 7 depends on the form. Programs rely on each answer, so a join or an IN
+-- between the two keeps its answer, and is a doubt.
+CREATE TABLE codes (k TEXT PRIMARY KEY);
+CREATE TABLE numbers (n INTEGER PRIMARY KEY);
+CREATE STREAM visits (n INTEGER);
+CREATE STREAM joined AS SELECT k FROM visits JOIN codes ON k = n;
+--> warning: TEXT is matched with a number
+CREATE MATERIALIZED VIEW paired AS SELECT k FROM codes JOIN numbers ON k = n;
+--> warning: TEXT is matched with a number
+INSERT INTO codes VALUES ('007');
+INSERT INTO numbers VALUES (7);
+INSERT INTO visits VALUES (7);
+SELECT (SELECT count(*) FROM joined) AS stream, (SELECT count(*) FROM paired) AS view;
+--> stream | view
+--> 0      | 1
+SELECT count(*) AS found FROM codes JOIN numbers ON k = n;
+--> warning: TEXT is matched with a number
+--> found
+--> 1
+SELECT count(*) AS found FROM codes JOIN (SELECT n AS k FROM numbers) USING (k);
+--> warning: TEXT is matched with a number
+--> found
+--> 1
+SELECT count(*) AS found FROM codes WHERE k IN (SELECT n FROM numbers);
+--> warning: TEXT is matched with a number
+--> found
+--> 1
+SELECT count(*) AS found FROM codes WHERE EXISTS (SELECT 1 FROM numbers WHERE n = k);
+--> warning: TEXT is matched with a number
+--> found
+--> 1
+SELECT count(*) AS found FROM codes WHERE k = (SELECT max(n) FROM numbers);
+--> warning: TEXT is matched with a number
+--> found
+--> 0
+SELECT k = 7 AS equal, k IN (7, 8) AS listed, k >= 7 AS ordered, CAST(k AS INTEGER) = n AS converted FROM codes, numbers;
+--> no warnings
+--> equal | listed | ordered | converted
+--> 0     | 0      | 1       | 1
+
+-- Numbers in a TEXT column sort as text. Codes of one length sort alike either way.
+CREATE STREAM requests (took TEXT, zip TEXT, path TEXT);
+INSERT INTO requests VALUES ('9.120', '10115', '7'), ('60.001', '80331', '/a'), ('120.500', '04109', '10');
+SELECT max(took) AS slowest FROM requests;
+--> warning: column took of requests is TEXT that holds numbers
+--> slowest
+--> 9.120
+SELECT path FROM (SELECT * FROM requests) ORDER BY took LIMIT 1;
+--> warning: TEXT that holds numbers
+CREATE MATERIALIZED VIEW slowest AS SELECT path, max(took) AS took FROM requests GROUP BY path;
+--> warning: TEXT that holds numbers
+SELECT * FROM slowest ORDER BY took LIMIT 1;
+--> warning: column took of slowest is TEXT that holds numbers
+SELECT max(zip), min(path), max(CAST(took AS REAL)), max(CAST(took AS TEXT)) FROM requests;
+--> no warnings
