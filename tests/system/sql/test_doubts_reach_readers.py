@@ -33,7 +33,8 @@ def test_doubts_of_a_definition_are_those_of_its_query() -> None:
             for f, form in enumerate(DEFINITIONS):
                 name = f"v{c}_{f}"
                 assert doubts(server, "CREATE " + form.format(name, condition)) == want, (form, condition)
-                assert server.sql(f"SELECT doubts FROM sys.views WHERE name = '{name}'") == [want or [None]], form
+                assert server.sql(f"SELECT doubts FROM sys.views WHERE name = '{name}' AND doubts NOTNULL") == [
+                    [text] for text in want], form
                 lines = [line for line, in server.sql(f"EXPLAIN VIEW {name}")]
                 assert all("warning: " + text in lines for text in want), lines
             for kind in "VIEW", "QUERY", "ALERT":
@@ -82,7 +83,7 @@ def test_doubts_are_shown_by_apply_and_test() -> None:
         for _ in "created", "unchanged":
             done = server.cli("apply", str(pipeline))
             assert done.returncode == 0 and str(done.stderr).count("warning: twice: + does not take a DATE") == 1, done
-        done = subprocess.run([harness.WEIR, "test", pipeline, test], capture_output=True, text=True, timeout=120)
+        done = subprocess.run([str(harness.WEIR), "test", pipeline, test], capture_output=True, text=True, timeout=120)
         assert done.returncode == 0 and "pipeline.sql: twice: + does not take" in done.stderr, done
         assert "one.sql:1: a minus sign does not take a DATE" in done.stderr, done
 
