@@ -73,7 +73,7 @@ struct KeptOrder {
 };
 
 SourceRegistry& registry_of(sqlite3_context* context) {
-    return *static_cast<AggregateContext*>(static_cast<Warnings*>(sqlite3_user_data(context)))->registry;
+    return *static_cast<AggregateContext*>(static_cast<ValueWarnings*>(sqlite3_user_data(context)))->registry;
 }
 
 void report(sqlite3_context* context, const Status& status) {
@@ -326,7 +326,7 @@ class PickedRow {
 class OnlyRow {
   public:
     void add(sqlite3_context* context, Arguments arguments) {
-        if (!row_.empty()) return warn(context, Warnings::Kind::rows, {});
+        if (!row_.empty()) return warn(context, ValueWarnings::Kind::rows, {});
         row_.emplace_back(value_of(arguments[0]));
     }
     static void remove(sqlite3_context* context, Arguments) { refuse_moving_frame(context); }
@@ -484,7 +484,7 @@ class StatesOfGroups final : public GroupStates {
 struct AggregateFunction {
     const char* name;
     int arguments;  // -1: any number
-    Status (*add_to)(sqlite3*, Warnings*, const char*, int);
+    Status (*add_to)(sqlite3*, ValueWarnings*, const char*, int);
     std::unique_ptr<GroupStates> (*make_states)() = nullptr;  // null: scans have code of their own
 };
 

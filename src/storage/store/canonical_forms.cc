@@ -164,13 +164,13 @@ void read_formatted_time(sqlite3_context* context, int count, sqlite3_value** ar
     const std::string_view text = trimmed(unquoted(argument_text(arguments[0])));
     const std::optional<std::int64_t> ms =
         reading->rule->read(concat(text, reading->rest), record::ReaderVersion::third);
-    if (!ms) return warn(context, Warnings::Kind::time, text);
+    if (!ms) return warn(context, ValueWarnings::Kind::time, text);
     sqlite3_result_int64(context, *ms);
 }
 
 }  // namespace
 
-Status register_canonical_forms(sqlite3* db, Warnings* warnings) {
+Status register_canonical_forms(sqlite3* db, ValueWarnings* warnings) {
     constexpr ScalarFunction json[] = {{"json_canonical", 1, make_json_canonical},
                                        {"connect_payload", 1, give_connect_payload}};
     TRY(register_scalars(db, json, nullptr, gives_subtype));

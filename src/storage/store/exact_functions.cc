@@ -41,7 +41,7 @@ void make_exact(sqlite3_context* context, int, sqlite3_value** arguments) {
                                                   ? ExactNumber::of_real(value.real)
                                                   : ExactNumber::parse(trimmed(unquoted(value.text)));
     if (!number)
-        warn(context, Warnings::Kind::number, value.type == ValueType::blob ? "" : argument_text(arguments[0]));
+        warn(context, ValueWarnings::Kind::number, value.type == ValueType::blob ? "" : argument_text(arguments[0]));
     give_exact(context, number);
 }
 
@@ -57,7 +57,7 @@ void cast_exact(sqlite3_context* context, int, sqlite3_value** arguments) {
     const std::int64_t precision = sqlite3_value_int(arguments[1]);
     const int scale = sqlite3_value_int(arguments[2]);
     const ExactNumber rounded = number->rounded(scale);
-    if (rounded.whole_digits() > precision - scale) warn(context, Warnings::Kind::digits, rounded.digits());
+    if (rounded.whole_digits() > precision - scale) warn(context, ValueWarnings::Kind::digits, rounded.digits());
     give_exact(context, rounded);
 }
 
@@ -123,7 +123,7 @@ void compute_exact(sqlite3_context* context, int, sqlite3_value** arguments) {
 
 }  // namespace
 
-Status register_fifth_semantics(sqlite3* db, Warnings* warnings) {
+Status register_fifth_semantics(sqlite3* db, ValueWarnings* warnings) {
     TRY(register_canonical_forms(db, warnings));
     using enum ExactNumber::Rounding;
     constexpr ScalarFunction functions[] = {

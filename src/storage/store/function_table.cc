@@ -50,7 +50,7 @@ std::string advice_on_number(std::string_view value) {
 
 }  // namespace
 
-void Warnings::add(Kind kind, std::string_view value) {
+void ValueWarnings::add(Kind kind, std::string_view value) {
     const auto number = static_cast<unsigned>(kind);
     if ((seen_ >> number & 1) != 0) return;
     seen_ |= 1U << number;
@@ -89,22 +89,22 @@ Status register_scalars(sqlite3* db, std::span<const ScalarFunction> functions, 
     return {};
 }
 
-Status register_third_semantics(sqlite3* db, Warnings* warnings, bool bad_time_is_null) {
+Status register_third_semantics(sqlite3* db, ValueWarnings* warnings, bool bad_time_is_null) {
     TRY(register_time_functions(db, warnings, bad_time_is_null));
     TRY(register_value_functions(db, warnings));
     TRY(register_string_functions(db));
     return register_regex_functions(db);
 }
 
-Status register_fourth_semantics(sqlite3* db, Warnings* warnings) {
+Status register_fourth_semantics(sqlite3* db, ValueWarnings* warnings) {
     TRY(register_byte_functions(db));
     TRY(register_json_predicates(db));
     TRY(register_later_string_functions(db));
     return register_to_char(db, warnings);
 }
 
-void warn(sqlite3_context* context, Warnings::Kind kind, std::string_view value) {
-    if (auto* warnings = static_cast<Warnings*>(sqlite3_user_data(context))) warnings->add(kind, value);
+void warn(sqlite3_context* context, ValueWarnings::Kind kind, std::string_view value) {
+    if (auto* warnings = static_cast<ValueWarnings*>(sqlite3_user_data(context))) warnings->add(kind, value);
 }
 
 void fail_with(sqlite3_context* context, std::string_view message, Reason reason) {

@@ -78,7 +78,7 @@ std::optional<std::int64_t> time_argument(sqlite3_context* context, sqlite3_valu
     if (value.type == ValueType::real) return rounded_ms(std::floor(value.real));
     if (value.type != ValueType::text) return std::nullopt;
     const std::optional<std::int64_t> ms = record::parse_time(value.text);
-    if (!ms) warn(context, Warnings::Kind::time, value.text);
+    if (!ms) warn(context, ValueWarnings::Kind::time, value.text);
     return ms;
 }
 
@@ -106,7 +106,7 @@ void cast_to_timestamp(sqlite3_context* context, int, sqlite3_value** arguments)
     const std::optional<std::int64_t> ms = time_by_size(value);
     if (ms) return sqlite3_result_int64(context, *ms);
     if (value.type != ValueType::text) return sqlite3_result_value(context, arguments[0]);
-    if (bad_is_null) return warn(context, Warnings::Kind::time, value.text);
+    if (bad_is_null) return warn(context, ValueWarnings::Kind::time, value.text);
     fail_with(context, concat("a TIMESTAMP is compared with or cast from '", cut_utf8(value.text, 40),
                               "', which is not a time (such as '2015-05-18T00:00:00Z'); TRY_CAST(x AS TIMESTAMP) gives "
                               "NULL instead"));
@@ -144,7 +144,7 @@ void warn_of_seconds(sqlite3_context* context, int, sqlite3_value** arguments) {
     if (!value_of(arguments[0]).is_number()) return;
     const double size = sqlite3_value_double(arguments[0]);
     if (size >= epoch_seconds_min && size < epoch_ms_min)
-        warn(context, Warnings::Kind::seconds, std::to_string(static_cast<std::int64_t>(size)));
+        warn(context, ValueWarnings::Kind::seconds, std::to_string(static_cast<std::int64_t>(size)));
 }
 
 void cast_to_date(sqlite3_context* context, int, sqlite3_value** arguments) {
@@ -330,7 +330,7 @@ std::optional<std::string> time_of_day_argument(sqlite3_context* context, sqlite
     }
     if (auto time = record::time_of_day_of_literal(unquoted(value.text))) return time;
     if (const auto us = record::parse_microseconds(unquoted(value.text))) return record::time_of_day_at(*us);
-    warn(context, Warnings::Kind::time, value.text);
+    warn(context, ValueWarnings::Kind::time, value.text);
     return std::nullopt;
 }
 
@@ -362,7 +362,7 @@ void add_zone_offset(sqlite3_context* context, int, sqlite3_value** arguments) {
 
 }  // namespace
 
-Status register_time_of_day_functions(sqlite3* db, Warnings* warnings) {
+Status register_time_of_day_functions(sqlite3* db, ValueWarnings* warnings) {
     const ScalarFunction functions[] = {
         {"weir_since_midnight", 1, time_since_midnight},
         {"weir_time_of_day", 1, cast_to_time_of_day},
@@ -376,7 +376,7 @@ Status register_query_zone_functions(sqlite3* db) {
     return register_scalars(db, functions, nullptr);
 }
 
-Status register_microsecond_functions(sqlite3* db, Warnings* warnings, bool bad_time_is_null) {
+Status register_microsecond_functions(sqlite3* db, ValueWarnings* warnings, bool bad_time_is_null) {
     const ScalarFunction functions[] = {
         {"weir_us", 1, bad_time_is_null ? cast_to_microseconds<true> : cast_to_microseconds<false>},
         {"weir_us_add", 2, add_microseconds<false>},
@@ -394,7 +394,7 @@ Status register_microsecond_functions(sqlite3* db, Warnings* warnings, bool bad_
     return register_scalars(db, functions, warnings);
 }
 
-Status register_time_functions(sqlite3* db, Warnings* warnings, bool bad_time_is_null) {
+Status register_time_functions(sqlite3* db, ValueWarnings* warnings, bool bad_time_is_null) {
     const ScalarFunction functions[] = {
         {"bucket", 2, calendar_bucket},
         {"bucket", 3, calendar_bucket},

@@ -324,14 +324,14 @@ void to_char(sqlite3_context* context, int count, sqlite3_value** arguments) {
     }
     const bool is_time_of_day = text.size() > 2 && text[2] == ':';
     const std::optional<std::int64_t> ms = record::parse_time(is_time_of_day ? "1970-01-01 " + text : text);
-    if (!ms || !record::is_calendar_time(*ms)) return warn(context, Warnings::Kind::time, text);
+    if (!ms || !record::is_calendar_time(*ms)) return warn(context, ValueWarnings::Kind::time, text);
     const std::int64_t more_us = subject == CharsOf::exact ? record::microseconds_of(text, *ms) - *ms * 1000 : 0;
     give_made(context, time_to_char(*ms, format, more_us));
 }
 
 }  // namespace
 
-Status register_to_char(sqlite3* db, Warnings* warnings) {
+Status register_to_char(sqlite3* db, ValueWarnings* warnings) {
     constexpr ScalarFunction functions[] = {{"to_char", 2, to_char<CharsOf::any>},
                                             {"weir_exact_to_char", 2, to_char<CharsOf::exact>},
                                             {"weir_interval_to_char", 2, to_char<CharsOf::interval>}};

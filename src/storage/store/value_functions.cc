@@ -49,7 +49,7 @@ void cast_to_boolean(sqlite3_context* context, int, sqlite3_value** arguments) {
         if (syntax::same_word(unquoted(value.text), word)) return sqlite3_result_int(context, 1);
     for (const std::string_view word : {"false", "f", "no", "n", "off", "0"})
         if (syntax::same_word(unquoted(value.text), word)) return sqlite3_result_int(context, 0);
-    warn(context, Warnings::Kind::boolean, value.text);
+    warn(context, ValueWarnings::Kind::boolean, value.text);
 }
 
 void json_order(sqlite3_context* context, int, sqlite3_value** arguments) {
@@ -175,11 +175,11 @@ Value number_argument(sqlite3_context* context, sqlite3_value* argument) {
         if (padded.size() == text.size() + 1) number = said_number(padded);
     }
     if (number.type == ValueType::null)
-        warn(context, Warnings::Kind::number, value.type == ValueType::text ? value.text : "");
+        warn(context, ValueWarnings::Kind::number, value.type == ValueType::text ? value.text : "");
     return number;
 }
 
-Status register_value_functions(sqlite3* db, Warnings* warnings) {
+Status register_value_functions(sqlite3* db, ValueWarnings* warnings) {
     constexpr ScalarFunction functions[] = {
         {"greatest", -1, extreme_argument<1>},  {"least", -1, extreme_argument<-1>},
         {"round", 1, round_to_digits},          {"round", 2, round_to_digits},

@@ -38,7 +38,7 @@ struct AggregateCalls {
 };
 
 template <class State, bool works_with_over = true>
-Status add_aggregate(sqlite3* db, Warnings* warnings, const char* name, int arguments) {
+Status add_aggregate(sqlite3* db, ValueWarnings* warnings, const char* name, int arguments) {
     using Calls = AggregateCalls<State>;
     const int code = sqlite3_create_window_function(db, name, arguments, pure_function, warnings, Calls::step,
                                                     Calls::finish, works_with_over ? Calls::value : nullptr,

@@ -15,21 +15,21 @@
 namespace weir::store::detail {
 
 // Values that a statement could not use. Owner: the connection's thread.
-class Warnings {
+class ValueWarnings {
   public:
     enum class Kind : std::uint8_t { number, time, boolean, seconds, rows, digits };
     // Only the first value of each kind is kept.
     void add(Kind kind, std::string_view value);
-    const std::vector<Warning>& all() const { return all_; }
+    const Warnings& all() const { return all_; }
 
   private:
     unsigned seen_ = 0;  // a bit for each kind
-    std::vector<Warning> all_;
+    Warnings all_;
 };
 
 struct SourceRegistry;
 // The user data of the aggregates of queries. They spill where the sources do, and leave their errors there.
-struct AggregateContext : Warnings {
+struct AggregateContext : ValueWarnings {
     SourceRegistry* registry = nullptr;
 };
 
@@ -39,13 +39,13 @@ struct ScalarFunction {
     void (*call)(sqlite3_context*, int, sqlite3_value**);
 };
 
-// `user_data` outlives the connection. For warn() it is the Warnings; null: nobody reads them. `more_flags`: those of
-// sqlite3_create_function().
+// `user_data` outlives the connection. For warn() it is the ValueWarnings; null: nobody reads them. `more_flags`: those
+// of sqlite3_create_function().
 Status register_scalars(sqlite3* db, std::span<const ScalarFunction> functions, void* user_data = nullptr,
                         int more_flags = 0);
 
-// For a function that was registered with its Warnings as user data.
-void warn(sqlite3_context* context, Warnings::Kind kind, std::string_view value);
+// For a function that was registered with its ValueWarnings as user data.
+void warn(sqlite3_context* context, ValueWarnings::Kind kind, std::string_view value);
 void fail_with(sqlite3_context* context, std::string_view message, Reason reason = {});
 void give_string(sqlite3_context* context, std::string_view text);
 void give_made(sqlite3_context* context, const Result<std::string>& text);  // or its error
@@ -80,19 +80,19 @@ std::shared_ptr<const T> compiled_argument(sqlite3_context* context, sqlite3_val
 Status register_text_functions(sqlite3* db, Semantics semantics);
 Status register_json_functions(sqlite3* db);
 // All scalar ones, in the place of the older ones with the same names.
-Status register_third_semantics(sqlite3* db, Warnings* warnings, bool bad_time_is_null);
+Status register_third_semantics(sqlite3* db, ValueWarnings* warnings, bool bad_time_is_null);
 // What SEMANTICS 4 adds to them, but for mathematics.
-Status register_fourth_semantics(sqlite3* db, Warnings* warnings);
-Status register_fifth_semantics(sqlite3* db, Warnings* warnings);
-Status register_microsecond_functions(sqlite3* db, Warnings* warnings, bool bad_time_is_null);  // of SEMANTICS 5
-Status register_time_of_day_functions(sqlite3* db, Warnings* warnings);                         // of SEMANTICS 7
-Status register_web_functions(sqlite3* db);                                                     // of SEMANTICS 7
+Status register_fourth_semantics(sqlite3* db, ValueWarnings* warnings);
+Status register_fifth_semantics(sqlite3* db, ValueWarnings* warnings);
+Status register_microsecond_functions(sqlite3* db, ValueWarnings* warnings, bool bad_time_is_null);  // of SEMANTICS 5
+Status register_time_of_day_functions(sqlite3* db, ValueWarnings* warnings);                         // of SEMANTICS 7
+Status register_web_functions(sqlite3* db);                                                          // of SEMANTICS 7
 Status register_query_zone_functions(sqlite3* db);
 Status register_byte_functions(sqlite3* db);
-Status register_canonical_forms(sqlite3* db, Warnings* warnings);
+Status register_canonical_forms(sqlite3* db, ValueWarnings* warnings);
 Status register_json_predicates(sqlite3* db);
 Status register_later_string_functions(sqlite3* db);
-Status register_to_char(sqlite3* db, Warnings* warnings);
+Status register_to_char(sqlite3* db, ValueWarnings* warnings);
 Status register_rounded_math(sqlite3* db);        // for stored expressions
 Status register_quick_math(sqlite3* db);          // for queries
 Status register_log_functions(sqlite3* db);       // for queries
@@ -101,8 +101,8 @@ Status register_postgres_functions(sqlite3* db);  // for queries
 // For queries. `rows_max` is ReadLimits::series_rows_max of the statement that runs.
 Status register_series_table(sqlite3* db, std::int64_t* rows_max);
 // `bad_time_is_null`: see register_functions().
-Status register_time_functions(sqlite3* db, Warnings* warnings, bool bad_time_is_null);
-Status register_value_functions(sqlite3* db, Warnings* warnings);
+Status register_time_functions(sqlite3* db, ValueWarnings* warnings, bool bad_time_is_null);
+Status register_value_functions(sqlite3* db, ValueWarnings* warnings);
 Status register_string_functions(sqlite3* db);
 Status register_regex_functions(sqlite3* db);
 Status register_search_functions(sqlite3* db);                               // of SEMANTICS 8
