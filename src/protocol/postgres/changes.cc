@@ -183,7 +183,8 @@ std::optional<sql::CreateView> as_sent_here(Engine& engine, const Job& job, cons
                                             const pgsql::Session& session) {
     Checked<Command> command = parse_command("CREATE MATERIALIZED VIEW " + sql::refreshed_text(view, "\n"));
     if (!command || command.value().query_end == 0) return std::nullopt;
-    Checked<std::string> text = translated_view(engine, job, command.value(), session);
+    std::vector<std::string> notices;
+    Checked<std::string> text = translated_view(engine, job, command.value(), session, notices);
     if (!text) return std::nullopt;
     Result<sql::CreateView> parsed = sql::parse_as<sql::CreateView>(text.value());
     if (!parsed) return std::nullopt;

@@ -213,7 +213,8 @@ function Built({ info, fields, found }: Props & { found: Found }) {
   const isOverTime = chart === "line" || chart === "columns";
   const zone = isOverTime && !hasDays && f.durationMs(size ?? fitting)! >= 3_600_000 && shownZone() !== "UTC" ? shownZone() : undefined;
   // Rates need the bare column, to read the points around the range.
-  const time = metric && metric.kind !== "gauge" && info.settings.event_time ? ident(String(info.settings.event_time)) : timeOf({ info, fields });
+  const time =
+    metric && metric.kind !== "gauge" && info.settings.event_time ? ident(String(info.settings.event_time)) : timeOf({ info, fields });
   const status = fields.find((field) => /(^|[._])status(_?code)?$/i.test(field.name) && field.kind === "number");
   const hasShare = measures.some((m) => m.how === "share");
   const part = asked("share") || (status ? `${status.name}:>=500` : fields.some((field) => field.isLevel) ? "level:>=error" : "");
