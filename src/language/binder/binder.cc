@@ -1,6 +1,7 @@
 #include "binder/binder.h"
 
 #include "base/ascii.h"
+#include "base/number_text.h"
 #include "base/reason.h"
 #include "base/text.h"
 #include "binder/doubts.h"
@@ -21,6 +22,7 @@
 #include "types/functions.h"
 
 #include <algorithm>
+#include <cmath>
 #include <deque>
 #include <map>
 #include <optional>
@@ -103,6 +105,28 @@ bool gives_member_value(const Node& node) {
     const types::Alias* alias = types::find_alias(node.text, node.args.size());
     return node.text == "json_extract" || (alias != nullptr && alias->form == "(($1) ->> ($2))");
 }
+
+// Returns the window whose ORDER BY this one uses. A named window can inherit it from an earlier one.
+const syntax::Window& ordering_window(const syntax::Window& over, const Select* select) {
+    const syntax::Window* found = &over;
+    for (std::size_t w = select == nullptr ? 0 : select->windows.size(); w-- > 0 && found->order_by.empty();)
+        if (same_word(select->windows[w]->name, found->base)) found = select->windows[w];
+    return *found;
+}
+
+// Returns the digits of a whole number that is written as a REAL, such as 1e9.
+std::optional<std::string> digits_of_whole_real(const Expr& expr) {
+    if (expr.kind != Kind::number || number_from<std::int64_t>(expr.text)) return std::nullopt;
+    const std::optional<double> number = number_from<double>(expr.text);
+    if (!number || *number != std::floor(*number) || *number >= 0x1p53) return std::nullopt;
+    return std::to_string(static_cast<std::int64_t>(*number));
+}
+
+// The key of a window, and the distances of RANGE frames that wait for its type.
+struct RangeKey {
+    Node* key = nullptr;
+    Nodes distances = {};
+};
 
 // What a SELECT, or a row of VALUES, gives.
 struct Outputs {
@@ -630,37 +654,45 @@ class Binder {
     void window(const syntax::Window& over, Scope& scope, Node& owner) {
         for (const Expr* part : over.partition_by)
             group_by_value(typed_, expression(*part, scope, owner));
-        Node* key = nullptr;
+        // A frame can be bound before or after the named window that has its key.
+        RangeKey& range = range_keys_[&ordering_window(over, scope.select)];
         for (const syntax::Sort& sort : over.order_by) {
-            key = &expression(*sort.value, scope, owner);
-            if (&sort == over.order_by.data()) note_order(key->stored_text);
-            convert_sort_key(typed_, *key);
+            range.key = &expression(*sort.value, scope, owner);
+            convert_sort_key(typed_, *range.key);
         }
-        const bool measures =
-            over.unit == "RANGE" && std::ranges::any_of(over.bounds, &syntax::Window::Bound::distance);
-        if (measures && !over.base.empty()) measured_windows_.push_back(over.base);
-        const bool is_measured = key != nullptr && (measures || find_named(measured_windows_, over.name));
-        if (is_measured) microseconds_to_timestamp(typed_, *key);
-        if (is_measured) time_of_day_to_interval(typed_, *key);
-        if (is_measured && key->type.has(of::decimal)) {
+        for (const syntax::Window::Bound& bound : over.bounds) {
+            if (bound.distance == nullptr) continue;
+            Node& distance = expression(*bound.distance, scope, owner);
+            decimal_to_real(typed_, distance);
+            if (over.unit != "RANGE") continue;
+            range.distances.push_back(&distance);
+            // With a REAL distance, SQLite would round large INTEGER keys, such as nanoseconds.
+            if (const std::optional<std::string> digits = digits_of_whole_real(bound.distance->bare()))
+                TypedTree::replace(distance, *typed_.verbatim(*digits, distance));
+        }
+        if (range.key != nullptr && !range.distances.empty())
+            measure_range(*range.key, std::exchange(range.distances, {}));
+    }
+
+    // SQLite wants numbers as distances, and numbers to sort by.
+    void measure_range(Node& key, const Nodes& distances) {
+        microseconds_to_timestamp(typed_, key);
+        time_of_day_to_interval(typed_, key);
+        if (key.type.has(of::decimal)) {
             typed_.warn(
                 WarningCode::lost_digits,
                 "RANGE measures a DECIMAL as a REAL, so a row at its edge may be missed; order by whole units, such as "
                 "CAST(x * 100 AS INTEGER)");
-            decimal_to_real(typed_, *key);
+            decimal_to_real(typed_, key);
         }
-        const Measure measure = key != nullptr && over.unit == "RANGE" ? key->type.measure() : Measure::other;
-        for (const syntax::Window::Bound& bound : over.bounds) {
-            if (bound.distance == nullptr) continue;
-            // SQLite wants a number here, and numbers to sort by.
-            Node& distance = expression(*bound.distance, scope, owner);
-            decimal_to_real(typed_, distance);
-            if (distance.kind == Kind::number && measure == Measure::date)
+        const Measure measure = key.type.measure();
+        for (Node* distance : distances) {
+            if (distance->kind == Kind::number && measure == Measure::date)
                 typed_.warn(WarningCode::assumed_unit,
                             "a RANGE of dates does not count days; write RANGE INTERVAL '7 days' PRECEDING");
-            if (measure < Measure::duration || !distance.calls({"weir_interval"}) || distance.args.empty()) continue;
-            TypedTree::replace(distance, *typed_.detach(*distance.args[0]));
-            if (key->type.measure() == Measure::date) typed_.apply(*key, "weir_timestamp($1)", of::timestamp);
+            if (measure < Measure::duration || !distance->calls({"weir_interval"}) || distance->args.empty()) continue;
+            TypedTree::replace(*distance, *typed_.detach(*distance->args[0]));
+            if (key.type.measure() == Measure::date) typed_.apply(key, "weir_timestamp($1)", of::timestamp);
         }
     }
 
@@ -1306,11 +1338,11 @@ class Binder {
     bool reads_members_ = find_ != nullptr;
     bool converts_ = true;
     const Query* outermost_ = nullptr;
-    std::vector<std::string> measured_windows_;  // that a RANGE with a distance builds on
-    std::vector<Common> commons_;                // of the WITHs around the present query, the innermost last
-    std::deque<Member> stored_texts_;            // that nodes and columns point to
-    std::deque<Expr> calls_;                     // for functions in FROM
-    std::vector<std::string> member_names_;      // the first part of each bare name that was read as a member
+    std::map<const syntax::Window*, RangeKey> range_keys_;  // by the window that has the ORDER BY
+    std::vector<Common> commons_;                           // of the WITHs around the present query, the innermost last
+    std::deque<Member> stored_texts_;                       // that nodes and columns point to
+    std::deque<Expr> calls_;                                // for functions in FROM
+    std::vector<std::string> member_names_;  // the first part of each bare name that was read as a member
     std::size_t mentions_ = 0, forward_reads_ = 0;
     std::vector<std::string> shown_;
     RewrittenQuery out_;

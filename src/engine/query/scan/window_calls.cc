@@ -94,20 +94,34 @@ class FrameEdge {
             if (++row_ < place.end && cursor_.code(row_) != 0) ++dense_rank_;
     }
 
-    // As in PostgreSQL, the distance is added to the current row's key. Only its peers are in range of any other value.
-    void pass_range(const RowPlace& place) {
-        store::Value limit = (own_key_ ? *own_key_ : own_key_.emplace(cursor_)).at(place.row);
-        if (!limit.is_number()) {
-            row_ = is_end_ ? place.peers_end : place.peers_start;
-            return;
-        }
+    // Moves a number towards the end of the order.
+    store::Value moved_key(const store::Value& key) const {
+        if (!key.is_number()) return key;
+        const std::int64_t steps = key_.is_descending ? -std::abs(steps_) : std::abs(steps_);
         std::int64_t whole = 0;
-        const bool is_whole = limit.type == store::ValueType::integer && static_cast<double>(steps_) == distance_ &&
-                              !__builtin_add_overflow(limit.integer, key_.is_descending ? -steps_ : steps_, &whole);
-        limit = is_whole ? store::Value::of(whole)
-                         : store::Value::of(limit.as_double() + (key_.is_descending ? -distance_ : distance_));
-        while (row_ < place.end && order_by_key(key_, cursor_.at(row_), limit) < (is_end_ ? 1 : 0))
-            ++row_;
+        if (key.type == store::ValueType::integer && static_cast<double>(steps_) == distance_ &&
+            !__builtin_add_overflow(key.integer, steps, &whole))
+            return store::Value::of(whole);
+        return store::Value::of(key.as_double() + (key_.is_descending ? -std::abs(distance_) : std::abs(distance_)));
+    }
+
+    // The distance is added to the key that comes first, so that REALs round as in SQLite, which runs small streams.
+    // Rounding never moves PRECEDING starts or FOLLOWING ends past a peer. Without a number, only peers are in range.
+    void pass_range(const RowPlace& place) {
+        const store::Value own = (own_key_ ? *own_key_ : own_key_.emplace(cursor_)).at(place.row);
+        const int least = is_end_ ? 1 : 0;
+        if (!own.is_number()) {
+            row_ = is_end_ ? place.peers_end : place.peers_start;
+        } else if (distance_ < 0) {
+            const std::size_t last = is_end_ ? place.end : place.peers_start;
+            while (row_ < last && order_by_key(key_, moved_key(cursor_.at(row_)), own) < least)
+                ++row_;
+        } else {
+            const store::Value limit = moved_key(own);
+            if (is_end_) row_ = std::max(row_, place.peers_end);
+            while (row_ < place.end && order_by_key(key_, cursor_.at(row_), limit) < least)
+                ++row_;
+        }
     }
 
     const FrameUnit unit_;
