@@ -116,12 +116,22 @@ class Step {
         write(" ");
         append(apply_edits(text_, tree_.begin(span), tree_.end(span), edits));
     }
+    // As in the binder, `ms / 1000 AS ms` and an aggregate's alias hide no member in items, WHERE and aggregates.
+    bool is_hidden_by(const syntax::Item& item, const Expr& name) const {
+        const auto is_own_name = [&](const Expr& part) { return select_.aliased(part) == &item; };
+        const auto aggregates_it = [&name](const Expr* call) {
+            return is_aggregate_call(*call) && call->span.first <= name.token && name.token < call->span.last;
+        };
+        const bool reads_rows = (name.token >= select_.items[0].span.first && name.token < select_.where_end) ||
+                                std::ranges::any_of(grouped_, aggregates_it);
+        return !reads_rows || (!contains(*item.value, is_own_name) && !contains(*item.value, is_aggregate_call));
+    }
     // For a place where SQLite would not see the aliases of the items.
     std::vector<Edit> aliases_expanded(const Expr& expr) const {
         std::vector<Edit> edits;
         walk(expr, [&](const Expr& part) {
             if (const syntax::Item* item = select_.aliased(part);
-                item != nullptr && from_.find(*item->alias) == nullptr)
+                item != nullptr && from_.find(*item->alias) == nullptr && is_hidden_by(*item, part))
                 edits.push_back(replacing(tree_, part.span, concat("(", tree_.text(item->span), ")")));
             return true;
         });

@@ -21,11 +21,11 @@ def write(server, name, labels, samples):
     assert server.request("POST", "/api/v1/write", body, {**PROTOBUF, "Content-Encoding": "snappy"})[0] == 204
 
 
-def export(server, name, kind, temporality, points):
+def export(server, name, kind, temporality, points, is_monotonic=True):
     """A point is its start, its end and its members."""
     points = [{"startTimeUnixNano": str((START + start) * 10**9), "timeUnixNano": str((START + end) * 10**9), **members}
               for start, end, members in points]
-    data = {"dataPoints": points, "aggregationTemporality": temporality, "isMonotonic": True}
+    data = {"dataPoints": points, "aggregationTemporality": temporality, "isMonotonic": is_monotonic}
     body = {"resourceMetrics": [{"scopeMetrics": [{"metrics": [{"name": name, kind: data}]}]}]}
     assert server.request("POST", "/v1/metrics", json.dumps(body), {"Content-Type": "application/json"})[0] == 200
 
@@ -86,11 +86,27 @@ def test_metric_rates_of_prometheus_counters():
                                  (f"SELECT counter_rate(value), count(*) {hits}", "count() cannot be in one SELECT"),
                                  (f"SELECT date(event_time), counter_rate(value) {hits} GROUP BY 1", "one bucket("),
                                  (f"SELECT counter_rate(value) {hits} GROUP BY bucket(timestamp, '1m')", "one bucket("),
+                                 (f"SELECT counter_rate(value) {hits} AND hour(event_time) = 0", "its range of time"),
+                                 (f"SELECT {MINUTE} m, counter_rate(value) {hits} AND m > ago('1h') GROUP BY 1",
+                                  "its range of time"),
                                  (f"SELECT counter_rate(value) OVER () {hits}", "without OVER"),
                                  (f"SELECT histogram_percentile(value) {hits}", "one constant"),
                                  ("SELECT counter_increase(n) FROM other", "reads another event")):
             status, _, answer = server.sql_answer(statement)
             assert status == 400 and words in answer.decode(), (statement, answer)
+
+
+def test_metric_rates_tell_members_from_aliases_and_labels():
+    with Server() as server:
+        write(server, "a_total", {"timestamp": "x"}, [(0, 0), (60, 6)])
+        for items, rest, wanted in (
+                ("counter_increase(value) AS value", "WHERE value >= 0 HAVING counter_increase(value) = value", [[6]]),
+                ("type || '!' AS type, counter_increase(value)", "WHERE type = 'sum' GROUP BY type", [["sum!", 6]]),
+                ("type || '!' AS type, sum(value) AS value", "GROUP BY ROLLUP (1) ORDER BY 1 NULLS LAST",
+                 [["sum!", 6], [None, 6]]),
+                ("attributes.timestamp, counter_increase(value)", "WHERE attributes.timestamp = 'x' GROUP BY 1",
+                 [["x", 6]])):
+            assert server.sql(f"SELECT {items} FROM prometheus_metrics {rest}") == wanted, items
 
 
 def test_metric_rates_go_on_while_the_next_point_is_due():
@@ -155,6 +171,8 @@ def test_metric_rates_of_opentelemetry_points():
         for number, (kind, temporality, points, call, wanted) in enumerate(cases):
             export(server, f"m{number}", kind, temporality, points)
             assert by_minute(server, f"m{number}", call, stream="otel_metrics") == wanted, number
+        export(server, "queue", "sum", CUMULATIVE, counted((0, 60, 100), (0, 120, 90)), is_monotonic=False)
+        assert by_minute(server, "queue", increase, stream="otel_metrics") == [100, -10]
 
 
 def test_metric_rates_percentiles_of_prometheus_buckets():
@@ -165,6 +183,8 @@ def test_metric_rates_percentiles_of_prometheus_buckets():
         for le in ("4", "+Inf"):  # another histogram, with other bounds
             write(server, "t_bucket", {"le": le, "job": "b"}, [(60, 0), (120, 60)])
         assert by_minute(server, "t_bucket", "histogram_percentile(0.2)")[1] == round(14 / 15, 6)
+        assert "warnings" not in json.loads(
+            server.sql_answer("SELECT histogram_percentile(0.5) FROM prometheus_metrics")[2])
 
 
 def test_refresh_advice_is_checked_in_the_dialect_of_the_port():

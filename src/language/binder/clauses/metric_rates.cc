@@ -110,8 +110,23 @@ class MetricQuery {
         return {};
     }
 
-    bool is_time(const Expr& expr) const {
-        return expr.kind == syntax::Kind::column && same_word(expr.path.back().text, time_name_);
+    // A label of that name, such as attributes.timestamp, does not count.
+    bool is_named(const Expr& expr, std::string_view name) const {
+        if (expr.kind != syntax::Kind::column || !same_word(expr.path.back().text, name)) return false;
+        return expr.path.size() == 1 || same_word(expr.path[expr.path.size() - 2].text, "payload") ||
+               (expr.path.size() == 2 && given_.from.qualifying(expr) != nullptr);
+    }
+    bool is_time(const Expr& expr) const { return is_named(expr, time_name_); }
+    // Also through the alias of an item.
+    bool reads_time(const Expr& expr) const {
+        const auto is_some_time = [this](const Expr& part) {
+            return is_time(part) || is_named(part, "timestamp") || is_named(part, "_append_time");
+        };
+        return contains(expr, [&](const Expr& part) {
+            const syntax::Item* item = given_.select.aliased(part);
+            return is_some_time(part) ||
+                   (item != nullptr && !given_.aliases_expanded(part).empty() && contains(*item->value, is_some_time));
+        });
     }
 
     Status read_keys() {
@@ -123,14 +138,9 @@ class MetricQuery {
         if (const TableShape* shape = given_.find(from.tables[0]->name); shape != nullptr && !shape->event_time.empty())
             time_name_ = shape->event_time;
         // Any other key counts as a label, which must not change along a series.
-        const auto is_some_time = [this](const Expr& part) {
-            return is_time(part) || bucketed_time(part) != nullptr ||
-                   (!part.path.empty() && part.path.size() <= 2 &&
-                    (same_word(part.path.back().text, "timestamp") ||
-                     same_word(part.path.back().text, "_append_time")));
-        };
+        const auto is_bucket = [](const Expr& part) { return bucketed_time(part) != nullptr; };
         for (const Expr* key : given_.keys) {
-            if (!contains(*key, is_some_time)) continue;
+            if (!reads_time(*key) && !contains(*key, is_bucket)) continue;
             const Expr* time = bucketed_time(*key);
             if (bucket_ != nullptr || time == nullptr || !is_time(time->bare()))
                 return tree_.error(key->span.first,
@@ -143,6 +153,14 @@ class MetricQuery {
 
     Status read_range() {
         bounds_ = time_bounds_in(tree_, given_.select.where, [this](const Expr& term) { return is_time(term); });
+        // Any other condition on the time would also drop the neighbours of the points that it keeps.
+        for (const Expr* test : conjuncts(given_.select.where))
+            if (reads_time(*test) && std::ranges::count(bounds_.tests, test) == 0)
+                return tree_.error(test->span.first,
+                                   concat(first_->text, "() must know its range of time: write ", time_name_,
+                                          " >= ... AND ", time_name_,
+                                          " < ..., with coalesce() for a bound that can be NULL. To choose "
+                                          "among the buckets, use HAVING"));
         if (has_rate_ && bucket_ == nullptr && bounds_.start.empty())
             return tree_.error(first_->token,
                                concat("counter_rate() needs a length of time: add GROUP BY bucket(", time_name_,
@@ -204,7 +222,8 @@ class MetricQuery {
         write(")");
     }
 
-    // A counter that falls was reset. lag(x, 0) takes x through the sort once for both of its uses.
+    // A counter that falls was reset, unless it is an up-down counter. lag(x, 0) takes x through the sort once for both
+    // of its uses.
     void write_increase(const Amount& amount, const std::string& is_first) {
         const auto counter = [&](std::string_view before, int back) {
             write(before, " lag(");
@@ -213,7 +232,7 @@ class MetricQuery {
         };
         counter(concat("CASE WHEN ", is_first, " OR"), 0);
         counter(" <", 1);
-        counter(" THEN", 0);
+        counter(" AND coalesce(_value ->> 'monotonic', 1) <> 0 THEN", 0);
         counter(" ELSE", 0);
         counter(" -", 1);
         write(" END");
@@ -293,9 +312,9 @@ class MetricQuery {
         write("lag(le) OVER scrape AS low, le, counts, previous_counts, since, t, since_slot, last_slot FROM (");
         write_increases();
         write(
-            ") WHERE since IS NOT NULL WINDOW scrape AS (PARTITION BY series, t ORDER BY coalesce(TRY_CAST(le AS "
-            "REAL), "
-            "1e308) ROWS BETWEEN UNBOUNDED PRECEDING AND UNBOUNDED FOLLOWING)");
+            ") WHERE since IS NOT NULL WINDOW scrape AS (PARTITION BY series, t ORDER BY "
+            "coalesce(TRY_CAST(nullif(le, '+Inf') AS REAL), 1e308) "
+            "ROWS BETWEEN UNBOUNDED PRECEDING AND UNBOUNDED FOLLOWING)");
     }
 
     std::string sum_keys() const {
