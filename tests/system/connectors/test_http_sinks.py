@@ -64,12 +64,32 @@ def test_http_sinks_get_past_a_bad_event_in_every_batch():
     with Service(answer) as service, Server(env=connection(service.url)) as server:
         server.sql(STREAM)
         send(server, range(3000))
-        sinks = {"many_500": " CONCURRENCY 8", "one_500": "", "one_502": ""}
+        sinks = {"many_500": " CONCURRENCY 8", "one_500": ""}
         for name, more in sinks.items():
             server.sql(f"CREATE SINK {name} FROM s INTO scorer ATTEMPTS 3{more}")
         becomes(lambda: server.sql("SELECT name, state, written, refused FROM sys.sinks ORDER BY 1"),
                 [[name, "running", 3000 - len(bad), len(bad)] for name in sinks], "the sinks")
         assert all(sorted(accepted[name]) == [n for n in range(3000) if n not in bad] for name in sinks)
+
+
+def test_http_sinks_keep_the_id_of_a_batch_that_may_have_been_stored():
+    ended, attempts = threading.Event(), collections.defaultdict(list)
+
+    def answer(request):
+        name = request.headers["weir-sink"]
+        attempts[name].append(request.headers["webhook-id"])
+        if len(attempts[name]) > 2:
+            return {}
+        return ended.wait(PATIENCE) if name == "silent" else (int(name[-3:]), {}, {})
+    with Service(answer) as service, Server(env=connection(service.url)) as server:
+        server.sql(STREAM)
+        send(server, range(8))
+        sinks = "hook_429", "hook_502", "hook_503", "hook_504", "silent"
+        for name in sinks:
+            server.sql(f"CREATE SINK {name} FROM s INTO scorer ATTEMPTS 1 TIMEOUT 1s")
+        has(server, "SELECT written FROM sys.sinks", [8] * len(sinks))
+        ended.set()
+        assert [len(set(attempts[name])) for name in sinks] == [1] * len(sinks), attempts
 
 
 def test_http_sinks_a_webhook_waits_through_an_outage_that_answers_500():

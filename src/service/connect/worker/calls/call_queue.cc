@@ -176,8 +176,11 @@ void CallQueue::note_answer(const Call& answered) {
     });
 }
 
-// An outage splits one batch, down to a few single events.
+// An outage splits one batch, down to a few single events. Its parts have other ids, so the receiver itself must have
+// rejected it: behind a timeout, a gateway or a rate limiter, an attempt may have been stored.
 bool CallQueue::may_probe(const Call& batch, std::int64_t now_us) const {
+    const CallOutcome& last = batch.outcome;
+    if (last.kind != CallOutcome::Kind::unavailable || last.status < 400 || last.status >= 502) return false;
     std::int64_t failing = 0;
     for (const auto& [number, older] : open_) {
         if (older == &batch) break;
