@@ -95,7 +95,13 @@ std::string_view without_padding(std::string_view text) {
     return text.substr(0, text.find_last_not_of(' ') + 1);
 }
 
+// A large double has more digits as an integer than in its shortest form, and both spell it.
+bool spells_real(const store::Value& value, std::string_view read) {
+    return value.type == store::ValueType::real && number_from<double>(read) == value.real;
+}
+
 Verdict compare_as_text(Domain from, const store::Value& value, std::string_view read) {
+    if (spells_real(value, without_padding(read))) return Verdict::same;
     if (value.type == store::ValueType::blob) return value.text == read ? Verdict::same : Verdict::unknown;
     if (!value.is_number()) return verdict_of(without_padding(value.text) == without_padding(read));
     const std::optional<record::ExactNumber> own = quantity_of(from, value);
@@ -135,9 +141,7 @@ Verdict compare_meanings(const Column& column, const store::Value& value, const 
             return verdict_of(read && record::uuid_of_text(value.text) == record::uuid_of_text(*read));
         case Domain::number:
         case Domain::boolean:
-            // A large double has more digits as an integer than in its shortest form.
-            if (value.type == store::ValueType::real && number_from<double>(read.value_or("")) == value.real)
-                return Verdict::same;
+            if (spells_real(value, read.value_or(""))) return Verdict::same;
             own = quantity_of(from, value);
             break;
         default:  // only the target knows the unit of a number, and the zone of a text

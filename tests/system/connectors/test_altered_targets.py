@@ -47,6 +47,17 @@ def test_postgres_sink_follows_the_owner_of_its_table():
         follows_its_owner(postgres, PostgresOwner(postgres))
 
 
+def test_postgres_verify_takes_all_digits_of_a_large_real_as_the_same_number():
+    with PostgresTarget() as postgres, serving(postgres) as server:
+        postgres.rows("CREATE TABLE large (a text, b jsonb, c numeric)")
+        server.sql("CREATE STREAM s (a REAL, b REAL, c REAL)")
+        server.post("s", json.dumps(dict.fromkeys("abc", 2.0**62)))
+        server.sql("CREATE SINK a FROM s INTO out('large')")
+        has_written(server, "a", 1)
+        assert [float(text) for text in postgres.rows("SELECT * FROM large")[0].split("|")] == [2.0**62] * 3
+        assert verify(server, "a") == {}
+
+
 def test_postgres_sink_keeps_the_meaning_of_each_pair_of_types():
     uuid = "00112233-4455-6677-8899-aabbccddeeff"
     with PostgresTarget() as postgres:
