@@ -8,7 +8,7 @@ from support.harness import Server
 from support.networks import ForwardProxy, Metadata, Store
 from support.sinks import connections, private_file
 from support.targets import becomes, settings
-from support.topic_mirrors import refusal, shows
+from support.topic_mirrors import refusal, shows, warnings
 
 STREAM = "CREATE STREAM s (n INTEGER)"
 
@@ -63,6 +63,19 @@ def test_buckets_remember_never_passes_a_file_that_is_unread():
             assert server.sql("SELECT statement FROM sys.sources") == [[create + clause]]
             has_only(server, store, [10, 20, 30])
         assert "without FOLLOW" in refusal(server, "CREATE SOURCE f FROM files('*') INTO s FOLLOW REMEMBER 1d")
+
+
+def test_buckets_an_earlier_start_warns_of_the_files_that_remember_leaves_out():
+    with tempfile.TemporaryDirectory() as folder, Store() as store, server_of(folder, store) as server:
+        for n in 10, 20:
+            add_file(store, n, days_ago=n)
+        server.sql(STREAM)
+        server.sql(f"CREATE SOURCE drops FROM lake('*') INTO s FROM '{store.times['10']}' REMEMBER 1d")
+        has_only(server, store, [10])
+        add_file(store, 0, days_ago=0)  # the progress is stored with its event
+        has_only(server, store, [0, 10])
+        assert "still leaves out the files from before" in warnings(server, "RESUME SOURCE drops FROM BEGINNING")
+        assert warnings(server, "RESUME SOURCE drops FROM NOW") == "[]"
 
 
 class VirtualStore(Store):

@@ -18,6 +18,7 @@
 #include "os/bell.h"
 #include "record/exact_number.h"
 #include "record/json.h"
+#include "record/time.h"
 
 #include <algorithm>
 #include <chrono>
@@ -164,6 +165,22 @@ Status bind_first_file(const Parts& parts, Change& said) {
     if (said.from != Change::From::now) return {};
     said.from = Change::From::time;
     said.from_ms = (parts.clock.wall_ms() / 1000 - 1) * 1000;
+    return {};
+}
+
+// RESUME SOURCE ... FROM for a source of files. It stays in its epoch, because its position says which files it has
+// read.
+Status move_first_file(const Parts& parts, std::int64_t before_ms, Definition& source,
+                       std::vector<std::string>& warnings) {
+    TRY(bind_first_file(parts, source.said));
+    const std::int64_t forgotten_ms =
+        decode_progress(find_state(*parts.catalog.snapshot()->objects, source.id, progress_part).text)
+            .forgotten_before_ms;
+    if (source.said.from_ms < std::min(before_ms, forgotten_ms))
+        warnings.push_back(concat("source ", source.said.name, " still leaves out the files from before ",
+                                  record::format_rfc3339(forgotten_ms),
+                                  ", because after REMEMBER it cannot tell which of them it has read. Load those that "
+                                  "you need with `weir produce`, or with a second source"));
     return {};
 }
 
@@ -595,11 +612,10 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
     } else if (statement.from != Change::From::unsaid) {
         if (waits_after_restore(parts, definition)) definition.run_base = run_base_after_restore(parts);
         definition.said.from = statement.from;
-        definition.said.from_ms = statement.from_ms;
+        const std::int64_t before_ms = std::exchange(definition.said.from_ms, statement.from_ms);
         definition.missing_revision = 0;
         const Kind kind = TRY(kind_of_endpoint(parts, definition.said));
-        // A source of files stays in its epoch, because its position says which files it has read.
-        TRY(statement.is_source && has_files(kind) ? bind_first_file(parts, definition.said)
+        TRY(statement.is_source && has_files(kind) ? move_first_file(parts, before_ms, definition, warnings)
                                                    : bind_relation(parts, ask, kind, definition, warnings));
     } else if (statement.verb == Change::Verb::resume && waits_after_restore(parts, definition)) {
         warnings = TRY(continue_after_restore(parts, TRY(kind_of_endpoint(parts, definition.said)), definition));
