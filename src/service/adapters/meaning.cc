@@ -163,6 +163,9 @@ Result<std::string> check_pair(const Sink& sink, const Column& from, const std::
                         to.domain == Domain::number && to.places && *to.places < from.scale;
     if (rounds) return concat("the column ", name, " has the type ", to.name, ", so its values are rounded");
     if (kind == nullptr) return std::string();
+    if (domain_of(from) == Domain::number && to.domain == Domain::duration)  // which may well be meant
+        return concat("the column ", name, " has the type ", to.name, ", which reads a number as seconds. If ",
+                      present_name_of(from), " has milliseconds, cast it to INTERVAL in a derived stream or a view");
     const std::string text = concat("has the type ", to.name, " in the column ", name, ", where ", kind,
                                     " would be refused or misread. Change that type, or cast ", present_name_of(from),
                                     " in a derived stream or a view");

@@ -58,6 +58,17 @@ def test_postgres_verify_takes_all_digits_of_a_large_real_as_the_same_number():
         assert verify(server, "a") == {}
 
 
+def test_postgres_sink_writes_a_number_as_seconds_and_says_so():
+    with PostgresTarget() as postgres, serving(postgres) as server:
+        postgres.rows("CREATE TABLE waits (took interval)")
+        server.sql("CREATE STREAM s (took INTEGER)")
+        server.post("s", '{"took": 90}')
+        server.sql("CREATE SINK a FROM s INTO out('waits')")
+        has_written(server, "a", 1)
+        assert postgres.rows("SELECT * FROM waits") == ["00:01:30"]
+        assert "reads a number as seconds" in server.sql("SELECT warning FROM sys.sinks")[0][0]
+
+
 def test_postgres_sink_keeps_the_meaning_of_each_pair_of_types():
     uuid = "00112233-4455-6677-8899-aabbccddeeff"
     with PostgresTarget() as postgres:
@@ -79,7 +90,7 @@ def test_postgres_sink_keeps_the_meaning_of_each_pair_of_types():
             "UUID": {"uuid": uuid, "text": uuid},
             "JSON": {"jsonb": "[1, 2]", "int[]": "{1,2}"},
             "BLOB": {"bytea": "\\x01ff", "text": "\\x01ff", "jsonb": '"Af8="'},
-        }, [("INTERVAL", "time"), ("INTERVAL", "interval day"), ("INTEGER", "interval"), ("BOOLEAN", "xid")])
+        }, [("INTERVAL", "time"), ("INTERVAL", "interval day"), ("BOOLEAN", "xid")])
         assert "only as exactly as the type numeric(3,1) holds" in notes
         assert "only after the sink's own conversion to the type integer[]" in notes
 
