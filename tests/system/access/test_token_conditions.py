@@ -25,7 +25,13 @@ QUERIES = [
     f"WITH g AS MATERIALIZED (SELECT shop FROM sales WHERE {GOLD}) SELECT count(*) FROM g WHERE g.shop = :site",
     "SELECT count(*) FROM gold WHERE shop = :site",
     "SELECT count(*) FROM tiers WHERE tier = 'gold' AND store IN (:site)",
-    "SELECT sum(n) FROM gold_shops WHERE :site = store"]
+    "SELECT sum(n) FROM gold_shops WHERE :site = store",
+    f"SELECT count(*) FROM sales WHERE {GOLD} GROUP BY shop HAVING shop = :site",
+    f"SELECT id FROM shops o WHERE EXISTS (SELECT 1 FROM sales s WHERE {GOLD} AND s.shop = o.id) AND owner = :site",
+    f"SELECT (SELECT count(*) FROM sales s WHERE {GOLD} AND s.shop = o.id) FROM shops o WHERE owner = :site",
+    "SELECT extra ->> 'tier' = 'gold' AS is_gold FROM sales WHERE is_gold AND shop = :site",
+    "SELECT count(*) FROM tiers t CROSS JOIN shops o WHERE tier = 'gold' AND o.id = t.store AND o.owner = :site",
+    f"SELECT n FROM (SELECT shop, count(*) AS n FROM sales WHERE {GOLD} GROUP BY ROLLUP (shop)) WHERE shop = :site"]
 
 
 def test_token_conditions_come_before_all_that_can_fail():
@@ -39,6 +45,21 @@ def test_token_conditions_come_before_all_that_can_fail():
             assert ask(server, other, f"q{q}")[0] == 400, text
         sql(server, "CREATE QUERY listed (:sites INTEGER[]) AS SELECT count(*) FROM gold WHERE shop IN (:sites)")
         assert rows(server, token(server, queries=["listed"], parameters={"sites": [1, 3]}), "listed") == [[1]]
+
+
+def test_token_conditions_do_not_change_the_groups_of_a_subquery():
+    """The other shop has the highest bid for x, so the token's shop wins only y."""
+    best = ["SELECT shop, item, max(n) FROM bids GROUP BY item", "SELECT *, max(n) FROM bids GROUP BY item",
+            "SELECT item, max(shop) AS shop FROM bids GROUP BY 1",
+            "SELECT shop, item, max(n) FROM bids WHERE item = 'x'"]
+    with Server(env=KEYS) as server:
+        for statement in *SETUP, "CREATE STREAM bids (shop INTEGER, item TEXT, n INTEGER)", \
+                "INSERT INTO bids VALUES (1, 'x', 1), (2, 'x', 5), (1, 'y', 2)":
+            sql(server, statement)
+        for q, (text, won) in enumerate(zip(best, [[["y"]]] * 3 + [[]])):
+            sql(server, f"CREATE QUERY q{q} (:site INTEGER) AS SELECT item FROM ({text}) WHERE shop = :site AND "
+                        f"(SELECT count(*) FROM sales WHERE {GOLD} AND shop = :site) > 0")
+            assert rows(server, token(server, queries=[f"q{q}"]), f"q{q}") == won, text
 
 
 def test_token_conditions_are_named_when_their_column_is_converted():

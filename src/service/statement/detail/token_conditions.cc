@@ -1,5 +1,6 @@
 #include "statement/detail/token_conditions.h"
 
+#include "base/ascii.h"
 #include "base/limits.h"
 #include "base/text.h"
 #include "binder/edits.h"
@@ -8,6 +9,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
 namespace weir::statement {
@@ -23,8 +25,10 @@ class TokenConditions {
         // A SELECT comes after those that it reads.
         for (auto select = tree_.selects.rbegin(); select != tree_.selects.rend(); ++select)
             pass_filters_down(*select);
-        for (const syntax::Select& select : tree_.selects)
+        for (const syntax::Select& select : tree_.selects) {
+            note_risky_names(select);
             guard_conditions(select);
+        }
         if (added_bytes_ + text_.size() > limits::sql_bytes_max) return std::nullopt;
         sql::keep_names(tree_, edits_);
         return sql::apply_edits(text_, 0, text_.size(), edits_).sql;
@@ -60,6 +64,28 @@ class TokenConditions {
             const bool is_safe = std::ranges::count(kinds, part.kind) + std::ranges::count(operators, part.op) > 0;
             return part.query != nullptr || (!is_safe && contains(part, is_column));
         });
+    }
+
+    // SQLite puts the expression of an alias, or of a subquery's column, in the place of its name.
+    bool reads_risky_name(const Expr& expr) const {
+        return contains(expr, [this](const Expr& part) {
+            return is_column(part) && risky_names_.contains(lower_ascii(part.path.back().text));
+        });
+    }
+
+    void note_risky_names(const syntax::Select& select) {
+        const auto is_risky = [this](const syntax::Item& item) {
+            return item.value != nullptr && (can_fail(*item.value) || reads_risky_name(*item.value));
+        };
+        for (const syntax::Table* table : tables_of(select.from)) {
+            const std::vector<std::string>* names = nullptr;
+            const syntax::Query* const query = own_query_of(*table, names);
+            for (std::size_t i = 0; query != nullptr && i < std::min(names->size(), query->selects[0]->items.size());
+                 ++i)
+                if (is_risky(query->selects[0]->items[i])) risky_names_.insert(lower_ascii((*names)[i]));
+        }
+        for (const syntax::Item& item : select.items)
+            if (item.alias && is_risky(item)) risky_names_.insert(lower_ascii(*item.alias));
     }
 
     // ---- Filters on the columns of subqueries
@@ -118,6 +144,52 @@ class TokenConditions {
                select.distinct_on.empty() && std::ranges::none_of(parts_of(select), has_window);
     }
 
+    bool is_same_value(const Expr& a, const Expr& b) const {
+        if (!is_column(a) || !is_column(b)) return tree_.text(a.span) == tree_.text(b.span);
+        return sql::same_word(a.path.back().text, b.path.back().text) &&
+               (a.path.size() == 1 || b.path.size() == 1 || sql::same_word(a.path[0].text, b.path[0].text));
+    }
+
+    // Whether a term of GROUP BY is this value, or else the column `name`. Recurses as deep as the parser allows.
+    bool is_key(const syntax::Select& select, const Expr& written, const Expr* value, const std::string& name) const {
+        const Expr& key = written.bare();
+        if (key.kind == Kind::row || key.is_call("rollup") || key.is_call("cube"))
+            return std::ranges::any_of(key.args, [&](const Expr* one) { return is_key(select, *one, value, name); });
+        if (value == nullptr) return is_column(key) && sql::same_word(key.path.back().text, name);
+        for (std::size_t i = 0; i < select.items.size() && select.items[i].value != nullptr; ++i) {
+            const bool is_named =
+                key.kind == Kind::number ? key.text == std::to_string(i + 1) : select.aliased(key) == &select.items[i];
+            if (is_named && is_same_value(select.items[i].value->bare(), value->bare())) return true;
+        }
+        return is_same_value(key, value->bare());
+    }
+
+    // Whether a filter on this value, or else on the column `name`, takes whole groups or leaves them whole. Beside
+    // min() or max(), a column that is no key comes from the row that they choose among all rows of the group.
+    bool keeps_groups(const syntax::Select& select, const Expr* value, const std::string& name) const {
+        const auto chooses_a_row = [](const Expr* part) {
+            return contains(*part, [](const Expr& one) {
+                return (one.is_call("min") || one.is_call("max")) && one.args.size() == 1;
+            });
+        };
+        if (select.groups_by_all) return value == nullptr || !chooses_a_row(value);
+        if (select.group_by.empty())
+            return select.having == nullptr && std::ranges::none_of(parts_of(select), chooses_a_row);
+        return std::ranges::any_of(select.group_by, [&](const Expr* key) { return is_key(select, *key, value, name); });
+    }
+
+    void add_filter(const syntax::Select& select, const Expr* value, const Filter& filter) {
+        if (keeps_groups(select, value, filter.name)) passed_[&select].push_back({value, filter.name, filter.test});
+    }
+
+    // Whether the name may be an alias that means something else than the column of that name.
+    static bool may_be_alias(const syntax::Select& select, const Expr& name) {
+        const syntax::Item* const item = select.aliased(name);
+        return item != nullptr && !contains(*item->value, [&name](const Expr& part) {
+                   return is_column(part) && sql::same_word(part.path.back().text, name.path[0].text);
+               });
+    }
+
     void pass_filter_to(const syntax::Table& table, const Filter& filter, bool is_its_column) {
         const std::vector<std::string>* names = nullptr;
         const syntax::Query* const query = own_query_of(table, names);
@@ -133,14 +205,17 @@ class TokenConditions {
                                      : item.alias             ? *item.alias
                                      : is_column(*item.value) ? item.value->path.back().text
                                                               : "";
-            if (sql::same_word(name, filter.name))
-                return passed_[&select].push_back({item.value, filter.name, filter.test});
+            if (sql::same_word(name, filter.name)) return add_filter(select, item.value, filter);
         }
-        if (has_star && is_its_column && select.from.size() == 1)
-            passed_[&select].push_back({nullptr, filter.name, filter.test});
+        if (has_star && is_its_column && select.from.size() == 1) add_filter(select, nullptr, filter);
     }
 
     void pass_filters_down(const syntax::Select& select) {
+        for (const Expr* condition : conjuncts(select.having)) {
+            const std::optional<Filter> filter = filter_of(*condition);
+            if (filter && !select.groups_by_all && select.aliased(*filter->value) == nullptr)
+                add_filter(select, filter->value, *filter);
+        }
         std::vector<Filter> filters = passed_[&select];
         for (const Expr* condition : conjuncts(select.where))
             if (auto filter = filter_of(*condition)) filters.push_back(std::move(*filter));
@@ -149,10 +224,11 @@ class TokenConditions {
             const std::span<const syntax::Name> path =
                 filter.value == nullptr ? std::span<const syntax::Name>() : filter.value->path;
             const Filter own{nullptr, path.empty() ? filter.name : path.back().text, filter.test};
+            const bool is_of_table = filter.value == nullptr || !may_be_alias(select, *filter.value);
             for (const syntax::Table* table : tables_of(select.from)) {
                 if (table->is_asof || table->keeps != syntax::Keeps::pairs) continue;
                 if (path.size() < 2 || sql::same_word(path[0].text, table->qualifier()))
-                    pass_filter_to(*table, own, path.size() == 2 || select.from.size() == 1);
+                    pass_filter_to(*table, own, path.size() == 2 || (select.from.size() == 1 && is_of_table));
             }
         }
     }
@@ -179,7 +255,7 @@ class TokenConditions {
             else if (one->is(syntax::Op::equal) && is_column(*one->args[0]) && is_column(*one->args[1]))
                 joining.push_back(one);
         }
-        if (tests.empty() && own.empty() && own_that_can_fail.empty()) return;
+        // In a correlated subquery, an equality with an outer column is all that tells the token's rows.
         for (const Conditions* list : {&own, &joining})
             for (const Expr* one : *list)
                 tests.push_back(text_of(*one));
@@ -188,7 +264,8 @@ class TokenConditions {
             tests.push_back(text_of(*one));
         for (const Expr* one : guarded) {
             const std::size_t count = has_fixed(*one) ? safe_tests : tests.size();
-            if (!can_fail(*one) || count == 0) continue;
+            const bool is_test = has_fixed(*one) || std::ranges::count(joining, one) > 0;
+            if (count == 0 || !(can_fail(*one) || (!is_test && reads_risky_name(*one)))) continue;
             const std::vector<std::string> first(tests.begin(), tests.begin() + static_cast<std::ptrdiff_t>(count));
             pending_.push_back({one, join_with(first, " AND ")});
         }
@@ -240,6 +317,7 @@ class TokenConditions {
     const std::span<const std::uint32_t> fixed_;
     std::map<const syntax::Select*, std::vector<Filter>> passed_;  // by the SELECT that reads this one
     std::vector<std::pair<const Expr*, std::string>> pending_;     // conditions of this SELECT, and their guards
+    std::set<std::string> risky_names_;  // of expressions that can fail, in the SELECTs so far. In lower case
     std::vector<sql::Edit> edits_;
     std::size_t added_bytes_ = 0;
 };
