@@ -1,6 +1,7 @@
 """A full disk always has a way out."""
 import json
 import os
+import signal
 import subprocess
 
 from support.disks import fill, is_allocated, small_disk, turned_away, wait_until_full
@@ -81,6 +82,24 @@ def test_full_disk_dead_letters_can_be_deleted() -> None:
         server.kill()
         server.start()
         assert server.sql("SELECT count(*) FROM strict_dead_letters") == [[0]]
+
+
+def test_full_disk_delete_works_or_says_why_not_after_the_alert() -> None:
+    """The alert is an entry that queries cannot see while no byte is free."""
+    with small_disk("320m") as point, Server(data=point, env={"WEIR_ALERTS_EVERY": "100ms"}) as server:
+        for statement in ("CREATE STREAM strict (text INTEGER)", "CREATE TABLE t (k INTEGER PRIMARY KEY)",
+                          "INSERT INTO t VALUES (1)"):
+            server.sql(statement)
+        assert server.post("strict", EVENTS)[0] == 400
+        prepare(server, point, "kept")
+        os.kill(server.pid(), signal.SIGSTOP)  # so that the alert comes after the last byte has gone
+        fill(point)
+        os.kill(server.pid(), signal.SIGCONT)
+        wait_until_full(server, "kept")
+        wait_for(lambda: b"is behind" in server.sql_answer("SELECT count(*) FROM t")[2], "an entry that waits")
+        assert b"needs 16 MiB of free disk space" in server.sql_answer("DELETE FROM t WHERE k = 1")[2]
+        server.sql("DELETE FROM strict_dead_letters WHERE true", timeout_ms=10_000)
+        assert server.sql("SELECT count(*) FROM strict_dead_letters UNION ALL SELECT count(*) FROM t") == [[0], [1]]
 
 
 def test_full_disk_refuses_to_write_the_rows_of_a_table_again() -> None:

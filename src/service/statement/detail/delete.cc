@@ -5,6 +5,7 @@
 // The entries are not one transaction. After a failure the same statement finds and removes the rest.
 #include "base/ascii.h"
 #include "base/json_text.h"
+#include "base/limits.h"
 #include "base/reason.h"
 #include "base/text.h"
 #include "base/utf8.h"
@@ -56,11 +57,7 @@ class Deletion {
 
     Result<query::QuerySummary> perform() {
         TRY(check_ready(run_.context));
-        if (!TRY(home_.catch_up(std::chrono::milliseconds(leader_wait_ms))))
-            return Error{Errc::recovering,
-                         "this node is behind; nothing was deleted: send it again, or to another node"};
-        all_ = run_.context.catalog.snapshot();
-        visible_ = catalog::within(all_, run_.caller.streams);
+        TRY(catch_up());
         TRY(require_format(all_->format, Format::v4, "DELETE"));
         if (statement_.forgets_ids) TRY(require_format(all_->format, Format::v5, "FORGET IDS"));
         TRY(explain_refusal(run_.request, check_protection(run_, statement_), refusals_));
@@ -125,15 +122,52 @@ class Deletion {
         return table != nullptr && table->is_table() && is_alone ? table : nullptr;
     }
 
-    Status check_can_begin() const {
-        // Deleting dead letters writes little except what is left of their own files.
-        const bool is_of_letters = visible_->source(statement_.name) == nullptr &&
-                                   sql::companion_suffix(statement_.name) == sql::dead_letters_suffix;
-        if (home_.disk_full() && !is_of_letters && table_with_keys() == nullptr)
+    bool is_of_letters() const {
+        return visible_->source(statement_.name) == nullptr &&
+               sql::companion_suffix(statement_.name) == sql::dead_letters_suffix;
+    }
+
+    Result<bool> try_to_catch_up() {
+        const bool is_current = TRY(home_.catch_up(std::chrono::milliseconds(leader_wait_ms)));
+        all_ = run_.context.catalog.snapshot();
+        visible_ = catalog::within(all_, run_.caller.streams);
+        return is_current;
+    }
+
+    // With no free byte, queries see no new entry, such as the alert about that disk, until one frees space. So a
+    // DELETE of dead letters begins with one of its last entries, which names no data.
+    Status catch_up() {
+        if (TRY(try_to_catch_up())) return {};
+        if (!statement_.is_explained && home_.disk_full()) {
+            TRY(check_disk());
+            if (is_of_letters() && all_->format >= Format::v7) {
+                TRY(log_entry(log::Erase{log::staging_stream, log::Erase::Step::hidden_events}));
+                if (TRY(try_to_catch_up())) return {};
+            }
+        }
+        return Error{Errc::recovering, "this node is behind; nothing was deleted: send it again, or to another node"};
+    }
+
+    // Deleting dead letters writes little except what is left of their own files.
+    Status check_disk() const {
+        if (!home_.disk_full() || is_of_letters()) return {};
+        if (table_with_keys() == nullptr)
             return Error{Errc::disk_full,
                          "DELETE rewrites files, and the disk is full: free space, then send it again. DROP, a DELETE "
                          "of dead letters or of a table's rows without CASCADE, and "
                          "ALTER STREAM ... SET RETAIN work on a full disk. RETAIN counts from an event's arrival"};
+        constexpr std::uint64_t needed_bytes = limits::disk_reserve_bytes / 6;  // below that, apply waits
+        os::Disk* const disk = run_.context.disk;
+        const auto free_bytes =
+            disk != nullptr ? disk->free_bytes(home_.data_dir()) : Result<std::uint64_t>(needed_bytes);
+        if (!free_bytes || free_bytes.value() >= needed_bytes) return {};
+        return make_error(Errc::disk_full, "deleting a table's rows needs ", needed_bytes / limits::mib,
+                          " MiB of free disk space; nothing was deleted: free that much, then send it again. DROP, a "
+                          "DELETE of all dead letters and ALTER STREAM ... SET RETAIN need no free space");
+    }
+
+    Status check_can_begin() const {
+        TRY(check_disk());
         const auto is_built = [](const auto& flow) {
             return flow.value->state.is_building() || !flow.value->replacement.is_null();
         };
