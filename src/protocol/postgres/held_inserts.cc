@@ -19,7 +19,9 @@ void append_rows(HeldRows& rows, const HeldRows& more) {
     }
     rows.lines += more.lines;
     rows.seen += more.seen;
-    if (more.count > 0 && !more.deletion.empty()) rows.deletion = more.deletion;
+    // The rows get one mark in the archive. It must be a DELETE's if there is one, or an undo cannot find that.
+    const bool hides_delete = more.deletion.starts_with("UPDATE ") && !rows.deletion.empty();
+    if (more.count > 0 && !more.deletion.empty() && !hides_delete) rows.deletion = more.deletion;
     rows.count += more.count;
 }
 

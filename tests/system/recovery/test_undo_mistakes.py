@@ -176,6 +176,16 @@ def test_undo_does_not_take_a_delete_that_only_erased_history():
         assert "has removed nothing" in vault.undo(server, "t", code=6)[0]
 
 
+def test_undo_finds_the_delete_of_a_transaction_that_also_updates():
+    with Vault() as vault, PostgresServer(env=vault.env) as server, connect(server.postgres) as session:
+        wait_for_state(server, "running")
+        run(server, "CREATE TABLE t (id INTEGER PRIMARY KEY, n INTEGER)", "INSERT INTO t VALUES (1, 0), (2, 0), (3, 0)",
+            "DELETE FROM t WHERE id = 3")
+        session.execute("BEGIN; DELETE FROM t WHERE id = 1; UPDATE t SET n = 7; COMMIT")
+        vault.undo(server, "t")
+        assert server.sql("SELECT * FROM t ORDER BY id") == [[1, 0], [2, 7]]
+
+
 def test_undo_leaves_an_erased_person_erased():
     with Vault(every="1s") as vault, PostgresServer(env=vault.env) as server, connect(server.postgres) as session:
         wait_for_state(server, "running")
