@@ -72,6 +72,26 @@ def test_column_files_give_every_spelling_of_a_time_and_a_decimal() -> None:
         assert server.metric("weir_column_files_damaged_total") == 0
 
 
+def test_column_files_serve_the_members_of_a_bare_name() -> None:
+    objects = [{"id": 1, "on": True, "to": {"k": [1]}}, {"id": "a"}, {}, {"id": None}, 5, None, [1]]
+    texts = [' {"id": 7.5, "on": false, "to": {"k": 2}}', '{"id": "\\u00e9"}', '{"id": 8', "plain", "[1]"]
+    kinds = {"user": objects, "line": texts, "mixed": objects + texts}
+    with Server() as server:
+        server.sql("CREATE STREAM s (n INTEGER, payload JSON FROM '$') PARTITIONS 1")
+        events = [{"n": n, **{name: forms[n % len(forms)] for name, forms in kinds.items()}} for n in range(EVENTS)]
+        assert server.post("s", "\n".join(map(json.dumps, events)))[1]["accepted"] == EVENTS
+        wait_for(lambda: files(server.data, f"columns/*/p0/0-{EVENTS}-*.parquet"), "a column file")
+        for name in *kinds, "absent":
+            for form in ("{0} ->> 'id', {0} -> 'on', {0} -> 'to' ->> 'k' FROM s {1} WHERE n < 30",
+                         "json_type({0} -> 'on'), ({0} ->> 'on')::text FROM s {1} WHERE n < 30",
+                         "count(*) FROM s {1} WHERE {0} ->> 'id' = 7.5",
+                         "count(*) FROM s {1} WHERE {0} ->> 'id' IS NULL",
+                         "{0} ->> 'id', count(*) FROM s {1} GROUP BY 1 ORDER BY 1"):
+                query = "SELECT " + form
+                assert server.sql(query.format(name, "")) == server.sql(query.format(name, "NOT INDEXED")), (name, form)
+        assert server.sql("SELECT count(*) FROM s WHERE line ->> 'id' = 7.5") == [[EVENTS // len(texts)]]
+
+
 def test_column_files_derive_values_from_format_7_on_and_older_ones_stay() -> None:
     release, events = WITH_STORED_TABLES, events_of(0)
     with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:

@@ -1,7 +1,9 @@
 #include "query/scan/blocks.h"
 
+#include "base/ascii.h"
 #include "query/view_db.h"
 #include "record/json_look_up.h"
+#include "record/json_syntax.h"
 #include "store/metric_series.h"
 #include "store/native_functions.h"
 
@@ -22,14 +24,47 @@ struct MemberReader {
     std::size_t column = 0;
     std::optional<record::JsonLookUp> look_up;  // none: the column itself
     bool is_truth = false, is_json = false, is_series = false;
+    std::optional<record::JsonLookUp> inner = {};  // of the steps behind an empty one
 };
 
-record::JsonLookUp look_up_of(const std::vector<std::string>& path) {
+record::JsonLookUp look_up_of(std::span<const std::string> path) {
     std::vector<record::JsonStep> steps;
     steps.reserve(path.size());
     for (const std::string& name : path)
         steps.push_back({record::JsonStep::Kind::member, name, 0});
     return record::JsonLookUp(steps);
+}
+
+// Looks into an object, or into text that holds one, as weir_document() does. The result points into `padded`.
+record::JsonPiece find_in_document(record::JsonLookUp& look_up, const record::JsonPiece& document,
+                                   std::string& padded) {
+    using Kind = record::JsonPiece::Kind;
+    std::string scratch;
+    std::string_view json = document.kind == Kind::object ? document.raw : "null";
+    if (document.kind == Kind::text) {
+        const std::string_view text = trimmed(store::value_of_piece(document, scratch).text);
+        if (text.starts_with('{') && record::is_json(text)) json = text;
+    }
+    padded.assign(json).append(record::JsonLookUp::padding_bytes, '\0');
+    return look_up.find({padded.data(), json.size()});
+}
+
+// A path has an empty step behind a member that may be text with JSON in it. Column files do not look into text, so
+// where that can be so, the input's NULLs must be checked in the log.
+bool may_be_within_text(const ColumnFile& file, std::span<const store::SourceColumn> columns,
+                        std::span<const sql::PushedScan::Member> members, std::size_t input) {
+    if (input < columns.size()) return false;
+    const sql::PushedScan::Member& member = members[input - columns.size()];
+    const auto empty_step = std::ranges::find(member.path, "");
+    if (empty_step == member.path.end() || member.lookup != sql::PushedScan::none) return false;
+    const InputKey key(columns[member.column].name, {member.path.begin(), empty_step});
+    InputKey never_text = key;
+    never_text.text += "{}";  // see column_builder.cc
+    never_text.others.clear();
+    if (file.has(never_text)) return false;
+    const auto outer = file.bounds(key);
+    return !outer || std::ranges::any_of(outer->ranges,
+                                         [](const auto& range) { return range.first.type == store::ValueType::text; });
 }
 
 store::Value truth_of_piece(const record::JsonPiece& piece) {
@@ -95,7 +130,9 @@ BlockReader::BlockReader(StreamTableParts parts, std::vector<store::SourceColumn
     for (const store::SourceColumn& column : columns_)
         keys_.emplace_back(column.name, std::vector<std::string>());
     for (const sql::PushedScan::Member& member : members_) {
-        keys_.emplace_back(is_looked_up(keys_.size()) ? "" : columns_[member.column].name, member.path, member.is_truth,
+        std::vector<std::string> path = member.path;
+        std::erase(path, "");
+        keys_.emplace_back(is_looked_up(keys_.size()) ? "" : columns_[member.column].name, path, member.is_truth,
                            member.is_json);
         if (member.is_series) keys_.back().text += series_mark;
     }
@@ -155,7 +192,8 @@ bool BlockReader::may_read_log(const Stretch& stretch) const {
     if (!stretch.file) return !source_;
     const auto file = open_file(stretch.partition, *stretch.file);
     return !file || !std::ranges::all_of(needed_, [&](std::size_t input) {
-        return is_position(input) || file.value().has(keys_[input]);
+        return is_position(input) ||
+               (file.value().has(keys_[input]) && !may_be_within_text(file.value(), columns_, members_, input));
     });
 }
 
@@ -191,6 +229,7 @@ Status BlockReader::open(Block& block) const {
 
 bool BlockReader::may_pass(const Block& block, const Bound& bound) const {
     std::optional<ColumnFile::Bounds> known = block.file ? block.file->bounds(keys_[bound.input]) : std::nullopt;
+    if (known && may_be_within_text(*block.file, columns_, members_, bound.input)) known.reset();
     const store::Value partition = store::Value::of(std::int64_t{block.stretch.partition});
     if (bound.input == partition_) known = {{{partition, partition}}, false};
     if (bound.input == append_time_ && !bound.lets_nulls_pass)
@@ -251,6 +290,11 @@ Result<bool> BlockReader::load_from_file(Block& block, std::size_t input) const 
     if (has_long_texts)
         TRY(add_long_texts(block, input, std::span(marks.value().codes).subspan(static_cast<std::size_t>(first_row)),
                            read.value()));
+    if (may_be_within_text(*block.file, columns_, members_, input)) {
+        std::vector<Code> is_null(codes.size());
+        std::ranges::transform(codes, is_null.begin(), [](Code code) { return code == 0 ? Code{1} : Code{0}; });
+        TRY(add_long_texts(block, input, is_null, read.value()));
+    }
     block.inputs[input] = std::move(read).value();
     return true;
 }
@@ -262,12 +306,14 @@ Status BlockReader::add_long_texts(Block& block, std::size_t input, std::span<co
                  .text_bytes_max = block.text_bytes_max};
     marked.inputs.resize(keys_.size());
     std::ranges::copy_if(block.rows, std::back_inserter(marked.rows), [marks](Code row) { return marks[row] != 0; });
+    if (marked.rows.empty()) return {};
     TRY(read_log(marked, {&input, 1}));
     block.text_bytes = marked.text_bytes;
     if (const std::optional<Vector>& texts = marked.inputs[input])
         for (const Code row : marked.rows)
             values.codes[row] = values.append(texts->at(row));
-    std::erase_if(block.rows, [&](Code row) { return marks[row] != 0 && values.codes[row] == 0; });
+    std::erase_if(block.rows,
+                  [&](Code row) { return marks[row] != 0 && !std::ranges::binary_search(marked.rows, row); });
     return {};
 }
 
@@ -300,13 +346,16 @@ Status BlockReader::read_log(Block& block, std::span<const std::size_t> inputs) 
         MemberReader reader{input, std::nullopt};
         if (input >= columns_.size()) {
             const sql::PushedScan::Member& member = members_[input - columns_.size()];
-            reader = {member.column, look_up_of(member.path), member.is_truth, member.is_json, member.is_series};
+            const auto empty_step = std::ranges::find(member.path, "");
+            reader = {member.column, look_up_of({member.path.begin(), empty_step}), member.is_truth, member.is_json,
+                      member.is_series};
+            if (empty_step != member.path.end()) reader.inner = look_up_of({empty_step + 1, member.path.end()});
         }
         used[reader.column] = true;
         targets.emplace_back(&block.inputs[input].emplace(), std::move(reader));
         targets.back().first->codes.resize(block.stretch.rows());
     }
-    std::string padded, scratch;
+    std::string padded, padded_inner, scratch;
     Selection found;
     found.reserve(block.rows.size());
     const auto add_row = [&](store::Scan& scan, Code row) -> Status {
@@ -319,7 +368,9 @@ Status BlockReader::read_log(Block& block, std::span<const std::size_t> inputs) 
                 value = store::Value::of(*series);
             } else if (reader.look_up && value.type != store::ValueType::null) {
                 padded.assign(value.text).append(record::JsonLookUp::padding_bytes, '\0');
-                const record::JsonPiece piece = reader.look_up->find({padded.data(), value.text.size()});
+                record::JsonPiece piece = reader.look_up->find({padded.data(), value.text.size()});
+                if (reader.inner && piece.kind != record::JsonPiece::Kind::malformed)
+                    piece = find_in_document(*reader.inner, piece, padded_inner);
                 if (piece.kind == record::JsonPiece::Kind::malformed) return Error{Errc::unsupported, "malformed JSON"};
                 value = reader.is_truth  ? truth_of_piece(piece)
                         : reader.is_json ? json_of_piece(piece, scratch)

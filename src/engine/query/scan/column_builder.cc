@@ -37,7 +37,7 @@ struct BuiltInput {
     std::vector<std::string> path;
     std::array<parquet::ChunkBuilder, 4> by_type;  // integers, reals, texts, and marks for long texts
     parquet::ChunkBuilder truths;                  // of a member: where it is true or false
-    bool is_stored = true, has_only_arrays = true;
+    bool is_stored = true, has_only_arrays = true, has_objects = false, has_texts = false;
     std::size_t last_row = SIZE_MAX;
     // Most members are also declared columns. While one has had its column's value in every row, it builds nothing.
     BuiltInput* twin = nullptr;  // of each, the other
@@ -303,6 +303,8 @@ class ColumnFileBuilder {
         const record::JsonPiece& value = found.piece;
         member.last_row = rows_;
         member.has_only_arrays = member.has_only_arrays && value.kind == Kind::array;
+        member.has_objects = member.has_objects || value.kind == Kind::object;
+        member.has_texts = member.has_texts || value.kind == Kind::text;
         if (found.is_plain) {
             add_to_member(member, value.kind == Kind::text ? store::Value::of(found.plain_text())
                                                            : store::Value::of(found.integer));
@@ -355,6 +357,8 @@ class ColumnFileBuilder {
                     if (!truths.empty()) metadata_.emplace_back(concat(key.text, truth_mark), truths);
                     if (member.is_stored && member.has_only_arrays)
                         metadata_.emplace_back(concat(key.text, json_mark), "");
+                    // The mark {} says that it is never text, so the file also has the members that -> finds in it.
+                    if (member.has_objects && !member.has_texts) metadata_.emplace_back(key.text + "{}", "");
                 }
             }
             for (const std::string& name : names)

@@ -272,10 +272,14 @@ void ScanTerms::find_member(ScanNode node) {
     }
     const bool is_call = node->is_call("json_extract") && node->over == nullptr;
     if ((!is_call && !node->is(NodeOp::member) && !node->is(NodeOp::member_value)) || node->args.size() != 2) return;
-    const Facts& json = facts_.at(operand_at(node, 0));
-    const ScanNode right = operand_at(node, 1);
+    const ScanNode left = operand_at(node, 0), right = operand_at(node, 1);
+    const bool opens_text = left->is_call("weir_document") && left->args.size() == 1;
+    const Facts& json = facts_.at(opens_text ? operand_at(left, 0) : left);
     if (json.root == none || (!json.path.empty() && !json.is_json) || right->kind != NodeKind::string) return;
     std::vector<std::string> path = json.path;
+    // An empty step says that the member before it may be text that holds JSON. A path has at most one.
+    if (opens_text && (path.empty() || std::ranges::count(path, "") > 0)) return;
+    if (opens_text) path.emplace_back();
     if (const auto steps = record::parse_sql_path(right->text); steps && !steps->empty()) {
         for (const record::JsonStep& step : *steps) {
             if (step.kind != record::JsonStep::Kind::member || step.name.empty()) return;
