@@ -1,6 +1,7 @@
 // The doubts that depend on stored values, and those of stored flows.
 #include "base/crc32c.h"
 #include "base/text.h"
+#include "binder/names.h"
 #include "binder/tokens.h"
 #include "query/catalog_reader.h"
 #include "query/view_db.h"
@@ -9,6 +10,7 @@
 
 #include <set>
 #include <string>
+#include <variant>
 #include <vector>
 
 namespace weir::query {
@@ -32,6 +34,38 @@ class NumbersInText final : public store::RowSink {
     bool has_words_ = false, has_marks_ = false;
     std::set<std::size_t> lengths_;
 };
+
+// Returns the SELECTs of an incremental flow, with their aliases. A refreshed view gets its doubts from its runs.
+std::vector<std::string> selects_of_flow(const sql::Statement& statement) {
+    if (const auto* view = std::get_if<sql::CreateView>(&statement); view != nullptr && !view->is_refreshed())
+        return {view->query.sql};
+    std::vector<std::string> all;
+    const auto* stream = std::get_if<sql::CreateStream>(&statement);
+    if (stream == nullptr || !stream->query || stream->query->is_from_topic) return all;
+    for (const sql::FlowQuery* select : stream->query->selects()) {
+        std::string& text = all.emplace_back("SELECT 1");
+        for (const sql::FlowItem& item : select->items)
+            if (!item.is_star)
+                append_all(text, ", (", item.value.sql, "\n)",
+                           item.name.empty() ? "" : " AS " + sql::quoted_name(item.name));
+        append_all(text, " FROM ", sql::quoted_name(select->stream), sql::joins_text(select->alias, select->joins),
+                   select->where.sql.empty() ? "" : "\nWHERE ", select->where.sql);
+    }
+    return all;
+}
+
+// Each of these warnings holds only if the sample has the member at its place, unless that has no stream.
+sql::FlowDoubts doubts_of_flow_names(const sql::Statement& statement, const sql::FindShape& find) {
+    sql::FlowDoubts all;
+    for (const std::string& select : selects_of_flow(statement)) {
+        for (sql::DoubtfulName& name : sql::doubtful_names(select, find, true)) {
+            if (name.warning.code == WarningCode::unbound_condition) continue;  // it also has hidden_member
+            all.warnings.push_back(std::move(name.warning));
+            all.members.push_back({std::move(name.relation), std::move(name.member)});
+        }
+    }
+    return all;
+}
 
 }  // namespace
 
@@ -65,6 +99,7 @@ Status CatalogReader::forget_outdated_doubts() {
 }
 
 Result<std::vector<std::string>> CatalogReader::doubts_of_flow(const std::string& name) {
+    const std::string key_of_names = name + "\n";  // no flow has this name
     auto known = flow_doubts_.find(name);
     if (known == flow_doubts_.end()) {
         const std::optional<Object> flow = TRY(object_where("name = ?1", store::Value::of(name)));
@@ -72,9 +107,16 @@ Result<std::vector<std::string>> CatalogReader::doubts_of_flow(const std::string
         if (!statement) return std::vector<std::string>();
         const auto shapes = [this](std::string_view table) { return find(table); };
         known = flow_doubts_.emplace(name, sql::flow_doubts(statement.value(), shapes)).first;
+        flow_doubts_[key_of_names] = doubts_of_flow_names(statement.value(), shapes);
     }
     Warnings all = known->second.warnings;
     add_all(all, TRY(unknown_members(known->second.members)));
+    const sql::FlowDoubts& of_names = flow_doubts_[key_of_names];
+    for (std::size_t i = 0; i < of_names.warnings.size(); ++i) {
+        const sql::Member& member = of_names.members[i];
+        if (member.stream.empty() || (stream_named(member.stream) != nullptr && TRY(unknown_members({member})).empty()))
+            add_once(all, of_names.warnings[i]);
+    }
     std::vector<std::string> texts = texts_of(all);
     constexpr const char* of_last_run =  // see apply::RefreshState
         "SELECT m0 ->> 'input_why' FROM main._objects o JOIN main._catalog_objects q ON q.kind = 'refresh' AND "

@@ -66,16 +66,23 @@ Status check_parameter_condition(std::string_view condition) {
 
 Status check_types_strictly(std::string_view query) {
     const FindShape no_tables = [](std::string_view) -> const TableShape* { return nullptr; };
-    const Result<RewrittenQuery> bound = rewrite_query(query, no_tables);
+    // Stored queries must pass this too, so it cannot refuse more than version 0.6 did. Types that do not go together
+    // and '6M' are only doubts, which the author gets when saving the query.
+    const auto parsed = TRY(syntax::read_query(query, syntax::Grammar::weir));
+    std::string in_minutes(query);
+    for (const Token& token : parsed.tree.tokens)
+        if (token.text.ends_with("M'") && token.text.find_first_not_of("'0123456789 ") == token.text.size() - 2)
+            in_minutes[token.end() - 2] = 'm';
+    const Result<RewrittenQuery> bound = rewrite_query(in_minutes, no_tables);
     if (!bound) return Error{Errc::invalid_argument, bound.error().detail};
-    if (!bound.value().warnings.empty()) return Error{Errc::invalid_argument, bound.value().warnings.front().text};
+    for (const Warning& warning : bound.value().warnings)
+        if (warning.code != WarningCode::mixed_types) return Error{Errc::invalid_argument, warning.text};
     const auto for_sqlite = TRY(syntax::read_query(bound.value().sql, syntax::Grammar::sqlite));
     for (const syntax::Expr& expr : for_sqlite.tree.exprs)
         if (expr.kind == syntax::Kind::call && !expr.text.starts_with("weir_") &&
             types::find_function(expr.text, expr.args.size()) == nullptr)
             return make_error(Errc::invalid_argument, "no such function: ", expr.text);
     // Days would be compared with milliseconds, so that every range passes.
-    const auto parsed = TRY(syntax::read_query(query, syntax::Grammar::weir));
     for (const syntax::Expr& expr : parsed.tree.exprs) {
         if (expr.kind != syntax::Kind::between && binding_of(expr) != syntax::Binding::order) continue;
         std::string sides;

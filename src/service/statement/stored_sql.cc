@@ -47,6 +47,20 @@ Warnings type_doubts(SqlCheck& check, const sql::BoundSql& text) {
     return doubts;
 }
 
+// Returns the doubts of the CHECKs of a saved query's parameters.
+Result<Warnings> doubts_of_checks(SqlCheck& check, const std::string& parameters) {
+    const std::vector<apply::DeclaredParameter> declared = TRY(apply::declared_parameters(parameters));
+    Warnings doubts;
+    for (const apply::DeclaredParameter& one : declared) {
+        for (const std::string& condition : one.checks) {
+            const std::string query = TRY(apply::with_lists_read("SELECT " + condition, declared));
+            for (const Warning& doubt : type_doubts(check, {apply::with_numbered_parameters(query, declared, true)}))
+                doubts.emplace_back(doubt.code, concat("CHECK (", condition, "): ", doubt.text));
+        }
+    }
+    return doubts;
+}
+
 }  // namespace
 
 Result<catalog::Changed> save_sql(const Context& context, const apply::CatalogKind& kind, const std::string& name,
@@ -91,6 +105,7 @@ Result<catalog::Changed> save_sql(const Context& context, const apply::CatalogKi
             warnings.emplace_back(doubt.code, concat(where, ": ", doubt.text));
     }
     constexpr std::size_t parameters = apply::QueryMember::parameters;
+    if (kind.name == log::saved_query_kind_name) add_all(warnings, TRY(doubts_of_checks(check, next.body[parameters])));
     if (old.kind != nullptr && kind.name == log::saved_query_kind_name &&
         has_same_parameters(old.body[parameters], next.body[parameters]))
         as_before.body[parameters] = old.body[parameters];

@@ -42,6 +42,31 @@ def test_doubts_of_a_definition_are_those_of_its_query() -> None:
                 assert len(said) == len(want) and all(map(str.endswith, said, want)), (kind, said)
 
 
+def test_doubts_of_hidden_members_stay_in_sys_views() -> None:
+    with harness.Server() as server:
+        assert server.post("raw", '{"page": "/a", "user": 1, "email": "a@x"}')[0] == 200
+        server.sql("CREATE TABLE users (id INTEGER PRIMARY KEY, email TEXT, plan TEXT)")
+        joined = "FROM raw JOIN users u ON u.id = user"
+        for name, kind, query, count in (
+                ("b", "STREAM", f"SELECT page, email {joined}", 1),
+                ("c", "MATERIALIZED VIEW", f"SELECT email, count(*) {joined} GROUP BY 1", 1),
+                ("d", "STREAM", f"SELECT page, plan {joined}", 0),
+                ("e", "MATERIALIZED VIEW", "SELECT lower(page) AS page, count(*) FROM raw GROUP BY page", 0)):
+            said = doubts(server, f"CREATE {kind} {name} AS {query}")
+            [[kept]] = server.sql(f"SELECT doubts FROM sys.views WHERE name = '{name}'")
+            assert len(said) == count and said == (kept or "").splitlines(), (name, said, kept)
+
+
+def test_doubts_of_a_parameter_check_only_warn() -> None:
+    with Keyed() as server:
+        for declared in ":p TIMESTAMP CHECK (:p < ago('6M'))", ":p DATE CHECK (:p + :p > 0)":
+            create = f"CREATE OR REPLACE QUERY q ({declared}) AS SELECT 'x' AS page WHERE :p IS NOT NULL"
+            assert server.sql_answer(create, careful=True)[0] == 400
+            assert [text[:7] for text in doubts(server, create)] == ["CHECK ("], declared
+            assert read(server, "/v1/queries/q/rows?p=2020-01-01") == [["x"]]
+        assert server.sql_answer("CREATE QUERY r (:p TIMESTAMP CHECK (:p > now() - 30)) AS SELECT :p")[0] == 400
+
+
 def test_doubts_of_the_last_refresh_reach_readers() -> None:
     with harness.Server() as server:
         assert server.post("raw", '{"amount": 5}')[0] == 200
