@@ -485,6 +485,17 @@ def test_loading_a_followed_position_belongs_to_one_stream_of_one_cluster():
         follow(first, 5)
 
 
+def test_loading_notes_numbers_in_quotes():
+    lines = "".join(json.dumps({"took": took, "version": version}) + "\n"
+                    for took, version in (("9.120", "1.10"), ("60.001", "1.1"), ("120.500", "2.0")))
+    with Server() as server:
+        code, said = produce(server, "s", lines, "--declare")
+        assert code == 0 and said.count("numbers are in quotes") == 1 and "declare took REAL" in said, said
+        assert server.sql("SELECT DISTINCT typeof(took) FROM s") == [["text"]]
+        server.sql("CREATE STREAM numeric (took REAL)")
+        assert server.post("numeric", lines)[0] == 200 and server.sql("SELECT max(took) FROM numeric") == [[120.5]]
+
+
 def test_loading_keeps_versions_and_short_birthdays_as_text():
     table = "app,version,price,birthday,due\n1.10,2.1,1.10,1/15/65,1/15/68\n1.1,2.2,1.1,2/20/80,2/20/24\n"
     with Server() as server:

@@ -303,6 +303,10 @@ void try_without_errors(const SampledField& field, const SampledValues& sampled,
                            ", which FORMAT 'spreadsheet' reads as missing"));
 }
 
+bool names_version(const std::string& label) {
+    return has_name_word(label, {"version", "ver", "release", "firmware"});
+}
+
 // Says whether numbers such as 1.10 are versions. The column's name may say so. Unless it speaks of an amount, it is
 // also enough that all are short, and that 1.10 occurs beside 1.1.
 bool are_versions(const SampledField& field) {
@@ -317,7 +321,7 @@ bool are_versions(const SampledField& field) {
         has_twins = has_twins || (text.ends_with('0') && text[point + 1] != '0' &&
                                   field.places.contains(text.substr(0, text.size() - 1)));
     }
-    return has_twins || (has_point && has_name_word(field.label, {"version", "ver", "release", "firmware"}));
+    return has_twins || (has_point && names_version(field.label));
 }
 
 // Keeps a column as text if its type would change what the values mean, and tells of years that may be misread.
@@ -372,7 +376,8 @@ void note_why_text(const SampledField& field, bool is_table, const ProposedColum
     else if (all_match(quantity))
         notes.push_back(concat("column ", column.name, " is TEXT, because values such as \"", first,
                                "\" have a unit or other letters. To read a number in them, add a column with MATCH"));
-    else if (all_match(amount) && std::ranges::any_of(texts, has_point) && !are_versions(field))
+    else if (all_match(amount) && std::ranges::any_of(texts, has_point) && !are_versions(field) &&
+             !names_version(field.label))
         notes.push_back(concat("column ", column.name, " is TEXT, because its numbers are in quotes, such as \"", first,
                                "\". It sorts as text, so 9.5 comes after 10.5. If they are quantities, declare ",
                                column.name, " REAL"));
