@@ -25,6 +25,28 @@ SELECT id, message ->> 'status' AS a, message -> 'user' ->> 'id' AS b, message ?
 --> 2  | 200  | NULL | 0 | 200
 --> 3  | NULL | NULL | 0 | NULL
 
+-- A flow stores a bare name as this path, so the path means the same.
+CREATE STREAM by_path AS SELECT id, payload -> '$.message' ->> 'status' AS status FROM jobs;
+SELECT j.payload -> '$.message' ->> 'status' AS query, p.status AS flow FROM jobs j JOIN by_path p ON p.id = j.id
+ WHERE j.id = 1;
+--> query | flow
+--> 503   | 503
+
+-- UNION compares a member as it came.
+SELECT count(*) AS n FROM (SELECT ended FROM jobs WHERE id = 1 UNION SELECT TIMESTAMP '2026-03-01 01:00:00');
+--> warning: has a member and a TIMESTAMP
+SELECT count(*) AS n
+  FROM (SELECT CAST(ended AS TIMESTAMP) FROM jobs WHERE id = 1 UNION SELECT TIMESTAMP '2026-03-01 01:00:00');
+--> no warnings
+--> n
+--> 1
+
+-- NATURAL JOIN compares only columns.
+SELECT count(*) AS n FROM jobs NATURAL JOIN (SELECT 1 AS id);
+--> warning: NATURAL JOIN does not compare members
+--> n
+--> 3
+
 -- Flows compute the same, and an older one keeps its rules.
 CREATE STREAM statuses AS SELECT id, message ->> 'status' AS status FROM jobs;
 CREATE MATERIALIZED VIEW present AS

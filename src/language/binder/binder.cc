@@ -128,6 +128,13 @@ struct RangeKey {
     Nodes distances = {};
 };
 
+// Whether a path begins as that of a bare name does, with quotes only where they are needed. The translator of
+// PostgreSQL's dialect always writes them.
+bool is_path_of_name(std::string_view path) {
+    if (!path.starts_with("$.\"")) return path.starts_with("$.");
+    return path.find_first_of(".[", 3) < path.find('"', 3);
+}
+
 // What a SELECT, or a row of VALUES, gives.
 struct Outputs {
     std::vector<Column> columns;
@@ -498,12 +505,12 @@ class Binder {
         node.type.bits |= given.bits;
     }
 
-    // A member that is read as a document may be text that holds one, as the lines of Loki and Docker are. A flow has
-    // its bare names written out already (bind_members()).
+    // A member that is read as a document may be text that holds one, as the lines of Loki and Docker are. A flow is
+    // stored with its bare names written out (bind_members()), so that spelling means the same, also in a query.
     void open_text(Node& document) {
         if (!converts_ || typed_.semantics() < 9 || !document.is(Op::member)) return;
-        const bool is_written_out = !typed_.is_query() && document.args[0]->kind == Kind::column &&
-                                    literal_of(*document.args[1]).value_or("").starts_with("$.");
+        const bool is_written_out =
+            document.args[0]->kind == Kind::column && is_path_of_name(literal_of(*document.args[1]).value_or(""));
         if (document.written == nullptr || is_written_out)
             TypedTree::replace(document, *typed_.call("weir_document", document, {typed_.detach(document)}));
     }
@@ -820,10 +827,19 @@ class Binder {
     void check_column_types(const std::vector<Outputs>& branches) {
         for (std::size_t c = 0; c < branches[0].values.size(); ++c) {
             TypeSet earlier;
+            bool has_member = false, has_time = false;
             for (const Outputs& branch : branches) {
                 if (c >= branch.values.size()) continue;
-                check_branches(typed_, earlier, branch.columns[c].type);
-                earlier = earlier | branch.columns[c].type;
+                const TypeSet type = branch.columns[c].type;
+                check_branches(typed_, earlier, type);
+                earlier = earlier | type;
+                has_member = has_member || type.is_json();
+                has_time = has_time || type.is_pure_time() || type.is(of::microseconds);
+                if (branch.token != 0 && has_member && has_time)
+                    typed_.warn(WarningCode::mixed_types,
+                                concat("column ", c + 1, " of ", upper_ascii(tree_.tokens[branch.token].text),
+                                       " has a member and a TIMESTAMP, so equal times may count as different; write "
+                                       "CAST(x AS TIMESTAMP) for the member"));
             }
         }
     }
@@ -1258,6 +1274,12 @@ class Binder {
                                 concat("write ON a.", column.name, " = b.", column.name));
             }
         }
+        if (table.is_natural && compared.empty() && right.is_known &&
+            std::ranges::all_of(scope.sources, &Source::is_known) &&
+            (event_of(right) != nullptr || std::ranges::any_of(scope.sources, event_of)))
+            typed_.warn(WarningCode::misleading_syntax,
+                        "NATURAL JOIN does not compare members, and these tables share no column, so it pairs all "
+                        "rows; write JOIN ... ON a.x = b.x");
         if (table.is_natural || !table.using_columns.empty())
             note_meaning(
                 table.join_span.first,

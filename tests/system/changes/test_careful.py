@@ -57,6 +57,35 @@ def test_changes_with_a_wrong_literal_are_refused_without_careful():
         assert users(server) == UNCHANGED and server.sql("SELECT * FROM numbers") == []
 
 
+def test_changes_refuse_only_literals_that_no_numeric_column_reads():
+    with PostgresServer() as server:
+        server.sql("CREATE TABLE prices (id INTEGER PRIMARY KEY, r REAL, d DECIMAL(9, 2))")
+        server.sql("INSERT INTO prices VALUES (7, 7, 7)")
+        for column in "id", "r", "d":
+            for form in "{} < '1,000'", "{} IN ('7', 'x')", "CASE {} WHEN 'x' THEN true END":
+                assert "not a number" in refusal(server, "DELETE FROM prices WHERE " + form.format(column), 400), form
+            for literal in ".5", "+7", " 7", "7.":
+                assert server.sql(f"UPDATE prices SET r = 7 WHERE {column} >= '{literal}'") == [[1]], literal
+
+
+def test_careful_refuses_doubts_about_types_and_assignments():
+    with PostgresServer() as server, connect(server.postgres) as session:
+        fill(server)
+        server.sql("CREATE TABLE people (id INTEGER PRIMARY KEY, n INTEGER, born DATE)")
+        server.sql("INSERT INTO people VALUES (1, 1, NULL)")
+        session.execute("SET weir.careful = on")
+        for statement in ("DELETE FROM users WHERE id = 3 OR 4", "UPDATE users SET n = 0 WHERE name = id",
+                          "UPDATE people SET n = born", "INSERT INTO numbers SELECT born FROM people",
+                          "INSERT INTO numbers VALUES (DATE '2026-01-01' * 2)",
+                          "INSERT INTO numbers SELECT n FROM users WHERE seen > ago('6M')",
+                          "CREATE STREAM v AS SELECT n FROM numbers WHERE n = 3 OR 4"):
+            status, _, body = server.sql_answer(statement, careful=True)
+            assert status == 400 and b"because careful is on" in body, (statement, body)
+            failure(session, statement)
+        assert users(server) == UNCHANGED and server.sql("SELECT * FROM numbers") == []
+        assert server.sql("SELECT n FROM people") == [[1]] and server.sql_answer("SELECT * FROM v")[0] != 200
+
+
 def test_careful_refuses_every_doubt_before_anything_changes():
     with PostgresServer() as server, connect(server.postgres) as session:
         fill(server)

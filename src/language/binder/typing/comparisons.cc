@@ -1,9 +1,11 @@
 // The last step of steps.h: both sides of a comparison get one type.
+#include "base/ascii.h"
 #include "binder/tokens.h"
 #include "binder/typing/early_rules.h"
 #include "binder/typing/equality.h"
 #include "binder/typing/inference.h"
 #include "binder/typing/steps.h"
+#include "record/exact_number.h"
 #include "record/json_look_up.h"
 #include "record/time.h"
 #include "record/time_math.h"
@@ -458,8 +460,9 @@ class Comparisons {
         if (const auto interval = record::parse_interval(text); interval && interval->months == 0)
             text = std::to_string(interval->ms);
         if (record::number_of_text(text)) return rewrite(literal, Kind::number, text);
-        // The value of a parameter is no slip of the statement's author.
-        typed_.warn(literal.written != nullptr ? WarningCode::not_a_number : WarningCode::mixed_types,
+        // The value of a parameter is no slip of the statement's author. Beside a column, SQLite reads '.5' and '+7'.
+        const bool is_slip = literal.written != nullptr && !record::ExactNumber::parse(trimmed(text));
+        typed_.warn(is_slip ? WarningCode::not_a_number : WarningCode::mixed_types,
                     "a number is compared with text that is not a number, " + typed_.near(literal));
     }
 

@@ -65,8 +65,10 @@ class Decimals {
         if (node.kind == Kind::choice) return choice(node);
         if (node.kind == Kind::in_query) return compared({node.args[0], &node}, true);
         if (node.is(Op::is) && is_truth_word(*node.args[1])) return to_truth(*node.args[0]);
-        if (is_comparison(node) || node.is(Op::is) || node.kind == Kind::between || node.kind == Kind::in_list)
+        if (is_comparison(node) || node.is(Op::is) || node.kind == Kind::between || node.kind == Kind::in_list) {
+            warn_of_words(node.args);
             return compared(node.args, false);
+        }
         if (node.kind == Kind::is_null || node.kind == Kind::row || node.is(Op::unary_plus)) return;
         if (node.kind == Kind::collate) {  // it would take some digits for letters
             if (is_decimal(node.args[0])) become(node, *typed_.detach(*node.args[0]), node.args[0]->type);
@@ -199,6 +201,7 @@ class Decimals {
         if (node.has_subject) tests.push_back(node.args[0]);
         for (std::size_t i = tests.size(); i + 1 < node.args.size(); i += 2)
             tests.push_back(node.args[i]);
+        if (node.has_subject) warn_of_words(tests);
         if (node.has_subject) compared(tests, false);
         for (Node* test : node.has_subject ? Nodes() : tests)
             to_truth(*test);
@@ -217,6 +220,18 @@ class Decimals {
                 to_exact(*value);
             else
                 to_any(*value);
+        }
+    }
+
+    // The last step finds these for other numbers, but here the literal is converted before that.
+    void warn_of_words(const Nodes& operands) {
+        const ComparedColumns columns = compared_columns(operands, false);
+        for (std::size_t c = 0; c < columns.types.size(); ++c) {
+            if (!columns.types[c].has(of::decimal) || columns.types[c].measure() >= Measure::duration) continue;
+            for (const Node* part : columns.parts[c])
+                if (part->kind == Kind::string && part->written != nullptr && !ExactNumber::parse(trimmed(part->text)))
+                    typed_.warn(WarningCode::not_a_number,
+                                "a number is compared with text that is not a number, " + typed_.near(*part));
         }
     }
 
