@@ -66,6 +66,7 @@ def test_changes_refuse_only_literals_that_no_numeric_column_reads():
                 assert "not a number" in refusal(server, "DELETE FROM prices WHERE " + form.format(column), 400), form
             for literal in ".5", "+7", " 7", "7.":
                 assert server.sql(f"UPDATE prices SET r = 7 WHERE {column} >= '{literal}'") == [[1]], literal
+        assert server.sql("UPDATE prices SET r = 7 WHERE id <> ''") == [[1]]
 
 
 def test_careful_refuses_doubts_about_types_and_assignments():

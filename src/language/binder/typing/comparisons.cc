@@ -461,7 +461,8 @@ class Comparisons {
             text = std::to_string(interval->ms);
         if (record::number_of_text(text)) return rewrite(literal, Kind::number, text);
         // The value of a parameter is no slip of the statement's author. Beside a column, SQLite reads '.5' and '+7'.
-        const bool is_slip = literal.written != nullptr && !record::ExactNumber::parse(trimmed(text));
+        // And `n <> ''` is a common way to ask for any value.
+        const bool is_slip = literal.written != nullptr && !text.empty() && !record::ExactNumber::parse(trimmed(text));
         typed_.warn(is_slip ? WarningCode::not_a_number : WarningCode::mixed_types,
                     "a number is compared with text that is not a number, " + typed_.near(literal));
     }

@@ -229,7 +229,8 @@ class Decimals {
         for (std::size_t c = 0; c < columns.types.size(); ++c) {
             if (!columns.types[c].has(of::decimal) || columns.types[c].measure() >= Measure::duration) continue;
             for (const Node* part : columns.parts[c])
-                if (part->kind == Kind::string && part->written != nullptr && !ExactNumber::parse(trimmed(part->text)))
+                if (part->kind == Kind::string && part->written != nullptr && !part->text.empty() &&
+                    !ExactNumber::parse(trimmed(part->text)))
                     typed_.warn(WarningCode::not_a_number,
                                 "a number is compared with text that is not a number, " + typed_.near(*part));
         }
