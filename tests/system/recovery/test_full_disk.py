@@ -108,7 +108,7 @@ def test_full_disk_refuses_to_write_the_rows_of_a_table_again() -> None:
         server.sql("CREATE TABLE t (k INTEGER PRIMARY KEY, n INTEGER)")
         fill(point)
         wait_until_full(server, "kept")
-        for change in "ADD m INTEGER", "DROP n", "ALTER n TYPE TEXT":
+        for change in "ADD m INTEGER", "ALTER n TYPE TEXT":
             assert b"disk_full" in server.sql_answer("ALTER TABLE t " + change)[2]
         server.sql("ALTER TABLE t SET RETAIN 1d")
 

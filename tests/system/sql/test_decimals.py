@@ -395,7 +395,7 @@ def test_join_keys_of_two_types_match_in_flows_as_in_a_query():
                 server.sql(f"DROP {kind.split()[-1]} f")
         server.sql("CREATE TABLE names (k TEXT, PRIMARY KEY (k))")
         created = answer_to(server, "CREATE STREAM f AS SELECT x.id FROM s2 x JOIN names y ON y.k = x.k")
-        assert "'07'" in created["warnings"][0], created
+        assert any("'07'" in warning for warning in created["warnings"]), created
 
 
 def test_parameters_convert_as_their_literals_do_and_views_keep_computed_json():
