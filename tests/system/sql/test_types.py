@@ -157,10 +157,11 @@ def test_types_bare_names_read_members() -> None:
             ("SELECT user.id AS user, count(*) FROM web WHERE user.id > 0 GROUP BY user.id", [[7, 1], [8, 1]]),
             ("SELECT json_object('ok', ok, 'u', user) FROM web WHERE NOT ok", [['{"ok":false,"u":{"id":8}}']]),
             ("SELECT array_agg(user) FROM web WHERE duration_ms = ANY ('[900]')", [['[{"id":8}]']]),
-            ("SELECT 5 AS duration_ms FROM web WHERE duration_ms > 6", []),
         ]:
             answer = answer_of(server, text)
             assert answer["rows"] == rows and "warnings" not in answer, (text, answer)
+        hidden = answer_of(server, "SELECT 5 AS duration_ms FROM web WHERE duration_ms > 6")
+        assert hidden["rows"] == [] and hidden["warning_codes"] == [{"code": "hidden_member", "class": "doubt"}]
         assert [c["name"] for c in answer_of(server, "SELECT ok, user.id FROM web")["columns"]] == ["ok", "id"]
         assert "did you mean duration_ms?" in answer_of(server, "SELECT duraton_ms FROM web")["warnings"][0]
         assert "a.ok or b.ok" in json.loads(server.sql_answer("SELECT ok FROM web a, web b")[2])["detail"]
