@@ -162,7 +162,8 @@ test("the builder charts the rate of an OTLP counter and a percentile of an OTLP
   await choose("http_route", "/b");
   await reading(page, /^Rate of http.requests by http.route, [^:]*: \/b 2 \/s to 2 \/s/);
   assert.doesNotMatch((await stored("dashboard")).tiles[0].sql, /ago\(/);
-  await page.locator(".chart-box.picks:has(canvas)").press("Enter");
+  // A rate goes on while the next point is due, so the last buckets can be without events.
+  for (const key of ["ArrowLeft", "ArrowLeft", "ArrowLeft", "Enter"]) await page.locator(".chart-box.picks:has(canvas)").press(key);
   await page.locator(".tail-row:visible").first().waitFor();
   assert.equal(await page.locator(".tail-row:visible").count(), 1);
   noFaults(page);
