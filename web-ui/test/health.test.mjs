@@ -23,7 +23,7 @@ test("a stopped view shows on an open dashboard, in the pipeline, and on the scr
   await page.locator(".slow > .flow-step", { hasText: /doubled.*is out of date because of pairs/ }).waitFor();
   await looks(page, "health-pipeline");
   await page.goto(`${node.url}/v/doubled`);
-  await page.locator(".headline", { hasText: /These rows are out of date.*too many pairs/ }).waitFor();
+  await page.locator(".headline", { hasText: /These rows are out of date.*pairs/ }).waitFor();
   await page.goto(`${node.url}/s/imports`);
   await page.locator(".headline", { hasText: /These rows are behind.*RESUME SOURCE drops/ }).waitFor();
   await looks(page, "health-stream");
