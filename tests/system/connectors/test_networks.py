@@ -324,10 +324,10 @@ def test_networks_stores_that_differ_are_named():
 
 def test_networks_a_source_lists_a_quiet_bucket_less_often():
     class Timed(Store):
-        times = []
+        asked_at = []
 
         def answer(self, request):
-            self.times.append(time.monotonic())
+            self.asked_at.append(time.monotonic())
             return super().answer(request)
 
     with Timed() as store, tempfile.TemporaryDirectory() as folder, \
@@ -335,7 +335,7 @@ def test_networks_a_source_lists_a_quiet_bucket_less_often():
         server.sql("CREATE STREAM s (n INTEGER)")
         server.sql("CREATE SOURCE drops FROM lake('in/*') INTO s")
         wait_for(lambda: store.listings >= 13, "listings")
-        assert store.times[12] - store.times[11] > 0.4
+        assert store.asked_at[12] - store.asked_at[11] > 0.4
         with store.lock:
             store.files["in/a"] = b'{"n": 1}\n'
         becomes(lambda: server.sql("SELECT n FROM s"), [[1]], "a new file")
