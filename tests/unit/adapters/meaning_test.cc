@@ -43,9 +43,10 @@ TEST_CASE("meaning: an unsound pair of types stops a sink, and only warns one fr
     Sink sink;
     const Column number{"n", Type::integer};
     CHECK(check_pair(sink, number, "n", {Domain::number}).value().empty());
-    CHECK(check_pair(sink, number, "n", {Domain::duration}).error().code == Errc::unsupported);
-    sink.created_in = Format::v7;
     CHECK(!check_pair(sink, number, "n", {Domain::duration}).value().empty());
+    CHECK(check_pair(sink, number, "n", {Domain::time_of_day}).error().code == Errc::unsupported);
+    sink.created_in = Format::v7;
+    CHECK(!check_pair(sink, number, "n", {Domain::time_of_day}).value().empty());
 }
 
 }  // namespace

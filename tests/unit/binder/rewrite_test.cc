@@ -362,7 +362,7 @@ TEST_CASE("rewrite: a result's column is called by what the user wrote") {
     };
     named("max(ts) OVER w > '2015-05-18'", "max(ts) OVER w > weir_time('2015-05-18')");
     named("1 + max(ts) FILTER (WHERE 1) OVER (w) - '2015-05-18' IS NULL",
-          "1 + max(ts) FILTER (WHERE 1) OVER (w) - weir_time('2015-05-18') IS NULL");
+          "1 + max(CASE WHEN 1 THEN ts END) OVER (w) - weir_time('2015-05-18') IS NULL");
     named("max(ts) OVER w > '2015-05-18' AND min(ts) OVER w IN ('2015-05-18')",
           "max(ts) OVER w > weir_time('2015-05-18') AND min(ts) OVER w IN (weir_time('2015-05-18'))");
     named("max(ts) OVER w NOT LIKE '2015%'", "rfc3339(max(ts) OVER w) NOT LIKE '2015%'");

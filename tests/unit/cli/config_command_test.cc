@@ -40,6 +40,7 @@ TEST_CASE("print, whole") {
           "node.stop_delay = \"0s\"\n"
           "http.listen = \"127.0.0.1:8080\"\n"
           "insecure = true\n"
+          "careful = false\n"
           "http.hosts = [\"a\", \"b\"]\n"
           "http.origins = []\n"
           "http.proxies = []\n"

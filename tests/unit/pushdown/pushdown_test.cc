@@ -131,7 +131,7 @@ TEST_CASE("pushdown: window functions, and the filters and groups above them") {
         "window window groups");
     is_scanned_as("SELECT lead(n)" + visit + ", rank()" + visit + " FROM (SELECT * FROM s WHERE n > 1)", "window rows");
     is_scanned_as("SELECT * FROM " + gaps + " ORDER BY gap DESC LIMIT 3", "window rows top");
-    is_scanned_as("SELECT sum(n) OVER (ORDER BY ts ROWS 3 PRECEDING) FROM s", "rows");
+    is_scanned_as("SELECT sum(n) OVER (ORDER BY ts ROWS 3 PRECEDING) FROM s", "window rows");
     is_scanned_as("SELECT rank() OVER (ORDER BY path COLLATE NOCASE) FROM s", "rows");
     is_scanned_as("SELECT row_number() OVER () FROM s LIMIT 3", "rows");
     is_scanned_as("SELECT rank()" + visit + " FROM s WHERE id = 'a'", "");

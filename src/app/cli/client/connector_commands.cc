@@ -166,7 +166,7 @@ Exit run_verify(const Asking& ask, const std::string& noun, const std::string& n
 }  // namespace
 
 void declare_sink(Command& weir) {
-    Command& sink = weir.add("sink", "verify a sink's target, or resend its refused rows");
+    Command& sink = weir.add("sink", "verify a target, or resend refused rows");
     sink.help = {"verify [--strict] NAME | resend NAME | discard NAME",
                  "  weir sink verify orders_pg\n"
                  "  weir sql 'SELECT sink, data, error FROM sys.sink_dead_letters'\n"
