@@ -123,7 +123,7 @@ SHARED_STATEMENTS = [
 ]
 # Only the new program knows these. They must wait for the new format.
 NEW_STATEMENTS: list[str] = [
-    "CREATE MATERIALIZED VIEW {}few_pairs AS SELECT count(*) AS n FROM {}typed a JOIN {}typed b ON a.n = b.n "
+    "CREATE MATERIALIZED VIEW {}few_pairs AS SELECT count(*) AS n FROM {}latest a JOIN {}latest b ON a.id = b.id "
     "MAX 100 PAIRS PER KEY",
     "CREATE STREAM {}ninth (n INTEGER CHECK (abs(n) > 0) SEMANTICS 9)",
 ]
