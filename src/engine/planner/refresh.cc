@@ -69,8 +69,8 @@ ObjectBody RefreshState::body() const {
 }
 
 std::string RefreshState::why_empty(const std::string& view) const {
-    const std::string empty = was_erased ? concat("a DELETE has erased the rows of ", view, " until its next refresh")
-                                         : concat("the view ", view, " has no rows before its first refresh");
+    std::string empty = was_erased ? concat("a DELETE has erased the rows of ", view, " until its next refresh")
+                                   : concat("the view ", view, " has no rows before its first refresh");
     if (failure.empty()) return empty;
     return concat(empty, ", and the refresh of ", view, " has failed: ", failure,
                   ". Correct that, then run REFRESH MATERIALIZED VIEW ", sql::quoted_if_needed(view));

@@ -289,7 +289,7 @@ void IcebergTable::remember_columns() {
 }
 
 Result<bool> IcebergTable::match_schema() {
-    const Result<bool> is_changed = table_.match_schema(sink_, fields_);
+    Result<bool> is_changed = table_.match_schema(sink_, fields_);
     if (!is_changed) return unusable(is_changed.error().detail);
     types_warning_.clear();
     for (std::size_t c = 0; c < sink_.relation.columns.size(); c++) {

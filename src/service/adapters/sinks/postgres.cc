@@ -450,7 +450,7 @@ class PostgresTarget final : public Target {
         const std::string statement =
             concat("CREATE TABLE ", positions_,
                    " (id text PRIMARY KEY, sink text, log bigint, run bigint, epoch text, position text)");
-        const Status created = database_.execute(statement);
+        Status created = database_.execute(statement);
         if (created || created.error().code != Errc::forbidden) return created;
         return make_error(Errc::forbidden, created.error().detail, ", while the sink created ", positions_,
                           ", where it records how far it has written. Grant CREATE on the schema. Or run this, and "

@@ -93,7 +93,7 @@ Result<bool> DeleteSearch::is_exact_without_key(const record::Stream& target, Pa
 Result<std::string> DeleteSearch::follow_join(const record::Stream& target, const record::Stream& flow,
                                               const ColumnOrigins& origins, Status meaning) {
     const bool is_behind_join = origins.passage == Passage::joined || origins.passage == Passage::padded;
-    if (!meaning && (!is_behind_join || !is_unfit(meaning.error()))) return meaning.error();
+    if (!meaning && (!is_behind_join || !is_unfit(meaning.error()))) return std::move(meaning).error();
     if (!is_behind_join) return std::string();
     const std::vector<std::string> key = key_columns_of(target);
     std::vector<std::string> kept_key;

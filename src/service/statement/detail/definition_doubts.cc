@@ -35,7 +35,8 @@ std::string select_text_of(const sql::FlowQuery& select) {
     return select.where.sql.empty() ? text : concat(text, " WHERE ", select.where.sql);
 }
 
-DefiningSql saved_sql(const Context& context, const std::string& kind, const std::string& name, sql::BoundSql text) {
+DefiningSql saved_sql(const Context& context, const std::string& kind, const std::string& name,
+                      const sql::BoundSql& text) {
     const auto stored = apply::StoredSql::find(*context.catalog.snapshot()->objects, kind, name);
     return {text.sql, false, !stored || stored->version_like(text).first == nullptr};
 }

@@ -494,7 +494,7 @@ class SinkRun {
     Status finish_pass(ViewReader& view) {
         // An old row may have a unique value that a new row needs, so it goes first. If rows still refer to it, it goes
         // last, when the pass has changed them.
-        const Status deleted = traits_.notes_keys ? delete_absent_rows(view) : Status();
+        Status deleted = traits_.notes_keys ? delete_absent_rows(view) : Status();
         if (!deleted && !is_refusal(deleted.error().code)) return deleted;
         view.skip_to(pass_.cursor);
         is_snapshot_ = is_reading_pass_ = true;
