@@ -37,7 +37,7 @@ std::string histogram_counts_sql() {
     return sql + "}' END";
 }
 
-// Returns the time that a call cuts into buckets. Null: it is no such call.
+// Returns the time argument of a call that makes buckets, or null for any other expression.
 const syntax::Expr* bucketed_time(const syntax::Expr& call) {
     if (call.args.size() < 2) return nullptr;
     if (call.is_call("bucket")) return call.args[0];

@@ -72,7 +72,7 @@ Status check_new_topic(const Parts& parts, const Definition& source, const Mirro
     return make_error(Errc::conflict, "the stream of that name has ", obstacle, ". Drop or rename it");
 }
 
-// Whoever has given the stream a lower limit than Kafka's does not want all that Kafka keeps.
+// If the user has set a lower limit than Kafka's, the mirror need not keep all of Kafka's records.
 bool has_lower_limit(const record::Stream& stream, const MirroredTopic& topic) {
     const auto amount = [](std::string_view text) {
         const auto number = leading_number<std::int64_t>(text);
