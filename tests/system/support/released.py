@@ -18,8 +18,9 @@ WITH_REFRESHED_VIEWS = os.path.join(harness.ROOT, "tests", "system", "released",
 
 # Answers that a later change altered on purpose: statement -> (the rows now, why).
 CHANGED = {}
-# A node carries out a replayed compaction in the background. Until then, this query also shows older records of a key.
-COMPACTED = "SELECT _offset, sku, pieces FROM stock ORDER BY 1"
+# These answers follow work in the background: a replayed compaction, and the next run of a refreshed view.
+SETTLING = ("SELECT _offset, sku, pieces FROM stock ORDER BY 1", "SELECT * FROM unpaid ORDER BY 1, 2",
+            "SELECT * FROM unpaid_n ORDER BY 1, 2")
 
 # Puts the wall clock back by so many seconds: to when the data were written, before their events and ids expire.
 CLOCK_SOURCE = r"""
@@ -51,8 +52,8 @@ def unpack(release, kind, folder):
 def gives_the_recorded_answers(server, answers=None):
     for statement, rows in (answers or recorded("answers.json.gz")).items():
         rows, why = CHANGED.get(statement, (rows, "unchanged"))
-        if statement == COMPACTED:
-            becomes_true(lambda: server.sql(statement) == rows, 20)
+        if statement in SETTLING:
+            becomes_true(lambda: server.sql(statement) == rows, 60)
         given = server.sql(statement)
         assert given == rows, f"{statement} ({why})\n{given}\nand not\n{rows}"
 
