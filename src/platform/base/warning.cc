@@ -103,6 +103,10 @@ DescribedCode described(WarningCode code) {
             return {"stops_flows", WarningClass::doubt};
         case WarningCode::doubtful_input:
             return {"doubtful_input", WarningClass::doubt};
+        case WarningCode::postgres_difference:
+            return {"postgres_difference", WarningClass::notice};
+        case WarningCode::visible_sql:
+            return {"visible_sql", WarningClass::notice};
     }
     return {};
 }

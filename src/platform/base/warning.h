@@ -63,6 +63,8 @@ enum class WarningCode : std::uint8_t {
     outdated_view,
     stops_flows,
     doubtful_input,
+    postgres_difference,
+    visible_sql,
 };
 
 struct Warning {
