@@ -106,6 +106,14 @@ struct Member {
     bool operator==(const Member&) const = default;
 };
 
+// A call of search().
+struct CalledSearch {
+    TableShape shape;  // of its relation, with only the columns that it may read
+    std::string text;
+    std::string zone;  // empty: that of the query
+    bool operator==(const CalledSearch&) const = default;
+};
+
 struct RewrittenQuery {
     std::string sql;
     // Catalog names that the text mentions (streams, views, sys.x), as the catalog writes them; each once.
@@ -119,6 +127,7 @@ struct RewrittenQuery {
     std::size_t written_parameters = 0;
     std::vector<TimeBucket> buckets;    // by result column; may be shorter than the result
     std::vector<Member> ordered_texts;  // the stored TEXT columns that min(), max() or the first key of ORDER BY reads
+    std::vector<CalledSearch> searches = {};
 
     std::size_t user_position(std::size_t rewritten) const;
 };

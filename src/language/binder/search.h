@@ -55,6 +55,7 @@ struct ExpandedSearches {
     Warnings warnings = {};
     std::vector<Member> excluded = {};  // the fields under NOT that are no columns
     bool has_parameter = false;         // as the text of a search
+    std::vector<CalledSearch> searches = {};
 };
 
 // Replaces each search() by its condition. `is_view`: the query is that of a materialized view.

@@ -107,6 +107,8 @@ DescribedCode described(WarningCode code) {
             return {"postgres_difference", WarningClass::notice};
         case WarningCode::visible_sql:
             return {"visible_sql", WarningClass::notice};
+        case WarningCode::near_miss:
+            return {"near_miss", WarningClass::doubt};
     }
     return {};
 }

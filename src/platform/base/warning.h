@@ -65,6 +65,7 @@ enum class WarningCode : std::uint8_t {
     doubtful_input,
     postgres_difference,
     visible_sql,
+    near_miss,
 };
 
 struct Warning {
@@ -74,6 +75,7 @@ struct Warning {
 
     WarningCode code = WarningCode::other;
     std::string text;
+    std::string instead = {};  // of a near_miss: the whole search in its looser spelling
 };
 using Warnings = std::vector<Warning>;
 

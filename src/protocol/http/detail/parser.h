@@ -32,6 +32,7 @@ struct RequestHead {
     std::string_view idempotency_key;
     std::string_view webhook_request_origin;
     std::string_view stream;                                                  // Weir-Stream
+    std::string_view tenant = {};                                             // X-Scope-OrgID
     std::vector<std::pair<std::string_view, std::string_view>> cloud_fields;  // ce-NAME: NAME and the value
     std::string_view authorization;                                           // the last, where there are several
     std::string_view origin;
