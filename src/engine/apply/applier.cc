@@ -427,6 +427,12 @@ Status Applier::apply_retain(const log::Retain& retain) {
     return {};
 }
 
+std::uint64_t Applier::spared_bytes(ObjectId stream) const {
+    const auto all = spared_bytes_.get();
+    const auto found = all->find(stream);
+    return found == all->end() ? 0 : found->second;
+}
+
 // Late rows go with their events, and marks of resending with their dead letters.
 void Applier::drop_late_rows(const Stream& stream, PartitionNo partition, std::int64_t start_offset) {
     if (partition == dead_letter_partition)

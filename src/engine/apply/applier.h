@@ -37,6 +37,7 @@
 #include "log/producers.h"
 #include "os/disk.h"
 #include "os/free_memory.h"
+#include "os/snapshot.h"
 #include "planner/view_plan.h"
 #include "record/stream.h"
 #include "store/database.h"
@@ -215,6 +216,8 @@ class Applier {
     Status adopt_healed(ObjectId stream, PartitionNo partition, const std::string& dir,
                         const std::vector<log::SegmentState>& segments);
     LastRemoval last_removal(ObjectId relation) const;  // any thread
+    // The size of the segments that the stream's last Retain entry has spared for lossless sinks. Any thread.
+    std::uint64_t spared_bytes(ObjectId stream) const;
     // What the leader should propose at this append time. Costs a look at each stream.
     std::vector<log::Compact> due_compactions(std::int64_t now_ms) const;
     // No segment, index or column file of this node has what a Remove up to this index took out. Any thread.
@@ -284,6 +287,7 @@ class Applier {
     Status apply_batch(const log::BatchSection& section, const log::EntryBuffer::Part* part, std::int64_t append_ms);
     Status spill_views();
     Status apply_retain(const log::Retain& retain);
+    void note_spared_bytes(const Stream& stream, const log::Retain& retain);
     // defining/define.cc
     Status change_objects(Result<RowWrite> change);
     Status put_catalog(const log::CatalogPut& put, ObjectId id);
@@ -433,6 +437,8 @@ class Applier {
     std::size_t open_log_files_ = 0;  // to sync at the next checkpoint
     Unlinks unlinks_;
     std::deque<CopyOrder> copy_orders_;
+    using SparedBytes = std::map<ObjectId, std::uint64_t>;
+    os::Snapshot<SparedBytes> spared_bytes_{std::make_shared<SparedBytes>()};
 };
 
 }  // namespace weir::apply

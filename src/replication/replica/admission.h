@@ -183,6 +183,14 @@ struct AdmissionBoard {
     std::atomic<std::int64_t> archive_expired_ms{INT64_MIN};
 };
 
+// What the lossless sinks of one stream need.
+struct SinkHold {
+    std::vector<std::int64_t> offsets = {};  // by partition: the first that one of them has not written; missing: 0
+    std::uint64_t held_bytes = 0;            // of the segments that retention has spared for them
+    std::string refusal = {};                // why the stream takes no events; empty: it does
+};
+using SinkHolds = std::unordered_map<ObjectId, SinkHold>;
+
 struct AdmissionOptions {
     ShardId shard;
     std::size_t dedup_memory = 128u << 20;
@@ -198,6 +206,7 @@ struct AdmissionOptions {
     bool expires = true;  // false: events and dedup ids stay, whatever their age
     // Offers work to other threads, which need not do it. Null: admission compresses all batches itself.
     std::function<void(std::function<void()>)> offer_work = nullptr;
+    std::function<SinkHolds()> sink_holds = nullptr;  // as of what is applied; null: there are none
 };
 
 class Admission {
@@ -295,6 +304,11 @@ class Admission {
     bool may_propose() const;
     void seal_and_propose();
     void expire();
+    // Every Retain entry is proposed here, so that no cut takes events that a lossless sink has not written. A stream
+    // with such a sink is in sink_holds_, and its cut may free less than `retain` asks for.
+    void propose_cut(const StreamState& state, log::Retain retain);
+    void look_at_sinks();
+    Status check_sink_holds(const IngestRequest& request) const;
     void tick();
     void refuse(IngestRequest&& request, Error error);
     Error without_ids(StreamState& state, const Error& why, bool was_begun);
@@ -344,6 +358,7 @@ class Admission {
     std::int64_t counts_since_us_ = -1;  // since when counts wait without an entry
     std::int64_t next_expiry_us_ = 0, next_clock_look_us_ = 0;
     bool expiry_paused_ = false;
+    SinkHolds sink_holds_;                   // as of the last look_at_sinks()
     std::int64_t next_tick_ms_ = INT64_MAX;  // the least of the streams' tick_due_ms
     std::int64_t next_share_us_ = 0;
     std::size_t warned_dedup_memory_ = 0;  // the size that the last warning advised

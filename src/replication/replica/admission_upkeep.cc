@@ -55,8 +55,16 @@ void Admission::expire() {
                 any = true;
             }
         }
-        if (any) controls_.push_back(control_of(retain));
+        if (any) propose_cut(*state, std::move(retain));
     }
+}
+
+void Admission::propose_cut(const StreamState& state, log::Retain retain) {
+    if (const auto hold = sink_holds_.find(retain.stream); hold != sink_holds_.end()) {
+        retain.kept_from = hold->second.offsets;
+        retain.kept_from.resize(state.partitions.size());
+    }
+    controls_.push_back(control_of(retain));
 }
 
 // Apply says when a tick would do something; here it becomes an entry, as the append clock is the leader's.

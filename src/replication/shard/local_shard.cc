@@ -207,6 +207,7 @@ class Shard final : public LocalShard {
     ArchiveState archive_state() const override { return *archive_state_.get(); }
     std::int64_t archive_expired_ms() const override { return admission_->board().archive_expired_ms; }
     apply::LastRemoval last_removal(ObjectId relation) const override { return applier_->last_removal(relation); }
+    std::uint64_t spared_bytes(ObjectId stream) const override { return applier_->spared_bytes(stream); }
     void ask_for_copy(std::string_view request, const std::function<void(Result<std::string>)>& answer) override;
     void watch(log::Watch&& watch) override { (void)apply_inbox_.post(ApplyMessage(std::move(watch))); }
     std::string data_dir() const override { return dir_; }

@@ -114,6 +114,7 @@ class LocalShard : public shard::Handle {
     virtual std::string trouble() const = 0;                // why another node should lead if one can; "": none
     virtual log::History history() const = 0;
     virtual apply::LastRemoval last_removal(ObjectId relation) const = 0;
+    virtual std::uint64_t spared_bytes(ObjectId stream) const = 0;  // see apply::Applier
     // See Scrubber.
     virtual void scrub(ScrubAsk why) = 0;
     virtual void suspect(const Error& error) = 0;

@@ -139,6 +139,7 @@ struct Sink {
     std::int64_t revision = 0;  // of the sink's definition; RESUME raises it
     // The target changes this text, and the runner keeps it for the next run (known_columns.h).
     std::shared_ptr<std::string> known_columns = std::make_shared<std::string>();
+    bool is_lossless = false;  // then the relation ends with the columns of record_lines.h, if the target has columns
 };
 
 struct Traits {

@@ -215,9 +215,10 @@ struct SectionFields {
     }
     void operator()(Of<Retain>& s) {
         wire(s.stream, s.appended_before_ms, s.bytes_kept, s.dedup_bucket, s.version);
-        if (!follows(s.cuts_last_segment)) return;
+        if (!follows(s.cuts_last_segment || !s.kept_from.empty())) return;
         wire(s.cuts_last_segment);
-        refuse_if(!s.cuts_last_segment, "an entry of retention has a flag that is not set");
+        if (follows(!s.kept_from.empty())) wire.list(s.kept_from, [&](auto& offset) { wire(offset); });
+        refuse_if(!s.cuts_last_segment && s.kept_from.empty(), "an entry of retention has a flag that is not set");
     }
     void operator()(Of<Tick>& s) { wire(s.stream); }
     void operator()(Of<Flush>& s) {

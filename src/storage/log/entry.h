@@ -163,6 +163,8 @@ struct Retain {
     // Behind an ALTER the entry does nothing: RETAIN or the buckets' width may be others. The leader decides again.
     std::uint32_t version = 1;
     bool cuts_last_segment = false;  // if that alone has more than `bytes_kept`. For a full disk; needs format 6
+    // By partition: the events from this offset on stay, because a lossless sink has not written them. Needs format 8.
+    std::vector<std::int64_t> kept_from = {};
 };
 
 struct Tick {

@@ -78,6 +78,10 @@ struct Applier::Stream : StreamProgress {
     Arrivals arrivals;
     std::int64_t told_due_ms = INT64_MAX;  // what stream_needs said last
     bool told_keep = false;
+    // By partition: how far retention would have cut without lossless sinks, under that version of the definition. A
+    // restart forgets it, so only spared_bytes() may depend on it.
+    std::map<PartitionNo, std::int64_t> expired_below;
+    std::uint32_t expired_version = 0;
     record::JsonDecoder decoder;               // for what comes without columns
     bool touched = false;                      // since the last row commit
     bool changed = true;                       // since the last checkpoint

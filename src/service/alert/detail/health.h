@@ -67,7 +67,9 @@ struct Consumer {
     std::int64_t dead_letters = 0;                // of a sink
     std::int64_t slot_bytes = 0, slot_limit = 0;  // of a PostgreSQL source
     std::string connection = {};
-    std::int64_t errors = 0;  // after which a source has skipped data, and that nobody has accepted
+    std::int64_t errors = 0;                      // after which a source has skipped data, and that nobody has accepted
+    std::int64_t held_bytes = 0, held_limit = 0;  // of a lossless sink
+    bool is_paused = false;
 };
 
 inline constexpr std::int64_t old_transaction_ms = 15 * 60'000;

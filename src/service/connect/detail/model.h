@@ -112,7 +112,9 @@ struct Definition {
     // Of the last RESEND or DISCARD MISSING EVENTS, and which of them it was.
     std::int64_t missing_revision = 0;
     bool resends_missing = false;
+    bool is_detached = false;  // from `weir archive resume --detach` until its next RESUME
 
+    bool holds_events() const { return said.is_lossless && !is_detached; }
     std::string noun() const { return said.is_source ? "source" : "sink"; }
     bool makes_calls() const { return !said.call.stream.empty(); }
     bool has_into() const { return said.tables.empty(); }
@@ -268,7 +270,7 @@ struct Progress {
     std::int64_t forgotten_before_ms = 0;  // a source with REMEMBER takes all files older than this as read
     std::string file, version;             // that a source is reading; position.passed counts its events
     std::string followed;                  // the position of a source with FOLLOW (connect/follower.h)
-    std::vector<std::int64_t> offsets;     // of a Kafka source, by partition
+    std::vector<std::int64_t> offsets;     // the next of each partition, of a Kafka source or a lossless sink
     SlotPosition slot;
     std::map<std::string, bool> are_numbers;  // a view's columns without a type, once they were sampled
     std::string warning;                      // of a sink's target, or of a source's columns
