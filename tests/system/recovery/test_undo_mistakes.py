@@ -186,6 +186,17 @@ def test_undo_finds_the_delete_of_a_transaction_that_also_updates():
         assert server.sql("SELECT * FROM t ORDER BY id") == [[1, 0], [2, 7]]
 
 
+def test_undo_does_not_pass_an_upsert_to_reach_an_erasure():
+    with Vault() as vault, Server(env=vault.env) as server:
+        wait_for_state(server, "running")
+        run(server, "CREATE TABLE t (id INTEGER PRIMARY KEY, name TEXT, n INTEGER)",
+            "INSERT INTO t VALUES (1, 'ann', 1), (2, 'bob', 2)", "DELETE FROM t WHERE id = 2",
+            "INSERT INTO t (id, n) VALUES (1, 0) ON CONFLICT (id) DO UPDATE SET n = EXCLUDED.n")
+        said, _ = vault.undo(server, "t", code=6)
+        assert "ON CONFLICT" in said and "--as t_before" in said, said
+        assert server.sql("SELECT * FROM t") == [[1, "ann", 0]]
+
+
 def test_undo_leaves_an_erased_person_erased():
     with Vault(every="1s") as vault, PostgresServer(env=vault.env) as server, connect(server.postgres) as session:
         wait_for_state(server, "running")

@@ -63,9 +63,9 @@ Status check_can_edit(const Run& run, const record::Stream& table) {
 // Returns the statement for the archive's mark, or "" if it gets none. An undo must not pass a DELETE or an UPDATE.
 std::string marked_statement(const Run& run, const TableEdit& edit) {
     const auto present = run.context.catalog.snapshot();
-    const bool is_update = edit.kind == TableEdit::Kind::update;
-    if (edit.kind == TableEdit::Kind::merge || edit.change.selection || !apply::archive_history(*present->objects) ||
-        present->format < (is_update ? Format::v8 : Format::v7))
+    const bool is_update = !edit.assignments.empty();  // also ON CONFLICT DO UPDATE
+    if (!(is_update || edit.kind == TableEdit::Kind::deletion) || edit.change.selection ||
+        !apply::archive_history(*present->objects) || present->format < (is_update ? Format::v8 : Format::v7))
         return {};
     const Request& request = run.request;
     std::string text = sql::without_literals(request.logged_text.empty() ? request.text : request.logged_text);
