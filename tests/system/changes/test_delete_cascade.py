@@ -164,6 +164,19 @@ def test_cascade_behind_a_join_follows_the_deleted_rows() -> None:
         assert "not reached: 1 that match" in str(server.sql("DELETE FROM accounts WHERE plan = 'trial' CASCADE"))
 
 
+def test_cascade_says_that_a_flow_without_the_key_keeps_earlier_values() -> None:
+    with Server() as server:
+        server.sql("CREATE TABLE accounts (id INTEGER PRIMARY KEY, email TEXT)")
+        server.sql("CREATE STREAM clicks (customer INTEGER)")
+        server.sql("CREATE STREAM mails AS SELECT a.email FROM clicks c JOIN accounts a ON a.id = c.customer")
+        for rows in "(1, 'old'), (2, 'bob')", "(1, 'new')":
+            server.sql("INSERT INTO accounts VALUES " + rows)
+            server.sql("INSERT INTO clicks VALUES (1), (2)")
+        assert "had earlier" not in str(server.sql("DELETE FROM accounts WHERE email = 'bob' CASCADE"))
+        assert "had earlier" in str(server.sql("DELETE FROM accounts WHERE email = ? CASCADE", params=["new"]))
+        assert server.sql("SELECT email FROM mails") == [["old"]]
+
+
 def test_cascade_behind_a_join_of_streams_leaves_events_without_a_partner() -> None:
     with Server() as server:
         for stream in "asks", "replies":

@@ -90,6 +90,15 @@ Result<bool> DeleteSearch::is_exact_without_key(const record::Stream& target, Pa
                                  with_parameter_numbers(deletion_.condition), ") IS NOT TRUE)")));
 }
 
+// Whether a row that the condition matches has an earlier version that it does not match.
+Result<bool> DeleteSearch::had_other_values(const record::Stream& target) {
+    if (!target.is_table() || target.view) return false;
+    const std::string key = qualified_list(deletion_.qualifier(), key_columns_of(target));
+    return has_match(target.id, sql::quoted_name(concat(target.name, apply::changes_suffix)),
+                     concat(" IS NOT TRUE AND (", key, ") IN (SELECT ", key, from(sql::quoted_name(target.name)), '(',
+                            with_parameter_numbers(deletion_.condition), "))"));
+}
+
 Result<std::string> DeleteSearch::follow_join(const record::Stream& target, const record::Stream& flow,
                                               const ColumnOrigins& origins, Status meaning) {
     const bool is_behind_join = origins.passage == Passage::joined || origins.passage == Passage::padded;
@@ -109,7 +118,12 @@ Result<std::string> DeleteSearch::follow_join(const record::Stream& target, cons
     // A flow that only filters by the target has nothing of it to erase.
     if (!meaning && !(keeps_key && copies_values)) return meaning.error();
     if (!keeps_key) {
-        if (TRY(is_exact_without_key(target, origins.passage))) return std::string();
+        if (TRY(is_exact_without_key(target, origins.passage)))
+            return std::string(TRY(had_other_values(target))
+                                   ? concat("not reached: the values that a deleted row had earlier, which do not "
+                                            "match the condition. DELETE them FROM ",
+                                            sql::quoted_if_needed(flow.name))
+                                   : "");
         return make_error(Errc::invalid_argument, "it does not keep the key of ", target.name,
                           ", and the condition may also match rows that were not joined with a deleted one. Name the "
                           "values to erase, or DELETE FROM ",
