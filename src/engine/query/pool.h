@@ -53,6 +53,7 @@ struct QueryRequest {
     bool wants_identities = false;      // in the summary
     // A bit for each parameter that is not exact in spite of that, from the lowest on. Needs format 8.
     std::uint64_t amount_parameters = 0;
+    bool searches_added_digits = false;  // see sql::AddedDigits. Needs format 8
 };
 
 struct QueryColumn {

@@ -60,6 +60,7 @@ struct ExpandedSearches {
 
 // Replaces each search() by its condition. `is_view`: the query is that of a materialized view.
 // Errors: invalid_argument.
-Result<ExpandedSearches> write_searches(const Placed& query, const FindShape& find, bool is_view = false);
+Result<ExpandedSearches> write_searches(const Placed& query, const FindShape& find, bool is_view = false,
+                                        AddedDigits digits = AddedDigits::skipped);
 
 }  // namespace weir::sql

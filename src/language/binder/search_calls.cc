@@ -137,7 +137,8 @@ bool calls_search(const syntax::Tree& tree) {
 }
 
 Result<ExpandedSearches> expand_searches(std::string_view text, const syntax::Tree& tree,
-                                         const binder::SearchCalls& calls, std::span<const Argument> arguments) {
+                                         const binder::SearchCalls& calls, std::span<const Argument> arguments,
+                                         AddedDigits) {
     ExpandedSearches out;
     std::vector<Edit> edits = number_parameters(tree);
     std::size_t bytes = 0;
@@ -216,13 +217,13 @@ Result<std::string> renamed_in_searches(std::string_view text, const FindShape& 
     return apply_edits(text, 0, text.size(), edits).sql;
 }
 
-Result<ExpandedSearches> write_searches(const Placed& query, const FindShape& find, bool is_view) {
+Result<ExpandedSearches> write_searches(const Placed& query, const FindShape& find, bool is_view, AddedDigits digits) {
     const auto parsed = syntax::read_query(query.sql, syntax::Grammar::weir);
     if (!parsed || !calls_search(parsed.value().tree)) return ExpandedSearches{query};
     const syntax::Tree& tree = parsed.value().tree;
-    ExpandedSearches written = TRY(
-        with_origin(expand_searches(query.sql, tree, binder::query_searches(tree, *parsed.value().root, find, is_view)),
-                    query.places));
+    ExpandedSearches written = TRY(with_origin(
+        expand_searches(query.sql, tree, binder::query_searches(tree, *parsed.value().root, find, is_view), {}, digits),
+        query.places));
     if (written.has_parameter)
         return Error{Errc::invalid_argument, "only a query can search for a parameter; write the search in quotes"};
     written.text.places = through(written.text.places, query.places);

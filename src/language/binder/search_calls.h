@@ -24,7 +24,8 @@ Result<Search> compile_search_in(const std::optional<record::SessionZone>& zone,
 
 // `tree` is that of `text`, and `calls` are the binder's. Errors: invalid_argument with a position.
 Result<ExpandedSearches> expand_searches(std::string_view text, const syntax::Tree& tree,
-                                         const binder::SearchCalls& calls, std::span<const Argument> arguments = {});
+                                         const binder::SearchCalls& calls, std::span<const Argument> arguments = {},
+                                         AddedDigits digits = AddedDigits::skipped);
 
 // Replaces each search() in one expression of a flow. If that does not parse, it stays unchanged, and the planner
 // reports the error.

@@ -11,7 +11,7 @@
 
 namespace weir::intake {
 
-enum class Coding : std::uint8_t { identity, gzip, zstd };
+enum class Coding : std::uint8_t { identity, gzip, zstd, deflate };
 
 // Decompresses a body; `coding` is not `identity`. Errors, worded for the sender: those of record/inflate.h.
 Result<std::string> inflated(std::string_view body, Coding coding, std::size_t bytes_max);
