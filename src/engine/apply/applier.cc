@@ -2,6 +2,7 @@
 
 #include "apply/detail/state.h"
 #include "apply/disk_space.h"
+#include "apply/erasing/disk_cuts.h"
 #include "apply/erasing/purge.h"
 #include "apply/erasing/rewrites.h"
 #include "apply/erasing/upkeep.h"
@@ -57,6 +58,7 @@ Applier::Applier(ApplyOptions options, os::Disk& disk, Clock& clock, stream::Sta
       purge_(std::make_unique<Purge>(*this)),
       upkeep_(std::make_unique<Upkeep>(*this)),
       ids_(std::make_unique<DedupIds>(*this)),
+      disk_cuts_(std::make_unique<DiskCuts>(*this)),
       checkpoints_(options_.checkpoint_log_bytes) {
     view_cache_->bytes_max = options_.views_cache_bytes;
 }

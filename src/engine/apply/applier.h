@@ -129,6 +129,7 @@ struct ApplyCounters {  // read by metrics
     std::atomic<std::uint64_t> rewritten_index{0}, rewritten_segments{0}, removed_records{0}, rewrites_waiting{0};
     std::atomic<std::uint64_t> id_changes_waiting{0};  // streams
     std::atomic<std::uint64_t> upkeep_slices{0};
+    std::atomic<std::uint64_t> disk_cut_events{0};  // that MIN has removed
     // For admission: the disk space that the visible entries still need, and what reclaim_disk_space() gains at most.
     std::atomic<std::uint64_t> owed_disk_bytes{0}, reclaimable_disk_bytes{0};
 };
@@ -267,6 +268,7 @@ class Applier {
     struct PendingLate;
     class Build;
     class DedupIds;
+    class DiskCuts;
     class Flows;
     class Rewrites;
     class Purge;
@@ -405,6 +407,7 @@ class Applier {
     std::unique_ptr<Purge> purge_;
     std::unique_ptr<Upkeep> upkeep_;
     std::unique_ptr<DedupIds> ids_;
+    std::unique_ptr<DiskCuts> disk_cuts_;
     Names names_;
     std::shared_ptr<stream::SharedCache> view_cache_ = std::make_shared<stream::SharedCache>();
     Definitions present_;  // told as it is, except `index`, `loose`, `objects`

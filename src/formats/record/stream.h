@@ -54,7 +54,8 @@ struct Stream {
     // Set where this only describes a view to the flows that read it, as if it were a table. A part of its key that no
     // column shows is -1 in `primary_key`.
     std::optional<ViewColumns> view = {};
-    bool is_protected = false;  // see sql/protection.h
+    bool is_protected = false;        // see sql/protection.h
+    std::int64_t retain_min_ms = -1;  // MIN: older events may go when the disk is short of space; -1: none
 
     bool is_table() const { return !primary_key.empty() || view.has_value(); }
 };

@@ -67,7 +67,7 @@ struct FlowQuery {
     std::vector<Printed> printed;
     // As they were sent behind the SELECT. A stored definition has them with its columns.
     std::vector<Placed> primary_key;
-    std::optional<std::int64_t> retain_ms, retain_bytes;
+    std::optional<std::int64_t> retain_ms, retain_bytes, retain_min_ms;
     // FROM TOPIC. The items key_bytes and value_bytes are NULL, and only hold their places.
     bool is_from_topic = false;
     Placed event_time;                     // the column of its own EVENT TIME; empty: events keep their source's time

@@ -39,7 +39,8 @@ struct CreateStream {
     bool states_retain = false;  // the parsed text has RETAIN or 'retention.ms' behind its list of columns
     // FOLLOW MIGRATIONS: a source may alter this table. If it is not said, only the source that has created it may.
     std::optional<bool> follows_migrations = {};
-    bool is_protected = false;  // needs format 7
+    bool is_protected = false;        // needs format 7
+    std::int64_t retain_min_ms = -1;  // MIN, which needs format 8; -1: none
 };
 
 // The stream that a stored definition makes, without its id, version and time.
@@ -133,6 +134,7 @@ struct AlterStream {
         bool uses_any_subject = false;    // the caller may read the whole registry
     };
     std::optional<SchemaStep> schema_step = {};
+    std::optional<Setting> retain_min_ms = {};  // -1: no MIN
 };
 
 // The statement again, canonical: what the log's entry carries. parse(canonical(x)) == x in meaning.

@@ -55,6 +55,11 @@ enum class OpenMode : std::uint8_t {
 // When few inodes are left, Disk::free_bytes() counts each as this much, so that a lack of them is a full disk too.
 constexpr std::uint64_t bytes_per_inode = 256u << 10;
 
+struct FileSpace {
+    std::uint64_t bytes = 0;
+    bool has_other_names = false;  // hard links, so removing this one frees nothing
+};
+
 class Disk {
   public:
     virtual ~Disk() = default;
@@ -77,6 +82,10 @@ class Disk {
     virtual Status sync_dir(const std::string& dir) = 0;  // makes create, rename, remove in it durable
     virtual Result<bool> exists(const std::string& path) = 0;
     virtual Result<std::uint64_t> free_bytes(const std::string& dir) = 0;  // for unprivileged writers
+    // The bytes that are used or free. 0: it is not known.
+    virtual std::uint64_t capacity_bytes(const std::string& /*dir*/) { return 0; }
+    // 0 bytes: the file is not there, or its size is not known.
+    virtual FileSpace space_of(const std::string& /*path*/) { return {}; }
     // A reader has found that a file is damaged; the detail names it. Any thread.
     virtual void report_damage(const Error& /*error*/) {}
 };

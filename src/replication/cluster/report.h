@@ -9,6 +9,7 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "consensus/group.h"
+#include "definitions/disk_shortfall.h"
 #include "log/history.h"
 #include "shard/archive_state.h"
 #include "shard/disk_health.h"
@@ -59,6 +60,8 @@ struct Report {
     std::uint64_t token_secret_print = 0;                                // as in NodeState
     std::optional<std::vector<std::string>> connections = std::nullopt;  // their names; nullopt: it is starting
     shard::DiskHealth disk = shard::DiskHealth::healthy;                 // sent only with `connections`
+    // Programs that read up to format 7 end here.
+    apply::DiskShortfall shortfall = {};  // sent only with `connections`
 
     std::string encode() const;
     static Result<Report> decode(std::string_view bytes);  // errors: corrupt

@@ -310,6 +310,7 @@ void Admission::on_message(AdmissionMessage&& any) {
             for (auto& [id, state] : self.streams_)
                 state->bytes_asked = false;
         }
+        void operator()(message::DiskCut&& m) const { self.cut_for_disk(std::move(m)); }
         void operator()(message::Stop&&) const { self.stopping_ = true; }
     };
     std::visit(Visitor{*this}, std::move(any));

@@ -140,6 +140,10 @@ struct StreamNeeds {  // apply: what the stream would have proposed
     std::int64_t tick_due_ms = INT64_MAX;  // a tick at this append time or later; INT64_MAX: none
     bool keep_log = false;                 // a view is being built from it: RETAIN waits
 };
+struct DiskCut {  // apply: the disk is short of space, and the stream has MIN. It is dropped while nothing may expire
+    log::Retain retain;
+    std::string mark;  // encoded; empty: there is no archive
+};
 struct CheckpointBegan {};
 struct DiskState {  // the flusher
     bool full = false;
@@ -151,7 +155,7 @@ using AdmissionMessage =
     std::variant<IngestRequest, message::Control, message::Leading, message::Resigned, message::Recovered,
                  message::StreamDefined, message::StreamAltered, message::StreamDropped, message::CommittedUpTo,
                  message::AppliedUpTo, message::RunsAdopted, message::StreamNeeds, message::CheckpointBegan,
-                 message::DiskState, message::Stop>;
+                 message::DiskState, message::DiskCut, message::Stop>;
 
 // What a node decides by itself: nobody waits for an answer.
 message::Control control_of(const log::Section& section, bool alone = false);
@@ -306,7 +310,8 @@ class Admission {
     void expire();
     // Every Retain entry is proposed here, so that no cut takes events that a lossless sink has not written. A stream
     // with such a sink is in sink_holds_, and its cut may free less than `retain` asks for.
-    void propose_cut(const StreamState& state, log::Retain retain);
+    void propose_cut(const StreamState& state, log::Retain retain, std::string_view mark = {});
+    void cut_for_disk(message::DiskCut&& cut);
     void look_at_sinks();
     Status check_sink_holds(const IngestRequest& request) const;
     void tick();

@@ -59,12 +59,18 @@ void Admission::expire() {
     }
 }
 
-void Admission::propose_cut(const StreamState& state, log::Retain retain) {
+void Admission::propose_cut(const StreamState& state, log::Retain retain, std::string_view mark) {
     if (const auto hold = sink_holds_.find(retain.stream); hold != sink_holds_.end()) {
         retain.kept_from = hold->second.offsets;
         retain.kept_from.resize(state.partitions.size());
     }
-    controls_.push_back(control_of(retain));
+    controls_.emplace_back(control_of(retain)).section.insert(0, mark);
+}
+
+void Admission::cut_for_disk(message::DiskCut&& cut) {
+    const StreamState* const state = find(cut.retain.stream);
+    if (state == nullptr || stopping_ || board_->is_held || clock_.expiry_paused() || !options_.expires) return;
+    propose_cut(*state, std::move(cut.retain), cut.mark);
 }
 
 // Apply says when a tick would do something; here it becomes an entry, as the append clock is the leader's.

@@ -49,6 +49,7 @@ struct LeaderBegins {  // this node leads from the entry behind `after` on
     LogIndex after;
     std::uint64_t leadership_id = 0;
 };
+using Shortfalls = std::vector<apply::DiskShortfall>;
 using ApplyWork = std::function<void(apply::Applier&)>;
 using ApplyMessage = std::variant<log::Committed, apply::CheckpointDone, WantCheckpoint, WantMend, PauseBuilds,
                                   LeaderBegins, apply::RepairDone, log::Watch, apply::CopyOrder, ApplyWork>;
@@ -206,6 +207,10 @@ class Shard final : public LocalShard {
     }
     ArchiveState archive_state() const override { return *archive_state_.get(); }
     std::int64_t archive_expired_ms() const override { return admission_->board().archive_expired_ms; }
+    apply::DiskShortfall disk_shortfall() const override { return *shortfall_.get(); }
+    void set_voters_shortfalls(std::vector<apply::DiskShortfall> voters) override {
+        voters_shortfalls_.set(std::make_shared<Shortfalls>(std::move(voters)));
+    }
     apply::LastRemoval last_removal(ObjectId relation) const override { return applier_->last_removal(relation); }
     std::uint64_t spared_bytes(ObjectId stream) const override { return applier_->spared_bytes(stream); }
     void ask_for_copy(std::string_view request, const std::function<void(Result<std::string>)>& answer) override;
@@ -326,6 +331,8 @@ class Shard final : public LocalShard {
     std::jthread rewrite_thread_;  // likewise, while segments are rewritten
     std::int64_t compactions_due_us_ = 0;
     std::atomic<std::size_t> compactions_proposed_{0};  // and not applied yet
+    os::Snapshot<apply::DiskShortfall> shortfall_{std::make_shared<apply::DiskShortfall>()};
+    os::Snapshot<Shortfalls> voters_shortfalls_{std::make_shared<Shortfalls>()};
 };
 
 Status Shard::open(obs::Metrics& metrics,

@@ -11,6 +11,7 @@
 #include "base/result.h"
 #include "consensus/group.h"
 #include "definitions/definitions.h"
+#include "definitions/disk_shortfall.h"
 #include "definitions/last_removal.h"
 #include "log/history.h"
 #include "log/wal.h"
@@ -123,6 +124,9 @@ class LocalShard : public shard::Handle {
     virtual void set_archive_state(ArchiveState state) = 0;
     virtual ArchiveState archive_state() const = 0;
     virtual std::int64_t archive_expired_ms() const = 0;  // see replica::AdmissionBoard
+    // This node's own; and those of all voters, by which a leader in a cluster cuts streams with MIN. Any thread.
+    virtual apply::DiskShortfall disk_shortfall() const = 0;
+    virtual void set_voters_shortfalls(std::vector<apply::DiskShortfall> voters) = 0;
 };
 
 }  // namespace weir::shard

@@ -165,6 +165,7 @@ struct Retain {
     bool cuts_last_segment = false;  // if that alone has more than `bytes_kept`. For a full disk; needs format 6
     // By partition: the events from this offset on stay, because a lossless sink has not written them. Needs format 8.
     std::vector<std::int64_t> kept_from = {};
+    bool is_for_disk = false;  // `appended_before_ms` follows from MIN, and not from RETAIN. Needs format 8
 };
 
 struct Tick {
@@ -256,7 +257,8 @@ struct ActivityRows {
 struct Mark {
     // `deletion` erases, `trim` is Kafka's DeleteRecords, and `rows` are deletions among a table's changes.
     // `retention` needs format 6. The later kinds and the last two members need format 7.
-    enum class Kind : std::uint8_t { drop, deletion, retention, column, trim, rows };
+    // `disk` is a cut by MIN, and needs format 8.
+    enum class Kind : std::uint8_t { drop, deletion, retention, column, trim, rows, disk };
     Kind kind = Kind::drop;
     std::string statement;  // without its values
     ObjectId object = {};

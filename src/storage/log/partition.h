@@ -122,6 +122,9 @@ struct PartitionOptions {
     // times of the entries, no clock, and independent of when flush() runs. Less than 1 counts as 1.
     std::int64_t segment_ms = INT64_MAX;
     std::uint32_t index_interval = 32u << 10;
+    // A segment of this size also ends once it has a sixteenth as many offsets as those before it. So a partition of
+    // any size can be cut in small steps, and still has few files.
+    std::uint64_t small_segment_bytes = UINT64_MAX;
 };
 
 class PartitionLog {
