@@ -42,6 +42,9 @@ struct BoundSql {
         std::vector<std::string> identities = {};
         // A column that the text reads, and that another one has replaced since the text was saved. Empty: none.
         std::string replaced = {};
+        // Dropped columns that the text reads, and that only declared the event's member of their name. Each of these
+        // names may now be that member, or a newer column.
+        std::vector<std::string> undeclared = {};
         bool operator==(const Table&) const = default;
     };
 
@@ -57,6 +60,7 @@ struct BoundSql {
     // Returns the text with the new names, and with the old names of its results. Errors: as renamed_in_query().
     Result<BoundSql> restated(const Renaming& renaming) const;
     void note(const Renaming& renaming);  // records a rename, and leaves the text unchanged
+    void note_undeclared(std::string_view table_name, const std::string& column);  // if the text names that column
 
     bool has_replaced_column(const BoundSql& present) const;  // in bound_to(), a name has another identity
     void note_replaced_columns(const BoundSql& before);       // of which this is the bound_to()
