@@ -43,9 +43,18 @@ struct Select {
     std::string text;  // SELECT, WITH, VALUES; EXPLAIN and EXPLAIN QUERY PLAN before one; EXPLAIN VIEW; DESCRIBE
 };
 
+// EXPLAIN EVENTS FROM stream [WHERE condition] [LIMIT n]
+struct ExplainEvents {
+    static constexpr std::int64_t limit_max = 20;
+    std::string stream;
+    std::string condition = "true";
+    std::int64_t condition_position = 0;  // in the statement
+    std::int64_t limit = 5;
+};
+
 using Statement = std::variant<CreateStream, CreateView, AlterStream, Insert, DropObject, FlushView, Show, Select,
                                CancelQuery, CreatePlainView, DeleteRows, ChangeConnector, ChangeAlert, RebuildView,
-                               AlterView, Update, ChangeSaved, RefreshView>;
+                               AlterView, Update, ChangeSaved, RefreshView, ExplainEvents>;
 
 // One statement, a trailing ';' allowed. Errors: invalid_argument with position and what was expected; unsupported for
 // statements that are understood and not built, named.

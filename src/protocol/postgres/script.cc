@@ -168,6 +168,7 @@ class NameCheck {
     Checked<> check_names(const sql::CancelQuery&) { return {}; }
     Checked<> check_names(const sql::ChangeSaved&) { return {}; }
     Checked<> check_names(const sql::Select& select) { return compile("", select.text); }  // EXPLAIN or DESCRIBE
+    Checked<> check_names(const sql::ExplainEvents& explain) { return require(explain.stream); }
     Checked<> check_names(const sql::RefreshView& view) { return require(view.name); }
     Checked<> check_names(const sql::FlushView& flush) { return require(flush.name); }
     Checked<> check_names(const sql::RebuildView& view) { return view.if_exists ? Checked<>() : require(view.name); }

@@ -54,6 +54,8 @@ struct Declared {
     std::vector<std::pair<std::string, std::string>> warnings = {};
 };
 
+struct SinkState;  // sink_state.h
+
 struct Context {
     catalog::Catalog& catalog;
     query::Pool& queries;
@@ -91,6 +93,8 @@ struct Context {
     std::function<void(Context&)> make_trial = {};
     std::function<void()> wake_refresher = {};  // see refresher.h; empty in a trial, which runs no refreshes
     bool is_careful = false;                    // the setting (doubts.h)
+    // The sinks that read the relation of this name. It may be empty.
+    std::function<std::vector<SinkState>(const std::string& relation)> sinks_of = {};
 };
 
 }  // namespace weir::statement

@@ -312,8 +312,9 @@ std::string without_literals(std::string_view text) {
 }
 
 bool is_read(const Statement& statement) {
-    static_assert(std::variant_size_v<Statement> == 18, "decide whether the new statement only reads");
-    return std::holds_alternative<Select>(statement) || std::holds_alternative<Show>(statement);
+    static_assert(std::variant_size_v<Statement> == 19, "decide whether the new statement only reads");
+    return std::holds_alternative<Select>(statement) || std::holds_alternative<Show>(statement) ||
+           std::holds_alternative<ExplainEvents>(statement);
 }
 
 Status check_reads(std::string_view script) {

@@ -96,6 +96,9 @@ Outcome perform(const Run& run, const sql::Select& select);
 Outcome perform(const Run& run, const sql::Show& show);
 Outcome perform(const Run& run, const sql::CancelQuery& cancel);
 
+// explain_events.cc
+Outcome perform(const Run& run, const sql::ExplainEvents& explain);
+
 // change.cc. The caller is an admin; each applies the key's scope itself.
 Outcome perform(const Run& run, const sql::CreateStream& create);
 Outcome perform(const Run& run, const sql::CreateView& create);
