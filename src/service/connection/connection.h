@@ -60,6 +60,7 @@ struct Connection {
     std::string token_file, token;
     std::string alert_body;      // a template (webhook.h); "": an alert's message is sent as it is
     bool batches = true;         // false: a request has one row
+    bool signs_twice = true;     // with a secret that is base64 (webhook.h)
     std::vector<int> delivered;  // statuses that count as success, besides 2xx
     OAuthClient oauth;
     std::string client_secret_file;
