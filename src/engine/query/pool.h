@@ -54,6 +54,7 @@ struct QueryRequest {
     // A bit for each parameter that is not exact in spite of that, from the lowest on. Needs format 8.
     std::uint64_t amount_parameters = 0;
     bool searches_added_digits = false;  // see sql::AddedDigits. Needs format 8
+    bool wants_near_misses = false;      // of its searches (near_misses.cc). Needs format 8
 };
 
 struct QueryColumn {
