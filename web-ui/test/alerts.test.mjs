@@ -8,6 +8,7 @@ const minuteMs = 60_000;
 async function watch(page, source) {
   await page.getByRole("button", { name: "New alert" }).click();
   await page.getByLabel("Watch").selectOption(source);
+  await page.getByText("More options").click();
 }
 
 test("an alert is made from a sentence and its history; it fires, is silenced and is dropped", async (t) => {
@@ -38,7 +39,7 @@ test("an alert is made from a sentence and its history; it fires, is silenced an
   await page.getByText(/built-in alerts with nothing to report/).click();
   await page.getByText("A disk will be full").waitFor();
   const create = async (name) => {
-    await page.getByLabel("For", { exact: true }).selectOption("any time");
+    await page.getByLabel("Fire", { exact: true }).selectOption("at once");
     await page.getByLabel("Name", { exact: true }).fill(name);
     await page.getByRole("button", { name: "Create the alert" }).click();
     await until(() => texts.some((text) => text.startsWith(`[FIRING] ${name}: The sum of errors in the view errors_1m `)), `${name} fires`);
@@ -102,7 +103,7 @@ test("a view and a stream get an alert for each group, and a group is silenced b
     await page.getByLabel("Group to preview").selectOption("b");
     await page.getByText("It would not have fired for b").waitFor();
     if (name === "odd") await looks(page, "alerts-each");
-    await page.getByLabel("For", { exact: true }).selectOption("any time");
+    await page.getByLabel("Fire", { exact: true }).selectOption("at once");
     await page.getByLabel("Name", { exact: true }).fill(name);
     await page.getByRole("button", { name: "Create the alert" }).click();
     await fires(name, hosts);
@@ -111,14 +112,14 @@ test("a view and a stream get an alert for each group, and a group is silenced b
   await page.getByRole("row", { name: "high for c" }).getByText("silenced until").waitFor();
   await page.getByLabel("Silence high a").waitFor();
 
-  for (const [name, is, hosts] of [["many", "above", "a,b"], ["few", "below", "c"]]) {
+  for (const [name, is, hosts] of [["many", "more than", "a,b"], ["few", "fewer than", "c"]]) {
     await watch(page, "stream cpu");
     const dialog = page.getByRole("dialog");
     await dialog.getByLabel("One alert for each").selectOption({ label: "host" });
-    await dialog.getByRole("combobox", { name: "Is", exact: true }).selectOption({ label: is });
+    await dialog.getByLabel("More or fewer").selectOption({ label: is });
     await dialog.getByLabel("Limit", { exact: true }).fill("400");
     await dialog.getByLabel("Name", { exact: true }).fill(name);
-    await dialog.getByText(is === "above" ? /this was so in 1 of the 1/ : /It watches each group/).waitFor();
+    await dialog.getByText(is === "more than" ? /above the limit once/ : /It watches each group/).waitFor();
     await dialog.getByRole("button", { name: "Create the alert" }).click();
     await fires(name, hosts);
   }

@@ -109,9 +109,11 @@ test("ten buckets without events are zeros in a count, and a break in any other 
 test("a chat message links to its alert, which leads to the events and gets a higher limit", async (t) => {
   const { page, click, field, reading } = await open(t, "/s/http?q=status:>=500");
   await click("Alert on this");
-  await field("Fire if").selectOption("their share");
-  await field("Limit in %").fill("30");
-  await field("Within the last").selectOption("1 hour");
+  await field("Measure").selectOption("% of events");
+  await field("Limit").fill("30");
+  await field("Within").selectOption("1 hour");
+  await page.getByText("More options").click();
+  await field("Name").fill("http_share");
   await field("One alert for each").selectOption("host");
   await click("Create the alert");
   await until(() => messages.length > 0, "the message");
@@ -131,7 +133,7 @@ test("a chat message links to its alert, which leads to the events and gets a hi
 
   const withoutChecksum = async () => (await statementOf("http_share")).replace(/"checksum":"\d+"/, ""), before = await withoutChecksum();
   await click("Edit http_share");
-  await field("Limit in %").fill("60");
+  await field("Limit").fill("60");
   await shot(page, "alert-form");
   await accessible(page);
   await click("Save the alert");

@@ -115,7 +115,7 @@ test("events that arrive out of order take their places in time", async (t) => {
   await send(7, 1, 3, 6);
   await beginsWith(".n", [7, 6, 5, 3, 2, 1]);
   await beginsWith(".t", ["2026-03-05 15:37:00.000"]);
-  await page.getByRole("button", { name: /^Event time/ }).click();
+  await page.getByRole("button", { name: /^Time \(/ }).click();
   await beginsWith(".n", [1, 2, 3, 5, 6, 7]);
   noFaults(page);
 });

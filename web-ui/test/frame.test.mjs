@@ -102,7 +102,7 @@ test("? lists the keys, Escape closes and gives the focus back; letters can be t
   await dialog.waitFor({ state: "detached" });
   await page.waitForFunction(() => /^Theme/.test(document.activeElement.getAttribute("aria-label") ?? ""));
   await page.keyboard.press("u");
-  await page.getByRole("button", { name: /Times are in UTC/ }).waitFor();
+  await page.getByRole("button", { name: /Times in UTC/ }).waitFor();
   await page.keyboard.press("?");
   await dialog.getByRole("checkbox").uncheck();
   await page.keyboard.press("Escape");

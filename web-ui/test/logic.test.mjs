@@ -153,8 +153,9 @@ test("the axes of the histogram have round values", async () => {
   f("2015-05-01T10:00", "2026-03-31T10:00", "2016 2018 2020 2022 2024 2026");
 });
 
-test("what is typed into the filter is SQL, or a search for the server", async () => {
-  const { filterSql } = await load("events/search.ts");
+test("a filter that was stored without its mode is read as version 0.6 read it", async () => {
+  const [search, { storedFilter }] = [await load("events/search.ts"), await load("events/old-filter.ts")];
+  const filterSql = (text, all, relation) => search.filterSql(storedFilter(text, null, all), all, relation);
   const fields = [["status", "INTEGER"], ["path", "TEXT"], ["error", "TEXT"], ["ok", "BOOLEAN"], ["http.status", "INTEGER"], ["Country name", "TEXT"]].map(([name, type]) => ({ name, type, sql: name.includes(".") ? "member" : name, isColumn: /^\w+$/.test(name) }));
   const conditions = [
     "status >= 500", "status >= 500 AND path = '/a:b'", "NOT ok", "path LIKE '/a%'", "path is not null", "status IN (1, 2)", "status BETWEEN 1 AND 2", "length(path)",
@@ -168,6 +169,8 @@ test("what is typed into the filter is SQL, or a search for the server", async (
   for (const text of searches) assert.equal(filterSql(text, fields), `search('${text.replaceAll("'", "''")}')`);
   assert.equal(filterSql("Country name:DE", fields, "e"), `search('"Country name":DE', e)`);
   assert.equal(filterSql("http.status IN (1, 2)", fields), "member IN (1, 2)");
+  for (const text of [...conditions, ...searches, "Country name:DE"])
+    for (const mode of ["search", "sql"]) assert.deepEqual(storedFilter(text, mode, fields), { text, isSql: mode === "sql" });
 });
 
 test("hits are plain texts, so a link cannot make them slow", async () => {

@@ -28,6 +28,11 @@ const search = async (page, words) => {
   await page.getByLabel("Search", { exact: true }).fill(words);
   await page.keyboard.press("Enter");
 };
+async function sqlOf(page, words) {
+  await page.getByLabel("Search", { exact: true }).fill(words);
+  if ((await page.getByRole("button", { name: "Hide its SQL" }).count()) === 0) await page.getByRole("button", { name: "Show its SQL" }).click();
+  return page.locator(".becomes code").textContent();
+}
 const listed = (page, count) => until(async () => (await page.locator(".tail-row:visible").count()) === count, `${count} rows`);
 
 test("a user finds an exception by two words in any case, reads its stack trace as one event, and opens the lines before it", async () => {
@@ -36,7 +41,7 @@ test("a user finds an exception by two words in any case, reads its stack trace 
   await message.waitFor();
   assert.ok((await message.boundingBox()).width > 550, "the message has the room that is left");
   await page.getByLabel("Search", { exact: true }).fill("sockettimeout ILLEGALSTATE");
-  await page.getByRole("button", { name: "Show as SQL" }).click();
+  await page.getByRole("button", { name: "Show its SQL" }).click();
   await page.getByText(/^As SQL: .*sockettimeout.* AND .*ILLEGALSTATE/).waitFor();
   await onPhoneAndLaptop(page, "logs");
   await page.getByLabel("Search", { exact: true }).press("Enter");
@@ -86,17 +91,14 @@ test("words, operators, columns and wildcards find what they say, whatever the t
     [`"') OR TRUE --"`, []], ["level:x';--", []], ["status:[500 TO 503]", [0, 1, 3]], ["status:{200 TO 503}", [0, 3]], ["-status:[503 TO *]", [0, 2, 3]],
     ["status:!=500", [1, 2]], ["level=error status=500", [0]], ["status=500 AND path=/checkout", [0]], ["status >= 503 OR n = 0", [0, 1]], ["level=fatal OR level=info", [1, 2]],
   ];
-  const sqlCases = [["level = path", []], ["level != path", [0, 1, 2]], ["status >= 503 OR message LIKE '%found%'", [1, 2]]];
   await node.sql("CREATE STREAM partly (n INTEGER)");
   for (const stream of ["declared", "partly", "undeclared"]) {
     await node.send(stream, events);
     const page = await tab(`${node.url}/s/${stream}`);
     await page.locator(".tail-head").getByRole("button", { name: "message" }).waitFor();
     await page.locator(".tail-row:visible").first().waitFor();
-    await page.getByRole("button", { name: "Show as SQL" }).click();
-    for (const [words, found] of stream === "partly" ? cases : [...cases, ...sqlCases]) {
-      await page.getByLabel("Search", { exact: true }).fill(words);
-      const condition = await page.locator(".becomes code").textContent();
+    for (const [words, found] of cases) {
+      const condition = await sqlOf(page, words);
       assert.deepEqual((await node.sql(`SELECT n FROM ${stream} WHERE ${condition} ORDER BY 1`)).rows.flat(), found, `${stream}: ${words}: ${condition}`);
     }
     await search(page, "zürich OR later");
@@ -115,11 +117,9 @@ test("a search finds an attribute by its short name, and a field that the newest
   await node.send("rare", [...old, ...Array.from({ length: 210 }, (_, i) => ({ n: i + 2, message: "fine", resource: { "service.name": i === 209 ? "shop" : "cron" } }))]);
   const page = await tab(`${node.url}/s/rare`);
   await page.locator(".tail-row:visible").first().waitFor();
-  await page.getByRole("button", { name: "Show as SQL" }).click();
   const cases = [["service.name:shop", [211]], ["service.name=shop", [211]], ["err.type:timeout", [0, 1]], ["err.code:42", [0]], ["err.code:>9", [0]], ["err:*", [0]], ["-err.code:42 n<2", [1]], ['"err.code:42"', []]];
   for (const [words, found] of cases) {
-    await page.getByLabel("Search", { exact: true }).fill(words);
-    const condition = await page.locator(".becomes code").textContent();
+    const condition = await sqlOf(page, words);
     assert.deepEqual((await node.sql(`SELECT n FROM rare WHERE ${condition} ORDER BY 1`)).rows.flat(), found, `${words}: ${condition}`);
   }
   await search(page, "err.code:42");
@@ -258,11 +258,11 @@ test("the errors of a pino log: their patterns, a stack trace, a download, a til
   const adding = promisify(execFile)(binary, command);
   adding.child.stdin.end(`http://127.0.0.1:${chat.address().port}/\n`);
   await adding;
-  await page.getByRole("region", { name: "The statement" }).filter({ hasText: "TO chat" }).waitFor();
+  await until(async () => (await page.getByLabel("Notify").inputValue()) === "chat", "the form has the new connection");
   await page.getByLabel("Limit", { exact: true }).fill("35");
   await node.send("api", [pino(303, 50, "it is back")]);
   await button("Create the alert").click();
-  await until(() => texts.some((text) => /^\[FIRING\] api_count: In api, .* Now events is 36 and example is "it is back"\.$/.test(text)), "the message in the chat");
+  await until(() => texts.some((text) => /^\[FIRING\] api_level_error: In api, .* Now events is 36 and example is "it is back"\.$/.test(text)), "the message in the chat");
   noFaults(page);
   await page.context().close();
 });
@@ -284,7 +284,7 @@ test("a download has every match once, also beyond a result's rows, and one that
   await page.context().close();
 });
 
-test("a download has the event time's own column, and a search that fails as SQL suggests quotes", async () => {
+test("a download has the event time's own column", async () => {
   await node.sql("CREATE STREAM visits (day DATE, note TEXT, EVENT TIME day)");
   await node.send("visits", [{ day: "2026-03-05", note: "room=[4], late" }]);
   const page = await tab(`${node.url}/s/visits`, { expectErrors: true });
@@ -292,9 +292,6 @@ test("a download has the event time's own column, and a search that fails as SQL
   await page.getByRole("button", { name: "Download" }).click();
   const csv = (await saved(page, () => page.getByRole("button", { name: /^CSV/ }).click())).text;
   assert.match(csv, /^\uFEFF_time,note,day,_value\r\n.*late",2026-03-05,"/);
-  await page.getByRole("button", { name: "Done" }).click();
-  await search(page, "room=[4], late");
-  await page.getByText('To find text, put it in "quotes".').waitFor();
   await page.context().close();
 });
 

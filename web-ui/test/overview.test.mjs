@@ -167,7 +167,7 @@ test("a view that waits for a partition needs attention only if it withholds row
   await view("current", "");
   await node.send("sales", [..."abcdefgh"].map((shop) => ({ shop, ts: "2026-03-05T08:00:00Z" })).concat({ shop: "a", ts: "2026-03-05T11:00:00Z" }));
   const page = await tab(`${node.url}/`);
-  await page.locator(".flow-box", { hasText: "current" }).waitFor();
+  await page.locator(".path .tile", { hasText: /slowest view|no window gets events/ }).waitFor();
   await page.getByText("Everything is working.").waitFor();
   assert.equal(await page.locator(".attention").count(), 0);
   await view("complete", "EMIT FINAL");

@@ -25,19 +25,19 @@ test("the pipeline has the edges of sys.lineage, and the view that withholds row
   await page.context().close();
 });
 
-test("the overview's pipeline reaches to the sinks, and one that cannot write stands out", async () => {
+test("the overview links to the pipeline, where a sink that cannot write stands out", async () => {
   const node = await Node.start({ env: { WEIR_CONNECTIONS: '{ lake = { url = "file:///nonexistent/weir-lake" } }' } });
   await node.send("orders", [{ a: 1 }]);
   await node.sql("CREATE SINK history FROM orders INTO lake('orders') EVERY 10ms");
   const page = await tab(`${node.url}/`);
-  await page.getByRole("region", { name: "Pipeline" }).locator(".slow > .flow-step", { hasText: /history.*sink · cannot write to lake/ }).waitFor();
-  await page.getByRole("link", { name: "show all" }).click();
+  await page.getByRole("main").getByRole("link", { name: "Pipeline", exact: true }).click();
+  await page.locator(".slow > .flow-step", { hasText: /history.*sink · cannot write to lake/ }).waitFor();
   await page.getByText("One sink lags.").waitFor();
   await page.context().close();
 });
 
 const noLake = '{ lake = { url = "file:///nonexistent/weir-lake" } }';
-const step = (page, text) => page.getByRole("region", { name: "Pipeline" }).locator(".flow-step", { hasText: text });
+const step = (page, text) => page.locator(".flow-step", { hasText: text });
 
 test("sources are drawn before their stream, and alerts after what they read, each with its state", async () => {
   const node = await Node.start({ env: { WEIR_CONNECTIONS: noLake } });
@@ -53,7 +53,7 @@ test("sources are drawn before their stream, and alerts after what they read, ea
     "CREATE ALERT never AS SELECT 1 FROM sys.streams WHERE 0",
   ]) await node.sql(statement);
   await node.send("orders", [{ n: 1 }]);
-  const page = await tab(`${node.url}/`);
+  const page = await tab(`${node.url}/pipeline`);
   for (const text of [/drops\s*source · cannot read from lake/, /archive\s*source · from lake, paused/, /any_order\s*alert · is firing/, /rejected\s*alert · ok/]) await step(page, text).waitFor();
   await step(page, /totals\s*view · 1 row/).waitFor();
   await step(page, /imports\s*stream · .* · behind/).waitFor();
@@ -62,7 +62,6 @@ test("sources are drawn before their stream, and alerts after what they read, ea
     return `${a.title} ${other?.querySelector(":scope > .flow-step a").title ?? "-"} ${a.pathname}${a.closest(".slow > .flow-step") ? " !" : ""}`;
   }));
   assert.deepEqual(drawn.sort(), ["any_order totals /alerts/any_order !", "archive imports /connectors", "drops imports /connectors !", "imports - /s/imports", "orders - /s/orders", "rejected orders /alerts/rejected", "totals orders /v/totals"]);
-  await page.getByRole("link", { name: "show all" }).click();
   await page.getByText("2 steps need attention.").waitFor();
   await looks(page, "pipeline-sources");
   await page.getByLabel("Filter by name").fill("drops");
@@ -104,13 +103,13 @@ test("the overview, the pipeline and weir status show a reader everything, and a
   for (const key of ["all", "shop"]) {
     const page = await tab(node.url, { expectErrors: key === "shop", first: (p) => p.addInitScript((k) => sessionStorage.setItem("weir.key", k), key) });
     const whileSending = (what) => until(async () => (await post("/v1/streams/payroll_in/events", '{"n":1}'), (await what.count()) > 0), `${key}: ${what}`);
-    await whileSending(key === "all" ? step(page, /^[\d.]*[1-9][\d.]* ev\/s.*payroll_in/) : page.locator(".path .tile-value", { hasText: /^0 ev\/s$/ }));
+    await whileSending(key === "all" ? page.locator(".top-streams tr", { hasText: /^payroll_in[\d.]*[1-9][\d.]* ev\/s/ }) : page.locator(".path .tile-value", { hasText: /^0 ev\/s$/ }));
     await page.getByRole("region", { name: "Needs attention" }).getByText("is firing").first().waitFor();
     await page.getByRole("link", { name: "shop_in", exact: true }).waitFor();
-    await step(page, /shop_any\s*alert · is firing/).waitFor();
     seen[key] = await page.locator("main").innerText();
-    await page.getByRole("link", { name: "show all", exact: true }).click();
+    await page.getByRole("main").getByRole("link", { name: "Pipeline", exact: true }).click();
     await page.getByRole("heading", { name: "Pipeline", level: 1 }).waitFor();
+    await step(page, /shop_any\s*alert · is firing/).waitFor();
     await whileSending(step(page, /^0 ev\/s.*shop_in/));
     seen[key] += (await page.locator("main").innerText()) + (await status(key)) + (await status(key, "-o", "json"));
     noFaults(page);
@@ -121,14 +120,14 @@ test("the overview, the pipeline and weir status show a reader everything, and a
   assert.doesNotMatch(seen.shop, /payroll|both_teams|lake|not allowed/);
 });
 
-test("the overview has room for four steps at 1440 px", async () => {
+test("the pipeline has room for four steps at 1440 px", async () => {
   const deep = await Node.start();
   await deep.sql("CREATE STREAM requests (path TEXT, ts TIMESTAMP, EVENT TIME ts)");
   await deep.sql("CREATE MATERIALIZED VIEW paths_10m AS SELECT window_start, path, count(*) AS n FROM TUMBLE(requests, 10m) GROUP BY 1, 2");
   await deep.sql("CREATE MATERIALIZED VIEW top_paths AS SELECT path, sum(n) AS n FROM paths_10m GROUP BY path");
   await deep.sql("CREATE ALERT one_path_is_hot AS SELECT path FROM top_paths WHERE n > 1000");
   await deep.send("requests", [{ path: "/", ts: Date.now() }]);
-  const page = await tab(`${deep.url}/`, { size: { width: 1440, height: 900 } });
+  const page = await tab(`${deep.url}/pipeline`, { size: { width: 1440, height: 900 } });
   await page.getByTitle("one_path_is_hot").waitFor();
   await shot(page, "four-steps");
   assert.equal(await page.locator(".flow").evaluate((flow) => flow.scrollWidth - flow.clientWidth), 0);

@@ -1,4 +1,4 @@
-// The form of an alert: what it watches, the rule for that kind of source, and whom it notifies.
+// The form of an alert is one sentence: what it watches, whom it tells, and the rule for that kind of source.
 import { useComputed, useSignal } from "@preact/signals";
 import * as f from "../base/format.ts";
 import { go, sqlPath } from "../base/router.tsx";
@@ -14,7 +14,10 @@ import { useRowsRule } from "./on-rows.tsx";
 import { useStreamRule } from "./on-stream.tsx";
 import type { Origin } from "./rule.ts";
 
-const waits = [["", "any time"] as const, ...["1m", "5m", "15m", "1h"].map((span) => [span, f.period(f.durationMs(span)!)] as const)];
+const waits = [
+  ["", "at once"] as const,
+  ...["1m", "5m", "15m", "1h"].map((span) => [span, `once it has lasted ${f.period(f.durationMs(span)!)}`] as const),
+];
 
 async function loadSources(signal: AbortSignal): Promise<{ label: string; stream?: string; from?: string }[]> {
   const [streams, views, { queries }] = await Promise.all([
@@ -35,32 +38,34 @@ export function AlertDialog({ from, edited, done, close }: { from?: Origin; edit
     saved = clauses?.form ?? undefined;
   const field = useFields();
   const sources = useResource(loadSources);
-  const webhooks = useResource(
-    (signal) => rows<{ name: string }>("SELECT name FROM sys.connections WHERE kind = 'webhook' ORDER BY name", { signal }),
+  const targets = useResource(
+    (signal) => rows<{ name: string }>("SELECT name FROM sys.connections WHERE kind IN ('webhook', 'smtp') ORDER BY name", { signal }),
     2_000,
   ).data.value?.map((c) => c.name);
+  const taken = useResource((signal) => rows<{ name: string }>("SELECT DISTINCT name FROM sys.alerts", { signal })).data.value;
   const source = useComputed(() => sources.data.value?.find((s) => s.label === field("source")));
   const ofStream = useStreamRule(field, () => source.value?.stream ?? "", from, saved);
   const ofRows = useRowsRule(field, () => source.value?.from ?? "", saved);
   const rule = source.value?.from ? ofRows : ofStream;
+  let name = rule.name;
+  for (let n = 2; taken?.some((alert) => alert.name === name); n++) name = `${rule.name}_${n}`;
   const tested = useSignal("");
   const write = () => {
     need(source.value, sources.error.value?.detail ?? (sources.data.value ? "There is no stream to watch yet." : "Reading the streams …"));
-    const { query, each, every, sentence, choices } = rule.write(),
-      name = edited?.name ?? field("name");
-    need(name, "Enter a name.");
+    const { query, each, every, sentence, choices } = rule.write();
+    need(edited ?? field("name"), "Enter a name.");
     const isEveryTyped = clauses && clauses.every !== saved?.["every"]; // the form has no field for it
     const timing = `${each && `EACH (${each}) `}EVERY ${isEveryTyped ? clauses.every : every}${field("for") && ` FOR ${field("for")}`}`;
     const form = hasFormat(7)
       ? `\nFORM ${quote(JSON.stringify(formFor(query, { source: field("source"), ...choices, every, sentence })))}`
       : "";
     return [
-      `CREATE ${edited ? "OR REPLACE " : ""}ALERT ${ident(name)} AS\n${query}\n${timing}${field("to") && ` TO ${ident(field("to"))}`}${form}`,
+      `CREATE ${edited ? "OR REPLACE " : ""}ALERT ${ident(edited?.name ?? field("name"))} AS\n${query}\n${timing}${field("to") && ` TO ${ident(field("to"))}`}${form}`,
     ];
   };
   const sendTest = async () => {
     tested.value = "";
-    need(field("to"), "Choose a webhook under Notify.");
+    need(field("to"), "Choose whom to tell.");
     await sql(`TEST ALERT TO ${ident(field("to"))}`);
     tested.value = `${field("to")} has accepted the test message`;
     return staysOpen;
@@ -75,27 +80,50 @@ export function AlertDialog({ from, edited, done, close }: { from?: Origin; edit
         ["Send a test", sendTest],
         ["Open as SQL", async () => go(sqlPath(write()[0]!))],
       ]}
+      folded={{
+        note: [
+          !edited && field("name") && `named ${field("name")}`,
+          field("among") && `only among ${field("among")}`,
+          field("each") && `for each ${field("each").slice(2)}`,
+          field("least") && `of at least ${field("least")} events`,
+          field("for") && `once it has lasted ${f.period(f.durationMs(field("for")) ?? 0)}`,
+        ]
+          .filter(Boolean)
+          .join(", "),
+        fields: (
+          <>
+            <div class="fields">
+              {!edited && <Field label="Name" name="name" value={source.value ? name : ""} />}
+              <Select label="Fire" name="for" value={clauses?.for ?? (rule === ofRows ? "1m" : "")} of={waits} />
+            </div>
+            {source.value && rule.rarer}
+          </>
+        ),
+      }}
       done={done}
       close={close}
     >
-      <Select
-        label="Watch"
-        name="source"
-        value={saved?.["source"] ?? (from && `stream ${from.stream}`)}
-        of={sources.data.value?.map((s) => s.label) ?? []}
-      />
-      {source.value && rule.inputs}
-      <div class="fields">
-        <Select label="For" name="for" value={clauses?.for ?? (rule === ofRows ? "1m" : "")} of={waits} />
+      <div class="alert-sentence">
+        In{" "}
         <Select
+          isBare
+          label="Watch"
+          name="source"
+          value={saved?.["source"] ?? (from && `stream ${from.stream}`)}
+          of={sources.data.value?.map((s) => s.label) ?? []}
+        />{" "}
+        tell{" "}
+        <Select
+          isBare
           label="Notify"
           name="to"
-          value={edited ? (edited.connection ?? "") : webhooks?.[0]}
-          of={[...(webhooks ?? []), ["", "only this page"]]}
-        />
-        {!edited && <Field label="Name" name="name" value={source.value ? rule.name : ""} />}
+          value={edited ? (edited.connection ?? "") : targets?.[0]}
+          of={[...(targets ?? []), ["", "only this page"]]}
+        />{" "}
+        when {source.value && rule.sentence}
       </div>
-      {webhooks?.length === 0 && <AddConnection name="chat" about="your chat's webhook" />}
+      {source.value && <div class="alert-form">{rule.preview}</div>}
+      {targets?.length === 0 && <AddConnection name="chat" about="your chat's webhook" />}
       {tested.value && (
         <p role="status">
           <Status tone="ok">{tested.value}</Status>

@@ -147,35 +147,32 @@ export function useRowsRule(field: Fields, source: () => string, edited: Form | 
       },
     };
   };
-  const inputs = (
-    <div class="alert-form">
-      <p class="row alert-sentence">
-        When <Pick name="Combination" of={combines} now={combine.value} set={(v) => (combine.value = v)} />
+  const choices = (
+    <>
+      <Pick name="Combination" of={combines} now={combine.value} set={(v) => (combine.value = v)} />
+      <Pick name="Column" of={(loaded?.numbers ?? []).map((n) => [n, n])} now={loaded?.base.column ?? ""} set={(v) => (column.value = v)} />
+      {loaded && loaded.keys.length > 0 && (
         <Pick
-          name="Column"
-          of={(loaded?.numbers ?? []).map((n) => [n, n])}
-          now={loaded?.base.column ?? ""}
-          set={(v) => (column.value = v)}
+          name="Groups"
+          of={[["", "as a whole"], ...loaded.keys.map((k) => [k, `for each ${k}`] as const)]}
+          now={loaded.base.each}
+          set={(v) => (each.value = v)}
         />
-        {loaded && loaded.keys.length > 0 && (
-          <Pick
-            name="Groups"
-            of={[["", "as a whole"], ...loaded.keys.map((k) => [k, `for each ${k}`] as const)]}
-            now={loaded.base.each}
-            set={(v) => (each.value = v)}
-          />
-        )}
-        is <Pick name="Condition" of={tests} now={test.value} set={(v) => (test.value = v)} />
-        <input
-          type="text"
-          inputMode="decimal"
-          size={6}
-          aria-label="Limit"
-          value={limit.value}
-          onInput={(e) => (limit.value = e.currentTarget.value)}
-        />
-        {isUnusual.value && "%"}
-      </p>
+      )}
+      is <Pick name="Condition" of={tests} now={test.value} set={(v) => (test.value = v)} />
+      <input
+        type="text"
+        inputMode="decimal"
+        size={6}
+        aria-label="Limit"
+        value={limit.value}
+        onInput={(e) => (limit.value = e.currentTarget.value)}
+      />
+      {isUnusual.value && "%"}
+    </>
+  );
+  const preview = (
+    <>
       {loaded?.group !== undefined && (
         <p class="row">
           Preview for{" "}
@@ -214,20 +211,22 @@ export function useRowsRule(field: Fields, source: () => string, edited: Form | 
         )}
         {lacks === undefined && isUnusual.value && loaded?.lastWeek.length === 0 && "There are no values from last week yet."}
       </p>
-      <p class="row">
-        If {sentence?.each ? "a group has no recent rows" : "there are no rows"}, it{" "}
-        <Pick
-          name="No rows"
-          of={[
-            ["quiet", "stays quiet"],
-            ["fires", "fires"],
-          ]}
-          now={empty.value}
-          set={(v) => (empty.value = v)}
-        />
-        <span class="dim">If the query fails, it fires.</span>
-      </p>
-    </div>
+    </>
   );
-  return { inputs, write, name: `${loaded?.base.column || "value"}_${test.value}` };
+  const rarer = (
+    <p class="row">
+      If {sentence?.each ? "a group has no recent rows" : "there are no rows"}, it{" "}
+      <Pick
+        name="No rows"
+        of={[
+          ["quiet", "stays quiet"],
+          ["fires", "fires"],
+        ]}
+        now={empty.value}
+        set={(v) => (empty.value = v)}
+      />
+      <span class="dim">If the query fails, it fires.</span>
+    </p>
+  );
+  return { sentence: choices, preview, rarer, write, name: `${loaded?.base.column || "value"}_${test.value}` };
 }

@@ -1,12 +1,12 @@
 // What each kind of rule gives to the form of an alert.
 import type { ComponentChildren } from "preact";
+import type { Filter } from "../events/search.ts";
 import type { Form } from "../sql/form.ts";
 
-// What the screen that opens the form is showing. `words` is the filter as it was typed, or "".
+// What the screen that opens the form is showing.
 export interface Origin {
   stream: string;
-  words: string;
-  filter: string;
+  filter: Filter;
 }
 export interface Written {
   query: string;
@@ -16,7 +16,9 @@ export interface Written {
   choices: Form;
 }
 export interface Rule {
-  inputs: ComponentChildren;
+  sentence: ComponentChildren; // what follows "when"
+  preview: ComponentChildren;
+  rarer: ComponentChildren; // fields that are folded away
   write: () => Written;
   name: string; // a proposal
 }

@@ -6,24 +6,21 @@ import { eventsPath } from "../dashboard/events.ts";
 import { streamInfo } from "../dashboard/filters.ts";
 import { answerIn, Table } from "../dashboard/tile.tsx";
 import { eventTimeSql, whereOf } from "../events/scope.ts";
-import { answerTo, ident, Problem, quote, rows, sql, useResource } from "../server/api.ts";
+import { answerTo, ident, Problem, quote, rows, useResource } from "../server/api.ts";
 import { loadViews, serverNow } from "../server/views.ts";
 import { validForm } from "../sql/form.ts";
 import { tokens } from "../sql/lex.ts";
-import { clauseOf, isCountOrSum, unquoted } from "../sql/outline.ts";
-import { Chart, type Line } from "../ui/chart.tsx";
-import { withMissingTimes } from "../ui/lines.ts";
+import { clauseOf, unquoted } from "../sql/outline.ts";
 import { Empty, Shown } from "../ui/states.tsx";
 import { Says, Status, Time, Wide } from "../ui/values.tsx";
 import { AlertActions } from "./actions.tsx";
 import { type Alert, alertPath, type Firing, tones } from "./model.ts";
-import { weekMs } from "./sentence.ts";
-import { between, causesOf, pastOf, type Watched, watchedBy } from "./watched.ts";
+import { clockErrorMs, Past } from "./past.tsx";
+import { between, causesOf, type Watched, watchedBy } from "./watched.ts";
 
 const ranges = ["15m", "1h", "6h", "1d", "7d", "30d"];
 const firingsShown = 50,
   eventsShown = 10;
-const clockErrorMs = 2000; // the page knows the server's clock only roughly
 const namesIn = (text: string) =>
   tokens(text)
     .filter((t) => t.kind === "word" || t.kind === "name")
@@ -169,72 +166,6 @@ function Details({ alert: a, firings }: { alert: Alert; firings: Firing[] }) {
         </section>
       )}
     </div>
-  );
-}
-
-function Past({
-  of: w,
-  object,
-  spanMs,
-  firings,
-  measure,
-}: {
-  of: Watched;
-  object: string | null;
-  spanMs: number;
-  firings: Firing[];
-  measure?: string;
-}) {
-  const past = useResource(
-    async (signal) => {
-      const to = Math.round(serverNow()) + clockErrorMs,
-        from = to - spanMs;
-      const load = async (backMs: number) => {
-        const { sql: statement, stepMs } = pastOf(w, object, from - backMs, to - backMs),
-          answer = await sql(statement, { signal });
-        return {
-          stepMs,
-          isCut: answer.truncated,
-          points: new Map(answer.rows.reverse().map(([at, value]) => [Number(at) + backMs, value === null ? null : Number(value)])),
-        };
-      };
-      const { points, stepMs, isCut } = await load(0),
-        lastWeek = w.limit === undefined ? (await load(weekMs)).points : undefined;
-      const times = withMissingTimes(points.size > 0 ? [...points.keys()] : [to], stepMs, [
-        isCut ? to : from,
-        w.isPerRow ? to - stepMs : to + stepMs,
-      ]);
-      const missing = !w.isPerRow && isCountOrSum(w.value) ? 0 : null;
-      const lines: Line[] = [
-        {
-          label: "value",
-          color: "c1",
-          values: times.map((at) => points.get(at) ?? missing),
-          now: () => points.get(times.at(-1)!) ?? missing,
-        },
-        lastWeek
-          ? { label: "last week", color: 0, values: times.map((at) => lastWeek.get(at) ?? null) }
-          : { label: "limit", color: 2, values: times.map(() => w.limit!) },
-      ];
-      return { times, lines, span: [from, to] as [number, number] };
-    },
-    Math.max(15_000, spanMs / 240),
-  );
-  const what = measure === "percent" ? "Share of events" : measure === "count" ? "Events" : w.value;
-  const title = `${what}${w.isPerRow ? "" : ` within ${f.period(w.windowMs)}`}${w.time === "_append_time" ? ", by arrival" : ""}${object === null && w.groups.length > 0 ? `, ${w.isAbove ? "highest" : "lowest"} group with rows` : ""}`;
-  return (
-    <Shown of={past} what="The chart">
-      {(shown) => (
-        <Chart
-          {...shown}
-          title={title}
-          unit={measure === "percent" ? "%" : ""}
-          height={220}
-          area
-          shaded={firings.map((one) => [one.from, one.to ?? shown.span[1]])}
-        />
-      )}
-    </Shown>
   );
 }
 

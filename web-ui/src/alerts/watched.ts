@@ -17,7 +17,7 @@ export interface Watched {
   groups: string[]; // those of EACH come first
   value: string; // an aggregate
   isAbove: boolean;
-  limit: number | undefined; // undefined if the value is compared with last week's
+  limit: number | undefined; // undefined if the value is compared with last week's; NaN while a form has none
 }
 
 const recent = /^(.+?)\s*>=?\s*ago\('(\w+)'\)$/is;

@@ -191,26 +191,26 @@ function TopBar({ about }: { about: Page | undefined }) {
         type="button"
         class="button quiet"
         onClick={toggleZone}
-        aria-label={`Times are in ${zone.value === "utc" ? "UTC" : `local time, ${zoneName()}`}; switch`}
-        title="Zone of every time on the page (u)"
+        aria-label={`Times in ${zoneName()}; switch`}
+        title={`Show times in ${zone.value === "utc" ? "your own zone" : "UTC"} (u)`}
       >
-        <Icon name="clock" /> {zoneName()}
+        <Icon name="clock" /> <span class="wide">Times in {zoneName()}</span>
       </button>
       <button
         type="button"
-        class="button quiet"
+        class="button quiet square"
         onClick={nextTheme}
         aria-label={`Theme: ${theme.value}; switch`}
         title={`Theme: ${theme.value}`}
       >
-        <Icon name="theme" /> <span class="wide">{theme.value}</span>
+        <Icon name="theme" />
       </button>
       <Link
         to={`/manual/${about?.manual ?? ""}`}
         class="button quiet"
-        aria-label={about?.manual ? `${about.title} in the manual` : "Manual"}
+        aria-label={`Docs: ${about?.manual ? `${about.title} in the manual` : "the manual"}`}
       >
-        <Icon name="book" /> <span class="wide">manual</span>
+        <Icon name="book" /> <span class="wide">Docs</span>
       </Link>
       <button
         type="button"

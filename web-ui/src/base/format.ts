@@ -197,7 +197,12 @@ function offsetOf(ms: number): string {
   return `${minutes < 0 ? "−" : "+"}${pad(Math.floor(Math.abs(minutes) / 60))}:${pad(Math.floor(Math.abs(minutes) % 60))}`;
 }
 
-export const zoneName = (ms = Date.now()) => offsetOf(ms);
+// The zone's offset at one time. A heading has no one time, and its times can have several offsets, so it gets the zone's city.
+export function zoneName(ms?: number): string {
+  if (ms !== undefined || zone.value === "utc") return offsetOf(ms ?? 0);
+  const name = place.value || Intl.DateTimeFormat().resolvedOptions().timeZone;
+  return /^(Etc\/.*\d|[+-])/.test(name) ? `UTC${offsetOf(Date.now())}` : name.replace(/.*\//, "").replaceAll("_", " ");
+}
 // RFC 3339 text, epoch milliseconds, or nothing.
 export function millis(value: string | number | null | undefined): number | undefined {
   if (value === null || value === undefined || value === "") return undefined;

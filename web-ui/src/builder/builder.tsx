@@ -14,6 +14,7 @@ import { answerIn } from "../dashboard/tile.tsx";
 import { hasEventDays } from "../events/cells.ts";
 import { type Field, measuresOf } from "../events/fields.ts";
 import { memberFields } from "../events/load-fields.ts";
+import { storedFilter } from "../events/old-filter.ts";
 import {
   ageNow,
   eventsName,
@@ -26,7 +27,8 @@ import {
   timeNow,
   whereOf,
 } from "../events/scope.ts";
-import { filterSql } from "../events/search.ts";
+import { SearchBox } from "../events/search-box.tsx";
+import { failuresOf, type Filter, filterSql, modeOf } from "../events/search.ts";
 import { timeSql } from "../events/statements.ts";
 import { answerTo, ident, quote, sql, useResource } from "../server/api.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
@@ -158,6 +160,29 @@ function Pick({
     </label>
   );
 }
+
+// The events whose share is measured. Enter applies what was typed, and so does leaving the box.
+function Share({ info, fields, part }: Props & { part: Filter }) {
+  const typed = useSignal<Filter | undefined>(undefined);
+  const apply = (next: Filter) => {
+    typed.value = undefined;
+    setQuery({ share: next.text.trim(), share_as: modeOf(next) });
+  };
+  return (
+    <div class="builder-share" onFocusOut={() => typed.value && apply(typed.value)}>
+      <span class="dim">of events that match</span>
+      <SearchBox
+        info={info}
+        fields={fields}
+        label="of events that match"
+        filter={typed.value ?? part}
+        onChange={(next) => (typed.value = next)}
+        onSearch={apply}
+      />
+    </div>
+  );
+}
+
 const measureText = ({ how, of }: Measure) => (of ? `${how}:${of.name}` : how);
 const named = (fields: Field[]) => fields.map(({ name }) => [name, name] as const);
 
@@ -215,9 +240,8 @@ function Built({ info, fields, found }: Props & { found: Found }) {
   // Rates need the bare column, to read the points around the range.
   const time =
     metric && metric.kind !== "gauge" && info.settings.event_time ? ident(String(info.settings.event_time)) : timeOf({ info, fields });
-  const status = fields.find((field) => /(^|[._])status(_?code)?$/i.test(field.name) && field.kind === "number");
   const hasShare = measures.some((m) => m.how === "share");
-  const part = asked("share") || (status ? `${status.name}:>=500` : fields.some((field) => field.isLevel) ? "level:>=error" : "");
+  const part = asked("share") || asked("share_as") ? storedFilter(asked("share"), asked("share_as"), fields) : failuresOf(fields);
   const needsRange = !isOverTime && measures.some((m) => m.how === "rate"); // which it divides by
   const planOf = (age: string | undefined): Plan => ({
     stream: eventsName(info),
@@ -226,7 +250,7 @@ function Built({ info, fields, found }: Props & { found: Found }) {
     measures,
     by,
     filter: filterText(fields),
-    share: { words: part, sql: part ? filterSql(part, fields) : "true" },
+    share: { words: part.text, sql: filterSql(part, fields) || "true" },
     conditions: [
       ...(age ? [`${time} >= ago('${age}')`] : rangeSql(info, time)),
       ...(!age && needsRange ? [`${time} BETWEEN ${timeLiteral(found.from)} AND ${timeLiteral(found.to)}`] : []),
@@ -249,7 +273,8 @@ function Built({ info, fields, found }: Props & { found: Found }) {
     const sql = statementOf(planOf(tileAge));
     const form = formOfAddress(info.name, {
       measure: measures.map(measureText),
-      share: hasShare ? [part] : [],
+      share: hasShare ? [part.text] : [],
+      share_as: hasShare ? [modeOf(part)] : [],
       by: by ? [by.name] : [],
       metric: metric ? [metric.name] : [],
       quantile: shownQuantile === undefined ? [] : [shownQuantile],
@@ -295,19 +320,7 @@ function Built({ info, fields, found }: Props & { found: Found }) {
                   set={(name) => changed(i, { ...m, of: fields.find((field) => field.name === name) })}
                 />
               )}
-              {m.how === "share" && (
-                <label>
-                  <span class="dim">of events that match</span>
-                  <input
-                    type="text"
-                    class="mono"
-                    defaultValue={part}
-                    placeholder="status:>=500"
-                    spellcheck={false}
-                    onChange={(e) => setQuery({ share: e.currentTarget.value.trim() })}
-                  />
-                </label>
-              )}
+              {m.how === "share" && <Share info={info} fields={fields} part={part} />}
               {measures.length > 1 && (
                 <button
                   type="button"
@@ -425,7 +438,10 @@ function Preview({
                 drawn.left > 0 && <p class="dim pad">{f.full(drawn.left)} more</p>
               ) : (
                 drawn.kind === "series" && (
-                  <p class="dim pad">{drawn.left > 0 && "These are the 8 largest series. "}Drag to zoom in, or click to see the events.</p>
+                  <p class="dim pad">
+                    {drawn.left > 0 && `These are the 8 series with the highest ${drawn.rankedBy}s. `}Drag to zoom in, or click to see the
+                    events.
+                  </p>
                 )
               )}
             </>

@@ -4,7 +4,6 @@ import { plain } from "../base/json.ts";
 import { go, streamPath } from "../base/router.tsx";
 import { say } from "../base/say.ts";
 import { eventTimeSql, timeLiteral } from "../events/scope.ts";
-import { filterSql } from "../events/search.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
 import type { Picked } from "../sql/drawing.ts";
 import { bare, bucketedTime, expressionOf, filtersOf, outlineOf, rangedTime } from "../sql/outline.ts";
@@ -42,7 +41,7 @@ export async function showEvents(sql: string, values: Values, { time, value }: P
 // The stream's screen with these conditions and ranges of time. A search goes back into the search box.
 export function eventsPath(info: StreamInfo, conditions: string[], spans: [time: string, from: number, to: number][]): string {
   const wordsIn = (condition: string) => /^search\('((?:''|[^'])*)'\)$/.exec(bare(condition))?.[1]!.replaceAll("''", "'") ?? "";
-  const search = conditions.find((c) => wordsIn(c) && filterSql(wordsIn(c), []) === bare(c)),
+  const search = conditions.find((c) => wordsIn(c).trim()),
     where = conditions.filter((c) => c !== search);
   // The stream's own range is one of event time. Any other time becomes a condition.
   const own = spans.filter(([of]) => of === eventTimeSql(info));
@@ -54,6 +53,9 @@ export function eventsPath(info: StreamInfo, conditions: string[], spans: [time:
       : { range: "all" },
   );
   for (const condition of where) address.append("where", condition);
-  if (search) address.set("q", wordsIn(search));
+  if (search) {
+    address.set("q", wordsIn(search));
+    address.set("as", "search");
+  }
   return `${streamPath(info.name)}?${address}`;
 }

@@ -6,7 +6,23 @@ import { type Form, validForm } from "../sql/form.ts";
 import type { Tile } from "./model.ts";
 
 // The builder's choices, by their names in its address. In a form, the second `measure` is `measure.2`.
-const choices = ["q", "where", "range", "from_ms", "to_ms", "metric", "quantile", "kind", "measure", "share", "by", "bucket", "chart"];
+const choices = [
+  "q",
+  "as",
+  "where",
+  "range",
+  "from_ms",
+  "to_ms",
+  "metric",
+  "quantile",
+  "kind",
+  "measure",
+  "share",
+  "share_as",
+  "by",
+  "bucket",
+  "chart",
+];
 
 // `made`: choices that the address does not have, because they are defaults.
 export function formOfAddress(stream: string, made: Record<string, string[]>): Form {

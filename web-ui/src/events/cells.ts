@@ -59,10 +59,15 @@ export function withoutPrefix(text: string, { isTimeInMessage, level, shown }: L
 // The grid's tracks, and the least width that they need.
 export function tracksOf({ shown }: Layout) {
   const width = (f: Field, chars: number) =>
-    Math.ceil(Math.max(chars * 7.4 + (f.isMeasure ? 48 : 4), Math.min(f.name.length + 3, 24) * 7.4 + 4));
-  // Long texts are shortened before a column leaves the screen.
+    Math.ceil(Math.max(chars * 7.4 + (f.isMeasure ? 48 : 4), Math.min(f.name.length, 21) * 7.4 + 22));
+  // The first long text shrinks until half of its values fit. Later ones shrink further, before a column leaves the screen.
+  const firstLong = shown.find((f) => f.isLong);
   const least = (f: Field) =>
-    f.isMessage ? 320 : f.isLevel ? width(f, 7) : width(f, f.kind === "text" ? Math.min(f.chars, f.isIdentity ? 9 : 12) : f.chars);
+    f.isMessage
+      ? 320
+      : f.isLevel
+        ? width(f, 7)
+        : width(f, (isLog ? f.kind === "text" : f.isLong && f !== firstLong) ? Math.min(f.charsLeast, 12) : f.charsLeast);
   // A message takes all the room that is left, and without one the long texts share it.
   const isLog = shown.some((f) => f.isMessage);
   const most = (f: Field) =>

@@ -21,6 +21,7 @@ export interface Field {
   isLevel: boolean; // a log's level
   constant?: string; // the only value that it has in many events, as JSON
   chars: number; // a width that fits most of its values
+  charsLeast: number; // a width that fits half of its values, or all if they are short
   high: number; // the value at which a cell's bar is full
   fallback?: string; // the column's DEFAULT
   furtherPaths?: string[]; // where the column reads if an event has nothing at `path`

@@ -66,6 +66,7 @@ function fieldOf(info: StreamInfo, { name, source, path, type: sampledType, sql 
     isMessage: false,
     isLevel: false,
     chars: 12,
+    charsLeast: 12,
     high: 0,
   };
 }
@@ -76,11 +77,11 @@ function fit(field: Field, tokens: string[], sampled: number) {
   if (!field.isDeclared && tokens.every(isTime)) field.kind = "time";
   if (field.type === "ANY" && tokens.every((t) => /^-?\d/.test(t)))
     Object.assign(field, { kind: "number", isMeasure: !isCode(field.name) });
-  const chars = nearTop(
-    tokens.map((t) => shortText(t).length),
-    field.kind === "text" ? 0.95 : 1,
-  );
+  const lengths = tokens.map((t) => shortText(t).length);
+  const chars = nearTop(lengths, field.kind === "text" ? 0.95 : 1);
   field.chars = Math.min(chars, field.isIdentity ? 20 : 36);
+  field.charsLeast =
+    field.kind === "text" ? Math.min(field.chars, Math.max(nearTop(lengths, 0.5), 16), field.isIdentity ? 9 : 28) : field.chars;
   field.isLong = field.kind === "text" && !field.isIdentity && chars > field.chars;
   field.hasDays ||= field.kind === "time" && tokens.every(namesOnlyDay);
   if (field.kind === "number") field.high = nearTop(tokens.map((t) => Math.abs(Number(shortText(t)))).filter(Number.isFinite), 0.98);

@@ -7,14 +7,18 @@ import { sql } from "../server/api.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
 import type { Field } from "./fields.ts";
 import { levels } from "./levels.ts";
-import { filterSql } from "./search.ts";
+import { storedFilter } from "./old-filter.ts";
+import { type Filter, filterSql, modeOf } from "./search.ts";
 
 // The name under which SQL reads the events. A table's own name reads its rows, which have no offsets or arrival times.
 export const eventsName = (info: StreamInfo) => (info.settings.table ? `${info.name} (changes)` : info.name);
 
-// The filter is what the search box holds, and the conditions that clicks have added.
+// The filter is what the search box holds, and the conditions that clicks have added. `as` is the mode of the box.
 export const words = () => query.value.get("q")?.trim() ?? "";
-export const filterOf = (fields: Field[]) => [...(words() ? [filterSql(words(), fields)] : []), ...chips()];
+export const typedFilter = (fields: Field[]) => storedFilter(words(), query.value.get("as"), fields);
+export const setTyped = (typed: Filter) =>
+  setQuery({ q: typed.text, as: typed.text || typed.isSql ? modeOf(typed) : undefined }, { replace: false });
+export const filterOf = (fields: Field[]) => [...(words() ? [filterSql(typedFilter(fields), fields)] : []), ...chips()];
 export const chips = () => query.value.getAll("where");
 export const setChips = (where: string[]) => setQuery({ where }, { replace: false });
 export const addChip = (condition: string) => chips().includes(condition) || setChips([...chips(), condition]);

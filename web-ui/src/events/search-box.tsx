@@ -1,4 +1,5 @@
-// The search box. It suggests fields and their frequent values, and shows how the server reads each term.
+// The search box. It suggests fields and their frequent values, and shows how the server reads each term. Its button SQL
+// switches it to a SQL condition.
 import { useComputed, useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useEffect, useId, useLayoutEffect, useRef } from "preact/hooks";
@@ -7,8 +8,8 @@ import { get, ident, quote, tokens, useResource } from "../server/api.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
 import { Icon } from "../ui/icons.tsx";
 import { type Field, wholeText } from "./fields.ts";
-import { eventsName, words } from "./scope.ts";
-import { filterSql, hitsOf, searchIn, searchWord } from "./search.ts";
+import { eventsName, typedFilter } from "./scope.ts";
+import { type Filter, hitsOf, searchWord, withQuotedHeading } from "./search.ts";
 
 const offersMost = 8;
 const sampledEvents = 2000;
@@ -30,11 +31,16 @@ interface Term {
   suggestion: string | null; // a field with a similar name
 }
 
-async function explain(stream: string, typed: string, fields: Field[], signal: AbortSignal): Promise<{ sql: string; terms: Term[] }> {
-  const search = searchIn(typed, fields);
-  if (!search) return { sql: typed ? filterSql(typed, fields) : "TRUE", terms: [] };
-  return get(`/v1/streams/${encodeURIComponent(stream)}/search?q=${encodeURIComponent(search)}`, { signal });
+interface Explained {
+  sql: string;
+  terms: Term[];
+  warnings: string[];
+  warning_codes?: { instead?: string }[]; // one for each warning; `instead` is the whole search with a looser spelling
 }
+
+const searchIn = ({ text, isSql }: Filter) => (isSql ? "" : text.trim());
+const explain = async (stream: string, search: string, signal: AbortSignal) =>
+  search ? get<Explained>(`/v1/streams/${encodeURIComponent(stream)}/search?q=${encodeURIComponent(search)}`, { signal }) : undefined;
 
 // Loads once `key` has stopped changing. Until then the previous result stays, and `isCurrent` is false.
 export function useSettled<T>(key: string, load: (signal: AbortSignal) => Promise<T> | undefined) {
@@ -56,8 +62,8 @@ export function useSettled<T>(key: string, load: (signal: AbortSignal) => Promis
 
 // Returns what to highlight for the search in the address.
 export function useHits(info: StreamInfo, fields: Field[]): RegExp | undefined {
-  const typed = useComputed(words);
-  const { data, error } = useResource((signal) => explain(info.name, typed.value, fields, signal));
+  const search = useComputed(() => searchIn(typedFilter(fields)));
+  const { data, error } = useResource((signal) => explain(info.name, search.value, signal));
   return error.value ? undefined : hitsOf(data.value?.terms.flatMap((term) => term.highlight) ?? []);
 }
 
@@ -89,16 +95,30 @@ function useOffers(info: StreamInfo, fields: Field[], term: string | undefined):
   return named.slice(0, offersMost).map((f) => ({ label: `${nameOf(f)}:`, note: f.type.toLowerCase(), text: `${nameOf(f)}:` }));
 }
 
+// The server's warnings, each with the search that a click puts in the place of `text`, if there is one.
+function doubtsIn({ terms, warnings, warning_codes: codes }: Explained, text: string) {
+  return warnings.map((warning, i) => {
+    const term = terms.find((one) => one.warning === warning && one.suggestion),
+      looser = codes?.[i]?.instead;
+    if (looser || !term) return { warning, label: looser, instead: looser };
+    const corrected = term.text.replace(searchWord(term.field!), () => searchWord(term.suggestion!));
+    return { warning, label: term.suggestion, instead: text.replace(term.text, () => corrected) };
+  });
+}
+
 interface Props {
   info: StreamInfo;
   fields: Field[];
-  value: string;
-  onChange: (text: string) => void;
-  onSearch?: (text: string) => void; // on Enter, and when a click completes the search
+  filter: Filter;
+  label?: string;
+  placeholder?: string;
+  onChange: (filter: Filter) => void;
+  onSearch?: (filter: Filter) => void; // on Enter, and when a click completes the search or switches the mode
   children?: ComponentChildren; // beside the box
 }
 
-export function SearchBox({ info, fields, value, onChange, onSearch, children }: Props) {
+export function SearchBox({ info, fields, filter, label = "Search", placeholder, onChange, onSearch, children }: Props) {
+  const { text: value, isSql } = filter;
   const id = useId();
   const input = useRef<HTMLInputElement>(null);
   const caret = useSignal<number | undefined>(undefined); // undefined: the list of offers is closed
@@ -106,9 +126,9 @@ export function SearchBox({ info, fields, value, onChange, onSearch, children }:
   const showsSql = useSignal(false);
   const before = value.slice(0, caret.value);
   const isInQuotes = before.split(/(?<!\\)"/).length % 2 === 0;
-  const term = caret.value === undefined || isInQuotes ? undefined : /(?:"[^"]*"|[^\s()"])*$/.exec(before)![0].replace(/^-/, "");
+  const term = caret.value === undefined || isSql || isInQuotes ? undefined : /(?:"[^"]*"|[^\s()"])*$/.exec(before)![0].replace(/^-/, "");
   const offers = useOffers(info, fields, term);
-  const read = useSettled(value.trim(), (signal) => explain(info.name, value.trim(), fields, signal));
+  const read = useSettled(searchIn(filter), (signal) => explain(info.name, searchIn(filter), signal));
   const offerAt = (at: number | undefined) => {
     caret.value = at;
     active.value = -1;
@@ -117,16 +137,16 @@ export function SearchBox({ info, fields, value, onChange, onSearch, children }:
     if (caret.value !== undefined && input.current!.selectionEnd !== caret.value)
       input.current!.setSelectionRange(caret.value, caret.value);
   }, [value]);
-  const search = (text: string) => {
+  const search = (text: string, asSql = isSql) => {
     offerAt(undefined);
-    onChange(text);
-    onSearch?.(text.trim());
+    onChange({ text, isSql: asSql });
+    onSearch?.({ text: text.trim(), isSql: asSql });
   };
   const take = (offer: Offer) => {
     const start = before.slice(0, before.length - term!.length) + offer.text;
     const text = start + value.slice(before.length);
     if (!offer.text.endsWith(":")) return search(text);
-    onChange(text);
+    onChange({ text, isSql });
     offerAt(start.length);
   };
   const onKeyDown = (e: KeyboardEvent) => {
@@ -142,13 +162,16 @@ export function SearchBox({ info, fields, value, onChange, onSearch, children }:
     e.preventDefault();
     e.stopPropagation();
   };
-  const correct = ({ text, field, suggestion }: Term) =>
-    search(value.replace(text, () => text.replace(searchWord(field!), () => searchWord(suggestion!))));
+  const quoted = withQuotedHeading(searchIn(filter), fields);
+  const doubts = [
+    ...(read.data && read.isCurrent ? doubtsIn(read.data, value) : []),
+    ...(quoted ? [{ warning: "A field with such a name needs quotes.", label: quoted, instead: quoted }] : []),
+  ];
   return (
     <div class="search-box">
       <div class="row">
         <div class="where">
-          <Icon name="search" />
+          <Icon name={isSql ? "sql" : "search"} />
           <input
             ref={input}
             type="text"
@@ -159,17 +182,21 @@ export function SearchBox({ info, fields, value, onChange, onSearch, children }:
             spellcheck={false}
             autocomplete="off"
             role="combobox"
-            aria-label="Search"
+            aria-label={label}
             aria-autocomplete="list"
             aria-expanded={offers.length > 0}
             aria-controls={id}
             aria-activedescendant={offers[active.value] && `${id}-${active.value}`}
-            placeholder={`words, "a phrase", ${fields.some((f) => f.isLevel) ? "level:error" : "field:value"}, or SQL`}
+            placeholder={
+              isSql
+                ? "a SQL condition, as after WHERE"
+                : (placeholder ?? `words, "a phrase", ${fields.some((f) => f.isLevel) ? "level:error" : "field:value"}`)
+            }
             onKeyDown={onKeyDown}
             onClick={() => offerAt(value === "" ? 0 : undefined)}
             onBlur={() => offerAt(undefined)}
             onInput={({ currentTarget: box }) => {
-              onChange(box.value);
+              onChange({ text: box.value, isSql });
               offerAt(box.selectionEnd!);
             }}
           />
@@ -181,9 +208,12 @@ export function SearchBox({ info, fields, value, onChange, onSearch, children }:
           <button
             type="button"
             class="button quiet small"
-            aria-label="Show as SQL"
-            aria-pressed={showsSql.value}
-            onClick={() => (showsSql.value = !showsSql.value)}
+            title={isSql ? "Switch back to a search" : "Write a SQL condition instead of a search"}
+            aria-pressed={isSql}
+            onClick={() => {
+              search(value, !isSql);
+              input.current!.focus();
+            }}
           >
             SQL
           </button>
@@ -212,18 +242,30 @@ export function SearchBox({ info, fields, value, onChange, onSearch, children }:
             {one.meaning}
           </span>
         ))}
-        {read.data?.terms
-          .filter((one) => one.warning)
-          .map((one) => (
-            <span key={one.text} class="status warn">
-              <Icon name="warn" /> {one.warning}
-              {one.suggestion && (
-                <button type="button" class="button small" onClick={() => correct(one)}>
-                  Use {one.suggestion}
-                </button>
-              )}
+        {read.data && (
+          <button
+            type="button"
+            class="button quiet small"
+            aria-expanded={showsSql.value}
+            onClick={() => (showsSql.value = !showsSql.value)}
+          >
+            {showsSql.value ? "Hide" : "Show"} its SQL
+          </button>
+        )}
+        {doubts.map(({ warning, label: name, instead }) => (
+          <p key={warning} class="doubt">
+            <span class="status warn">
+              <Icon name="warn" /> {warning}
             </span>
-          ))}
+            {instead && (
+              <button type="button" class="button small" onClick={() => search(instead)}>
+                <span>
+                  Use <code>{name}</code>
+                </span>
+              </button>
+            )}
+          </p>
+        ))}
       </div>
       {showsSql.value && read.isCurrent && read.data && (
         <p class="becomes dim">

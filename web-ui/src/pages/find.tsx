@@ -184,7 +184,7 @@ function Timeline({ hits, value }: { hits: Hit[]; value: string }) {
       <table class="table cards timeline">
         <thead>
           <tr>
-            <th>Arrived {f.zoneName()}</th>
+            <th>Arrived ({f.zoneName()})</th>
             <th>Stream</th>
             <th>Outcome</th>
             <th>Event</th>

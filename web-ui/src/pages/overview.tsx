@@ -1,9 +1,8 @@
-// The path of an event from ingest to views, what needs attention, the pipeline, the busiest streams, and the machine.
+// Whether all is well, and what is arriving. Other screens have the details, and this one links to them.
 import { useRef } from "preact/hooks";
 import * as f from "../base/format.ts";
 import { Link, streamPath } from "../base/router.tsx";
 import { Attention, type Fault, faultInWords, loadFaults } from "../overview/attention.tsx";
-import { type Edge, inOrder, loadEdges, Tree, useGraph } from "../pipeline/tree.tsx";
 import { ask, get, node, rows, useResource } from "../server/api.ts";
 import { cluster } from "../server/cluster.ts";
 import { type History, historyPath, loadHistory, now, spans, usePresent } from "../server/history.ts";
@@ -65,7 +64,6 @@ function Body({ list }: { list: StreamRow[] }) {
     () => spans[spanNow()].everyMs,
   );
   const views = useResource(loadLags, 4_000).data.value;
-  const edges = useResource(loadEdges, list.length > 1000 ? 30_000 : 4_000).data.value;
   const conditions = useResource(loadFaults, 5_000);
   const faults = conditions.data.value;
   const history = past.data.value;
@@ -74,11 +72,19 @@ function Body({ list }: { list: StreamRow[] }) {
   return (
     <>
       <Health list={list} faults={conditions.error.value ? undefined : faults} history={history} isLimited={isLimited} />
-      <Path list={list} history={history} views={views} isLimited={isLimited} />
       <Attention faults={faults ?? []} />
-      {edges && views && <TopPipelines edges={edges} list={list} views={views} />}
+      <Path list={list} history={history} views={views} isLimited={isLimited} />
       <TopStreams list={list} since={isLimited ? 0 : history && (history.times[0] ?? Date.now())} />
       {history && <Machine list={list} history={history} faults={faults ?? []} />}
+      <p class="onward dim">
+        <Link to="/pipeline">Pipeline</Link> shows where the events go, and <Link to="/alerts">Alerts</Link> what is being watched.
+        {!isLimited && (
+          <>
+            {" "}
+            <Link to="/boards">Metrics</Link> has the server's history.
+          </>
+        )}
+      </p>
     </>
   );
 }
@@ -239,31 +245,6 @@ function Path({
   );
 }
 
-// The busiest streams that feed something or have a source. Nothing while there is none.
-function TopPipelines({ edges, list, views }: { edges: Edge[]; list: StreamRow[]; views: Lagging[] }) {
-  const g = useGraph(edges, list, views);
-  const box = useRef<HTMLElement>(null);
-  const roots = useSteady(
-    box,
-    (g.edges.get(null) ?? []).filter((e) => g.edges.has(e.target)),
-    (e) => e.target,
-    "",
-    (all) => inOrder(g, all),
-  );
-  if (roots.length === 0) return null;
-  return (
-    <section class="panel" ref={box}>
-      <div class="panel-head">
-        <h2>Pipeline</h2>
-        <span class="dim">busiest first</span>
-        <span class="spring" />
-        <Link to="/pipeline">show all</Link>
-      </div>
-      <Tree g={g} roots={roots.slice(0, 3)} />
-    </section>
-  );
-}
-
 // `since`: where the other lines of the overview begin; nothing while that is not known.
 function TopStreams({ list, since }: { list: StreamRow[]; since: number | undefined }) {
   const box = useRef<HTMLElement>(null);
@@ -277,10 +258,10 @@ function TopStreams({ list, since }: { list: StreamRow[]; since: number | undefi
   return (
     <section class="panel" ref={box}>
       <div class="panel-head">
-        <h2>Streams</h2>
+        <h2>What is arriving</h2>
         <span class="dim">busiest first</span>
         <span class="spring" />
-        <Link to="/streams">all {f.count(list.length)}</Link>
+        <Link to="/streams">{list.length === 1 ? "Streams" : `All ${f.count(list.length)} streams`}</Link>
       </div>
       <table class="table cards top-streams">
         <thead>

@@ -1,4 +1,4 @@
-// The whole pipeline, with a filter. The overview shows its busiest part.
+// The whole pipeline, with a filter.
 import { useRef } from "preact/hooks";
 import * as f from "../base/format.ts";
 import { Link, query, setQuery } from "../base/router.tsx";

@@ -194,7 +194,7 @@ function Browser() {
                 ))}
               </select>
             </label>
-            <span class="dim">now {zoneName()}</span>
+            <span class="dim">now {zoneName(Date.now())}</span>
           </dd>
         </div>
         <div>

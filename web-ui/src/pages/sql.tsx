@@ -122,6 +122,8 @@ export default function Sql() {
     }
   }, [text.value, isCallerKnown.value]);
   useEffect(() => () => cancel(), []);
+  // Without the focus, typing would run shortcuts. On a touch screen, the focus would open a keyboard over the result.
+  useEffect(() => void (matchMedia("(pointer: coarse)").matches || editor.current?.focus()), []);
   const chooseZone = (name: string) => {
     setQuery({ zone: name });
     if (now && onlyReads(now.statement)) void run(now.statement, now.source, now.offset, { ...limits, zone: name || undefined });
@@ -137,7 +139,11 @@ export default function Sql() {
   useKeys([
     { keys: "/", about: "to the editor", run: () => editor.current?.focus() },
     { keys: "h", about: "earlier statements", run: () => (pastOpen.value = true) },
-    { keys: "Escape", about: "cancel the statement that runs", run: cancel },
+    {
+      keys: "Escape",
+      about: "cancel the statement that runs, or leave the editor",
+      run: () => (running ? cancel() : editor.current?.blur()),
+    },
   ]);
 
   const set = (sql: string) => {

@@ -21,10 +21,11 @@ import {
   rangeSql,
   setChips,
   setSort,
+  setTyped,
   shownOf,
   sortOf,
   timeNow,
-  words,
+  typedFilter,
 } from "../events/scope.ts";
 import { SearchBox, useHits } from "../events/search-box.tsx";
 import type { Measure } from "../events/statements.ts";
@@ -240,7 +241,7 @@ function Notices({ info }: { info: StreamInfo }) {
 
 // The events and their chart share the filter and the time range.
 function scopeQuery() {
-  const kept = [...query.value].filter(([name]) => ["q", "where", "range", "from_ms", "to_ms"].includes(name));
+  const kept = [...query.value].filter(([name]) => ["q", "as", "where", "range", "from_ms", "to_ms"].includes(name));
   return kept.length > 0 ? `?${new URLSearchParams(kept)}` : "";
 }
 
@@ -463,9 +464,11 @@ const chipText = (condition: string) =>
   /^log_pattern\([^()]*\) = '((?:[^']|'')*)'$/.exec(condition)?.[1]!.replaceAll("''", "'") ?? condition;
 
 function Filter({ info, fields }: { info: StreamInfo; fields: Field[] }) {
-  const text = useSignal(words());
+  const asked = typedFilter(fields);
+  const typed = useSignal(asked);
   const isSaving = useSignal(false);
-  useLayoutEffect(() => void (text.value.trim() === words() || (text.value = words())), [words()]);
+  const isAsked = ({ text, isSql }: typeof asked) => text.trim() === asked.text && isSql === asked.isSql;
+  useLayoutEffect(() => void (isAsked(typed.value) || (typed.value = asked)), [asked.text, asked.isSql]);
   const section = useRef<HTMLElement>(null);
   useKeys([{ keys: "/", about: "filter events", run: () => section.current?.querySelector("input")?.select() }]);
   const [from, sort] = [fromNow(), sortOf(fields)];
@@ -474,9 +477,9 @@ function Filter({ info, fields }: { info: StreamInfo; fields: Field[] }) {
       <SearchBox
         info={info}
         fields={fields}
-        value={text.value}
-        onChange={(typed) => (text.value = typed)}
-        onSearch={(q) => q === words() || setQuery({ q }, { replace: false })}
+        filter={typed.value}
+        onChange={(next) => (typed.value = next)}
+        onSearch={(next) => isAsked(next) || setTyped(next)}
       >
         <Dropdown label="Saved" icon="saved" class="saved-searches">
           {() => <Later>{({ SavedSearches }) => <SavedSearches stream={info.name} onSave={() => (isSaving.value = true)} />}</Later>}

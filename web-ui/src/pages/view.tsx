@@ -215,7 +215,7 @@ function Numbers({ s }: { s: Standing }) {
                 ? silent > 0
                   ? `waits up to 30 s for ${f.full(silent, "partitions")} without events`
                   : "until the first event"
-                : `behind the clock: ${f.clock(mark, { withMs: false })} ${f.zoneName()}`
+                : `behind the clock: ${f.clock(mark, { withMs: false })} ${f.zoneName(mark)}`
             }
           />
           {hasFixedWindows(v) && <Tile name="Open windows" value={openCount(s.open)} note="not final yet" />}

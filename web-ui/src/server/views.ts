@@ -100,13 +100,13 @@ const at = (text: string, withMs = false) => f.clock(f.millis(text)!, { withMs }
 export function span(w: Pick<Win, "window_start" | "window_end">): string {
   const [from, to] = [f.millis(w.window_start)!, f.millis(w.window_end)!];
   const day = f.day(from) === f.day(serverNow()) && f.day(to) === f.day(from) ? "" : `${f.day(from)} `;
-  return `${day}${at(w.window_start)} – ${f.day(to) === f.day(from) ? "" : `${f.day(to)} `}${at(w.window_end)} ${f.zoneName()}`;
+  return `${day}${at(w.window_start)} – ${f.day(to) === f.day(from) ? "" : `${f.day(to)} `}${at(w.window_end)} ${f.zoneName(to)}`;
 }
 // 18:10:36.637, with the day where it is not today, and the zone.
 export function moment(text: string | null | undefined): string {
   const ms = f.millis(text);
   if (ms === undefined) return "none yet";
-  return `${f.day(ms) === f.day(serverNow()) ? "" : `${f.day(ms)} `}${f.clock(ms)} ${f.zoneName()}`;
+  return `${f.day(ms) === f.day(serverNow()) ? "" : `${f.day(ms)} `}${f.clock(ms)} ${f.zoneName(ms)}`;
 }
 export const about = (ms: number) => f.seconds(ms < 10_000 ? Math.round(ms / 100) / 10 : Math.round(ms / 1000));
 

@@ -67,6 +67,7 @@ export type Drawn =
       lines: (Line & Pick<Picked, "value">)[];
       left: number;
       addsUp: boolean;
+      rankedBy: "sum" | "peak"; // what chose the series, if some are left out
       calendar?: Calendar;
       timeColumn: string;
       lastRowAt: number;
@@ -89,6 +90,12 @@ function isZeroWithoutRows(column: string, { sql = "", truncated }: Asked, rowCo
   return outline
     ? isCountOrSum(expressionOf(outline, column))
     : isCountOrSum(column) || /^(events|increase|(sum|distinct)_\w+)$/.test(column);
+}
+
+function addsUpOverTime(column: string, { sql = "" }: Asked): boolean {
+  const outline = outlineOf(sql),
+    expression = outline ? expressionOf(outline, column) : column;
+  return (isCountOrSum(expression) && !/distinct/i.test(expression)) || /^(events|increase|sum_\w+)$/.test(column);
 }
 export const isAtLimit = (sql: string, rowCount: number) => parseInt(clauseOf(sql, "limit")) <= rowCount;
 
@@ -175,7 +182,9 @@ export function draw(
     return { kind: "none", why: "A number shows one series, and this result has several. Group by time only, or choose another chart." };
   const addsUp = y.every((column) => /^(sum_\w+|events|increase|count\(\*\))$/i.test(columns[column]!.name)); // over time
   const column = columns[split]?.name ?? "";
-  const kept: Line[] = split >= 0 ? largestEight(lines, display.chart === "columns") : lines;
+  // A sum of maxima or means says only how often a series has a point.
+  const rankedBy = addsUpOverTime(columns[first]!.name, asked) ? "sum" : "peak";
+  const kept: Line[] = split >= 0 ? largestEight(lines, rankedBy, display.chart === "columns") : lines;
   const own = kept.slice(0, 8).sort(split >= 0 ? byLabel(column) : () => 0),
     colors = colorsOf(
       own.map((line) => line.label),
@@ -190,6 +199,7 @@ export function draw(
     kind: "series",
     ...axis,
     addsUp,
+    rankedBy,
     ...(calendar && { calendar }),
     timeColumn: columns[x]!.name,
     lines: [...colored, ...kept.slice(8)],

@@ -8,6 +8,7 @@ import { complete, type Completion, isKeyword, statementAt, tablesIn, type Token
 export interface EditorHandle {
   insert(text: string): void; // at the caret, with undo
   focus(): void;
+  blur(): void;
   caret(): number;
   select(from: number, to: number): void;
 }
@@ -99,6 +100,7 @@ export function Editor({ text, fault, onRun, handle }: Props) {
     handle({
       insert,
       focus: () => area.current?.focus(),
+      blur: () => area.current?.blur(),
       caret: () => area.current?.selectionStart ?? 0,
       select: (from, to) => {
         area.current?.focus();

@@ -105,7 +105,7 @@ export function Picture({
       )}
       {drawn.kind === "series" && drawn.left > 0 && (
         <p class="dim pad">
-          The 8 largest series
+          The 8 series with the highest {drawn.rankedBy}s
           {display.chart === "columns"
             ? `. "others" is the sum of the other ${full(drawn.left)}`
             : `; ${full(drawn.left)} more are in the table`}

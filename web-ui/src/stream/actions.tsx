@@ -17,8 +17,8 @@ import {
   rangeSql,
   shownOf,
   sortOf,
+  typedFilter,
   whereOf,
-  words,
 } from "../events/scope.ts";
 import { chartSql, events, fieldItem } from "../events/statements.ts";
 import { pageEvents } from "../events/stored.ts";
@@ -105,7 +105,7 @@ export function Actions({ info, fields, counts }: { info: StreamInfo; fields: Fi
               <AddDialog tile={tileOf(info, fields, counts)} zone={undefined} close={close} />
             ) : open.value === "bell" ? (
               <AlertDialog
-                from={{ stream: info.name, words: chips().length === 0 ? words() : "", filter: allOf(filter) }}
+                from={{ stream: info.name, filter: chips().length === 0 ? typedFilter(fields) : { text: allOf(filter), isSql: true } }}
                 done={() => go("/alerts")}
                 close={close}
               />

@@ -2,7 +2,7 @@
 import { useSignal } from "@preact/signals";
 import { go, streamPath } from "../base/router.tsx";
 import { type Field as StreamField, isForFlows, shortText } from "../events/fields.ts";
-import { chips, shownOf, whereOf, words } from "../events/scope.ts";
+import { chips, shownOf, typedFilter, whereOf } from "../events/scope.ts";
 import { SearchBox, useSettled } from "../events/search-box.tsx";
 import { filterSql, plainPattern } from "../events/search.ts";
 import { columnName } from "../events/statements.ts";
@@ -71,7 +71,7 @@ function selectSql(info: StreamInfo, outputs: Output[], conditions: string[], ta
 
 export function Derive({ info, fields, close }: { info: StreamInfo; fields: StreamField[]; close: () => void }) {
   const field = useFields();
-  const typed = useSignal(words());
+  const typed = useSignal(typedFilter(fields));
   const clicked = useSignal(chips());
   const extractions = useSignal<number[]>([]);
   const tables =
@@ -100,7 +100,7 @@ export function Derive({ info, fields, close }: { info: StreamInfo; fields: Stre
     const kept = offered
       .filter((f) => field(`keep ${f.name}`))
       .map((f) => ({ name: f.isLevel ? "level" : f.isDeclared ? f.name : columnName(f.name), sql: f.sql }));
-    const search = typed.value.trim() ? [filterSql(typed.value.trim(), fields, table[0] && "e")] : [];
+    const search = [filterSql(typed.value, fields, table[0] && "e")].filter(Boolean);
     return selectSql(
       info,
       [...times.map(({ name }) => ({ name, sql: ident(name) })), ...kept, ...extracted],
@@ -138,7 +138,7 @@ export function Derive({ info, fields, close }: { info: StreamInfo; fields: Stre
       </div>
       <fieldset>
         <legend>Filter</legend>
-        <SearchBox info={info} fields={fields} value={typed.value} onChange={(text) => (typed.value = text)} />
+        <SearchBox info={info} fields={fields} filter={typed.value} onChange={(next) => (typed.value = next)} />
         {clicked.value.map((c) => (
           <p key={c}>
             <Chip text={c} what="filter" remove={() => (clicked.value = clicked.value.filter((other) => other !== c))} />

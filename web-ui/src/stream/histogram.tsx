@@ -8,7 +8,21 @@ import { useKeys } from "../base/keys.ts";
 import { query, setQuery } from "../base/router.tsx";
 import type { Field } from "../events/fields.ts";
 import { levels } from "../events/levels.ts";
-import { ageNow, areDays, eventTimeSql, filterOf, isNarrowed, narrow, partsOf, setAge, timeNow, unionOf, words } from "../events/scope.ts";
+import {
+  addChip,
+  ageNow,
+  areDays,
+  eventTimeSql,
+  filterOf,
+  isNarrowed,
+  narrow,
+  partsOf,
+  setAge,
+  setTyped,
+  timeNow,
+  typedFilter,
+  unionOf,
+} from "../events/scope.ts";
 import { quote, sql, useResource } from "../server/api.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
 import { serverNow } from "../server/views.ts";
@@ -108,6 +122,7 @@ export function Histogram({ info, fields, counts }: { info: StreamInfo; fields: 
   useLayoutEffect(() => void (counts.value = c), [c]);
   const events = c?.events;
   const isFiltered = filterOf(fields).length > 0;
+  const typed = typedFilter(fields);
   const isComparing = query.value.has("compare");
   return (
     <section class="panel histogram" aria-label="Events over time">
@@ -143,30 +158,30 @@ export function Histogram({ info, fields, counts }: { info: StreamInfo; fields: 
       {problem && (
         <p class="pad warn-text wrap-text" role="alert">
           Counting failed: {problem.detail}
-          {problem.code.includes("time") ? ". Choose a shorter time range." : problem.at.line && '. To find text, put it in "quotes".'}
+          {problem.code.includes("time") && ". Choose a shorter time range."}{" "}
+          {typed.isSql && typed.text && problem.at.line && (
+            <button type="button" class="button small" onClick={() => setTyped({ ...typed, isSql: false })}>
+              Use it as a search
+            </button>
+          )}
         </p>
       )}
-      {c ? <Bars c={c} isFiltered={isFiltered} /> : !problem && <Loading rows={2} />}
+      {c ? <Bars c={c} fields={fields} isFiltered={isFiltered} /> : !problem && <Loading rows={2} />}
     </section>
   );
 }
 
 // Searches for a level in place of the one that the search ends with. Returns to all levels if it is the same.
-function searchLevel(level: string) {
-  const rest = words().replace(/(^|\s+)level:\S+$/i, "");
+function searchLevel(level: string, fields: Field[]) {
+  const { text, isSql } = typedFilter(fields);
+  if (isSql) return addChip(`${fields.find((f) => f.isLevel)!.sql} = ${quote(level)}`);
+  const rest = text.replace(/(^|\s+)level:\S+$/i, "");
   const term = `level:${level}`;
-  setQuery(
-    {
-      q:
-        words().slice(rest.length).trim() === term
-          ? rest
-          : `${/\sor\s/i.test(rest) && !/^\(.*\)$/.test(rest) ? `(${rest})` : rest} ${term}`.trim(),
-    },
-    { replace: false },
-  );
+  const added = `${/\sor\s/i.test(rest) && !/^\(.*\)$/.test(rest) ? `(${rest})` : rest} ${term}`.trim();
+  return setTyped({ text: text.slice(rest.length).trim() === term ? rest : added, isSql });
 }
 
-function Bars({ c, isFiltered }: { c: Counts; isFiltered: boolean }) {
+function Bars({ c, fields, isFiltered }: { c: Counts; fields: Field[]; isFiltered: boolean }) {
   const at = useSignal<number | undefined>(undefined);
   const drag = useSignal<[number, number] | undefined>(undefined);
   const box = useRef<HTMLDivElement>(null);
@@ -205,6 +220,12 @@ function Bars({ c, isFiltered }: { c: Counts; isFiltered: boolean }) {
   const ticks = timeTicks(wallOf(instantOf(c.start, c.zone), zone), wallOf(c.to, zone), c.bucketMs);
   const firstDay = ticks.findIndex(([wall]) => wall % dayMs === 0); // a narrow window keeps every second label, and this one
   const placeOf = (wall: number) => (wallOf(instantOf(wall, zone), c.zone) - c.start) / (n * c.bucketMs);
+  const notes = [
+    isFiltered && firstBar > 0 && `none before ${moment(startOf(firstBar))}`,
+    high > top && `the highest bar has ${full(high)}, and is cut off`,
+  ]
+    .filter(Boolean)
+    .join("; ");
   const hasLevels = c.stacks.some(([level]) => level !== "");
   return (
     <>
@@ -283,24 +304,26 @@ function Bars({ c, isFiltered }: { c: Counts; isFiltered: boolean }) {
               data-level={level || "none"}
               disabled={!level}
               title={level && `Search for level:${level}`}
-              onClick={() => searchLevel(level)}
+              onClick={() => searchLevel(level, fields)}
             >
               <i />
               {level || "other"} <b>{full(now === undefined ? sum(all) : all[now])}</b>
             </button>
           ))}
         <span>
-          {now !== undefined
-            ? say(now)
-            : high === 0
-              ? "No events in this time"
-              : [
-                  `Per ${c.bucketMs < 1000 ? `${c.bucketMs} ms` : period(c.bucketMs).replace(/^1 /, "")}, ${moment(c.from)} to ${withZone(c.to).replace(c.hasDays ? /^$/ : `${day(c.from)} `, "")}`,
-                  isFiltered && firstBar > 0 && `none before ${moment(startOf(firstBar))}`,
-                  high > top && `the highest bar has ${full(high)}, and is cut off`,
-                ]
-                  .filter(Boolean)
-                  .join("; ")}
+          {now !== undefined ? (
+            say(now)
+          ) : high === 0 ? (
+            "No events in this time"
+          ) : (
+            <>
+              <span class="wide">
+                {`Per ${c.bucketMs < 1000 ? `${c.bucketMs} ms` : period(c.bucketMs).replace(/^1 /, "")}, ${moment(c.from)} to ${withZone(c.to).replace(c.hasDays ? /^$/ : `${day(c.from)} `, "")}`}
+                {notes && "; "}
+              </span>
+              {notes}
+            </>
+          )}
         </span>
       </div>
     </>

@@ -44,7 +44,7 @@ export function SaveSearch({ stream, sql, columns, close }: { stream: string; sq
   const name = field("name").replace(/\s+/g, "_");
   const isTaken = queries.data.value?.some((saved) => saved.name === name);
   const save = async () => {
-    const kept = [...query.value].filter(([key]) => ["q", "where", "range", "from_ms", "to_ms", "sort", "view"].includes(key));
+    const kept = [...query.value].filter(([key]) => ["q", "as", "where", "range", "from_ms", "to_ms", "sort", "view"].includes(key));
     const search = String(new URLSearchParams([...kept, ...columns.map((column) => ["column", column])]));
     await text(`/v1/queries/${encodeURIComponent(name)}`, {
       method: "PUT",

@@ -14,6 +14,7 @@ import { oldestFirst, type Part, setSort, type Sort } from "../events/scope.ts";
 import { computeValues, idOf, lacksValues, type ListEvent, loadStored, pageEvents } from "../events/stored.ts";
 import { get, type Problem } from "../server/api.ts";
 import { linkState, listen, type LiveEvent, type Subscription } from "../server/live.ts";
+import { serverNow } from "../server/views.ts";
 import { Icon } from "../ui/icons.tsx";
 import { byTime, Ring } from "./ring.ts";
 
@@ -24,6 +25,7 @@ const charsKept = 64 << 20;
 const credit = 20_000;
 const tickMs = 500;
 const retryMs = 2000;
+const quietMs = 60_000; // without an event for this long, the list no longer calls itself live
 const awayMs = 15_000; // hidden for longer: the tail goes on at the end and says what it passed over
 
 interface Asked {
@@ -56,6 +58,7 @@ interface Facts {
   passed: number; // came while the tab was hidden
   rate: number;
   atEnd: boolean;
+  isQuiet: boolean; // no event has arrived lately, and the newest one is old
   pending: number; // came since the pause
   forgotten: number;
   older: "none" | "more" | "loading" | "no room"; // stored events below the last row
@@ -68,6 +71,7 @@ const nothing: Facts = {
   passed: 0,
   rate: 0,
   atEnd: false,
+  isQuiet: true,
   pending: 0,
   forgotten: 0,
   older: "none",
@@ -138,6 +142,7 @@ export function Tail({ asked, isFiltered, chosen, unfolded, layout, heading, too
           : f.atEnd
             ? "live"
             : "reading";
+  const isWaiting = state === "live" && f.isQuiet;
   const isPinned = paused.value && why.value !== pointer;
   const headingFor = (of: Field | "columns", label: string, name = "") => (
     <button
@@ -168,20 +173,30 @@ export function Tail({ asked, isFiltered, chosen, unfolded, layout, heading, too
           </button>
         )}
         <span
-          class={`status ${state === "live" || state === "reading" ? "ok" : f.failed ? "err" : state === "ended" ? "off" : "warn"}`}
+          class={`status ${isWaiting ? "off" : state === "live" || state === "reading" ? "ok" : f.failed ? "err" : state === "ended" ? "off" : "warn"}`}
           data-state={state}
           title={state === "paused" ? `Paused: ${why.value}` : undefined}
         >
           <Icon
-            name={state === "live" ? "dot" : state === "paused" ? "pause" : f.failed ? "cross" : state === "ended" ? "check" : "clock"}
+            name={
+              state === "live" && !isWaiting
+                ? "dot"
+                : state === "paused"
+                  ? "pause"
+                  : f.failed
+                    ? "cross"
+                    : state === "ended"
+                      ? "check"
+                      : "clock"
+            }
           />
-          {state === "live" && "live"}
+          {state === "live" && (isWaiting ? "no new events" : "live")}
           {state === "reading" && "reading"}
           {state === "paused" && (f.pending > 0 ? `paused, ${count(f.pending)} new` : "paused")}
           {state === "connecting" && "connecting"}
           {state === "ended" && f.ended}
         </span>
-        {asked.isLive && (
+        {asked.isLive && !f.isQuiet && (
           <span class="num dim wide">{f.rate < 10 ? full(Math.round(f.rate * 10) / 10) : count(Math.round(f.rate))} events/s</span>
         )}
         <span class="spring" />
@@ -197,7 +212,7 @@ export function Tail({ asked, isFiltered, chosen, unfolded, layout, heading, too
             onClick={() => setSort(asked.sort ? undefined : oldestFirst)}
           >
             <span>
-              {asked.hasEventTime ? "Event time" : "Arrived"} {!layout.hasDays && zoneName()}
+              {asked.hasEventTime ? "Time" : "Arrived"} {!layout.hasDays && `(${zoneName()})`}
             </span>
             {!asked.sort?.sql && <b>{asked.sort ? "↑" : "↓"}</b>}
           </button>
@@ -242,16 +257,16 @@ export function Tail({ asked, isFiltered, chosen, unfolded, layout, heading, too
         class="honesty num"
         title="Received: sent to this tab. In the list: still held by this tab. No longer in the list: the list keeps the newest, the stream has the others. Missed: deleted by RETAIN before they were read."
       >
-        <span data-fact="received">
+        <span data-fact="received" hidden={f.forgotten === 0}>
           <b>{full(f.received)}</b> received
         </span>
         <span data-fact="shown">
           <b>{full(f.received - f.forgotten)}</b> in the list
         </span>
-        <span data-fact="forgotten">
+        <span data-fact="forgotten" hidden={f.forgotten === 0}>
           <b>{full(f.forgotten)}</b> no longer in the list
         </span>
-        <span data-fact="skipped" class={f.skipped > 0 ? "warn-text" : ""}>
+        <span data-fact="skipped" class="warn-text" hidden={f.skipped === 0}>
           <b>{full(f.skipped)}</b> missed
         </span>
         {f.passed > 0 && (
@@ -317,6 +332,7 @@ class Engine {
   private counted = [{ at: performance.now(), n: 0 }]; // of the last seconds
   private isPast = true; // until the end of the log is reached: that comes at once
   private ticker: ReturnType<typeof setInterval>;
+  private heardAt = -Infinity; // when the socket last brought a new event
   private hiddenAt = 0;
   private size: ResizeObserver;
   private stops: (() => void)[] = [];
@@ -486,6 +502,7 @@ class Engine {
       taken++;
     }
     this.f.received += taken;
+    if (taken > 0 && !this.isPast) this.heardAt = serverNow();
     this.f.atEnd = atEnd;
     if (atEnd && this.isPast) {
       this.isPast = false;
@@ -784,7 +801,8 @@ class Engine {
     const before = this.counted[0]!;
     const rate = ((this.f.received - before.n) * 1000) / (now - before.at);
     this.counted.push({ at: now, n: this.f.received });
-    const next = { ...this.f, rate, pending: this.paused.peek() ? this.ring.n - this.total : 0, forgotten: this.ring.forgotten };
+    const isQuiet = serverNow() - Math.max(this.heardAt, this.ring.get(this.ring.n - 1)?.timestamp_ms ?? 0) > quietMs;
+    const next = { ...this.f, rate, isQuiet, pending: this.paused.peek() ? this.ring.n - this.total : 0, forgotten: this.ring.forgotten };
     const old = this.facts.peek();
     if ((Object.keys(next) as (keyof Facts)[]).some((k) => next[k] !== old[k])) this.facts.value = next;
     this.f.rate = rate;

@@ -51,6 +51,7 @@ interface Props {
   write?: () => string[]; // the statements that the fields stand for
   isReady?: boolean;
   more?: [label: string, run: Action][]; // further buttons
+  folded?: { note: string; fields: ComponentChildren }; // rarer fields, which are folded away with the statement
   close: () => void;
   children: ComponentChildren;
 }
@@ -63,6 +64,7 @@ export function FormDialog({
   isReady = true,
   submit,
   more = [],
+  folded,
   close,
   children,
 }: Props & { submit: (field: Fields, statements: string[]) => Promise<unknown> }) {
@@ -79,6 +81,12 @@ export function FormDialog({
   };
   const { statements, lack } = written(write ?? (() => []));
   const script = statements.join(";\n");
+  const statement = script && (
+    <pre tabIndex={0} role="region" aria-label="The statement">
+      {script}
+    </pre>
+  );
+  const copy = script && <Copy text={script} label="Copy SQL" />;
   const attempt = (run: Action) => {
     if (busy.value) return;
     busy.value = true;
@@ -104,10 +112,19 @@ export function FormDialog({
         }}
       >
         {children}
-        {script && (
-          <pre tabIndex={0} role="region" aria-label="The statement">
-            {script}
-          </pre>
+        {folded ? (
+          <details class="form-more">
+            <summary>
+              More options <span class="dim">{folded.note}</span>
+            </summary>
+            <div>
+              {folded.fields}
+              {statement}
+              {copy && <p>{copy}</p>}
+            </div>
+          </details>
+        ) : (
+          statement
         )}
         <div class="form-foot">
           {lack && (
@@ -133,7 +150,7 @@ export function FormDialog({
                 {label}
               </button>
             ))}
-            {script && <Copy text={script} label="Copy SQL" />}
+            {!folded && copy}
           </div>
         </div>
       </form>

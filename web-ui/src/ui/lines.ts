@@ -58,15 +58,16 @@ export function linesOf(points: Point[], times = timesOf(points), isZero?: (labe
         label,
         values: times.map((at) => (own.has(at) ? (own.get(at) ?? null) : missing)),
         sum: [...own.values()].reduce<number>((sum, value) => sum + Math.abs(value ?? 0), 0),
+        peak: [...own.values()].reduce<number>((peak, value) => Math.max(peak, Math.abs(value ?? 0)), 0),
       };
     });
   return { times, lines, twice };
 }
 type Lines = ReturnType<typeof linesOf>["lines"];
 
-// The eight largest lines. In a stack, which adds its lines up anyway, the rest become one, "others".
-export function largestEight(lines: Lines, isStacked: boolean) {
-  const sorted = [...lines].sort((a, b) => b.sum - a.sum);
+// The eight lines with the highest sums or peaks. In a stack, which adds its lines up anyway, the rest become one, "others".
+export function largestEight(lines: Lines, by: "sum" | "peak", isStacked: boolean) {
+  const sorted = [...lines].sort((a, b) => b[by] - a[by]);
   const rest = sorted.splice(8);
   if (rest.length === 0 || !isStacked) return sorted;
   const values = rest[0]!.values.map((_, i) =>

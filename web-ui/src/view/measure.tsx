@@ -36,7 +36,7 @@ function statementOf({ view, y, combine, by, isTotal, hasWindows }: Asked) {
       ? `SELECT ${ident(by)}, ${value} AS ${ident(y)}\n${from}\nGROUP BY 1 ORDER BY 2 DESC LIMIT ${totalsShown}`
       : `SELECT ${value} AS ${ident(y)}\n${from}`;
   if (!by) return `SELECT window_start, ${value} AS ${ident(y)}\n${from}\nGROUP BY 1 ORDER BY 1`;
-  const largest = `SELECT ${ident(by)} ${from} GROUP BY 1 ORDER BY abs(${value}) DESC LIMIT 8`;
+  const largest = `SELECT ${ident(by)} ${from} GROUP BY 1 ORDER BY ${combine === "sum" ? `abs(${value})` : `max(abs(${ident(y)}))`} DESC LIMIT 8`;
   return `SELECT window_start,\n  CASE WHEN ${ident(by)} IS NULL OR ${ident(by)} IN (${largest}) THEN ${ident(by)} ELSE 'others' END AS ${ident(by)},\n  ${value} AS ${ident(y)}\n${from}\nGROUP BY 1, 2 ORDER BY 1`;
 }
 
