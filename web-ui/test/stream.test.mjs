@@ -124,7 +124,7 @@ test("the tail counts every event, shows few elements, and follows", async () =>
   for (let i = 0; i < 20; i++) await node.send("access", Array.from({ length: 250 }, (_, j) => event(`a${i}-${j}`)));
   await until(async () => (await fact(page, "received")) === 5000, "5,000 were received");
   assert.equal(await fact(page, "shown"), 5000);
-  await page.getByText("0 no longer in the list").waitFor();
+  assert.equal(await fact(page, "forgotten"), 0);
   assert.equal(await fact(page, "skipped"), 0);
   assert.ok((await page.locator(".tail-box *").count()) < 250, "rows are used again");
   await page.getByRole("option", { name: /a19-249/ }).waitFor();

@@ -196,8 +196,10 @@ export function Tail({ asked, isFiltered, chosen, unfolded, layout, heading, too
           {state === "connecting" && "connecting"}
           {state === "ended" && f.ended}
         </span>
-        {asked.isLive && !f.isQuiet && (
-          <span class="num dim wide">{f.rate < 10 ? full(Math.round(f.rate * 10) / 10) : count(Math.round(f.rate))} events/s</span>
+        {asked.isLive && (
+          <span class="num dim wide" hidden={f.isQuiet}>
+            {f.rate < 10 ? full(Math.round(f.rate * 10) / 10) : count(Math.round(f.rate))} events/s
+          </span>
         )}
         <span class="spring" />
         {tools}
