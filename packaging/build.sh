@@ -97,9 +97,10 @@ apt_source() {
   read_apt_lists deb-src
   local source versions version
   for source in "$@"; do
-    # A mirror may lack the source of a security update. libpq's interface is the same within a major version.
+    # A mirror may lack the source of a security update. The interfaces of libpq and libcurl are the same within a release of Debian.
     versions=("${source#*=}")
-    [[ $source != postgresql-* ]] || mapfile -tO 1 versions < <(apt-cache "${apt_options[@]}" madison "${source%=*}" | awk '{print $3}')
+    [[ $source != postgresql-* && $source != curl=* ]] ||
+      mapfile -tO 1 versions < <(apt-cache "${apt_options[@]}" madison "${source%=*}" | awk '{print $3}')
     for version in "${versions[@]}"; do
       (cd "$work/deb-src" && apt-get "${apt_options[@]}" source "${source%=*}=$version") >"$work/log" 2>&1 && continue 2
     done
@@ -125,7 +126,7 @@ source_of() { dpkg-query --admindir="$root/var/lib/dpkg" -W -f '${source:Package
 
 # Debian has no static archives of these, or none that can be linked. Their sources must be of the version whose headers are installed.
 declare -A headers=([cpp-httplib]=libcpp-httplib-dev [prometheus-cpp]=prometheus-cpp-dev [simdjson]=libsimdjson-dev
-  [postgresql]=libpq-dev [mongo-c-driver]=libmongoc-dev [librdkafka]=librdkafka-dev)
+  [postgresql]=libpq-dev [mongo-c-driver]=libmongoc-dev [librdkafka]=librdkafka-dev [curl]=libcurl4-openssl-dev)
 wanted=()
 for name in "${!headers[@]}"; do
   wanted+=("$(source_of "${headers[$name]}")")
@@ -157,7 +158,7 @@ third_party() {
     libzstd-dev liblz4-dev zlib1g-dev libsnappy-dev libxxhash-dev libcpp-httplib-dev libbrotli-dev libraft-dev \
     libre2-dev libprotobuf-dev libedit-dev libbsd-dev libmd-dev libncurses-dev prometheus-cpp-dev \
     nlohmann-json3-dev libtomlplusplus-dev libcli11-dev libboost-dev \
-    libpq-dev libmongoc-dev libhiredis-dev librdkafka-dev libmpfr-dev libgmp-dev libexpat1-dev libminizip-dev; do
+    libpq-dev libmongoc-dev libhiredis-dev librdkafka-dev libcurl4-openssl-dev libmpfr-dev libgmp-dev libexpat1-dev libminizip-dev; do
     file=$root/usr/share/doc/$package/copyright
     [ -f "$file" ] || { echo "error: $file is missing; the packages must contain it. Reinstall $package with its documentation" >&2; return 1; }
     printf '\n======== %s\n\n' "$(source_of "$package" | tr '=' ' ')"

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Compiles the connectors' client libraries for the packages. Debian's archives of them need Kerberos, LDAP and Cyrus
-# SASL, which cannot be linked statically.
+# Compiles the client libraries of connectors and of mail for the packages. Debian's archives of them need Kerberos, LDAP
+# and Cyrus SASL, which cannot be linked statically.
 #
 #   packaging/client-libraries.sh FOLDER [JOBS]
 #
-# FOLDER has the sources in postgresql/, mongo-c-driver/ and librdkafka/. The archives go to FOLDER/clients/.
+# FOLDER has the sources in postgresql/, mongo-c-driver/, curl/ and librdkafka/. The archives go to FOLDER/clients/.
 # For another architecture, the caller sets CC, CHOST and CMAKE_TOOLCHAIN_FILE.
 set -euo pipefail
 cd "$1"
@@ -23,7 +23,7 @@ flags="-w -fPIE -fstack-protector-strong"
   cp src/interfaces/libpq/libpq.a src/common/libpgcommon_shlib.a src/port/libpgport_shlib.a ../clients/
 )
 
-# These two are not optimised: that halves the time to compile them, and a connector mostly waits for its server.
+# These three are not optimised: that halves the time to compile them, and a connector mostly waits for its server.
 build_with_cmake() {
   local name=$1 target=$2
   shift 2
@@ -34,6 +34,15 @@ build_with_cmake mongo-c-driver mongoc_static -DBUILD_VERSION="$(pkg-config --mo
   -DENABLE_{STATIC,BSON,SRV}=ON -DENABLE_SSL=OPENSSL -DENABLE_ZLIB=SYSTEM \
   -DENABLE_{SASL,ICU,SNAPPY,ZSTD,CLIENT_SIDE_ENCRYPTION,MONGODB_AWS_AUTH,SHM_COUNTERS,AUTOMATIC_INIT_AND_CLEANUP,TESTS,EXAMPLES,UNINSTALL}=OFF
 cp mongo-c-driver/out/src/libmongoc/libmongoc-static-1.0.a mongo-c-driver/out/src/libbson/libbson-static-1.0.a clients/
+
+# Only SMTP is used. HTTP stays in because Debian 12's limit on the size of replies (CVE-2023-38039) is in its code, and
+# proxies stay in because CURLOPT_PROXY fails without them. The portable program runs on any Linux, so curl gets no paths of
+# certificates, and falls back on OpenSSL's.
+build_with_cmake curl lib/libcurl.a -DBUILD_{SHARED_LIBS,CURL_EXE,TESTING}=OFF -DCURL_USE_OPENSSL=ON -DCURL_CA_{BUNDLE,PATH}=none -DCURL_CA_FALLBACK=ON \
+  -DCURL_DISABLE_{DICT,FILE,FTP,GOPHER,IMAP,LDAP,LDAPS,MQTT,POP3,RTSP,SMB,TELNET,TFTP}=ON \
+  -DCURL_DISABLE_{ALTSVC,COOKIES,DOH,HSTS,NETRC,NTLM}=ON -DCURL_{ZLIB,BROTLI,ZSTD,USE_LIBPSL,USE_LIBSSH2}=OFF \
+  -DUSE_{LIBIDN2,LIBRTMP,NGHTTP2}=OFF -DENABLE_MANUAL=OFF
+cp curl/out/lib/libcurl.a clients/
 
 # WITH_SASL means Cyrus SASL; PLAIN and SCRAM are librdkafka's own code. Its copy of xxhash must not clash with ours.
 flags+=" -DXXH_NAMESPACE=rdkafka_"

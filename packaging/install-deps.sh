@@ -7,11 +7,12 @@ set -euo pipefail
 build_packages=(g++ cmake ninja-build ccache pkg-config libuv1-dev liblmdb-dev libsqlite3-dev libre2-dev nlohmann-json3-dev
   libcpp-httplib-dev prometheus-cpp-dev libboost-dev libsimdjson-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libxxhash-dev
   libcli11-dev libssl-dev libtomlplusplus-dev libedit-dev libpq-dev libmongoc-dev libhiredis-dev librdkafka-dev
-  libprotobuf-dev libprotoc-dev libmpfr-dev libmd-dev libexpat1-dev libminizip-dev ca-certificates)
+  libcurl4-openssl-dev libprotobuf-dev libprotoc-dev libmpfr-dev libmd-dev libexpat1-dev libminizip-dev ca-certificates)
 backports_packages=(libraft-dev)
 run_packages=(curl jq)
 test_packages=(libhttp-parser-dev python3 strace zsh
-  flake8 mypy shellcheck git openssl kcat python3-confluent-kafka python3-psycopg postgresql-client python3-avro golang-go)
+  flake8 mypy shellcheck git openssl kcat python3-confluent-kafka python3-psycopg postgresql-client python3-avro golang-go
+  python3-aiosmtpd)
 # For `tests/run.sh --deep`. Its findings and its layout belong to this version of clang, which only Debian 12 has.
 clang_packages=(clang-14 lld-14 clang-format-14 clang-tidy-14 libclang-rt-14-dev)
 # Servers that some tests run next to Weirhouse. Debian also starts them as services, so they are only installed on request.
