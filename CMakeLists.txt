@@ -54,6 +54,7 @@ target_compile_definitions(ext_tomlplusplus INTERFACE TOML_HEADER_ONLY=1 TOML_EX
 pkg_check_modules(CLIENTS REQUIRED libpq libmongoc-1.0 rdkafka)
 add_library(ext_clients INTERFACE)
 target_include_directories(ext_clients SYSTEM INTERFACE ${CLIENTS_INCLUDE_DIRS})
+pkg_check_modules(LIBCURL REQUIRED libcurl)  # also loaded when it is needed; the compiler finds its headers by itself
 find_package(CLI11 REQUIRED)
 add_library(ext_cli11 INTERFACE)
 target_link_libraries(ext_cli11 INTERFACE CLI11::CLI11)

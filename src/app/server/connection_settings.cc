@@ -45,18 +45,21 @@ Status read_delivered(const FileField& field, connection::Connection& made) {
 Status check_connection_kind(const std::string& key, connection::Kind kind) {
     const bool is_webhook = kind == connection::Kind::webhook, is_s3 = kind == connection::Kind::s3;
     const bool is_of_catalog = key == "storage" || key == "storage_secret_file";
+    const bool is_of_oauth = key == "token_url" || key == "client_id" || key == "client_secret_file" || key == "scope";
     if (kind == connection::Kind::iceberg && (is_of_catalog || key == "headers" || key == "credential_process" ||
                                               key == "kms_key_id" || key == "use_environment"))
         return {};
     if (kind == connection::Kind::clickhouse && key == "use_environment") return {};
+    if (kind == connection::Kind::smtp && is_of_oauth) return {};
     if (kind != connection::Kind::kafka && (key == "registry" || key == "registry_secret_file"))
         return bad_connection("only a connection to Kafka can have " + key);
     if (is_of_catalog) return bad_connection("only a connection to an Iceberg catalog can have " + key);
-    if (!is_webhook &&
-        (key == "headers" || key == "token_file" || key == "batch" || key == "alert_body" || key == "delivered"))
+    if (!is_webhook && (key == "headers" || key == "token_file" || key == "batch" || key == "alert_body" ||
+                        key == "delivered" || key == "second_signature"))
         return bad_connection("only a webhook can have " + key);
-    if (!is_webhook && (key == "token_url" || key == "client_id" || key == "client_secret_file" || key == "scope"))
-        return bad_connection("only a connection whose url begins with http or https can have " + key);
+    if (!is_webhook && is_of_oauth)
+        return bad_connection("only a connection whose url begins with http or https, or a mail server, can have " +
+                              key);
     if (!is_s3 && (key == "credential_process" || key == "kms_key_id" || key == "list_every"))
         return bad_connection("only a connection to S3 can have " + key);
     if (!is_s3 && !is_webhook && key == "use_environment")
@@ -82,11 +85,13 @@ Status read_connection_field(const FileField& field, connection::Connection& mad
                                                     {"storage", &made.storage},
                                                     {"storage_secret_file", &made.storage_secret_file},
                                                     {"alert_body", &made.alert_body}};
+    const std::map<std::string, bool*> switches{
+        {"batch", &made.batches}, {"use_environment", &made.uses_environment}, {"second_signature", &made.signs_twice}};
     TRY(check_connection_kind(key, made.kind));
     if (key == "delivered") return read_delivered(field, made);
-    if (key == "batch" || key == "use_environment") {
+    if (switches.contains(key)) {
         if (field.value.kind != FileKind::boolean) return bad_connection(key + " must be true or false");
-        (key == "batch" ? made.batches : made.uses_environment) = field.value.text == "true";
+        *switches.at(key) = field.value.text == "true";
     } else if (key == "list_every") {
         made.list_every_ms = record::parse_duration_ms(field.value.text).value_or(0);
         if (field.value.kind != FileKind::text || made.list_every_ms < 100 || made.list_every_ms > 86'400'000)
@@ -105,7 +110,7 @@ Status read_connection_field(const FileField& field, connection::Connection& mad
             "; there are url, secret_file, ca_file, reader_key_id, reader_secret_file, "
             "credential_process, use_environment, kms_key_id, list_every, headers, token_file, batch, "
             "token_url, client_id, client_secret_file, scope, registry, registry_secret_file, storage, "
-            "storage_secret_file, delivered and alert_body");
+            "storage_secret_file, delivered, second_signature and alert_body");
     }
     return {};
 }
@@ -132,6 +137,12 @@ Status check_registry_settings(const connection::Connection& made) {
     return bad_connection("registry must be an http:// or https:// URL. Put user:password into registry_secret_file");
 }
 
+Status check_mail_login(const connection::Connection& made) {
+    const int secrets = (made.secret_file.empty() ? 0 : 1) + (made.oauth.id.empty() ? 0 : 1);
+    if (secrets == (made.parts.user.empty() ? 0 : 1)) return {};
+    return bad_connection("a login at a mail server needs a user in url, and either secret_file or token_url");
+}
+
 Result<connection::Connection> read_connection(const FileItem& table) {
     if (!is_name(table.value.text)) return bad_connection("a name has 1 to 64 of the characters A-Z a-z 0-9 - _ .");
     if (table.value.kind != FileKind::table) return bad_connection("it must be a table: [connections.NAME]");
@@ -144,6 +155,7 @@ Result<connection::Connection> read_connection(const FileItem& table) {
         TRY(read_connection_field(field, made));
     TRY(connection::check_webhook_settings(made));
     TRY(check_registry_settings(made));
+    if (made.kind == connection::Kind::smtp) TRY(check_mail_login(made));
     if (!made.credential_process.empty() && !made.credential_process[0].starts_with('/'))
         return bad_connection("credential_process must begin with the whole path of a program");
     const bool is_catalog = made.kind == connection::Kind::iceberg;
@@ -279,6 +291,12 @@ bool is_archive_in_data_dir(const Settings& settings) {
     };
     const std::string data_dir = resolved(settings.data_dir);
     return !data_dir.empty() && resolved(percent_decoded(to->parts.path)).starts_with(data_dir);
+}
+
+Status check_alert_connection(const Settings& settings) {
+    if (settings.alerts.to.empty()) return {};
+    TRY(connection::alert_receiver(*settings.connections, settings.alerts.to));
+    return {};
 }
 
 Status check_http_connection(const Settings& settings, const std::string& name) {

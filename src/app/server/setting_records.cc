@@ -619,8 +619,8 @@ constexpr std::array records{
     SettingRecord{"", "hooks", SettingType::connections, "", "", "", "addresses that take signed webhooks",
                   "a table [hooks.NAME] for each, with stream, scheme and secret_file", apply_hooks, show_hooks, true},
     text_record<is_any_text, &Settings::alerts, &Settings::Alerts::to>(
-        "alerts", "to", "", "the connection that built-in alerts are sent to", "the name of a webhook connection",
-        true),
+        "alerts", "to", "", "the connection that built-in alerts are sent to",
+        "the name of a webhook or mail connection", true),
     alert_span_record<&Settings::Alerts::every_ms>("every", "10s", "how often built-in alerts are checked"),
     alert_span_record<&Settings::Alerts::lag_ms>("lag", "5m",
                                                  "alert when a view, consumer group or sink lags by more than this"),

@@ -280,7 +280,7 @@ class Loader {
         settle_postgres();
         settle_cluster();
         std::ranges::copy(read_added_connections(settings), std::back_inserter(loaded_.warnings));
-        check("alerts.to", check_http_connection(settings, settings.alerts.to));
+        check("alerts.to", check_alert_connection(settings));
         check("traces.to", check_http_connection(settings, settings.traces_to));
         check("archive.to", check_archive(settings));
         if (!settings.archive.restore.empty() && (settings.archive.to.empty() || settings.is_clustered()))

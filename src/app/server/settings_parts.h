@@ -39,6 +39,7 @@ Result<std::vector<FileItem>> named_tables_of(const SettingInput& input);  // of
 std::string show_connections(const Settings& settings);                    // names and addresses
 // Errors: invalid_argument, which names the connection and the file.
 Status read_connection_secrets(Settings& settings);
+Status check_alert_connection(const Settings& settings);                          // errors: not_found, invalid_argument
 Status check_http_connection(const Settings& settings, const std::string& name);  // errors: not_found, invalid_argument
 Status check_archive(const Settings& settings);
 bool is_archive_in_data_dir(const Settings& settings);

@@ -1,5 +1,6 @@
 #include "adapters/target.h"
 
+#include "adapters/mail.h"
 #include "adapters/postgres_reader.h"
 #include "adapters/sinks/sinks.h"
 
@@ -58,6 +59,8 @@ System system_of(Kind kind, FileFormat format, bool replaces_files = false) {
                      .deduplicates = true,
                      .rest_ms = 1'000,
                      .finds_missing = true}};
+        case Kind::smtp:  // only alerts go there
+            return {nullptr, test_mail, {}};
         case Kind::iceberg:
         case Kind::s3:
         case Kind::folder:

@@ -1,5 +1,5 @@
 // The alerts of one node: those that users define as queries, and the built-in ones. Both kinds produce findings, and
-// the same code turns findings into states and webhook messages (detail/transitions.h).
+// the same code turns findings into states and messages (detail/transitions.h).
 //
 //   weir-alerts       owns the states, and writes them to the log (detail/watcher.h)
 //   weir-health       reads the health for one check, so that a hung disk holds up no message

@@ -21,7 +21,7 @@ struct Scheme {
     const char* options;  // those that the query may have; null: any, because the client or the receiver reads them
 };
 constexpr const char* catalog_options = "warehouse,token_url,scope,sign,region";
-constexpr std::array<Scheme, 14> schemes{{
+constexpr std::array<Scheme, 16> schemes{{
     {"postgresql", Kind::postgresql, nullptr},
     {"postgres", Kind::postgresql, nullptr},
     {"mongodb", Kind::mongodb, nullptr},
@@ -36,6 +36,8 @@ constexpr std::array<Scheme, 14> schemes{{
     {"clickhouse", Kind::clickhouse, "tls"},
     {"iceberg+http", Kind::iceberg, catalog_options},
     {"iceberg+https", Kind::iceberg, catalog_options},
+    {"smtp", Kind::smtp, "from,to"},
+    {"smtps", Kind::smtp, "from,to"},
 }};
 
 Error bad_url(const std::string& why) {
@@ -102,6 +104,28 @@ Status check_catalog_url(const Url& url) {
     return bad_url("needs a token_url such as https://login.example/oauth/token");
 }
 
+// Only what needs no quotes in a header or in a command of SMTP (RFC 5321, 4.1.2).
+bool is_mail_address(std::string_view text) {
+    constexpr std::size_t address_bytes_max = 254;
+    if (text.size() > address_bytes_max) return false;
+    const std::string_view domain = cut_after(text, '@');
+    return !text.empty() && is_word_with(text, ".!#$%&'*+-/=?^_`{|}~") && !domain.empty() && is_word_with(domain, ".-");
+}
+
+Status check_mail_url(const Url& url) {
+    if (url.path.size() > 1 || !is_word_with(url.hosts, ".-_:[]"))
+        return bad_url("of a mail server has one host and no path: smtp://USER@HOST:587?from=...&to=...");
+    if (!is_mail_address(url.option("from")))
+        return bad_url("needs the sender's address, in ASCII and without a name: from=weir@example.com");
+    const std::vector<std::string> to = mail_recipients(url);
+    if (to.empty() || to.size() > recipients_max || !std::ranges::all_of(to, is_mail_address))
+        return bad_url(concat("needs 1 to ", recipients_max,
+                              " recipients, in ASCII and without names: to=ann@example.com,bob@example.com"));
+    if (std::ranges::count(url.query, '&') > 1)
+        return bad_url("can have from and to only once; put commas between the recipients");
+    return {};
+}
+
 Status check_parts(const Url& url, Kind kind) {
     const auto is_one_of = [&url](std::string_view option, std::initializer_list<std::string_view> values) {
         return std::ranges::count(values, url.option(option)) > 0;
@@ -143,6 +167,8 @@ Status check_parts(const Url& url, Kind kind) {
             return bad_url("can only have a database as its path: clickhouse://host/shop");
         case Kind::iceberg:
             return check_catalog_url(url);
+        case Kind::smtp:
+            return check_mail_url(url);
         case Kind::postgresql:
             return {};
     }
@@ -152,8 +178,8 @@ Status check_parts(const Url& url, Kind kind) {
 }  // namespace
 
 const char* kind_name(Kind kind) {
-    constexpr std::array names{"postgresql", "mongodb", "redis",      "s3",     "folder",
-                               "webhook",    "kafka",   "clickhouse", "iceberg"};
+    constexpr std::array names{"postgresql", "mongodb", "redis",      "s3",      "folder",
+                               "webhook",    "kafka",   "clickhouse", "iceberg", "smtp"};
     return names.at(static_cast<std::size_t>(kind));
 }
 
@@ -165,6 +191,17 @@ std::string Url::option(std::string_view name) const {
         if (key == name) return percent_decoded(value);
     }
     return {};
+}
+
+std::vector<std::string> mail_recipients(const Url& url) {
+    const std::string list = url.option("to");
+    std::vector<std::string> all;
+    for (std::string_view rest = list; !rest.empty();) {
+        std::string_view address = rest;
+        rest = cut_after(address, ',');
+        if (std::ranges::count(all, address) == 0) all.emplace_back(address);
+    }
+    return all;
 }
 
 Connection Connection::storage_connection() const {
@@ -208,6 +245,7 @@ std::string Connection::options() const {
                        std::to_string(list_every_ms) + '\0' + (uses_environment ? "environment" : "") + '\0';
     text += storage + '\0' + storage_secret + '\0' + registry + '\0' + registry_secret + '\0';
     text += oauth.token_url + '\0' + oauth.id + '\0' + oauth.secret + '\0' + oauth.scope + '\0';
+    text += concat(signs_twice ? "" : "once", '\0');
     for (const int status : delivered)
         text += std::to_string(status) + '\0';
     text += '\0';
@@ -236,6 +274,7 @@ void Connection::set_options(std::string_view text) {
     registry = next();
     registry_secret = next();
     oauth = {next(), next(), next(), next()};
+    signs_twice = next().empty();
     for (std::string status = next(); !status.empty(); status = next())
         delivered.push_back(leading_number<int>(status));
     for (std::string header = next(); !header.empty(); header = next())
@@ -251,7 +290,7 @@ Result<Connection> make_connection(std::string name, std::string url) {
     if (scheme == schemes.end())
         return bad_url(
             "must begin with postgresql, mongodb, redis, rediss, s3, file, http, https, kafka, "
-            "clickhouse, iceberg+http or iceberg+https, then ://");
+            "clickhouse, iceberg+http, iceberg+https, smtp or smtps, then ://");
     TRY(check_options(made.parts, *scheme));
     TRY(check_parts(made.parts, scheme->kind));
     made.name = std::move(name);
@@ -263,6 +302,13 @@ Result<Connection> make_connection(std::string name, std::string url) {
 Result<Connection> Connections::named(std::string_view name) const {
     if (const Connection* const found = find(name)) return *found;
     return no_connection(name);
+}
+
+Result<Connection> alert_receiver(const Connections& connections, std::string_view name) {
+    Connection found = TRY(connections.named(name));
+    if (found.kind == Kind::webhook || found.kind == Kind::smtp) return found;
+    return make_error(Errc::invalid_argument, "alerts go to a webhook or a mail server, but the connection ", name,
+                      " is ", kind_name(found.kind), "; its url must begin with http or https, or with smtp or smtps");
 }
 
 Error no_connection(std::string_view name) {

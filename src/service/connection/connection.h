@@ -13,9 +13,9 @@
 
 namespace weir::connection {
 
-inline constexpr std::size_t connections_max = 100;
+inline constexpr std::size_t connections_max = 100, recipients_max = 50;
 
-enum class Kind : std::uint8_t { postgresql, mongodb, redis, s3, folder, webhook, kafka, clickhouse, iceberg };
+enum class Kind : std::uint8_t { postgresql, mongodb, redis, s3, folder, webhook, kafka, clickhouse, iceberg, smtp };
 const char* kind_name(Kind kind);
 
 // scheme://user@hosts/path?query
@@ -85,6 +85,9 @@ struct Connection {
 // Errors: invalid_argument; it does not repeat the URL.
 Result<Connection> make_connection(std::string name, std::string url);
 
+// Of a mail server: the addresses in the option `to`.
+std::vector<std::string> mail_recipients(const Url& url);
+
 struct Connections {
     std::vector<Connection> all;
 
@@ -95,5 +98,8 @@ struct Connections {
     Result<Connection> named(std::string_view name) const;  // errors: no_connection()
 };
 Error no_connection(std::string_view name);  // not_found
+
+// A connection that can take alerts. Errors: not_found, invalid_argument.
+Result<Connection> alert_receiver(const Connections& connections, std::string_view name);
 
 }  // namespace weir::connection

@@ -34,6 +34,13 @@ std::optional<std::string> decoded_secret(std::string_view text) {
     return out;
 }
 
+// The key of the second signature, if this secret gives one.
+std::optional<std::string> second_key(std::string_view secret) {
+    constexpr std::size_t unpadded_size_min = 32;  // the standard's shortest key; a shorter word is only a password
+    if (secret.empty() || (secret.size() % 4 != 0 && secret.size() < unpadded_size_min)) return std::nullopt;
+    return decoded_secret(secret);  // whsec_ is not base64
+}
+
 constexpr std::string_view token_mark = "{{token}}";
 
 std::string json_string_of(std::string_view text) {
@@ -123,8 +130,8 @@ Result<std::string> fill_alert_body(const Connection& webhook, std::map<std::str
             const auto found = values.find(std::string(trimmed(rest.substr(2, size - 4))));
             if (found == values.end())
                 return Error{Errc::invalid_argument,
-                             "alert_body has an unknown placeholder; there are text, id, alert, object, state, action, "
-                             "since, at, node, message and rows, and with token_file also token"};
+                             "alert_body has an unknown placeholder; there are text, short_text, id, alert, object, "
+                             "state, action, since, at, node, message and rows, and with token_file also token"};
             const std::string& json = found->second;
             const std::string quoted = json.starts_with('"') ? json : json_string_of(json == "null" ? "" : json);
             body += is_in_string ? quoted.substr(1, quoted.size() - 2) : json;
@@ -148,7 +155,8 @@ Status check_webhook_settings(const Connection& webhook) {
     TRY(check_oauth_client(webhook));
     if (webhook.alert_body.empty()) return {};
     std::map<std::string, std::string> samples{{"object", "null"}, {"rows", "[]"}};
-    for (const char* name : {"text", "id", "alert", "state", "action", "since", "at", "node", "message", "url"})
+    for (const char* name :
+         {"text", "short_text", "id", "alert", "state", "action", "since", "at", "node", "message", "url"})
         samples[name] = "\"x\"";
     if (record::is_json(TRY(fill_alert_body(webhook, std::move(samples))))) return {};
     return Error{Errc::invalid_argument, "alert_body must be JSON once its placeholders are filled in"};
@@ -156,15 +164,13 @@ Status check_webhook_settings(const Connection& webhook) {
 
 std::string webhook_signature(std::string_view secret, const WebhookMessage& message, std::int64_t timestamp_s) {
     constexpr std::string_view prefix = "whsec_";
-    constexpr std::size_t unpadded_size_min = 32;  // the standard's shortest key; a shorter word is only a password
     const auto signed_with = [text = concat(message.id, '.', timestamp_s, '.', message.body)](const std::string& key) {
         const os::Digest digest = os::hmac_sha256(key, text);
         return "v1," + to_base64(std::string(digest.begin(), digest.end()));
     };
     const std::string plain(secret);
     if (secret.starts_with(prefix)) return signed_with(decoded_secret(secret.substr(prefix.size())).value_or(plain));
-    const auto decoded =
-        secret.size() % 4 == 0 || secret.size() >= unpadded_size_min ? decoded_secret(secret) : std::nullopt;
+    const std::optional<std::string> decoded = second_key(secret);
     return decoded ? concat(signed_with(plain), ' ', signed_with(*decoded)) : signed_with(plain);
 }
 
@@ -198,8 +204,9 @@ Result<HttpResponse> WebhookSender::exchange(const WebhookMessage& message,
         if (!sent_token_.empty()) headers["Authorization"] = "Bearer " + sent_token_;
         const std::int64_t now_s = os::RealClock().wall_ms() / 1000;
         headers["webhook-timestamp"] = std::to_string(now_s);
-        if (!connection_.secret.empty())
-            headers["webhook-signature"] = webhook_signature(connection_.secret, message, now_s);
+        if (connection_.secret.empty()) return Status();
+        const std::string all = webhook_signature(connection_.secret, message, now_s);
+        headers["webhook-signature"] = connection_.signs_twice ? all : all.substr(0, all.find(' '));
         return Status();
     };
     request.explain = [this](const HttpResponse& response) { return explain(response); };
@@ -237,6 +244,8 @@ Error WebhookSender::explain(const HttpResponse& response) const {
     else if (!response.body.empty())
         detail +=
             ": " + printable(connection_.without_secrets(without_texts(response.body, {sent_token_})).substr(0, 200));
+    if ((status == 401 || status == 403) && connection_.signs_twice && second_key(connection_.secret))
+        detail += ". If the receiver expects only one signature, set second_signature = false in the connection";
     if (status == 409)
         detail += ". If that means that the receiver has the message already, set delivered = [409] in the connection";
     if (status == 410)

@@ -35,7 +35,8 @@ struct WebhookMessage {
 std::vector<std::string_view> placeholders_in(std::string_view part);
 
 // A secret of the form whsec_BASE64 is decoded. Any other is used as it is. If that is base64 too, a second signature
-// follows with the decoded secret, because Standard Webhooks' libraries decode every secret.
+// follows with the decoded secret, because Standard Webhooks' libraries decode every secret. A sender leaves
+// that one out unless its connection has `signs_twice`.
 std::string webhook_signature(std::string_view secret, const WebhookMessage& message, std::int64_t timestamp_s);
 
 // The body of an alert's message: `alert_body`, with each {{name}} replaced. `values` are JSON. Inside a string a value

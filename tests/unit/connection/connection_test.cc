@@ -23,6 +23,7 @@ TEST_CASE("a URL gives the kind, and an address that can be shown") {
     shows("file:///var/export", Kind::folder, "file:///var/export");
     shows("rediss://u@[::1]:6380/2", Kind::redis, "rediss://[::1]:6380/2");
     shows("kafka://u@a:1,b:2?tls=true&mechanism=PLAIN", Kind::kafka, "kafka://a:1,b:2");
+    shows("smtp://u@x@mail.example:587?from=a@x&to=b+c@x,d@x", Kind::smtp, "smtp://mail.example:587");
     const Url url = test::ok(make_connection("c", "s3://a%40b@bucket?region=e%75")).parts;
     CHECK(url.user == "a@b");
     CHECK(url.option("region") == "eu");
@@ -48,6 +49,13 @@ TEST_CASE("a wrong URL is refused without being repeated") {
     refuses("s3://b?endpoint=s3.example", "endpoint such as");
     refuses("kafka://a?mechanism=GSSAPI", "PLAIN");
     refuses("http://", "no host");
+    refuses("smtp://h?to=b@x", "sender's address");
+    refuses("smtp://h?from=a@x%0D%0Ahunter2&to=b@x", "sender's address");
+    refuses("smtps://h?from=a@x", "1 to 50 recipients");
+    refuses("smtp://h?from=a@x&to=b@x,hunter2", "recipients");
+    refuses("smtp://h?from=a@x&to=b@x%3E%0D%0ARCPT", "recipients");
+    refuses("smtp://h?from=a@x&to=b@x&to=c@x", "only once");
+    refuses("smtp://h/hunter2?from=a@x&to=b@x", "no path");
 }
 
 TEST_CASE("secrets are taken out of other programs' texts") {

@@ -1,5 +1,5 @@
-// Calls into libpq, libmongoc and librdkafka. Their shared libraries bring forty more (Kerberos, LDAP, ICU, curl),
-// which every start of `weir` would have to load. So a connector's process opens the one that it needs. The packages
+// Calls into libpq, libmongoc, librdkafka and libcurl. Their shared libraries bring forty more (Kerberos, LDAP, ICU),
+// which every start of `weir` would have to load. So a process opens one only when it needs it. The packages
 // link archives instead (WEIR_LINKS_CLIENTS), which cost nothing until they are called.
 #pragma once
 

@@ -202,8 +202,9 @@ Findings check_hold(const Health& health, const State&) {
 
 Findings check_deliveries(const Health& health, const State&) {
     if (health.undelivered.empty()) return Found();
-    return Found{{health.node, concat("Node ", health.node, " cannot deliver the messages of alerts: ",
-                                      foreign(health.undelivered), ". Check the webhook, and SHOW ALERTS.")}};
+    return Found{{health.node,
+                  concat("Node ", health.node, " cannot deliver the messages of alerts: ", foreign(health.undelivered),
+                         ". Check the webhook or the mail server, and SHOW ALERTS.")}};
 }
 
 // Each node computes its views by itself, and versions of SQLite can differ in a last digit.

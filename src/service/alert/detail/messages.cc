@@ -1,6 +1,7 @@
 #include "alert/detail/messages.h"
 
 #include "alert/detail/result_rows.h"
+#include "base/ascii.h"
 #include "base/encodings.h"
 #include "base/json.h"
 #include "base/text.h"
@@ -8,6 +9,7 @@
 #include "record/time.h"
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <string_view>
 #include <utility>
@@ -26,6 +28,25 @@ std::string for_chat(std::string_view text) {
         if (c == '@') escaped += "\u200b";
     }
     return escaped;
+}
+
+std::string without_chat_escapes(std::string_view text) {
+    constexpr std::array<std::pair<std::string_view, char>, 4> escapes{
+        {{"&amp;", '&'}, {"&lt;", '<'}, {"&gt;", '>'}, {"@\u200b", '@'}}};
+    std::string plain;
+    while (!text.empty()) {
+        const auto at = std::ranges::find_if(escapes, [text](const auto& one) { return text.starts_with(one.first); });
+        plain += at == escapes.end() ? text.front() : at->second;
+        text.remove_prefix(at == escapes.end() ? 1 : at->first.size());
+    }
+    return plain;
+}
+
+// "[FIRING] prod: errors (shop)"
+std::string message_title(const OrderedJson& body, const std::string& label) {
+    const bool has_object = body.contains("object") && body["object"].is_string();
+    return concat('[', upper_ascii(body.value("state", "")), "] ", label.empty() ? "" : label + ": ",
+                  body.value("alert", ""), has_object ? " (" + body.value("object", "") + ")" : "");
 }
 
 // `host is "a", errors is 3 and total is 9`
@@ -52,26 +73,23 @@ std::string finding_in_words(const Finding& finding, const std::string& sentence
     return concat(start, shortened(join_with(rows, "; "), text_bytes_max), has_more ? ". There are more rows." : ".");
 }
 
-// `state` goes into the JSON body, and `heading` starts its text. `words`, if given, replaces the finding's text.
-Message make_message(const std::string& alert, const char* state, const char* heading, const Instance& instance,
-                     const Moment& moment, const std::string& words = {}) {
+// `words`, if given, replaces the finding's text in the member `text`.
+Message make_message(const std::string& alert, const char* state, const Instance& instance, const Moment& moment,
+                     const std::string& words = {}) {
     const Finding& finding = instance.finding;
     const std::string id = "alert_" + catalog::random_id();
-    const std::string text =
-        concat(heading, ' ', moment.label.empty() ? "" : moment.label + ": ", alert,
-               finding.object.empty() ? "" : " (" + finding.object + ")", ": ", words.empty() ? finding.text : words);
-    return {id,
-            json_text({{"text", for_chat(text)},
-                       {"id", id},
-                       {"alert", alert},
-                       {"object", finding.object.empty() ? OrderedJson() : OrderedJson(finding.object)},
-                       {"state", state},
-                       {"since", record::format_rfc3339(instance.since_ms)},
-                       {"at", record::format_rfc3339(moment.now_ms)},
-                       {"node", moment.node},
-                       {"message", finding.text},
-                       {"rows", json_or_null(finding.rows)}}),
-            moment.now_ms};
+    OrderedJson body{{"text", ""},
+                     {"id", id},
+                     {"alert", alert},
+                     {"object", finding.object.empty() ? OrderedJson() : OrderedJson(finding.object)},
+                     {"state", state},
+                     {"since", record::format_rfc3339(instance.since_ms)},
+                     {"at", record::format_rfc3339(moment.now_ms)},
+                     {"node", moment.node},
+                     {"message", finding.text},
+                     {"rows", json_or_null(finding.rows)}};
+    body["text"] = for_chat(concat(message_title(body, moment.label), ": ", words.empty() ? finding.text : words));
+    return {id, json_text(body), moment.now_ms};
 }
 
 // " Resolved: a; b and 30 more." A name can have commas.
@@ -84,17 +102,26 @@ std::string names_sentence(const char* heading, const Summary::Changes& changes)
                   '.');
 }
 
+void add_link(OrderedJson& body, const std::string& public_url) {
+    std::string url = concat(public_url, public_url.ends_with('/') ? "" : "/", "alerts");
+    if (body["state"] != "test") append_all(url, "/", percent_encoded(body.value("alert", "")));
+    if (body["object"].is_string() && body["object"] != summary_object)
+        append_all(url, "?object=", percent_encoded(body.value("object", "")));
+    body["text"] = concat(body.value("text", ""), ' ', url);
+    body["url"] = url;
+}
+
 }  // namespace
 
 Message firing_message(const std::string& alert, const Instance& instance, const Moment& moment,
                        const std::string& sentence) {
-    return make_message(alert, "firing", "[FIRING]", instance, moment, finding_in_words(instance.finding, sentence));
+    return make_message(alert, "firing", instance, moment, finding_in_words(instance.finding, sentence));
 }
 
 Message resolved_message(const std::string& alert, const Instance& instance, const Moment& moment) {
     const auto lasted_ms = static_cast<double>(std::max<std::int64_t>(moment.now_ms - instance.since_ms, 0));
     const Finding finding{instance.finding.object, "Resolved after " + people_duration_ms(lasted_ms) + "."};
-    return make_message(alert, "resolved", "[RESOLVED]", {finding, instance.since_ms}, moment);
+    return make_message(alert, "resolved", {finding, instance.since_ms}, moment);
 }
 
 Message summary_message(const std::string& alert, const Summary& summary, std::size_t firing, const Moment& moment) {
@@ -106,24 +133,19 @@ Message summary_message(const std::string& alert, const Summary& summary, std::s
                names_sentence("New", summary.fired), names_sentence("Resolved", summary.resolved));
     const OrderedJson rows = OrderedJson::array({row("firing", summary.fired), row("resolved", summary.resolved)});
     const Instance instance{{summary_object, text, "", json_text(rows)}, summary.since_ms};
-    return firing == 0 && summary.is_announced ? make_message(alert, "resolved", "[RESOLVED]", instance, moment)
-                                               : make_message(alert, "firing", "[FIRING]", instance, moment);
+    return firing == 0 && summary.is_announced ? make_message(alert, "resolved", instance, moment)
+                                               : make_message(alert, "firing", instance, moment);
 }
 
 Message test_message(const Moment& moment) {
-    return make_message("sys.test", "test", "[TEST]", {{"", "Alerts of Weirhouse arrive here."}, moment.now_ms},
-                        moment);
+    return make_message("sys.test", "test", {{"", "Alerts of Weirhouse arrive here."}, moment.now_ms}, moment);
 }
 
-Message with_link(Message message, const std::string& public_url) {
+Message as_sent(Message message, const std::string& label, const std::string& public_url) {
     OrderedJson body = json_or_null(message.body);
-    if (public_url.empty() || !body.is_object()) return message;
-    std::string url = concat(public_url, public_url.ends_with('/') ? "" : "/", "alerts");
-    if (body["state"] != "test") append_all(url, "/", percent_encoded(body.value("alert", "")));
-    if (body["object"].is_string() && body["object"] != summary_object)
-        append_all(url, "?object=", percent_encoded(body.value("object", "")));
-    body["text"] = concat(body.value("text", ""), ' ', url);
-    body["url"] = url;
+    if (!body.is_object()) return message;
+    body["short_text"] = for_chat(concat(message_title(body, label), ": ", body.value("message", "")));
+    if (!public_url.empty()) add_link(body, public_url);
     message.body = json_text(body);
     return message;
 }
@@ -137,6 +159,14 @@ std::string body_for(const connection::Connection& webhook, const Message& messa
     values["action"] = values["state"] == R"("resolved")" ? R"("resolve")" : R"("trigger")";
     const Result<std::string> body = connection::fill_alert_body(webhook, std::move(values));
     return body ? body.value() : message.body;  // the settings were checked
+}
+
+adapters::Mail mail_for(const Message& message, const std::string& label) {
+    OrderedJson body = json_or_null(message.body);
+    if (!body.is_object()) body = OrderedJson::object();
+    return {message.id, message.at_ms, message_title(body, label),
+            concat(without_chat_escapes(body.value("text", "")), "\n\nSince: ", body.value("since", ""),
+                   "\nNode: ", body.value("node", ""), '\n')};
 }
 
 }  // namespace weir::alert

@@ -1,6 +1,7 @@
-// The bodies of the messages that a webhook gets. No I/O.
+// The bodies of the messages that a webhook or a mail server gets. No I/O.
 #pragma once
 
+#include "adapters/mail.h"
 #include "alert/detail/model.h"
 #include "connection/connection.h"
 
@@ -25,10 +26,12 @@ Message resolved_message(const std::string& alert, const Instance& instance, con
 Message summary_message(const std::string& alert, const Summary& summary, std::size_t firing, const Moment& moment);
 Message test_message(const Moment& moment);
 
-// Adds the address of the alert's screen, unless `public_url` is empty. The log has no links, which keeps it small.
-Message with_link(Message message, const std::string& public_url);
+// Adds `short_text`, and the address of the alert's screen unless `public_url` is empty. The log has neither, which
+// keeps it small.
+Message as_sent(Message message, const std::string& label, const std::string& public_url);
 
 // What `webhook` gets. Its template is applied only now, because the log must not have its token.
 std::string body_for(const connection::Connection& webhook, const Message& message);
+adapters::Mail mail_for(const Message& message, const std::string& label);
 
 }  // namespace weir::alert

@@ -1,6 +1,7 @@
 // CREATE, DROP, SILENCE and TEST. The first three only change the catalog, and the watchers act on that.
 #include "alert/alerts.h"
 #include "alert/detail/built_in.h"
+#include "alert/detail/delivery.h"
 #include "alert/detail/job.h"
 #include "alert/detail/messages.h"
 #include "alert/detail/model.h"
@@ -78,7 +79,10 @@ Changed create_alert(const Parts& parts, const sql::ChangeAlert& said, const aut
     if (!said.each.empty())
         TRY(require_format(parts.statements.catalog.snapshot()->format, Format::v6, "an alert with EACH"));
     if (!said.form.empty()) TRY(check_alert_form(said.form, parts.statements.catalog.snapshot()->format));
-    if (!said.connection.empty()) TRY(find_webhook(*parts.reloadable().connections, said.connection));
+    if (!said.connection.empty() &&
+        TRY(connection::alert_receiver(*parts.reloadable().connections, said.connection)).kind ==
+            connection::Kind::smtp)
+        TRY(require_format(parts.statements.catalog.snapshot()->format, Format::v8, "an alert by mail"));
     Definition definition{said, catalog::random_id(), caller.name, caller.streams, {}};
     TRY(compile_query(parts, definition));
     const Warnings warnings = TRY(validate_groups(parts, definition));
@@ -116,14 +120,14 @@ Changed silence_alert(const Parts& parts, const sql::ChangeAlert& said, const st
 Changed send_test(const Parts& parts, const std::string& connection, const std::atomic<bool>& is_stopping) {
     const Reloadable now = parts.reloadable();
     const Moment moment{parts.statements.clock.wall_ms(), parts.node, now.label};
-    const connection::Connection webhook = TRY(find_webhook(*now.connections, connection));
+    connection::Connection to = TRY(connection::alert_receiver(*now.connections, connection));
     os::Bell bell;
-    Delivery delivery(webhook, with_link(test_message(moment), now.public_url), bell);
+    const Delivery delivery(std::move(to), test_message(moment), now, {}, bell);
     while (delivery.result() == nullptr) {
         if (is_stopping) return Error{Errc::shutting_down, "this node is stopping"};
         bell.wait_for(std::chrono::milliseconds(100));
     }
-    const Status& sent = *delivery.result();
+    const Status& sent = delivery.result()->status;
     if (sent) return catalog::Changed{};
     return make_error(Errc::conflict, "connection ", connection, " does not work: ", sent.error().detail);
 }

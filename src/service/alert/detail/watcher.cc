@@ -363,17 +363,24 @@ void Watcher::finish_deliveries() {
     std::erase_if(sending_, [this](const auto& item) {
         const Delivery& delivery = *item.second.delivery;
         if (delivery.result() == nullptr) return false;
-        paused_until_us_[item.first] = now_us_ + delivery.retry_after_ms() * 1000;
+        paused_[item.first] = {now_us_ + delivery.result()->pause_ms * 1000, delivery.to()};
         if (const auto at = tracked_.find(item.second.state_name); at != tracked_.end())
-            note_delivery(at->second, item.second.message_id, *delivery.result(), delivery.is_refused());
+            note_delivery(at->second, item.second.message_id, *delivery.result());
         return true;
     });
-    std::erase_if(paused_until_us_, [this](const auto& item) { return has_come(item.second); });
+    std::erase_if(paused_, [this](const auto& item) {
+        const connection::Connection* const present = reloadable_.connections->find(item.first);
+        return present == nullptr || *present != item.second.of || has_come(item.second.until_us);
+    });
 }
 
-void Watcher::note_delivery(Tracked& alert, const std::string& message_id, const Status& outcome, bool is_refused) {
+void Watcher::note_delivery(Tracked& alert, const std::string& message_id, const DeliveryOutcome& attempt) {
     State& state = alert.state;
-    const bool is_over = outcome || is_refused;  // a refused message must not hold up the next one
+    const Status& outcome = attempt.status;
+    alert.reached = attempt.reached;
+    // Neither a refused message nor one recipient's full mailbox may hold up the next message.
+    const bool is_over =
+        outcome || attempt.is_refused || (!attempt.reached.recipients.empty() && state.outbox.size() > 1);
     (outcome ? delivered_ : is_over ? dropped_ : failed_).add();
     if (!outcome && (is_over || state.delivery_error.empty())) {
         obs::log(obs::Level::warning, "alert_not_delivered",
@@ -399,15 +406,15 @@ void Watcher::begin_deliveries() {
     }
     for (const auto& [at_us, name] : due) {
         Tracked& alert = tracked_.at(name);
-        if (sending_.contains(alert.state.connection) || paused_until_us_.contains(alert.state.connection)) continue;
-        const Message message = with_link(alert.state.outbox.front(), reloadable_.public_url);
-        const auto webhook = find_webhook(*reloadable_.connections, alert.state.connection);
-        if (!webhook) {
-            note_delivery(alert, message.id, webhook.error(), false);
+        if (sending_.contains(alert.state.connection) || paused_.contains(alert.state.connection)) continue;
+        const Message message = alert.state.outbox.front();
+        const auto to = connection::alert_receiver(*reloadable_.connections, alert.state.connection);
+        if (!to) {
+            note_delivery(alert, message.id, {to.error()});
             continue;
         }
-        sending_[alert.state.connection] = {name, message.id,
-                                            std::make_unique<Delivery>(webhook.value(), message, *bell_)};
+        sending_[alert.state.connection] = {
+            name, message.id, std::make_unique<Delivery>(to.value(), message, reloadable_, alert.reached, *bell_)};
     }
 }
 

@@ -7,6 +7,7 @@
 
 #include "alert/alerts.h"
 #include "alert/detail/built_in.h"
+#include "alert/detail/delivery.h"
 #include "alert/detail/health.h"
 #include "alert/detail/job.h"
 #include "alert/detail/model.h"
@@ -54,6 +55,7 @@ class Watcher {
         bool is_dirty = false;   // the log may have another state
         bool has_fired = false;  // in this process
         bool is_current = true;  // what its last check read
+        Reached reached;         // the log does not keep this, so another leader sends to all recipients again
         std::int64_t revision = 0;
         std::shared_ptr<std::atomic<Write>> write = std::make_shared<std::atomic<Write>>(Write::none);
         std::int64_t last_took_us = 0;  // of its query
@@ -75,6 +77,10 @@ class Watcher {
         std::string state_name, message_id;
         std::unique_ptr<Delivery> delivery;
     };
+    struct Pause {
+        std::int64_t until_us = 0;
+        connection::Connection of;  // a change of its settings ends the pause
+    };
 
     void run();
     void step();
@@ -91,7 +97,7 @@ class Watcher {
     void finish_check();
     void begin_check();
     void finish_deliveries();
-    void note_delivery(Tracked& alert, const std::string& message_id, const Status& outcome, bool is_refused);
+    void note_delivery(Tracked& alert, const std::string& message_id, const DeliveryOutcome& attempt);
     void begin_deliveries();
     void follow_log(const std::string& name, Tracked& alert);
     void store(const std::string& name, Tracked& alert);
@@ -122,8 +128,8 @@ class Watcher {
     std::unique_ptr<Job<statement::SqlReview>> review_;
     std::optional<std::uint32_t> reviewed_;  // review_checksum() at the last review; empty: a review is due
     std::int64_t review_at_us_ = 0;
-    std::map<std::string, Sending> sending_;               // by connection
-    std::map<std::string, std::int64_t> paused_until_us_;  // by connection, after Retry-After
+    std::map<std::string, Sending> sending_;  // by connection
+    std::map<std::string, Pause> paused_;     // by connection, after Retry-After or a refused login
     std::jthread thread_;
 };
 

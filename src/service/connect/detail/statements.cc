@@ -59,6 +59,7 @@ Status check_endpoint(const Change& said, Kind kind) {
     const auto is_format = [&said](std::initializer_list<std::string_view> formats) {
         return said.format.empty() || std::ranges::count(formats, said.format) > 0;
     };
+    if (kind == Kind::smtp) return invalid_connector(of_kind + " is a mail server, which only alerts can use");
     if (said.is_source && kind != Kind::s3 && kind != Kind::folder && kind != Kind::kafka && kind != Kind::postgresql)
         return invalid_connector(of_kind + " cannot be a source: sources read files, Kafka or PostgreSQL");
     if (said.with_groups && (kind != Kind::kafka || said.tables.empty()))

@@ -1,0 +1,276 @@
+#include "adapters/mail.h"
+
+#include "adapters/detail/client_library.h"
+#include "base/encodings.h"
+#include "base/number_text.h"
+#include "base/text.h"
+#include "base/utf8.h"
+#include "connection/proxy.h"
+#include "os/clock.h"
+#include "record/time_math.h"
+#include "tls/system_bundle.h"
+
+#include <algorithm>
+#include <array>
+#include <curl/curl.h>
+#include <memory>
+#include <string_view>
+
+namespace weir::adapters {
+namespace {
+
+constexpr long mail_silence_s = 30, mail_attempt_s = 120;
+constexpr std::size_t subject_bytes_max = 400, reply_bytes_max = 300;
+
+// Anything but plain ASCII becomes encoded words of whole characters, one a line (RFC 2047).
+std::string encoded_subject(std::string_view subject) {
+    constexpr std::size_t word_bytes_max = 39;  // gives a line of at most 76 characters
+    const std::string shown = printable(subject);
+    std::string_view rest = cut_utf8(shown, subject_bytes_max);
+    if (std::ranges::all_of(rest, [](char c) { return c >= ' ' && c <= '~'; }) && rest.find("=?") == rest.npos)
+        return std::string(rest);
+    std::vector<std::string> words;
+    while (!rest.empty()) {
+        const std::size_t size = std::max<std::size_t>(cut_utf8(rest, word_bytes_max).size(), 1);
+        words.push_back(concat("=?UTF-8?B?", to_base64(rest.substr(0, size)), "?="));
+        rest.remove_prefix(size);
+    }
+    return join_with(words, "\r\n ");
+}
+
+std::string encoded_mail_body(std::string_view body) {
+    constexpr std::size_t line_bytes = 57;  // 76 characters
+    std::string text, lines;
+    for (const char c : body)
+        text += c == '\n' ? "\r\n" : std::string(1, c);
+    for (std::size_t at = 0; at < text.size(); at += line_bytes)
+        append_all(lines, to_base64(std::string_view(text).substr(at, line_bytes)), "\r\n");
+    return lines;
+}
+
+Status load_curl() {
+    TRY(load_client("libcurl.so.4", "libcurl4"));
+    static const CURLcode started = CLIENT(curl_global_init)(CURL_GLOBAL_DEFAULT);
+    return started == CURLE_OK ? Status() : Error{Errc::io, "libcurl cannot be initialised"};
+}
+
+// The options of one transfer. The first that this libcurl does not take is remembered.
+struct CurlOptions {
+    CURL* handle;
+    CURLcode outcome = CURLE_OK;
+
+    template <class T>
+    void set(CURLoption option, T value) {
+        if (outcome == CURLE_OK) outcome = CLIENT(curl_easy_setopt)(handle, option, value);
+    }
+};
+
+void set_mail_security(CurlOptions& options, const connection::Connection& to, const std::string& token) {
+    const bool has_login = !to.parts.user.empty();
+    const bool verifies = has_login || to.parts.scheme == "smtps" || !to.ca_file.empty();
+    options.set(CURLOPT_PROXY, "");
+    options.set(CURLOPT_USE_SSL, static_cast<long>(verifies ? CURLUSESSL_ALL : CURLUSESSL_TRY));
+    options.set(CURLOPT_SSLVERSION, static_cast<long>(CURL_SSLVERSION_TLSv1_2));
+    options.set(CURLOPT_SSL_VERIFYPEER, verifies ? 1L : 0L);
+    options.set(CURLOPT_SSL_VERIFYHOST, verifies ? 2L : 0L);
+    // Unlike OpenSSL, libcurl does not read these two variables.
+    std::string file = to.ca_file.empty() ? tls::system_bundle() : to.ca_file;
+    if (file.empty()) file = connection::process_variable("SSL_CERT_FILE");
+    const std::string folder = to.ca_file.empty() ? connection::process_variable("SSL_CERT_DIR") : "";
+    if (!file.empty()) options.set(CURLOPT_CAINFO, file.c_str());
+    options.set(CURLOPT_CAPATH, folder.empty() ? nullptr : folder.c_str());
+    if (!has_login) return;
+    options.set(CURLOPT_USERNAME, to.parts.user.c_str());
+    options.set(token.empty() ? CURLOPT_PASSWORD : CURLOPT_XOAUTH2_BEARER, (token.empty() ? to.secret : token).c_str());
+    // Otherwise Debian's libcurl prefers Kerberos and NTLM, which Exchange offers.
+    options.set(CURLOPT_LOGIN_OPTIONS, token.empty() ? "AUTH=PLAIN;AUTH=LOGIN" : "AUTH=XOAUTH2");
+}
+
+}  // namespace
+
+std::string mail_text(const connection::Url& url, const Mail& mail) {
+    const std::string from = url.option("from");
+    return concat("Date: ", record::format_time("%a, %d %b %Y %H:%M:%S +0000", mail.at_ms).value(),
+                  "\r\nFrom: Weirhouse <", from, ">\r\nTo: ", join_with(connection::mail_recipients(url), ",\r\n "),
+                  "\r\nMessage-ID: <", mail.id, from.substr(from.find('@')),
+                  ">\r\nSubject: ", encoded_subject(mail.subject),
+                  "\r\nAuto-Submitted: auto-generated\r\nMIME-Version: 1.0\r\n"
+                  "Content-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: base64\r\n\r\n",
+                  encoded_mail_body(mail.body));
+}
+
+// One session with the server. libcurl reports neither the texts of replies nor which recipients were refused, so both
+// are read from its trace.
+struct MailSender::Exchange {
+    enum class Command : std::uint8_t { other, recipient, data };
+    struct Reply {
+        std::string to;  // the recipient that it is about, or ""
+        int code = 0;
+        std::string text;
+    };
+
+    const MailSender& sender;
+    std::vector<std::string> to = {};  // none: only log in
+    std::string unsent = {}, token = {};
+    Command command = Command::other;
+    std::int64_t heard_us = os::RealClock().monotonic_us();
+    Reply last = {};
+    std::vector<Reply> answers = {};  // one for each recipient so far
+    MailRefusal refusal = MailRefusal::none;
+    bool has_logged_in = false, has_quit = false, is_continued = false;
+
+    void note_command(std::string_view line) {
+        if (line.starts_with("QUIT\r")) {
+            has_quit = true;
+        } else if (line.starts_with("RCPT TO:") && answers.size() < to.size()) {
+            command = Command::recipient;
+            answers.push_back({to[answers.size()], 0, ""});
+        } else if (line.starts_with("DATA\r")) {
+            command = Command::data;
+        }
+    }
+
+    void note_reply(std::string_view line) {
+        constexpr int logged_in = 235;
+        heard_us = os::RealClock().monotonic_us();
+        if (has_quit) return;
+        line = line.substr(0, line.find_first_of("\r\n"));
+        if (!is_continued) last = {"", leading_number<int>(line), ""};
+        if (last.text.size() < reply_bytes_max) append_all(last.text, is_continued ? " " : "", line);
+        is_continued = line.size() > 3 && line[3] == '-';
+        has_logged_in = has_logged_in || last.code == logged_in;
+        if (command != Command::recipient) return;
+        last.to = answers.back().to;
+        answers.back() = last;
+    }
+
+    // A server may quote the login that it refuses.
+    std::string shown(const Reply& reply) const {
+        const connection::Connection& via = sender.connection_;
+        const std::string text = connection::without_texts(
+            reply.text,
+            {to_base64(concat('\0', via.parts.user, '\0', via.secret)), to_base64(via.secret), via.secret, token});
+        return concat(printable(cut_utf8(text, reply_bytes_max)), reply.to.empty() ? "" : " (for " + reply.to + ')');
+    }
+
+    static int on_trace(CURL* /*handle*/, curl_infotype type, char* bytes, std::size_t size, void* self) {
+        if (type == CURLINFO_HEADER_OUT) static_cast<Exchange*>(self)->note_command({bytes, size});
+        if (type == CURLINFO_HEADER_IN) static_cast<Exchange*>(self)->note_reply({bytes, size});
+        return 0;
+    }
+
+    static std::size_t on_read(char* bytes, std::size_t size, std::size_t count, void* self) {
+        std::string& rest = static_cast<Exchange*>(self)->unsent;
+        const std::size_t copied = rest.copy(bytes, size * count);
+        rest.erase(0, copied);
+        return copied;
+    }
+
+    // Called at least once a second. 1 ends the wait; the reply to QUIT does not matter.
+    static int on_wait(void* self, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
+        const auto& exchange = *static_cast<const Exchange*>(self);
+        const bool is_silent = os::RealClock().monotonic_us() - exchange.heard_us > mail_silence_s * 1'000'000;
+        return exchange.sender.is_cancelled_ || is_silent || exchange.has_quit ? 1 : 0;
+    }
+
+    // Also sets `refusal`. `detail` is libcurl's own text.
+    Error explain(CURLcode code, const std::string& detail) {
+        const std::string server = sender.connection_.address();
+        const bool is_permanent = last.code >= 500;
+        if (code == CURLE_ABORTED_BY_CALLBACK || code == CURLE_OPERATION_TIMEDOUT)
+            return make_error(Errc::io, server, " did not answer in time",
+                              last.code == 0 ? "; note that port 465 needs smtps://" : "");
+        if (code == CURLE_LOGIN_DENIED) {
+            if (last.code == 250)
+                return make_error(Errc::io, server, " offers no login by ",
+                                  token.empty() ? "PLAIN or LOGIN" : "XOAUTH2");
+            if (last.code / 100 != 4) refusal = MailRefusal::login;
+            return make_error(Errc::io, server, " refused the login: ", shown(last));
+        }
+        if (code == CURLE_USE_SSL_FAILED)
+            return make_error(Errc::io, server, " does not start TLS, which a login or a ca_file requires: ", detail);
+        if (code == CURLE_PEER_FAILED_VERIFICATION)
+            return make_error(Errc::io, "the certificate of ", server, " is not trusted; check ca_file: ", detail);
+        if (last.code < 400) return make_error(Errc::io, "the connection to ", server, " failed: ", detail);
+        if (is_permanent && command == Command::data) refusal = MailRefusal::content;
+        return make_error(Errc::io, server, " answered ", shown(last));
+    }
+};
+
+MailSender::MailSender(const connection::Connection& connection)
+    : connection_(connection), tokens_(connection.oauth, connection) {}
+
+Status MailSender::perform(Exchange& exchange) {
+    TRY(load_curl());
+    exchange.token = TRY(tokens_.token());
+    exchange.heard_us = os::RealClock().monotonic_us();
+    std::array<char, CURL_ERROR_SIZE> detail{};
+    std::unique_ptr<curl_slist, void (*)(curl_slist*)> to(nullptr, CLIENT(curl_slist_free_all));
+    for (const std::string& address : exchange.to)
+        to.reset(CLIENT(curl_slist_append)(to.release(), address.c_str()));
+    const std::unique_ptr<CURL, void (*)(CURL*)> handle(CLIENT(curl_easy_init)(), CLIENT(curl_easy_cleanup));
+    CurlOptions options{handle.get()};
+    options.set(CURLOPT_URL, connection_.address().c_str());
+    set_mail_security(options, connection_, exchange.token);
+    options.set(CURLOPT_NOSIGNAL, 1L);
+    options.set(CURLOPT_TIMEOUT, mail_attempt_s);
+    options.set(CURLOPT_FORBID_REUSE, 1L);  // QUIT is then part of the transfer, which on_wait() can end
+    options.set(CURLOPT_ERRORBUFFER, detail.data());
+    options.set(CURLOPT_DEBUGFUNCTION, &Exchange::on_trace);
+    options.set(CURLOPT_XFERINFOFUNCTION, &Exchange::on_wait);
+    options.set(CURLOPT_READFUNCTION, &Exchange::on_read);
+    for (const CURLoption argument : {CURLOPT_DEBUGDATA, CURLOPT_XFERINFODATA, CURLOPT_READDATA})
+        options.set(argument, &exchange);
+    options.set(CURLOPT_VERBOSE, 1L);
+    options.set(CURLOPT_NOPROGRESS, 0L);
+    if (exchange.to.empty()) {
+        options.set(CURLOPT_CUSTOMREQUEST, "NOOP");
+        options.set(CURLOPT_NOBODY, 1L);
+    } else {
+        options.set(CURLOPT_UPLOAD, 1L);
+        options.set(CURLOPT_MAIL_FROM, connection_.parts.option("from").c_str());
+        options.set(CURLOPT_MAIL_RCPT, to.get());
+        options.set(CURLOPT_MAIL_RCPT_ALLLOWFAILS, 1L);  // spelled so until version 8.2, and still known
+    }
+    const CURLcode code = options.outcome == CURLE_OK ? CLIENT(curl_easy_perform)(handle.get()) : options.outcome;
+    if (code == CURLE_OK) return {};
+    return exchange.explain(code, printable(detail[0] != '\0' ? detail.data() : CLIENT(curl_easy_strerror)(code)));
+}
+
+MailOutcome MailSender::send(const Mail& mail, const std::vector<std::string>& to) {
+    Exchange exchange{*this, to, mail_text(connection_.parts, mail)};
+    MailOutcome outcome{perform(exchange)};
+    outcome.refusal = exchange.refusal;
+    std::vector<std::string> refusals;
+    std::size_t permanent = 0;
+    for (const Exchange::Reply& answer : exchange.answers) {
+        if (answer.code / 100 != 2) refusals.push_back(exchange.shown(answer));
+        if (answer.code / 100 == 2 && outcome.status) outcome.reached.push_back(answer.to);
+        if (answer.code >= 500) ++permanent;
+    }
+    if (permanent > 0 && permanent + outcome.reached.size() == to.size()) outcome.refusal = MailRefusal::recipients;
+    if (outcome.status && !refusals.empty()) {
+        outcome.status = make_error(Errc::io, connection_.address(), " took the mail for ", outcome.reached.size(),
+                                    " of ", to.size(), " recipients, and answered ",
+                                    cut_utf8(join_with(refusals, "; "), 3 * reply_bytes_max));
+    }
+    return outcome;
+}
+
+Result<std::string> MailSender::check() {
+    Exchange exchange{*this};
+    TRY(perform(exchange));
+    return concat("the server answers ", exchange.has_logged_in ? "and accepts the login" : "without a login",
+                  "; TEST ALERT sends a mail");
+}
+
+void MailSender::cancel() {
+    is_cancelled_ = true;
+    tokens_.cancel();
+}
+
+Result<std::string> test_mail(const connection::Connection& connection) {
+    return MailSender(connection).check();
+}
+
+}  // namespace weir::adapters

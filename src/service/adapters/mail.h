@@ -1,0 +1,60 @@
+// Plain-text mail (RFC 5322), sent by SMTP through libcurl. The sender and the recipients come only from the
+// connection.
+//
+// A login is sent only over TLS with a verified certificate. The same is required for smtps:// and with a ca_file.
+// Otherwise TLS is used if the server offers it, with any certificate (RFC 7435). Proxy variables are ignored.
+//
+// Owner: one thread, but for cancel().
+#pragma once
+
+#include "base/result.h"
+#include "connection/connection.h"
+#include "connection/oauth.h"
+
+#include <atomic>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace weir::adapters {
+
+struct Mail {
+    std::string id;  // letters, digits, _ and -; the same for each attempt
+    std::int64_t at_ms = 0;
+    std::string subject, body;  // UTF-8 from anywhere; the subject is cut at 400 bytes
+};
+
+// The headers and the body, in ASCII lines. No text in `mail` can start a line.
+std::string mail_text(const connection::Url& url, const Mail& mail);
+
+// What the server has refused for good.
+enum class MailRefusal : std::uint8_t { none, login, recipients, content };
+
+struct MailOutcome {
+    Status status = {};  // ok: every recipient has it. Errors: io, with the server's reply and without secrets
+    MailRefusal refusal = MailRefusal::none;  // `recipients`: all who are not in `reached`
+    std::vector<std::string> reached = {};
+};
+
+class MailSender {
+  public:
+    explicit MailSender(const connection::Connection& connection);  // of Kind::smtp
+
+    // One attempt, which ends after 30 s of silence, or after 2 minutes. A refused recipient does not stop the others.
+    MailOutcome send(const Mail& mail, const std::vector<std::string>& to);
+    // Logs in and sends no mail. Returns what it found, for people. Errors: io.
+    Result<std::string> check();
+    void cancel();  // takes up to a second; any thread
+
+  private:
+    struct Exchange;
+    Status perform(Exchange& exchange);
+
+    const connection::Connection connection_;
+    connection::AccessTokens tokens_;
+    std::atomic<bool> is_cancelled_{false};
+};
+
+Result<std::string> test_mail(const connection::Connection& connection);
+
+}  // namespace weir::adapters
