@@ -6,7 +6,7 @@ import net from "node:net";
 import os from "node:os";
 import path from "node:path";
 import test from "node:test";
-import { looks, Node, noFaults, tab } from "./harness.mjs";
+import { binary, looks, Node, noFaults, tab } from "./harness.mjs";
 import { postgres } from "./postgres.mjs";
 
 test("a sink shows its progress and its error; it is paused and dropped, and its connection is tested", async (t) => {
@@ -184,6 +184,28 @@ test("the form writes sinks to ClickHouse and into an Iceberg catalog", async (t
     await page.getByRole("row", { name: new RegExp(`orders_to_${connection.split(" ")[0]} .*answered 403`) }).waitFor();
   }
   assert.equal(await page.getByRole("heading", { name: "Iceberg catalog" }).count(), 0);
+  noFaults(page);
+  await page.context().close();
+});
+
+test("the dialog for a mail server writes a command and a URL that work together", async (t) => {
+  const node = await Node.start();
+  t.after(() => node.end());
+  const page = await tab(`${node.url}/connectors`);
+  const field = (label) => page.getByRole("dialog").getByLabel(label, { exact: true });
+  await page.getByRole("button", { name: "Add mail server" }).click();
+  await field("Server").fill("127.0.0.1");
+  await field("Port").selectOption({ label: "465 (TLS)" });
+  await field("User").fill("weir@example.com");
+  await field("From").fill("weir@example.com");
+  await field("To").fill("ann@example.com, r&d@example.com");
+  const url = "smtps://weir%40example.com:PASSWORD@127.0.0.1:465?from=weir@example.com&to=ann@example.com,r%26d@example.com";
+  await page.getByText(url, { exact: true }).waitFor();
+  await looks(page, "mail-server");
+  const [, ...command] = (await page.getByText(/^weir connection add mail --data \//).textContent()).split(" ");
+  execFileSync(binary, command, { input: url, stdio: "pipe" });
+  await page.getByRole("button", { name: "Close" }).click();
+  await page.getByRole("region", { name: "Connections" }).getByText("smtps://127.0.0.1:465").waitFor();
   noFaults(page);
   await page.context().close();
 });

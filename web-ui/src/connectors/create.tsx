@@ -50,7 +50,8 @@ const useRelations = () => useResource((signal) => rows<{ name: string; kind: st
 const WithConnection = ({ of, children }: { of: Connection[]; children: ComponentChildren }) =>
   of.length > 0 ? <>{children}</> : <AddConnection name="NAME" about="a connection" />;
 
-export function SinkDialog({ connections, ...rest }: Props) {
+export function SinkDialog({ connections: all, ...rest }: Props) {
+  const connections = all.filter((c) => c.kind !== "smtp");
   const field = useFields();
   const relations = useRelations();
   const kind = connections.find((c) => c.name === field("connection"))?.kind ?? "";

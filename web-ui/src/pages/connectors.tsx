@@ -6,6 +6,7 @@ import { Link } from "../base/router.tsx";
 import { say } from "../base/say.ts";
 import { SinkDialog, SourceDialog } from "../connectors/create.tsx";
 import { type Hook, Hooks, hooksStatement } from "../connectors/hooks.tsx";
+import { MailDialog } from "../connectors/mail.tsx";
 import { IcebergCatalog, PostgresSessions, type Session } from "../connectors/readers.tsx";
 import { type SourceTable, SourceTables, sourceTablesStatement } from "../connectors/tables.tsx";
 import { type SourceGroup, sourceGroupsStatement, type SourceTopic, SourceTopics, sourceTopicsStatement } from "../connectors/topics.tsx";
@@ -94,6 +95,7 @@ export default function Connectors() {
           all.data.value &&
           (
             [
+              ["Add mail server", MailDialog],
               ["New source", SourceDialog],
               ["New sink", SinkDialog],
             ] as const
