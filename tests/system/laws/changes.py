@@ -4,6 +4,7 @@ A new kind gets a line here. It then meets each flow of pipeline.py.
 """
 import re
 
+from laws.followers import FOLLOWERS
 from laws.pipeline import FLOWS, NEIGHBOUR
 from laws.steps import Kill, Restore, Sql
 
@@ -42,6 +43,7 @@ def of_the_neighbour(traffic):
         **dict(erasures(traffic)),
         "DELETE from a flow": statements(*(f"DELETE FROM {name} {theirs} CASCADE" for name in (flow.name, "totals"))),
         "DELETE KEEP HISTORY": statements(f"DELETE FROM accounts {theirs} KEEP HISTORY"),
+        "DELETE FORGET IDS": statements(f"DELETE FROM clicks {theirs} FORGET IDS"),
         "UPDATE": statements(f"UPDATE accounts SET email = NULL, credit = credit + 1 {theirs}")}
 
 
@@ -51,6 +53,7 @@ def rename_and_back(relation, column):
 
 def interruptions():
     rebuilt = [flow for flow in FLOWS if flow.can_be_rebuilt]
+    sinks = [follower.name for follower in FOLLOWERS if follower.is_sink()]
     return {
         "a kill": (Kill(),),
         "a restore": (Restore(),),
@@ -68,6 +71,18 @@ def interruptions():
                                   "ALTER MATERIALIZED VIEW totals DROP COLUMN dropped"),
         "a wider type": statements("ALTER STREAM clicks ALTER COLUMN amount TYPE DECIMAL(12, 2)",
                                    "ALTER TABLE accounts ALTER COLUMN credit TYPE DECIMAL(12, 3)"),
+        "a column's rules": statements(*(f"ALTER STREAM clicks ALTER COLUMN page {rule}" for rule in (
+            "SET CHECK (page <> 'x')", "DROP CHECK", "DROP NOT NULL", "ADD FROM '$.address'", "SET LOG MESSAGE")),
+            "ALTER TABLE accounts ALTER COLUMN credit SET DEFAULT 0"),
+        "settings": statements("ALTER STREAM clicks SET RETAIN 30d MAX 1GB, MAX FUTURE 2d, DEDUP WITHIN 2d",
+                               *(f"ALTER {relation} SET PROTECTED{off}" for off in ("", " OFF")
+                                 for relation in ("STREAM clicks", "MATERIALIZED VIEW totals"))),
+        "SET DEDUP KEY": statements("ALTER STREAM clicks SET DEDUP KEY (id, org) WITHIN 2d"),
+        "DROP": statements("CREATE STREAM passing AS SELECT x.id, p.plan FROM clicks x "
+                           "JOIN nightly p ON p.id = x.account",
+                           "CREATE MATERIALIZED VIEW below AS SELECT plan, count(*) AS n FROM passing GROUP BY 1",
+                           "DROP STREAM passing CASCADE"),
+        "PAUSE SINK": statements(*(f"{verb} SINK {name}" for verb in ("PAUSE", "RESUME") for name in sinks)),
         "REBUILD": statements(*(f"ALTER {flow.kind} {flow.name} REBUILD" for flow in rebuilt if flow in VIEWS)),
         # Another alias makes it a new definition.
         "OR REPLACE": statements(*("CREATE OR REPLACE " + re.sub(r"\bx\b", "y", flow.definition())

@@ -2,13 +2,17 @@
 import dataclasses
 import json
 import re
+import time
 
+from laws.followers import ReadCopy
 from laws.relations import Relation
 from laws.steps import Create, Declare, During, InSubject, Send
 from laws.twins import twins
 from laws.verdicts import BROKEN, Law
+from support.harness import PATIENCE
 
-REPLAYS_MAX = 120  # for shrinking one failure; each starts two servers
+REPLAYS_MAX, SHRINK_SECONDS = 60, 120  # for shrinking one failure
+REPLAY_PATIENCE = 10  # seconds for which such a replay waits for a condition
 
 
 @dataclasses.dataclass(frozen=True)
@@ -42,8 +46,11 @@ class Comparison:
                 text += " " + step.sql
         return dataclasses.replace(self, history=tuple(step for step in self.history if is_read(relation_of(step))))
 
-    def replay(self):
-        with twins(self.nodes) as (subject, reference):
+    def replay(self, patience=PATIENCE):
+        sinks = [step.name for step in map(inner, self.history)
+                 if isinstance(step, Create) and step.sql.startswith("CREATE SINK")]
+        with twins(self.nodes, sinks) as (subject, reference):
+            subject.patience = reference.patience = patience
             for step in self.history:
                 step.run(subject), step.run(reference)
             return self.ask(subject, reference)
@@ -56,6 +63,7 @@ class Outcome:
     reason: str
     found: object
     expected: object
+    replays: int = 0  # that have shrunk it
 
     def is_like(self, failure):
         """Whether this is broken for the same kind of reason."""
@@ -72,7 +80,8 @@ class Outcome:
         if self.expected.error or not self.expected.rows:
             expected = [f"--> error: {self.expected.error}" if self.expected.error else "--> no rows"]
         return "\n".join([
-            f"-- {self.comparison.law.name}, {self.comparison.name}: {self.reason}", *map(str, self.comparison.history),
+            f"-- {self.comparison.law.name}, {self.comparison.name}: {self.reason}",
+            *[f"-- Shrunk in {self.replays} replays."] * bool(self.replays), *map(str, self.comparison.history),
             str(self.comparison.question), *expected, f"-- The subject gives: {json.dumps(self.found.rows[:20])}"])
 
 
@@ -92,10 +101,12 @@ def inner(step):
 
 
 def relation_of(step):
-    """The name of what the step creates or fills."""
+    """The name of what the step creates, fills or follows."""
     match inner(step):
         case Create(name) | Send(name) | Declare(Relation(name)):
             return name
+        case ReadCopy(follower):
+            return follower.name
 
 
 def events_of(step):
@@ -111,27 +122,70 @@ def with_events(step, events):
     return dataclasses.replace(step, events=events)
 
 
-def shrunk(failure):
-    """The same failure with as few steps and events as the replays find."""
-    best, replays = failure, 0
+def sequential(history):
+    """With each change before the events that arrived during it."""
+    return tuple(part for step in history for part in (
+        (*map(InSubject, step.changes), step.arriving) if isinstance(step, During) else (step,)))
 
-    def still_fails(history):
-        nonlocal best, replays
-        replays += 1
-        if replays > REPLAYS_MAX:
+
+class Shrinker:
+    """Keeps the simplest history that has failed in the same way. Each replay starts two servers, so it first tries
+    the cuts that remove most."""
+
+    def __init__(self, failure, seconds):
+        self.best, self.tried = failure, []
+        self.deadline = time.monotonic() + seconds
+
+    @property
+    def history(self):
+        return self.best.comparison.history
+
+    def accepts(self, history):
+        if history == self.history or history in self.tried or self.is_spent():
             return False
-        outcome = dataclasses.replace(failure.comparison, history=history).replay()
-        best = outcome if outcome.is_like(failure) else best
-        return best is outcome
+        self.tried.append(history)
+        try:
+            outcome = dataclasses.replace(self.best.comparison, history=history).replay(REPLAY_PATIENCE)
+        except AssertionError:  # A step needs one that was left out.
+            return False
+        self.best = outcome if outcome.is_like(self.best) else self.best
+        return self.best is outcome
 
-    def fails_with(place, events):
-        history = best.comparison.history
-        return events and still_fails((*history[:place], with_events(history[place], events), *history[place + 1:]))
+    def is_spent(self):
+        return len(self.tried) >= REPLAYS_MAX or time.monotonic() > self.deadline
 
-    still_fails(failure.comparison.alone().history)
-    changes = [step for step in best.comparison.history if isinstance(step, During)]  # These take longest to replay.
-    still_fails(tuple(step for step in best.comparison.history if step not in changes[:-1]))
-    fewest(best.comparison.history, still_fails)
-    for place, step in enumerate(best.comparison.history):
-        fewest(events_of(step), lambda events: fails_with(place, events))
-    return best
+    def accepts_step(self, place, step):
+        return self.accepts((*self.history[:place], step, *self.history[place + 1:]))
+
+    def shrink(self):
+        alone = self.best.comparison.alone().history
+        if places := [place for place, step in enumerate(alone) if isinstance(step, During)]:
+            # The difference has appeared with the last change, so the earlier changes and their traffic can usually go.
+            if not self.accepts(alone[:places[0]] + alone[places[-1]:]):
+                self.accepts(alone)
+            self.accepts(sequential(self.history))
+        else:
+            self.accepts(alone)
+        definitions = [step for step in self.history if isinstance(inner(step), (Create, Declare))]
+        fewest([step for step in self.history if step not in definitions], self.keeping(self.history, definitions))
+        for place, step in enumerate(self.history):
+            if isinstance(step, During):
+                fewest(step.changes, lambda changes: changes and self.accepts_step(
+                    place, During(changes, self.history[place].arriving)))
+        for place, step in enumerate(self.history):
+            fewest(events_of(step), lambda events: events and self.accepts_step(
+                place, with_events(self.history[place], events)))
+        for step in reversed(definitions):
+            self.accepts(tuple(other for other in self.history if other is not step))
+
+    def keeping(self, history, definitions):
+        """Returns a test for `fewest`, which adds the definitions to the steps that it gets."""
+        return lambda steps: self.accepts(tuple(step for step in history
+                                                if any(step is kept for kept in (*definitions, *steps))))
+
+
+def shrunk(failure, seconds=SHRINK_SECONDS):
+    """The same failure with as few steps and events as the replays find in that time."""
+    shrinker = Shrinker(failure, seconds)
+    shrinker.shrink()
+    return dataclasses.replace(shrinker.best, replays=len(shrinker.tried))

@@ -4,13 +4,15 @@ import collections
 
 from laws import changes
 from laws.comparisons import Comparison
+from laws.followers import FOLLOWERS, ReadCopy
 from laws.pipeline import FLOWS, NEIGHBOUR, OURS, SOURCES, Traffic, creation
-from laws.steps import During, InSubject, Read, Sql
+from laws.steps import Create, During, InSubject, Read, Sql
 from laws.twins import twins
 from laws.verdicts import AGREED, BROKEN, INTERRUPTIONS, NEIGHBOURS, VIEW
 
 ARRIVING = 10  # events during each change
 PLANS = {OURS: ("paid", "free"), NEIGHBOUR: ("trial", None)}  # Our accounts also begin with a trial.
+SINKS = {follower.name: follower for follower in FOLLOWERS if follower.is_sink()}
 
 
 class History:
@@ -23,6 +25,8 @@ class History:
         self.steps = ()
         self.questions = {name: Read(name, self.where) for name in SOURCES}
         self.questions |= {flow.name: flow.question(self.where) for flow in FLOWS}
+        self.questions |= {follower.name: ReadCopy(follower, OURS * (law is NEIGHBOURS)) for follower in FOLLOWERS
+                           if follower.name in subject.receivers or not follower.is_sink()}
         self.met = collections.defaultdict(set)  # for each relation, the changes after which it was compared
         self.broken = set()  # A difference stays, so these are not compared again.
 
@@ -41,7 +45,8 @@ class History:
         self.send(org, *self.traffic.people(org, plans), clicks, self.traffic.payments(clicks))
 
     def begin(self):
-        refused = [answer.error for answer in self.run(*creation()) if answer.error]
+        sinks = (InSubject(Create(name, SINKS[name].definition())) for name in self.subject.receivers)
+        refused = [answer.error for answer in self.run(*creation(), *sinks) if answer.error]
         assert not refused, refused
         self.usual_traffic(OURS, ["trial"])
         self.usual_traffic(OURS)
@@ -50,12 +55,14 @@ class History:
     def change(self, kind, steps):
         arriving = self.traffic.clicks(OURS, ARRIVING)
         answers, _ = self.run(During(steps, arriving), self.traffic.payments(arriving))
-        if all(answer.error for answer in answers):
-            self.tally.gaps.append(f"{kind} was refused: {answers[0].error}")
+        refusals = [f"{step} {answer.error}" for step, answer in zip(steps, answers) if answer.error]
+        self.tally.add_refusals(kind, refusals)
         self.compare(kind, "\n".join(map(str, steps[:3])))
 
     def compare(self, kind, about):
         for name, question in self.questions.items():
+            if isinstance(question, ReadCopy) and question.follower.relation in self.broken:
+                self.broken.add(name)  # It would wait in vain for the same difference to go away.
             if name not in self.broken:
                 outcome = Comparison(self.law, f"seed {self.seed}, {name} after {kind}", self.steps, question, question,
                                      f"{kind}: {about}", self.nodes).ask(self.subject, self.reference)
@@ -63,6 +70,9 @@ class History:
                 self.broken |= {name} if outcome.verdict == BROKEN else set()
             if name in self.broken or outcome.verdict == AGREED and outcome.expected.rows:
                 self.met[name].add(kind)
+        # A tail goes on from where it was, so a replay needs its earlier reads.
+        self.steps += tuple(InSubject(self.questions[follower.name]) for follower in FOLLOWERS
+                            if not follower.is_sink())
 
     def compare_with_queries(self):
         for flow in FLOWS:
@@ -83,7 +93,7 @@ class History:
 
 
 def check_neighbours(tally, seed):
-    with twins() as pair:
+    with twins(sinks=SINKS) as pair:
         history = History(tally, NEIGHBOURS, seed, *pair)
         history.begin()
         history.send(NEIGHBOUR, history.traffic.odd_clicks())
@@ -92,7 +102,7 @@ def check_neighbours(tally, seed):
 
 
 def check_interruptions(tally, seed, nodes=1):
-    with twins(nodes) as pair:
+    with twins(nodes, SINKS) as pair:
         history = History(tally, INTERRUPTIONS, seed, *pair)
         history.begin()
         history.go_through(changes.interruptions() if nodes == 1 else changes.of_a_cluster())

@@ -63,6 +63,9 @@ def flows():
     yield from joins(["accounts", *(flow.name for flow in people)])
 
     yield Flow("topic", "TABLE", "FROM TOPIC signups", is_its_query=False)
+    yield Flow("active", "TABLE", f"SELECT {person} FROM signups x", "PRIMARY KEY (id) DELETE WHEN plan = 'free'",
+               is_its_query=False)
+    yield Flow("retimed", "STREAM", "SELECT x.id, x.org, x.at + 1m AS due FROM clicks x", "EVENT TIME due")
     yield Flow("copied", "STREAM", "SELECT * FROM clicks x WHERE x.amount > 1")
     yield Flow("lines", "STREAM", "SELECT x.id, x.org, e.value AS item FROM clicks x, json_each(x.items) e")
     yield Flow("united", "STREAM", "SELECT x.org, x.amount FROM clicks x UNION ALL SELECT org, amount FROM payments")
@@ -92,6 +95,10 @@ def flows():
     yield view("nested", "SELECT x.id, x.org, (SELECT count(*) FROM clicks c WHERE c.account = x.id) AS n "
                          "FROM accounts x WHERE x.id IN (SELECT id FROM members)")
     yield view("either", "SELECT x.org, x.email FROM accounts x UNION SELECT org, email FROM members")
+    yield view("popular", "SELECT x.org, e.value AS item, count(*) AS n FROM clicks x, json_each(x.items) e "
+                          "GROUP BY 1, 2 HAVING count(*) > 1")
+    yield view("elements", "SELECT x.id, x.org, e.value AS item FROM accounts x, "
+                           "json_each(json_array(x.plan, x.email)) e")
     yield view("report", "SELECT x.org, x.page, x.n FROM totals x", "REFRESH EVERY 1h")
     yield from readers()
 

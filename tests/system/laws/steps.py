@@ -118,7 +118,7 @@ class Expire:
         kind, name = self.relation.kind, self.relation.name
         events = f'"{name} (changes)"' if self.relation.is_table() else name
         if not twin.ask(f"ALTER {kind} {name} SET RETAIN 1ms").error:
-            wait_for(lambda: twin.ask(f"SELECT count(*) FROM {events}").rows == [[0]], "the expiry")
+            wait_for(lambda: twin.ask(f"SELECT count(*) FROM {events}").rows == [[0]], "the expiry", twin.patience)
         return twin.ask(f"ALTER {kind} {name} SET RETAIN 7d")
 
     def __str__(self):
@@ -157,6 +157,15 @@ class During:
                 if status != 200:
                     return
 
+    @staticmethod
+    def make(change, twin):
+        """A change may be refused while an earlier one is still being built, which depends on the machine's speed."""
+        answer = change.run(twin)
+        if answer.error:
+            twin.wait_for_builds()
+            answer = change.run(twin)
+        return answer
+
     def run(self, twin):
         """Returns the answer of each change."""
         answers = []
@@ -165,7 +174,7 @@ class During:
             sender = threading.Thread(target=self.send_until, args=(twin, has_ended))
             sender.start()
             try:
-                answers = [change.run(twin) for change in self.changes]
+                answers = [self.make(change, twin) for change in self.changes]
                 twin.wait_for_builds()
             finally:
                 has_ended.set()

@@ -23,7 +23,9 @@ class Tally:
         self.excuses = collections.Counter()
         self.known = {}  # the first outcome for each known failure
         self.new = []
+        self.unstable = 0  # comparisons that were left out, because the reference gave two answers
         self.pairs = 0  # of a kind of flow and a kind of change
+        self.refused_changes = 0  # statements
         self.refused_functions = set()  # for which the grammar has found no arguments
         self.gaps = []  # what the run should have compared, and has not
 
@@ -33,6 +35,8 @@ class Tally:
             self.excuses[outcome.reason] += 1
         if outcome.verdict:
             self.verdicts[outcome.comparison.law.name][outcome.verdict] += 1
+        else:
+            self.unstable += 1
         # A long statement matches by accident, so an entry counts only after a simplified one has matched it.
         if outcome.verdict == BROKEN and known_failure(outcome) not in self.known:
             outcome = simplify(outcome) if simplify else outcome
@@ -41,20 +45,33 @@ class Tally:
             else:
                 self.new.append(outcome)
 
+    def add_refusals(self, kind, refusals):
+        """Takes the refused statements of one change. They leave their pairs untested."""
+        self.refused_changes += len(refusals)
+        if len(refusals) > LISTS["refused_statements_max"].get(kind, 0):
+            self.gaps.append("\n".join([f"{len(refusals)} statements of {kind} were refused:", *refusals]))
+
     def figures(self):
         lines = [f"{law}: {counts.total()} comparisons, {counts[AGREED]} agreed, {counts[EXCUSED]} excused "
                  f"({counts[EXCUSED] / counts.total():.1%}), {counts[BROKEN]} broken"
                  for law, counts in self.verdicts.items()]
         lines += [f"  excused by {reason}: {count}" for reason, count in self.excuses.most_common()]
-        lines += [f"{self.pairs} pairs of a relation and a kind of change"] * bool(self.pairs)
+        lines += [f"{self.unstable} left out, because they depend on the clock or on chance"] * bool(self.unstable)
+        lines += [f"{self.pairs} pairs of a relation and a kind of change; {self.refused_changes} statements of "
+                  "those changes were refused"] * bool(self.pairs)
         if self.refused_functions:
             lines += ["functions whose calls were all excused: " + ", ".join(sorted(self.refused_functions))]
         return "\n".join(lines + [f"  known failure: {name}" for name in self.known])
 
     def faults(self, shrunk_max=SHRUNK_MAX):
         """What makes the run fail. A known failure counts as excused, so mending it by a warning changes no share."""
-        faults = [shrunk(outcome).as_test() for outcome in self.new[:shrunk_max]]
-        faults += [f"-- {outcome.comparison.name}\n{outcome.summary()}" for outcome in self.new[shrunk_max:]]
+        causes = {}  # One fault often shows in many relations after the same change.
+        for outcome in self.new:
+            causes.setdefault(outcome.comparison.about or outcome.comparison.name, outcome)
+        chosen = list(causes.values())[:shrunk_max]
+        faults = [shrunk(outcome).as_test() for outcome in chosen]
+        faults += [f"-- {outcome.comparison.name}\n{outcome.summary()}" for outcome in self.new
+                   if outcome not in chosen]
         for law, counts in self.verdicts.items():
             share, limit = 100 * (1 - counts[AGREED] / counts.total()), LISTS["excused_percent_max"][law]
             if share > limit:

@@ -1,16 +1,19 @@
 """The laws of README.md, and that their checks can fail. run_laws.py runs other seeds."""
+import math
 import subprocess
 import tempfile
 from pathlib import Path
 
+from laws import kinds
 from laws.choices import Choices, simplest
 from laws.comparisons import Comparison, shrunk
+from laws.followers import Follower, ReadCopy
 from laws.parts import PARTS
 from laws.queries import Grammar
 from laws.relations import USERS
-from laws.steps import Declare, InSubject, Read, Send, Sql
+from laws.steps import Create, Declare, InSubject, Read, Send, Sql
 from laws.tally import Tally
-from laws.twins import Answer
+from laws.twins import Answer, twins
 from laws.verdicts import AGREED, BROKEN, DECLARED, EXCEPTIONS, EXCUSED, NEIGHBOURS, VIEW
 from support import harness
 from support.manual import MANUAL
@@ -43,6 +46,17 @@ def test_laws_interruptions_are_invisible():
 
 def test_laws_hold_for_another_seed():
     holds(*PARTS, seed=2)
+
+
+def test_laws_list_each_kind_of_flow_and_change():
+    assert not kinds.gaps(), "\n".join(kinds.gaps())
+
+    def with_new_kinds(file):
+        return (kinds.source_of(file).replace("none, tumble,", "none, cumulate, tumble,")
+                .replace("struct AlterView {", "struct AlterView { std::optional<bool> pauses = {};")
+                .replace("std::variant<CreateStream,", "std::variant<Merge, CreateStream,"))
+    assert {gap.split()[0] for gap in kinds.gaps(with_new_kinds)} == {
+        "Statement::Merge", "WindowKind::cumulate", "AlterView::pauses"}
 
 
 def test_laws_cite_sentences_that_the_manual_has():
@@ -79,11 +93,31 @@ def test_laws_shrink_a_statement():
     assert " AND " in generate(Choices(seed)) and "LEFT" in shortest and " AND " not in shortest, shortest
 
 
+def test_laws_shrink_a_history_only_for_a_limited_time():
+    history = (Declare(USERS), InSubject(Send("users", ({"id": 1}, {"id": 2}))))
+    failure = Comparison(NEIGHBOURS, "by hand", history, Read("users"), Read("users")).replay()
+    assert failure.verdict == BROKEN and shrunk(failure, seconds=-1) == failure
+
+
+def test_laws_notice_a_row_that_a_sink_has_lost_for_a_while():
+    sink = Follower("sink", "users", ("id",))
+    row = Send("users", ({"id": 1},))
+    with twins(sinks=[sink.name]) as (subject, reference):
+        for step in Declare(USERS), InSubject(Create(sink.name, sink.definition())), row:
+            step.run(subject), step.run(reference)
+        comparison = Comparison(NEIGHBOURS, "by hand", (), ReadCopy(sink), ReadCopy(sink))
+        assert comparison.ask(subject, reference).verdict == AGREED
+        Send("users", ({"id": 1, "_deleted": True},)).run(subject)
+        ReadCopy(sink).run(subject)
+        row.run(subject)
+        assert comparison.ask(subject, reference).verdict == BROKEN
+
+
 def test_laws_shrink_a_history_to_a_file_that_fails():
     rows = tuple({"id": number, "n": number} for number in range(4))
     history = (Declare(USERS), Sql("SELECT 1"), Send("users", rows),
                InSubject(Sql("UPDATE users SET n = 0 WHERE id = 2")), Send("users", ({"id": 9},)))
-    failure = shrunk(Comparison(NEIGHBOURS, "by hand", history, Read("users"), Read("users")).replay())
+    failure = shrunk(Comparison(NEIGHBOURS, "by hand", history, Read("users"), Read("users")).replay(), math.inf)
     assert failure.comparison.history == (history[0], Send("users", rows[2:3]), history[3])
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder, "shrunk.sql")

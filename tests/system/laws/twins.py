@@ -5,9 +5,10 @@ import json
 import os
 import tempfile
 
-from support.harness import QUERY_MS, Server, becomes_true, wait_for
+from support.harness import PATIENCE, QUERY_MS, Server, becomes_true, wait_for
 from support.keys import keys_variable
 from support.serving import bearer
+from support.targets import Receiver, settings
 from support.three_nodes import Cluster
 
 ADMIN = bearer("ops")
@@ -39,19 +40,27 @@ class Answer:
 
 
 class Twin(contextlib.ExitStack):
-    """A server with API keys, or a cluster of three. Each request waits until the earlier ones are applied."""
+    """A server with API keys, or a cluster of three. Each request waits until the earlier ones are applied.
 
-    def __init__(self, is_subject, nodes=1):
+    Each of the `sinks` gets a connection of its name, to a webhook's receiver.
+    """
+
+    def __init__(self, is_subject, nodes=1, sinks=()):
         super().__init__()
         self.is_subject = is_subject
+        self.patience = PATIENCE  # how many seconds it waits for a condition
         self.folder = self.enter_context(tempfile.TemporaryDirectory(prefix="weir-laws-"))
         self.applied = {}  # what to add to a query, so that it sees the last change
         self.created = {}  # by name, the answer of each flow's CREATE
         self.refreshed = set()  # the names of the refreshed views
+        self.receivers = {name: self.enter_context(Receiver()) for name in sinks}
+        self.sink_copies, self.tail_copies = {}, {}  # see followers.py
         secret = os.path.join(self.folder, "secret")
         with open(os.open(secret, os.O_WRONLY | os.O_CREAT, 0o600), "w") as file:
             file.write("5e" * 32)
         self.env = keys_variable() | {"WEIR_AUTH_TOKEN_SECRET_FILE": secret}
+        if sinks:
+            self.env |= settings(self.folder, **{name: receiver.url for name, receiver in self.receivers.items()})
         self.cluster = self.enter_context(Cluster(self.env, ADMIN)) if nodes > 1 else None
         if self.cluster:
             self.cluster.start()
@@ -70,7 +79,7 @@ class Twin(contextlib.ExitStack):
             response = self.request("POST", "/v1/sql", body)
             return response[0] != 503
         body, response = json.dumps({"query": sql, "timeout_ms": QUERY_MS, **self.applied}), None
-        becomes_true(is_answered, 30)
+        becomes_true(is_answered, self.patience / 4)
         self.note_index(response[2])
         return Answer.of(response)
 
@@ -86,7 +95,7 @@ class Twin(contextlib.ExitStack):
             assert status in (200, 503), body
             self.note_index(body)
             return status == 200
-        wait_for(is_stored, f"{relation} takes events")
+        wait_for(is_stored, f"{relation} takes events", self.patience)
 
     def with_token(self, query, org):
         """What a customer reads through a new token for a saved query."""
@@ -101,7 +110,7 @@ class Twin(contextlib.ExitStack):
     def wait_for_builds(self):
         building = ("SELECT name FROM sys.views WHERE state NOT LIKE 'stopped%' "
                     "AND (state <> 'live' OR replacement_progress IS NOT NULL)")
-        wait_for(lambda: self.ask(building).rows == [], "the builds")
+        wait_for(lambda: self.ask(building).rows == [], "the builds", self.patience)
 
     def kill(self):
         """In a cluster, the leader is killed, and another node takes its place before it comes back."""
@@ -127,6 +136,9 @@ class Twin(contextlib.ExitStack):
         self.server.stop()
         self.server, self.cluster, self.applied = self.enter_context(Server(folder, env=self.env)), None, {}
         self.wait_for_builds()
+        self.tail_copies = {}  # Their ids belong to the other log.
+        for name in self.receivers:
+            self.ask(f"RESUME SINK {name}")
 
     def doctor(self):
         """Stops the server. `weir doctor` then computes each flow again, and must find the stored result."""
@@ -135,7 +147,7 @@ class Twin(contextlib.ExitStack):
 
 
 @contextlib.contextmanager
-def twins(nodes=1):
-    """The subject, with that many nodes, and the reference."""
-    with Twin(True, nodes) as subject, Twin(False) as reference:
+def twins(nodes=1, sinks=()):
+    """The subject, with that many nodes and those sinks, and the reference."""
+    with Twin(True, nodes, sinks) as subject, Twin(False) as reference:
         yield subject, reference

@@ -12,7 +12,7 @@ from support.targets import Receiver, settings
 class Tail:
     """A reader of server-sent events over a raw socket, in HTTP/1.0: the body is the bytes up to the end."""
 
-    def __init__(self, server, target, last_id=None, buffer=None, timeout=60):
+    def __init__(self, server, target, last_id=None, buffer=None, timeout=60, headers=None):
         self.id = last_id
         self.bytes = b""
         self.socket = socket.socket()
@@ -21,6 +21,7 @@ class Tail:
         self.socket.settimeout(timeout)
         self.socket.connect(("127.0.0.1", server.port))
         again = f"Last-Event-ID: {last_id}\r\n" if last_id else ""
+        again += "".join(f"{name}: {value}\r\n" for name, value in (headers or {}).items())
         self.socket.sendall(f"GET {target} HTTP/1.0\r\nHost: localhost\r\n{again}\r\n".encode())
         while b"\r\n\r\n" not in self.bytes:
             self.more()
