@@ -835,9 +835,10 @@ class Binder {
                 earlier = earlier | type;
                 has_member = has_member || type.is_json();
                 has_time = has_time || type.is_pure_time() || type.is(of::microseconds);
-                if (branch.token != 0 && has_member && has_time)
+                if (&branch != branches.data() && has_member && has_time)
                     typed_.warn(WarningCode::mixed_types,
-                                concat("column ", c + 1, " of ", upper_ascii(tree_.tokens[branch.token].text),
+                                concat("column ", c + 1, " of ",
+                                       branch.token == 0 ? "UNION ALL" : upper_ascii(tree_.tokens[branch.token].text),
                                        " has a member and a TIMESTAMP, so equal times may count as different; write "
                                        "CAST(x AS TIMESTAMP) for the member"));
             }
@@ -1080,7 +1081,9 @@ class Binder {
             // Only its own condition sees the table of a SEMI or ANTI JOIN.
             const auto own = std::ranges::find(scope.sources, table.qualifier(), &Source::qualifier);
             const bool only_filters = own != scope.sources.end() && std::exchange(own->only_filters, false);
+            scope.partner = only_filters && uses_ && !is_view_ ? &*own : nullptr;
             condition(table.on, scope, owner);
+            scope.partner = nullptr;
             if (only_filters) own->only_filters = true;
         }
     }

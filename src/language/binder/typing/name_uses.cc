@@ -49,6 +49,7 @@ bool is_certain_use(const NameUse& use, const Scope& inner, const Scope& owner, 
 void add_rivals(NameUse& use, const Scope& inner, const Scope& owner, const Resolved& found) {
     // In HAVING, QUALIFY and ORDER BY, everybody expects the alias.
     const bool is_result = !use.source && use.written->token >= owner.select->group_end;
+    const bool comes_first = found.names_column || (found.source != nullptr && found.source == owner.partner);
     bool is_nearer = true;
     for (const Scope* scope = &inner; scope != nullptr; scope = scope->parent) {
         is_nearer = is_nearer && scope != &owner;
@@ -59,9 +60,9 @@ void add_rivals(NameUse& use, const Scope& inner, const Scope& owner, const Reso
             const bool has_column = source.find(use.name) != nullptr;
             use.has_other_table |= is_nearer || has_column || event != nullptr || !source.is_known;
             if (event == nullptr || has_column) continue;
-            use.rivals.push_back(
-                {scope->select, s, event->stream.empty() ? source.table : event->stream, source.qualifier,
-                 !use.is_qualified && found.names_column && (is_nearer || scope == &owner), scope->parent != nullptr});
+            use.rivals.push_back({scope->select, s, event->stream.empty() ? source.table : event->stream,
+                                  source.qualifier, !use.is_qualified && comes_first && (is_nearer || scope == &owner),
+                                  scope->parent != nullptr});
         }
     }
 }

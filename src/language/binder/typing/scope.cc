@@ -111,11 +111,13 @@ class Resolver {
 
     void event_member() {
         for (const Scope* scope = &scope_; scope != nullptr; scope = scope->parent) {
-            const auto first = std::ranges::find_if(scope->sources, event_of);
+            const bool is_partners = scope->partner != nullptr && event_of(*scope->partner) != nullptr;
+            const auto first = is_partners ? scope->sources.begin() + (scope->partner - scope->sources.data())
+                                           : std::ranges::find_if(scope->sources, event_of);
             if (first == scope->sources.end()) continue;
             const auto second = std::find_if(first + 1, scope->sources.end(), event_of);
             const std::string name = dotted_name(path_);
-            if (second != scope->sources.end())
+            if (!is_partners && second != scope->sources.end())
                 return typed_.fail(node_.token,
                                    concat("no such column: ", name, "; for a member of an event, write ",
                                           first->qualifier, ".", name, " or ", second->qualifier, ".", name),

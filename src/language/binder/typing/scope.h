@@ -58,6 +58,9 @@ struct Scope {
     std::vector<Alias> aliases = {};
     bool sees_aggregates = true;  // not in WHERE, nor in the argument of an aggregate
     const syntax::Select* select = nullptr;
+    // The table of the SEMI or ANTI JOIN whose ON is being read. The query runs that ON in an EXISTS, where a bare name
+    // reads this table's member.
+    const Source* partner = nullptr;
 
     // "key, key": what orders the rows of the first table in time. Empty: nothing does.
     std::string event_order() const;
