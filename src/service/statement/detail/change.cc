@@ -124,6 +124,27 @@ void warn_of_doubts(const Run& run, const sql::Statement& definition, Outcome& o
     }
 }
 
+// Adds the doubts of the CHECKs that an ALTER has set.
+void warn_of_checks(const Run& run, const sql::AlterStream& alter, Outcome& outcome) {
+    sql::CreateStream checked;
+    checked.name = alter.name;
+    for (const sql::AlterStream::NewColumn& added : alter.columns)
+        checked.schema.columns.push_back(added.column);
+    for (const sql::AlterStream::ColumnChange& change : alter.changes)
+        checked.schema.columns.push_back(change.to.column);
+    for (record::Column& column : checked.schema.columns)
+        if (column.check_as_written.empty()) column.check_as_written = column.check_sql;
+    warn_of_doubts(run, checked, outcome);
+}
+
+Warnings doubts_of_stored_view(const Run& run, const std::string& name) {
+    const Snapshot present = run.context.catalog.snapshot();
+    const auto view = present->view(name);
+    const Result<sql::Statement> stored = sql::parse(view == nullptr ? "" : latest_statement(*view));
+    sql::TableShape shape;
+    return stored ? sql::flow_doubts(stored.value(), apply::query_shapes(*present, shape)).warnings : Warnings();
+}
+
 // Adds the planner's warnings about a new flow. It plans the flow again to get them.
 void warn_of_plan(const Run& run, const std::string& name, Outcome& outcome) {
     if (!outcome.summary) return;
@@ -481,8 +502,12 @@ Outcome perform(const Run& run, const sql::AlterView& as_written) {
         if (auto refused = check_new_name(run, alter.new_name, true)) return std::move(*refused);
         TRY(check_unused(run, alter.name));
     }
+    const Warnings known = doubts_of_stored_view(run, alter.name);
     Outcome outcome = changed(run, run.context.catalog.alter(alter));
     if (outcome.has_changed) outcome.summary.value().warnings = std::move(warnings).value();
+    if (outcome.has_changed && !alter.added.empty())
+        for (const Warning& doubt : doubts_of_stored_view(run, alter.name))
+            if (std::ranges::count(known, doubt) == 0) add_once(outcome.summary.value().warnings, doubt);
     if (alter.new_name.empty()) return outcome;
     follow_rename(run, alter.name, alter.new_name, outcome);
     return outcome;
@@ -526,6 +551,7 @@ Outcome perform(const Run& run, const sql::AlterStream& as_written) {
                                   "existing derived streams keep their own setting, so " + rest);
     }
     if (outcome.summary) outcome.summary.value().warnings = std::move(warnings);
+    if (outcome.has_changed) warn_of_checks(run, as_written, outcome);
     if (!alter.new_name.empty() && !alter.is_swap) {
         // Scripts rely on ALTER STREAM leaving plain views at the name, so that they read the stream that gets it next.
         if (as_written.is_table) follow_rename(run, alter.name, alter.new_name, outcome);

@@ -63,6 +63,11 @@ std::optional<std::vector<DefiningSql>> defining_sql(const Context& context, con
             (alert->is_optional && present->objects->contains({"alert", alert->name})))
             return std::nullopt;
         all.push_back(saved_sql(context, "alert", alert->name, {alert->query}));
+    } else if (const auto* alter = std::get_if<sql::AlterStream>(&statement)) {
+        const auto has_check = [](const sql::AlterStream::NewColumn& one) { return !one.column.check_sql.empty(); };
+        if (std::ranges::none_of(alter->columns, has_check) &&
+            std::ranges::none_of(alter->changes, has_check, &sql::AlterStream::ColumnChange::to))
+            return std::nullopt;
     } else if (!std::holds_alternative<sql::AlterView>(statement)) {
         return std::nullopt;
     }
