@@ -333,14 +333,14 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
     const bool is_quick = tag == "SHOW" || tag == "CANCEL" || command.has_only_values();
     const Job job = TRY(begin_job(!is_quick));
     Engine& engine = *std::exchange(engine_, nullptr);
+    Warnings notices;
+    add_all(notices, WarningCode::postgres_difference, portal.translation.notices);
+    if (portal.translation.error && !notices.empty()) notices.back().code = WarningCode::other_dialect;
     if (portal.translation.error && tag != "EXPLAIN") {
-        const Status allowed =
-            statement::check_doubts(engine.context(), caller_, statement::SqlUse::change,
-                                    {{WarningCode::other_dialect, portal.translation.notices.back()}});
+        const Status allowed = statement::check_doubts(engine.context(), caller_, statement::SqlUse::change, notices);
         if (!allowed) return Problem{portal.translation.error->state, allowed.error().detail};
     }
-    for (const std::string& notice : portal.translation.notices)
-        notify("NOTICE", "00000", notice);
+    notify("NOTICE", "00000", notices);
     if (command.change.reads_others && (!command.is_insert() || command.change.has_values) &&
         (command.changes_rows() || command.is_for_update()))
         notify_of_held_rows();
@@ -372,6 +372,13 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
     if (job.is_strict && !differences.empty() &&
         (tag == "CREATE MATERIALIZED VIEW" || tag == "CREATE STREAM" || tag == "CREATE TABLE"))
         return located<Answer>(strict_refusal(differences, tag), command.text, portal.prepared->text_character).error();
+    Warnings doubts;
+    for (const Problem& difference : differences)
+        doubts.emplace_back(WarningCode::other_dialect, difference.message);
+    if (command.kind == Command::Kind::own_change && tag != "EXPLAIN") {
+        const Status allowed = statement::check_doubts(engine.context(), caller_, statement::SqlUse::change, doubts);
+        if (!allowed) return Problem{differences.front().state, allowed.error().detail};
+    }
     Checked<Answer> ran = engine.run_own(job, command, own);
     // Only the table's shard knows whether SET DEFAULT can add IF ABSENT.
     if (!ran && tag == "ALTER TABLE" && ran.error().state != "40003" && own.text == engine.own_text(job, command)) {
@@ -379,7 +386,7 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
             const std::string why = ran.error().message;
             own.text = std::move(plain);
             ran = engine.run_own(job, command, own);
-            if (ran) notify("NOTICE", "00000", "this DEFAULT may also replace an explicit NULL: " + why);
+            if (ran) notify(WarningCode::postgres_difference, "this DEFAULT may also replace an explicit NULL: " + why);
         }
     }
     Answer answer = TRY(located(std::move(ran), own.text, portal.prepared->text_character));
@@ -388,14 +395,13 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
     const bool has_changed = command.kind == Command::Kind::own_change && tag != "CANCEL" && tag != "EXPLAIN" &&
                              rows.count == 0 && !(may_hold && is_in_block) && !command.is_for_update();
     if (has_changed && !savepoints_.empty())
-        notify("NOTICE", "00000", command.tag + " takes effect at once, and ROLLBACK does not undo it");
+        notify(WarningCode::postgres_difference, command.tag + " takes effect at once, and ROLLBACK does not undo it");
     for (const std::string& notice : declaration_notices(command, variables_))
-        notify("NOTICE", "00000", notice);
-    if (command.has_subquery) {
-        notify("NOTICE", "00000", "the SELECT in this statement has Weirhouse's meaning, not PostgreSQL's");
-        for (const Problem& difference : differences)
-            notify("NOTICE", "00000", difference.message);
-    }
+        notify(WarningCode::postgres_difference, notice);
+    if (command.has_subquery)
+        notify(WarningCode::postgres_difference,
+               "the SELECT in this statement has Weirhouse's meaning, not PostgreSQL's");
+    notify("NOTICE", "00000", doubts);
     notify("NOTICE", "00000", answer.warnings);
     if (has_changed) note_done(command.is_insert() ? "INSERT" : tag, answer.changed);
     if (const std::size_t width = std::max<std::size_t>(portal.translation.columns.size(), 1); change.returns_rows)
@@ -420,7 +426,8 @@ Checked<> Session::run_index(const Command& command) {
         TRY(engine_->relation(job, command.table));
         began_us_.reset();
     }
-    notify("NOTICE", "00000", command.tag + " has no effect, because Weirhouse has no secondary indexes");
+    notify(WarningCode::postgres_difference,
+           command.tag + " has no effect, because Weirhouse has no secondary indexes");
     return {};
 }
 
@@ -511,7 +518,7 @@ Checked<Session::HeldReads> Session::include_held_rows(const Command& command,
 
 void Session::notify_of_held_rows() {
     if (held_.count() > 0)
-        notify("NOTICE", "00000",
+        notify(WarningCode::behind,
                "some of the rows that this transaction has written may not be visible to this statement before COMMIT");
 }
 
@@ -534,7 +541,9 @@ std::string Session::done_text() const {
 void Session::warn_of_changes_after(std::uint64_t number) {
     if (lasting_.empty() || last_change_ < number) return;
     // client_min_messages must not hide that something stays.
-    put_problem(output, "WARNING", {"01000", "ROLLBACK cannot undo this, so it stays: " + listed_changes(lasting_)});
+    put_warning(
+        "WARNING", "01000",
+        {WarningCode::postgres_difference, "ROLLBACK cannot undo this, so it stays: " + listed_changes(lasting_)});
 }
 
 }  // namespace weir::postgres

@@ -50,7 +50,10 @@ Checked<> Session::begin_copy(const Command& command) {
         if (here && here->is_table())
             return Problem{"0A000",
                            "COPY cannot check that its keys are new: use INSERT, or SET weir.unique_keys = off"};
-        if (!here) notify("WARNING", "01000", "weir.unique_keys does not apply to COPY, which replaces a table's rows");
+        if (!here)
+            notify("WARNING", "01000",
+                   {Warning(WarningCode::postgres_difference,
+                            "weir.unique_keys does not apply to COPY, which replaces a table's rows")});
     }
     const CopyOptions options = command.copy.value_or(CopyOptions());
     const bool is_binary_copy = options.format == CopyOptions::Format::binary;

@@ -213,7 +213,7 @@ Checked<> Session::run_query(Portal& portal) {
     for (const auto& [variable, value] : portal.translation.settings)
         TRY(variables_.set(variable, value, false));
     for (const std::string& notice : portal.translation.notices)
-        notify("NOTICE", "00000", notice);
+        notify(WarningCode::postgres_difference, notice);
     notify("NOTICE", "00000", answer.warnings);
     if (!portal.held.is_complete) notify_of_held_rows();
     if (command.kind != Verb::declare) {
@@ -275,14 +275,15 @@ Checked<> Session::run_transaction(const Command& command, std::string& tag) {
         if (savepoints_.empty())
             TRY(add_savepoint(std::nullopt));
         else
-            notify("WARNING", "25001", "there is already a transaction in progress");
+            notify("WARNING", "25001", {Warning(WarningCode::outcome, "there is already a transaction in progress")});
         return set_variables(command);
     }
     if (savepoints_.empty() && command.is_chained) return needs_transaction(tag + " AND CHAIN");
     if (has_failed_) tag = "ROLLBACK";
     Checked<> stored = tag == "COMMIT" ? store_held() : Checked<>();
     if (!stored && stored.error().state.empty()) return stored;
-    if (savepoints_.empty()) notify("WARNING", "25P01", "there is no transaction in progress");
+    if (savepoints_.empty())
+        notify("WARNING", "25P01", {Warning(WarningCode::outcome, "there is no transaction in progress")});
     if (tag == "ROLLBACK") warn_of_changes_after(0);
     const std::string is_read_only = variables_.value("transaction_read_only");
     if ((tag == "ROLLBACK" || !stored) && !savepoints_.empty()) roll_back_to(savepoints_.front());

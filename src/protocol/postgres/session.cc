@@ -312,17 +312,20 @@ bool Session::shows(std::string_view severity) const {
     return least != "error" && (least != "warning" || severity != "NOTICE");
 }
 
-void Session::notify(const char* severity, const char* state, std::string message) {
-    if (shows(severity)) put_problem(output, severity, {state, std::move(message)});
+void Session::notify(WarningCode code, std::string text) {
+    notify("NOTICE", "00000", {Warning(code, std::move(text))});
 }
 
 void Session::notify(const char* severity, const char* state, const Warnings& warnings) {
     if (!shows(severity)) return;
-    for (const Warning& warning : warnings) {
-        // The field of the routine: drivers pass it on, and psql does not print it.
-        const std::string code = concat(name_of(class_of(warning.code)), '.', name_of(warning.code));
-        put_problem(output, severity, {.state = state, .message = warning.text, .routine = code.c_str()});
-    }
+    for (const Warning& warning : warnings)
+        put_warning(severity, state, warning);
+}
+
+void Session::put_warning(const char* severity, const char* state, const Warning& warning) {
+    // The field of the routine: drivers pass it on, and psql does not print it.
+    const std::string code = concat(name_of(class_of(warning.code)), '.', name_of(warning.code));
+    put_problem(output, severity, {.state = state, .message = warning.text, .routine = code.c_str()});
 }
 
 void Session::put_ready() {

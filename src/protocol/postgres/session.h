@@ -141,8 +141,9 @@ class Session {
     Checked<> send_rows(Sending& sending);
     void fail(Problem problem);
     bool shows(std::string_view severity) const;  // by client_min_messages
-    void notify(const char* severity, const char* state, std::string message);
     void notify(const char* severity, const char* state, const Warnings& warnings);
+    void notify(WarningCode code, std::string text);                                    // as a NOTICE
+    void put_warning(const char* severity, const char* state, const Warning& warning);  // whatever shows() says
     std::int64_t timeout_ms() const;
     // Without an engine it fails with an empty problem, and the step is repeated. So call it before changing anything.
     Checked<Job> begin_job(bool needs_turn = false);

@@ -16,8 +16,9 @@ JOINS_ON_ARRIVAL = "flows.md", "An event joins the table as it was when the even
 EXPIRED_EVENTS = "flows.md", "| events that `RETAIN` removes | still count | no longer count |"
 OWN_HASHES = "streams.md", "Its key is a random 64-bit secret of the cluster"
 SILENT_NULLS = "windows.md", "An expression that fails for an event is NULL"
+LAST_RUN = "sql.md", "get the doubts of its last run, with the code `doubtful_input`"
 EXCEPTIONS = (AS_SENT, TELLS_APART, STORED_TYPES, ROUNDED_SUMS, JOINS_ON_ARRIVAL, EXPIRED_EVENTS, OWN_HASHES,
-              SILENT_NULLS)
+              SILENT_NULLS, LAST_RUN)
 
 
 def exactly(cell):
@@ -69,15 +70,15 @@ class Law:
         if subject.error and self.keeps_answering and not reference.error:
             return BROKEN, f"only the subject refuses: {subject.error}"
         if subject.error:
-            return EXCUSED, "a refusal"
+            return EXCUSED, "a refusal of both" if reference.error else "a refusal of the subject"
         doubts = subject.codes("doubt", "incomplete")
         if reference.error:
             # A name that is ambiguous for the reference is one that the subject has guessed.
             if self is DECLARED and "ambiguous" in reference.error and not doubts:
                 return BROKEN, f"only the reference refuses: {reference.error}"
-            return EXCUSED, "a refusal"
+            return EXCUSED, "a refusal of the reference"
         lost = reference.codes("doubt") - subject.codes("doubt") - {"unreadable_value"}  # See SILENT_NULLS.
-        if lost and self.keeps_doubts:
+        if lost and self.keeps_doubts and "doubtful_input" not in doubts:  # See LAST_RUN.
             return BROKEN, f"the subject lacks the warning {', '.join(sorted(lost))}"
         if self.agree(subject, reference):
             return AGREED, ""

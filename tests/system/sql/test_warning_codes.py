@@ -1,15 +1,21 @@
 """Each warning reaches its client with a code and a class."""
+import json
 import pathlib
 import re
 
 from support.decimals import answer_to
 from support.harness import Server
+from support.postgres import PostgresServer, connect, state
+from support.serving import bearer, serving
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 
 
 def codes_of(server, statement):
-    answer = answer_to(server, statement)
+    return codes_in(answer_to(server, statement))
+
+
+def codes_in(answer):
     codes = answer.get("warning_codes", [])
     assert len(codes) == len(answer.get("warnings", [])), answer
     return [f"{code['class']}.{code['code']}" for code in codes]
@@ -26,6 +32,62 @@ def test_warning_codes_reach_http_clients():
         assert "cost.unbounded_growth" in codes_of(server, growing)
         _, headers, _ = server.request("POST", "/v1/sql?format=csv", "SELECT 1 < 2 < 3")
         assert headers["x-warning-code"] == "misleading_syntax; class=doubt"
+
+
+def test_warning_codes_reach_postgres_clients_with_each_notice():
+    with PostgresServer() as server, connect(server.postgres) as session:
+        codes = []
+        session.add_notice_handler(lambda notice: codes.append(notice.source_function))
+        differs, doubt = "notice.postgres_difference", "doubt.other_dialect"
+        view = "CREATE MATERIALIZED VIEW {} AS SELECT count(*) AS n FROM t WHERE name LIKE 'a%'"
+        for statement, expected in (
+                ("CREATE TABLE t (id bigint PRIMARY KEY, name text, at timestamptz)", {differs}),
+                ("CREATE INDEX ON t (name)", {differs}),
+                (view.format("v"), {differs, doubt}),
+                ("DELETE FROM t WHERE at + 30 < at", {doubt, "doubt.assumed_unit"}),
+                ("COMMIT", set()),
+                ("BEGIN; CREATE STREAM s (n INTEGER); ROLLBACK", {differs})):
+            codes.clear()
+            session.execute(statement)
+            assert codes and set(codes) - {"notice.outcome"} == expected, (statement, codes)
+        session.execute("SET weir.careful = on")
+        assert state(session, view.format("w")) and server.sql("SELECT name FROM sys.views") == [["v"]]
+
+
+def test_warning_codes_come_with_a_token_and_with_a_search():
+    with serving() as server:
+        def send(method, path, body=None):
+            return json.loads(server.request(method, path, body, bearer("ops"))[2])
+        send("POST", "/v1/streams/raw/events", '{"status": 200}')
+        send("POST", "/v1/sql", "CREATE QUERY q (:site INTEGER) AS SELECT :site + 1")
+        token = send("POST", "/v1/tokens", '{"queries": ["q"], "parameters": {"site": 1}}')
+        assert codes_in(token) == ["notice.visible_sql"]
+        send("POST", "/v1/sql", "SELECT * FROM raw")
+        assert codes_in(send("GET", "/v1/streams/raw/search?q=stauts:500")) == ["doubt.unknown_member"]
+
+
+def test_warning_codes_of_an_alter_are_those_of_what_it_adds():
+    with Server() as server:
+        server.sql("CREATE STREAM s (n INTEGER CHECK (n <> 'old'), ts TIMESTAMP)")
+        server.sql("CREATE MATERIALIZED VIEW v AS SELECT n, count(*) AS c FROM s WHERE n <> 'old' GROUP BY n")
+        for alter, code in (("ALTER STREAM s ADD COLUMN m INTEGER CHECK (m <> 'x')", "doubt.not_a_number"),
+                            ("ALTER STREAM s ALTER COLUMN ts SET CHECK (ts + 30 > ts)", "doubt.assumed_unit"),
+                            ("ALTER MATERIALIZED VIEW v ADD COLUMN due AS max(ts + 30)", "doubt.assumed_unit")):
+            assert server.sql_answer(alter, careful=True)[0] == 400, alter
+            assert codes_of(server, alter) == [code], alter
+        assert codes_of(server, "ALTER STREAM s ADD COLUMN plain INTEGER CHECK (plain > 0)") == []
+
+
+def test_warning_codes_of_a_bare_member_in_a_semi_or_anti_join():
+    with Server() as server:
+        server.post("visits", '{"id": 1}\n{"id": 7}')
+        server.post("orders", '{"id": 1, "paid": 1}')
+        for join in "SEMI", "ANTI":
+            query = f"SELECT v.id FROM visits v {join} JOIN orders o ON "
+            assert codes_of(server, query + "id = o.id") == ["doubt.self_comparison"]
+            assert codes_of(server, query + "v.id = id") == ["doubt.hidden_member"]
+            assert codes_of(server, query + "v.id = o.id AND paid = 1") == []
+            assert server.sql_answer(f"CREATE VIEW wrong AS {query} id = o.id")[0] == 400
 
 
 def test_warning_codes_are_all_in_the_manual():

@@ -6,6 +6,7 @@
 #include "binder/tokens.h"
 #include "http/detail/call.h"
 #include "http/detail/read_wait.h"
+#include "http/detail/result_writer.h"
 #include "query/sampled_fields.h"
 #include "record/event_fields.h"
 #include "record/time_rule.h"
@@ -147,12 +148,12 @@ Result<Answer> handle_search(const RouteContext& context, const Call& call, cons
     const SampledStream of = TRY(sampled_stream(context, call));
     const sql::Search search = TRY(sql::compile_search(text, of.shape));
     std::string terms = "[";
-    std::vector<std::string> warnings;
+    Warnings warnings;
     for (const sql::SearchTerm& term : search.terms) {
         query::UnknownField doubt{term.warning, ""};
         if (!term.member.empty()) doubt = query::unknown_field(*of.stream, of.sample, term.member).value_or(doubt);
-        if (!doubt.warning.empty() && std::ranges::count(warnings, doubt.warning) == 0)
-            warnings.push_back(doubt.warning);
+        const WarningCode code = doubt.warning == term.warning ? WarningCode::search_term : WarningCode::unknown_member;
+        if (!doubt.warning.empty()) add_once(warnings, {code, doubt.warning});
         append_object(terms, {{"text", text.substr(term.from, term.to - term.from)},
                               {"from", term.from},
                               {"to", term.to},
@@ -164,8 +165,10 @@ Result<Answer> handle_search(const RouteContext& context, const Call& call, cons
                               filled_or_null("warning", doubt.warning),
                               filled_or_null("suggestion", doubt.suggestion)});
     }
-    return json_answer(
-        {{"sql", search.sql}, {"terms", RawJson{terms + ']'}}, {"warnings", RawJson{json_strings(warnings)}}});
+    return json_answer({{"sql", search.sql},
+                        {"terms", RawJson{terms + ']'}},
+                        {"warnings", RawJson{json_strings(texts_of(warnings))}},
+                        {"warning_codes", RawJson{json_warning_codes(warnings)}}});
 }
 
 }  // namespace weir::http

@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "http/detail/json_object.h"
+#include "http/detail/result_writer.h"
 #include "http/serving/endpoint.h"
 #include "http/serving/token_check.h"
 #include "login/keyring.h"
@@ -118,12 +119,14 @@ Result<os::Digest> checked_digest(const auth::Grant& grant, bool is_dashboard, c
 
 // A column without AS is named after its SQL. Programs rely on those names, so we warn instead of hiding them.
 void warn_of_unnamed_columns(const auth::Grant& grant, const auth::Grant::Target& target,
-                             const apply::CatalogObject& object, std::vector<std::string>& warnings) {
+                             const apply::CatalogObject& object, Warnings& warnings) {
     const auto warn = [&](const std::string& what, const std::string& text) {
         const std::vector<std::string> unnamed = sql::unnamed_columns(text);
         if (unnamed.empty()) return;
-        warnings.push_back(concat(what, ": the holder sees the SQL of a column that has no name; add AS and a name to ",
-                                  cut_utf8(join_with(unnamed, " and "), 500)));
+        warnings.emplace_back(
+            WarningCode::visible_sql,
+            concat(what, ": the holder sees the SQL of a column that has no name; add AS and a name to ",
+                   cut_utf8(join_with(unnamed, " and "), 500)));
     };
     if (!target.is_dashboard) return warn("query " + target.name, object.body[apply::QueryMember::sql]);
     for (const Json& tile : dashboard_list(object, apply::DashboardMember::tiles))
@@ -149,7 +152,7 @@ Result<Answer> handle_make_token(const RouteContext& context, const Call& call, 
                      "same on every node, and name it in auth.token_secret_file"};
     auth::Grant grant = TRY(asked_grant(call, context.parts.clock.wall_ms()));
     if (context.options.keyring != nullptr) limit_to_key_expiry(grant, *context.options.keyring->now(), *key);
-    std::vector<std::string> warnings;
+    Warnings warnings;
     for (auth::Grant::Target& target : grant.targets) {
         const auto object = TRY(find_saved(context, call, target.is_dashboard, target.name));
         const Result<os::Digest> digest = checked_digest(grant, target.is_dashboard, *object);
@@ -165,7 +168,8 @@ Result<Answer> handle_make_token(const RouteContext& context, const Call& call, 
         TRY(require_format(context.parts.catalog.snapshot()->format, Format::v7, "a token above 4 KiB"));
     return json_answer({{"token", token},
                         {"expires_at", record::format_rfc3339(grant.expires_at_ms)},
-                        JsonMember("warnings", RawJson{json_strings(warnings)}).only_if(!warnings.empty())});
+                        JsonMember("warnings", RawJson{json_strings(texts_of(warnings))}).only_if(!warnings.empty()),
+                        JsonMember("warning_codes", RawJson{json_warning_codes(warnings)}).only_if(!warnings.empty())});
 }
 
 }  // namespace weir::http
