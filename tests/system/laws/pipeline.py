@@ -63,7 +63,7 @@ def flows():
     yield from joins(["accounts", *(flow.name for flow in people)])
 
     yield Flow("topic", "TABLE", "FROM TOPIC signups", is_its_query=False)
-    yield Flow("active", "TABLE", f"SELECT {person} FROM signups x", "PRIMARY KEY (id) DELETE WHEN plan = 'free'",
+    yield Flow("active", "TABLE", f"SELECT {person} FROM signups x", "PRIMARY KEY (id) DELETE WHEN plan = 'trial'",
                is_its_query=False)
     yield Flow("retimed", "STREAM", "SELECT x.id, x.org, x.at + 1m AS due FROM clicks x", "EVENT TIME due")
     yield Flow("copied", "STREAM", "SELECT * FROM clicks x WHERE x.amount > 1")

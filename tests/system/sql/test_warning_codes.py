@@ -51,7 +51,8 @@ def test_warning_codes_reach_postgres_clients_with_each_notice():
             session.execute(statement)
             assert codes and set(codes) - {"notice.outcome"} == expected, (statement, codes)
         session.execute("SET weir.careful = on")
-        assert state(session, view.format("w")) and server.sql("SELECT name FROM sys.views") == [["v"]]
+        assert state(session, view.format("w")) == "0A000"
+        assert server.sql("SELECT name FROM sys.views WHERE name IN ('v', 'w')") == [["v"]]
 
 
 def test_warning_codes_come_with_a_token_and_with_a_search():
