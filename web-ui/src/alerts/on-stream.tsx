@@ -187,8 +187,8 @@ export function useStreamRule(field: Fields, stream: () => string, origin: Origi
           ["percent", "% of events"],
         ]}
       />
-      match
       <div class="alert-match">
+        match
         {loaded && (
           <SearchBox
             key={stream()}
