@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import test from "node:test";
 import { promisify } from "node:util";
-import { binary, narrow, Node, noFaults, tab, until, visit } from "./harness.mjs";
+import { binary, narrow, Node, noFaults, onPhoneAndLaptop, tab, until, visit } from "./harness.mjs";
 
 const node = await Node.start();
 await node.sql("CREATE STREAM auth (ts TIMESTAMP, status INTEGER, path TEXT, ms INTEGER, agent TEXT, message TEXT, EVENT TIME ts) RETAIN FOREVER");
@@ -44,6 +44,23 @@ test("the page and the command line agree on a search that looks like SQL", asyn
   await button("Use it as a search").click();
   await page.reload();
   await matches(40);
+  noFaults(page);
+});
+
+test("a near miss is one click away, in the box and in an alert's form", async (t) => {
+  const { page, box, button, search, matches } = await open(t, "/s/auth");
+  await search("status:404 agent:Googlebot");
+  await matches(0);
+  const use = (within) => within.getByRole("button", { name: "Use status:404 agent:*Googlebot*" });
+  await use(page).waitFor();
+  await onPhoneAndLaptop(page, "near-miss");
+  await button("Alert on this").click();
+  await use(page.getByRole("dialog")).click();
+  await page.getByText("It was above the limit once").waitFor();
+  await button("Cancel").click();
+  await use(page).click();
+  await matches(15);
+  assert.equal(await box.inputValue(), "status:404 agent:*Googlebot*");
   noFaults(page);
 });
 
