@@ -281,8 +281,10 @@ connect::Parts Node::connector_parts() {
         const apply::LastRemoval last = shard_->last_removal(relation);
         return std::pair(last.index, last.is_waiting);
     };
-    return {*catalog_,   feed_,      *metrics_,    *disk_,       clock(),
-            connections, self_.name, sink_memory_, last_removal, settings_.now()->settings.archive.to};
+    connect::Parts parts{*catalog_,   feed_,      *metrics_,    *disk_,       clock(),
+                         connections, self_.name, sink_memory_, last_removal, settings_.now()->settings.archive.to};
+    parts.spared_bytes = [this](ObjectId stream) { return shard_->spared_bytes(stream); };
+    return parts;
 }
 
 void Node::start_archiver() {

@@ -2,6 +2,7 @@
 
 #include "binder/tokens.h"
 #include "definitions/archive_objects.h"
+#include "definitions/sink_holds.h"
 #include "login/stored.h"
 #include "obs/log.h"
 #include "record/time.h"
@@ -41,7 +42,8 @@ Result<std::vector<std::vector<std::string>>> own_rows(const statement::Context&
 }
 
 void add_expiring_streams(const statement::Context& context, const auth::Caller& caller,
-                          const catalog::CatalogSnapshot& present, std::vector<http::HeldBack>& held) {
+                          const catalog::CatalogSnapshot& present, bool detaches, std::vector<http::HeldBack>& held) {
+    const apply::StreamHolds holds = detaches ? apply::StreamHolds() : apply::stream_holds(*present.objects);
     const std::int64_t now_ms = std::max(context.catalog.home().append_clock_ms(), context.clock.wall_ms());
     for (const auto& [name, stream] : present.streams) {
         if (stream->is_table() || stream->retain_ms >= now_ms) continue;
@@ -52,7 +54,8 @@ void add_expiring_streams(const statement::Context& context, const auth::Caller&
         if (old && old.value().empty()) continue;
         held.push_back({"stream", name,
                         concat(old ? "loses" : "may lose", " its events from before ", before, " to RETAIN ",
-                               record::format_duration(stream->retain_ms))});
+                               record::format_duration(stream->retain_ms),
+                               holds.contains(stream->id) ? ", once its lossless sinks have written them" : "")});
     }
 }
 
@@ -92,8 +95,14 @@ Result<std::vector<http::HeldBack>> resume(const statement::Context& context, co
     for (const std::vector<std::string>& source : sources)
         held.push_back({"source", source[0],
                         detaches ? "is paused, and gives up its slot if it has one" : "connects to " + source[1]});
+    const auto sinks = TRY(
+        own_rows(context, caller, "SELECT name, relation FROM sys.sinks WHERE held_bytes IS NOT NULL ORDER BY name"));
+    for (const std::vector<std::string>& sink : sinks)
+        held.push_back({"sink", sink[0],
+                        detaches ? "is paused, and the events of " + sink[1] + " expire without waiting for it"
+                                 : "keeps the events of " + sink[1] + " from expiring, until you resume or drop it"});
     add_objects("alert", detaches ? "is silenced" : "is checked, and sends its messages");
-    add_expiring_streams(context, caller, *present, held);
+    add_expiring_streams(context, caller, *present, detaches, held);
     if (!is_confirmed) return held;
     const apply::CatalogKind& archive_kind = *apply::find_catalog_kind(apply::archive_kind_name);
     if (detaches) {

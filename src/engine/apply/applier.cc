@@ -383,9 +383,14 @@ Status Applier::apply_retain(const log::Retain& retain) {
     TRY(flush_logs());
     const std::vector<std::int64_t> kept_from =
         kept_offsets(objects_.all(), stream.def->name, stream.partitions.size());
+    if (std::exchange(stream.expired_version, retain.version) != retain.version) stream.expired_below.clear();
     auto cut = [&](log::PartitionLog& log, PartitionNo p) {
-        const std::int64_t offset_max = p == dead_letter_partition ? INT64_MAX : kept_from[static_cast<std::size_t>(p)];
-        std::int64_t offset = std::min(log.offset_before(retain.appended_before_ms), offset_max);
+        const auto at = static_cast<std::size_t>(p);
+        const std::int64_t offset_max = p == dead_letter_partition ? INT64_MAX : kept_from[at];
+        const bool is_held = p != dead_letter_partition && at < retain.kept_from.size();
+        const std::int64_t unwritten = is_held ? retain.kept_from[at] : INT64_MAX;
+        std::int64_t expired = std::min(log.offset_before(retain.appended_before_ms), offset_max);
+        std::int64_t offset = std::min(expired, unwritten);
         if (retain.bytes_kept >= 0 && p != dead_letter_partition) {
             // Each partition keeps its share; whole segments only. The last one stays unless the disk is full.
             const auto share = static_cast<std::uint64_t>(retain.bytes_kept) / stream.partitions.size();
@@ -396,11 +401,13 @@ Status Applier::apply_retain(const log::Retain& retain) {
                 bytes -= std::min(bytes, segments[i].log_bytes);
                 const std::int64_t end = i + 1 < segments.size() ? segments[i + 1].base_offset : log.end_offset();
                 if (end > offset_max) break;
-                if (end <= offset) continue;  // RETAIN takes it anyway
+                expired = std::max(expired, end);
+                if (end <= offset || end > unwritten) continue;  // RETAIN takes it anyway, or a sink needs it
                 offset = end;
                 stream.cut_by_max_ms = std::max(stream.cut_by_max_ms, segments[i].last_append_ms);
             }
         }
+        if (is_held) stream.expired_below[p] = std::max(stream.expired_below[p], expired);
         if (offset <= log.start_offset()) return;
         for (const log::SegmentState& segment : log.state().segments)
             if (segment.base_offset < offset) purge_->note_expired(segment.last_append_ms);
@@ -420,6 +427,7 @@ Status Applier::apply_retain(const log::Retain& retain) {
             stream.def->retain_ms == record::retain_forever_ms && stream.cut_by_max_ms != INT64_MIN;
         unlink_later(stream.trim_journal(goes_by_max ? stream.cut_by_max_ms : retain.appended_before_ms), false);
     }
+    note_spared_bytes(stream, retain);
     if (retain.dedup_bucket != INT64_MIN) {
         stream.expired_bucket = std::max(stream.expired_bucket, retain.dedup_bucket);
         ids_->expire(stream);
@@ -427,6 +435,25 @@ Status Applier::apply_retain(const log::Retain& retain) {
     ids_->drop_past_runs(stream);
     touch(stream);
     return {};
+}
+
+void Applier::note_spared_bytes(const Stream& stream, const log::Retain& retain) {
+    std::uint64_t bytes = 0;
+    for (const auto& [partition, expired] : stream.expired_below) {
+        const auto p = static_cast<std::size_t>(partition);
+        if (p >= retain.kept_from.size()) break;
+        const std::vector<log::SegmentState> segments = stream.partitions[p]->state().stated_segments();
+        for (std::size_t i = 0; i < segments.size(); i++) {
+            const std::int64_t end =
+                i + 1 < segments.size() ? segments[i + 1].base_offset : stream.partitions[p]->end_offset();
+            if (end > retain.kept_from[p] && end <= expired) bytes += segments[i].log_bytes;
+        }
+    }
+    if (bytes == spared_bytes(retain.stream)) return;
+    auto all = std::make_shared<SparedBytes>(*spared_bytes_.get());
+    (*all)[retain.stream] = bytes;
+    std::erase_if(*all, [this](const auto& one) { return one.second == 0 || !streams_.contains(one.first); });
+    spared_bytes_.set(std::move(all));
 }
 
 std::uint64_t Applier::spared_bytes(ObjectId stream) const {
@@ -554,7 +581,10 @@ Result<std::int64_t> Applier::settle(bool force) {
         if (unsettled_ && room) TRY(commit_rows(false));
         begin_reads(now_us);
     }
-    if (recovered_ && leader_waits_ && applied() >= *leader_waits_) answer_leader();
+    if (recovered_ && leader_waits_ && applied() >= *leader_waits_) {
+        if (definitions_changed_ && unsettled_ && room) TRY(commit_rows(false));  // its first cut must know all sinks
+        answer_leader();
+    }
     if (!room) return 100'000;
     if (recovered_) rewrites_->settle();
     const auto is_sampled_again = [this](ObjectId id) {

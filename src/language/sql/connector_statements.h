@@ -77,7 +77,7 @@ struct ChangeConnector {
     bool with_groups = false;  // a source that mirrors Kafka topics also copies the positions of their groups
     std::vector<std::string> promoted = {};  // names or patterns of topics
     bool is_lossless = false;                // a sink writes whole records, and retention waits for it
-    std::int64_t held_bytes_max = 0;         // its MAX HELD; 0: not said
+    std::int64_t held_bytes_max = 0;         // its MAX HELD; 0: not said, -1: NONE
 };
 
 }  // namespace weir::sql

@@ -361,6 +361,7 @@ std::int64_t Admission::step() {
         next_clock_look_us_ = now_us + clock_look_every_us;
         (void)clock_.now_ms();
         if (clock_.has_leapt()) open_pending();
+        look_at_sinks();
     }
     const bool follows_clock = !stopping_ && !board_->is_held;
     if (follows_clock && now_us >= next_expiry_us_) {
@@ -634,6 +635,7 @@ void Admission::admit(IngestRequest&& request) {
     if (request.dry_run) return try_out(*state, std::move(request));
     if (board_->is_held) return refuse(std::move(request), {Errc::recovering, held_detail});
     if (request.key && was_answered(request)) return;
+    if (const Status open = check_sink_holds(request); !open) return refuse(std::move(request), open.error());
     if (request.rows_read && refuses_outdated(*state, request)) return;
     const DiskCost cost = disk_cost_of(request);
     if (const std::int64_t now_us = options_.disk_room ? raw_clock_.monotonic_us() : 0;

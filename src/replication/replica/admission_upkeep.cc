@@ -29,7 +29,10 @@ void Admission::expire() {
         log::Retain retain;
         retain.stream = id;
         retain.version = state->stream->version;
-        bool any = false;
+        // Each entry makes apply measure the held bytes again. A full disk pays for a cut from its reserve.
+        const auto hold = sink_holds_.find(id);
+        bool any = hold != sink_holds_.end() && hold->second.held_bytes > 0;
+        if (any && !board_->disk_full) state->asked_before_ms = INT64_MIN;
         const std::int64_t before_ms = clock_.older_than(state->stream->retain_ms, now_ms);
         // A mirror of a Kafka topic can keep what has expired (definitions/kept_offsets.h), so this asks again.
         constexpr std::int64_t ask_again_ms = 60'000;
@@ -60,7 +63,9 @@ void Admission::expire() {
 }
 
 void Admission::propose_cut(const StreamState& state, log::Retain retain, std::string_view mark) {
-    if (const auto hold = sink_holds_.find(retain.stream); hold != sink_holds_.end()) {
+    // sink_holds_ may lack a sink that has just begun to read.
+    const SinkHolds holds = options_.sink_holds ? options_.sink_holds() : SinkHolds();
+    if (const auto hold = holds.find(retain.stream); hold != holds.end()) {
         retain.kept_from = hold->second.offsets;
         retain.kept_from.resize(state.partitions.size());
     }
@@ -71,6 +76,33 @@ void Admission::cut_for_disk(message::DiskCut&& cut) {
     const StreamState* const state = find(cut.retain.stream);
     if (state == nullptr || stopping_ || board_->is_held || clock_.expiry_paused() || !options_.expires) return;
     propose_cut(*state, std::move(cut.retain), cut.mark);
+}
+
+// When a sink moves on or goes, the cuts that have spared its events are due again.
+void Admission::look_at_sinks() {
+    if (!options_.sink_holds) return;
+    for (const auto& [id, before] : std::exchange(sink_holds_, options_.sink_holds())) {
+        const auto now = sink_holds_.find(id);
+        StreamState* const state = find(id);
+        if (state == nullptr || (now != sink_holds_.end() && now->second.offsets == before.offsets)) continue;
+        state->asked_before_ms = INT64_MIN;
+        state->bytes_asked = false;
+        if (before.held_bytes > 0) next_expiry_us_ = 0;
+    }
+}
+
+// The records of a committed transaction were acknowledged, so they are never refused.
+Status Admission::check_sink_holds(const IngestRequest& request) const {
+    const auto check = [this](const IngestRequest& one) -> Status {
+        const auto hold = sink_holds_.find(one.stream->id);
+        if (hold == sink_holds_.end() || hold->second.refusal.empty() || is_released(one)) return {};
+        return make_error(Errc::overloaded, "stream ", one.stream->name,
+                          " takes no events; nothing was stored: ", hold->second.refusal);
+    };
+    if (request.source)
+        for (const IngestRequest& other : request.source->others)
+            TRY(check(other));
+    return check(request);
 }
 
 // Apply says when a tick would do something; here it becomes an entry, as the append clock is the leader's.

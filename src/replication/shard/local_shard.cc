@@ -2,7 +2,10 @@
 
 #include "apply/queued_drops.h"
 #include "base/limits.h"
+#include "base/text.h"
+#include "binder/tokens.h"
 #include "definitions/archive_objects.h"
+#include "definitions/sink_holds.h"
 #include "durable/look.h"
 #include "durable/parts.h"
 #include "obs/log.h"
@@ -252,6 +255,7 @@ class Shard final : public LocalShard {
     bool makes_room() const { return frees_at_ > checkpointed().value; }
     replica::DiskRoom disk_room() const;
     replica::Readers readers_of(ObjectId stream);
+    replica::SinkHolds sink_holds();
     bool wait_for_disk_space(const char* who, const std::string& why);
     bool checkpoint_waits(const Error& full) { return wait_for_disk_space("checkpoint_waits_for_disk", full.detail); }
     bool commit_waits(const std::string& why);
@@ -271,6 +275,8 @@ class Shard final : public LocalShard {
     os::Snapshot<apply::Definitions> definitions_{nullptr};
     std::shared_ptr<const apply::Definitions> readers_as_of_;  // the admission thread's, as is the next
     std::map<ObjectId, replica::Readers> readers_;
+    std::shared_ptr<const apply::ObjectMap> holds_as_of_;  // the admission thread's, as is the next
+    apply::StreamHolds holds_;
     ViewBytes view_bytes_;
     std::unique_ptr<os::Disk> apply_disk_, checkpoint_disk_;
     std::atomic<std::int64_t> next_disk_space_log_us_{0};
@@ -373,6 +379,7 @@ Status Shard::open(obs::Metrics& metrics,
     admission.view_bytes_of = [this](const replica::IngestRequest& request) {
         return view_bytes_.of(definitions_.get(), request, append_clock_ms());
     };
+    admission.sink_holds = [this] { return sink_holds(); };
     admission.archive_keep_ms = options_.archive_keep_ms;
     admission.expires = options_.expires;
     admission.offer_work = [this](std::function<void()> work) { (void)compressors_.post(std::move(work)); };
@@ -638,6 +645,29 @@ replica::Readers Shard::readers_of(ObjectId stream) {
     }
     const auto at = readers_.find(stream);
     return at == readers_.end() ? replica::Readers() : at->second;
+}
+
+replica::SinkHolds Shard::sink_holds() {
+    if (const auto present = definitions_.get(); present != nullptr && present->objects != holds_as_of_) {
+        holds_as_of_ = present->objects;
+        holds_ = apply::stream_holds(*holds_as_of_);
+    }
+    replica::SinkHolds all;
+    if (holds_.empty()) return all;
+    const auto free_bytes = disk_.free_bytes(options_.data_dir);
+    for (const auto& [stream, hold] : holds_) {
+        replica::SinkHold& one = all[stream];
+        one = {hold.offsets, spared_bytes(stream)};
+        const std::uint64_t limit_bytes = hold.limit_bytes(free_bytes ? free_bytes.value() : UINT64_MAX);
+        if (one.held_bytes == 0 || one.held_bytes < limit_bytes) continue;
+        one.refusal =
+            concat("it holds ", people_bytes(static_cast<double>(one.held_bytes)), " of expired events until sink ",
+                   hold.sink, " has written them, and its limit is ", people_bytes(static_cast<double>(limit_bytes)),
+                   ". Repair or resume the sink, or ",
+                   std::cmp_equal(limit_bytes, hold.held_bytes_max) ? "raise its MAX HELD" : "free disk space",
+                   ". To give those events up: DROP SINK ", sql::quoted_if_needed(hold.sink));
+    }
+    return all;
 }
 
 Scrubber::Shard Shard::scrubbed_shard() {

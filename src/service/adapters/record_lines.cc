@@ -28,18 +28,24 @@ bool read_record_bytes(const Json& json, RecordLine::Bytes& bytes) {
 
 }  // namespace
 
-Status append_record_line(std::string& out, const Row& event) {
-    const std::vector<record::Header> headers = TRY(record::read_headers(event.headers));
-    append_all(out, R"({"partition":)", event.partition, R"(,"offset":)", event.offset, R"(,"timestamp":)",
-               event.time_ms, R"(,"key":)");
-    append_record_bytes(out, event.key);
-    out += R"(,"headers":[)";
-    for (const record::Header& header : headers) {
-        append_record_bytes(out += &header == headers.data() ? "[" : ",[", header.key);
+Status append_record_headers(std::string& out, std::string_view headers) {
+    const std::vector<record::Header> all = TRY(record::read_headers(headers));
+    out += '[';
+    for (const record::Header& header : all) {
+        append_record_bytes(out += &header == all.data() ? "[" : ",[", header.key);
         append_record_bytes(out += ',', header.value.data() == nullptr ? std::nullopt : std::optional(header.value));
         out += ']';
     }
-    append_record_bytes(out += R"(],"value":)", event.value);
+    out += ']';
+    return {};
+}
+
+Status append_record_line(std::string& out, const Row& event) {
+    append_all(out, R"({"partition":)", event.partition, R"(,"offset":)", event.offset, R"(,"timestamp":)",
+               event.time_ms, R"(,"key":)");
+    append_record_bytes(out, event.key);
+    TRY(append_record_headers(out += R"(,"headers":)", event.headers));
+    append_record_bytes(out += R"(,"value":)", event.value);
     out += "}\n";
     return {};
 }

@@ -9,6 +9,7 @@
 #include "base/result.h"
 #include "record/batch.h"
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -20,6 +21,11 @@ namespace weir::adapters {
 
 // Appends the line with its newline. Errors: corrupt (the headers).
 Status append_record_line(std::string& out, const Row& event);
+// Appends the list of its member `headers`. Errors: corrupt.
+Status append_record_headers(std::string& out, std::string_view headers);
+
+// What LOSSLESS adds to the columns of Parquet and Iceberg: two of bytes, and that list.
+inline constexpr std::array record_column_names{"_record_value", "_record_key", "_record_headers"};
 
 struct RecordLine {
     using Bytes = std::optional<std::string>;

@@ -371,4 +371,37 @@ TEST_CASE("rule: a new leader answers when the index is whole: neither leading n
     CHECK(proposals[0].waiters.size() == 1);
 }
 
+TEST_CASE("rule: a lossless sink misses no event: each cut names its offsets, and is repeated when they move",
+          "[rule]") {
+    SinkHolds holds;
+    AdmissionOptions options;
+    options.sink_holds = [&holds] { return holds; };
+    Bench b(a_stream(), INT64_MIN, options);
+    const auto cuts_after = [&b](std::int64_t seconds) {
+        b.clock.advance_ms(seconds * 1000);
+        b.step_and_commit();
+        return b.sections<log::Retain>();
+    };
+    holds[b.stream->id].offsets = {40};
+    b.admission.on_message(eight_days_old(b));
+    std::vector<log::Retain> cuts = cuts_after(10);
+    REQUIRE(cuts.size() == 1);
+    CHECK(cuts[0].kept_from == std::vector<std::int64_t>{40, 0});
+
+    holds[b.stream->id] = {{40}, 5000, "the sink is behind"};
+    CHECK(cuts_after(1).size() == 1);
+    b.send(R"({"id":"a"})");
+    b.step_and_commit();
+    REQUIRE(b.outcomes.size() == 1);
+    CHECK(b.outcomes[0].status.error().code == Errc::overloaded);
+
+    holds[b.stream->id].offsets = {70, 80};
+    CHECK(cuts_after(1).back().kept_from == std::vector<std::int64_t>{70, 80});
+    holds.clear();
+    CHECK(cuts_after(1).back().kept_from.empty());
+    b.send(R"({"id":"a"})");
+    b.step_and_commit();
+    CHECK(b.outcomes.back().accepted == 1);
+}
+
 }  // namespace weir::replica::test

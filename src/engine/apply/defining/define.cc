@@ -8,6 +8,7 @@
 #include "base/reason.h"
 #include "binder/tokens.h"
 #include "definitions/registry.h"
+#include "definitions/sink_holds.h"
 #include "definitions/tables.h"
 #include "durable/field_sampler.h"
 #include "planner/refresh.h"
@@ -152,6 +153,11 @@ Status Applier::alter_stream(Stream& stream, const log::DefineStream& sent) {
     create.schema.registered = TRY(schemas_of_stream(find_in(objects_.snapshot()), old.id));
     if (!define.migrates)
         TRY(sql::check_change(TRY(stored_stream(old.name, old.statement)), create, format() >= Format::v4));
+    if (create.schema.needs_keys() && !old.schema.needs_keys()) {
+        if (const StreamHolds holds = stream_holds(objects_.all()); holds.contains(old.id))
+            return make_error(Errc::conflict, old.name, " cannot be compacted, because sink ", holds.at(old.id).sink,
+                              " is LOSSLESS and compaction does not wait for it. Drop that sink first");
+    }
     const bool has_new_key = sql::has_new_dedup_key(old.schema, create.schema);
     if (has_new_key != (define.key != log::DefineStream::Key::same))
         return make_error(Errc::conflict, "only SET DEDUP KEY changes the key of ", old.name);

@@ -4,7 +4,9 @@
 #include "apply/detail/state.h"
 #include "apply/erasing/purge.h"
 #include "apply/flows/flows.h"
+#include "definitions/sink_holds.h"
 #include "definitions/tables.h"
+#include "obs/log.h"
 #include "sql/protection.h"
 
 #include <algorithm>
@@ -17,6 +19,19 @@ namespace {
 // Less stays in a lane for a while, or each small transaction would create a file.
 constexpr std::uint64_t lane_bytes_min = 16 * limits::mib;
 constexpr std::int64_t lane_kept_ms = 10'000;
+
+// The answer to DeleteRecords has no place for a warning.
+void log_unwritten_events(const ObjectMap& objects, const log::Trim& trim, log::OffsetRange removed) {
+    const StreamHolds holds = stream_holds(objects);
+    const auto hold = holds.find(trim.stream);
+    if (hold == holds.end()) return;
+    const std::vector<std::int64_t>& written = hold->second.offsets;
+    const auto p = static_cast<std::size_t>(trim.partition);
+    const std::int64_t count = removed.to - std::max(removed.from, p < written.size() ? written[p] : 0);
+    if (count <= 0) return;
+    obs::log(obs::Level::warning, "unwritten_events_removed",
+             {{"sink", hold->second.sink}, {"partition", std::to_string(p)}, {"events", std::to_string(count)}});
+}
 
 }  // namespace
 
@@ -42,6 +57,7 @@ Status Applier::trim(const log::Trim& trim, std::int64_t append_ms) {
     if (const View* view = Flows::build_that_needs(stream))
         return make_error(Errc::building, view->name, " is being built, and needs these events");
     TRY(flush_logs());
+    if (!is_of_letters) log_unwritten_events(objects_.all(), trim, {partition.start_offset(), offset});
     // As with MAX, their ids are still needed, and can no longer be rebuilt from them.
     if (!is_of_letters) stream.cut_by_max_ms = std::max(stream.cut_by_max_ms, append_ms);
     purge_->note_expired(append_ms);

@@ -209,6 +209,8 @@ Result<bool> parse_sink_setting(Cursor& cursor, ChangeConnector& change) {
     } else if (change.ttl_ms == 0 && cursor.accept({"TTL"})) {
         change.ttl_ms = TRY(cursor.duration("TTL"));
         if (change.ttl_ms == 0) return cursor.error(clause, "TTL must be longer than 0");
+    } else if (TRY(cursor.accept_once({"MAX", "HELD"}))) {
+        change.held_bytes_max = cursor.accept({"NONE"}) ? -1 : TRY(parse_size(cursor));
     } else {
         return false;
     }
@@ -248,6 +250,8 @@ Status parse_connector_definition(Cursor& cursor, ChangeConnector& change) {
             change.deletes_on_tombstone = true;
         } else if (!change.is_source && TRY(cursor.accept_once({"IN", "PARTS"}))) {
             change.writes_in_parts = true;
+        } else if (!change.is_source && TRY(cursor.accept_once({"LOSSLESS"}))) {
+            change.is_lossless = true;
         } else {
             return change.is_source ? settle_source_targets(cursor, change) : Status();
         }
@@ -338,7 +342,8 @@ Result<ChangeConnector> parse_alter_connector(Cursor& cursor) {
         while (TRY(parse_sink_setting(cursor, change)) || TRY(parse_call_limit(cursor, change.call)))
             has_any = true;
         if (has_any) return change;
-        return cursor.unexpected({"EVERY", "MAXLEN", "TTL", "CONCURRENCY", "RATE", "ATTEMPTS", "TIMEOUT", "CACHE"});
+        return cursor.unexpected(
+            {"EVERY", "MAXLEN", "TTL", "CONCURRENCY", "RATE", "ATTEMPTS", "TIMEOUT", "CACHE", "MAX HELD"});
     }
     const bool resends = cursor.accept({"RESEND"});
     if (!resends && !cursor.accept({"DISCARD"})) return cursor.unexpected({"RESEND", "DISCARD", "VERIFY", "SET"});

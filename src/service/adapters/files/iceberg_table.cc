@@ -4,6 +4,7 @@
 #include "adapters/files/avro_file.h"
 #include "adapters/files/data_file.h"
 #include "adapters/files/field_values.h"
+#include "adapters/record_lines.h"
 #include "adapters/sinks/sinks.h"
 #include "base/encodings.h"
 #include "base/limits.h"
@@ -263,11 +264,13 @@ Result<bool> IcebergTable::follow_renames() {
         parquet::Field& field = fields_[c];
         field.name = c < choices.size() ? followed.names[c] : found[c].name.empty() ? field.name : found[c].name;
         if (!found[c].is_removed) continue;
-        if (c >= choices.size() || c == sink_.relation.time_column || std::ranges::count(sink_.relation.key, c) > 0)
+        const bool places_rows =
+            c >= choices.size() || c == sink_.relation.time_column || std::ranges::count(sink_.relation.key, c) > 0;
+        if (places_rows || (sink_.is_lossless && c + record_column_names.size() >= choices.size()))
             return unusable(concat("no longer has the column ", field.name,
-                                   ", which places the sink's rows. Add it "
-                                   "again with the type ",
-                                   iceberg_type(field), ", then use RESUME SINK ", sink_.name));
+                                   places_rows ? ", which places the sink's rows" : ", which LOSSLESS needs",
+                                   ". Add it again with the type ", iceberg_type(field), ", then use RESUME SINK ",
+                                   sink_.name));
         field.id = left_out_id;
         dropped.push_back(field.name);
     }

@@ -6,6 +6,7 @@
 #include "adapters/sinks/sinks.h"
 #include "os/clock.h"
 #include "record/time.h"
+#include "record/zstd_frame.h"
 
 #include <map>
 #include <utility>
@@ -37,30 +38,35 @@ class FilesTarget final : public Target {
 
 // A source reads files in the order of their paths, and a tombstone must follow the record that it deletes. So the
 // folder is the day of the arrival, and a name begins with the position, which rises through all sinks of a stream.
+// A lossless sink compresses its lines as they come, so that its memory holds large files. They are zstd frames in a
+// row.
 class RecordsTarget final : public Target {
   public:
     explicit RecordsTarget(const Sink& sink) : sink_(sink), store_(file_store(sink.connection, sink.on_retry)) {}
 
     Status write(const Batch& batch) override {
         for (const Row& row : batch.rows) {
-            std::string& lines = days_[row.arrived_ms / day_ms][row.partition];
+            std::string& lines = days_[row.arrived_ms / day_ms][row.partition].lines;
             const std::size_t before = lines.size();
             TRY(append_record_line(lines, row));
-            bytes_ += lines.size() - before;
+            line_bytes_ += lines.size() - before;
         }
+        if (sink_.is_lossless && line_bytes_ >= uncompressed_bytes_max) compress();
         return {};
     }
-    std::size_t held_bytes() const override { return bytes_; }
-    bool is_full() const override { return bytes_ >= file_bytes_max; }
+    std::size_t held_bytes() const override { return line_bytes_ + frame_bytes_; }
+    bool is_full() const override { return held_bytes() >= file_bytes_max; }
 
     Status commit(const std::string& id, const Position& after) override {
         const std::string passed = std::to_string(after.passed);
-        const std::string name = concat(std::string(position_digits - passed.size(), '0'), passed, '-', id, ".ndjson");
-        bytes_ = 0;
+        const std::string name = concat(std::string(position_digits - passed.size(), '0'), passed, '-', id,
+                                        sink_.is_lossless ? ".ndjson.zst" : ".ndjson");
+        if (sink_.is_lossless) compress();
+        line_bytes_ = frame_bytes_ = 0;
         for (auto& [day, partitions] : std::exchange(days_, {})) {
             std::string file;
-            for (auto& [partition, lines] : partitions)
-                file += std::exchange(lines, {});
+            for (auto& [partition, part] : partitions)
+                file += std::exchange(sink_.is_lossless ? part.frames : part.lines, {});
             const std::string folder = "/day=" + record::format_rfc3339(day * day_ms).substr(0, 10);
             TRY(store_->put(concat(sink_.target, folder, '/', name), std::move(file)));
         }
@@ -70,12 +76,30 @@ class RecordsTarget final : public Target {
   private:
     static constexpr std::int64_t day_ms = 86'400'000;
     static constexpr std::size_t file_bytes_max = 128'000'000, position_digits = 20;
+    static constexpr std::size_t uncompressed_bytes_max = 4'000'000;
+
+    struct Part {
+        std::string frames, lines;
+    };
+
+    void compress() {
+        for (auto& [day, partitions] : days_) {
+            for (auto& [partition, part] : partitions) {
+                if (part.lines.empty()) continue;
+                std::string frame;
+                record::append_zstd_frame(std::exchange(part.lines, {}), frame, true);
+                part.frames += frame;
+                frame_bytes_ += frame.size();
+            }
+        }
+        line_bytes_ = 0;
+    }
 
     const Sink& sink_;
     const std::unique_ptr<FileStore> store_;
     // By day and partition, because a source needs one log entry for each run of a partition.
-    std::map<std::int64_t, std::map<std::int32_t, std::string>> days_;
-    std::size_t bytes_ = 0;
+    std::map<std::int64_t, std::map<std::int32_t, Part>> days_;
+    std::size_t line_bytes_ = 0, frame_bytes_ = 0;
 };
 
 }  // namespace

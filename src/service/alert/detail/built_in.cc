@@ -498,6 +498,23 @@ Findings check_retention(const Health& health, const State&) {
     return found;
 }
 
+// A healthy sink also holds events for a while, if its EVERY is longer than RETAIN.
+Findings check_held_events(const Health& health, const State&) {
+    Found found;
+    for (const Consumer& one : health.consumers) {
+        const bool is_healthy = !one.is_paused && one.error.empty() && one.held_bytes < one.held_limit / 2;
+        if (one.held_bytes == 0 || is_healthy) continue;
+        const std::string limit = people_bytes(static_cast<double>(one.held_limit));
+        found.push_back(consumer_finding(
+            one, concat(" holds ", people_bytes(static_cast<double>(one.held_bytes)), " of expired events of ",
+                        one.relation, " until it has written them. ",
+                        one.held_bytes < one.held_limit ? "The stream will refuse events at " + limit
+                                                        : "The stream refuses events, because the limit is " + limit,
+                        ".")));
+    }
+    return found;
+}
+
 Findings check_connectors(const Health& health, const State&) {
     Found found;
     for (const Consumer& one : health.consumers)
@@ -624,6 +641,8 @@ constexpr std::array all_built_in{
     BuiltIn{"sys.sink_lag", "A sink lags", Subject::server, check_lag<Consumer::Kind::sink>},
     BuiltIn{"sys.sink_retention", "A sink is about to miss events", Subject::server,
             check_retention<Consumer::Kind::sink>},
+    BuiltIn{"sys.sink_holds_events", "A lossless sink holds expired events", Subject::server, check_held_events,
+            Onset::at_once},
     BuiltIn{"sys.sink_dead_letters", "A sink's target has refused rows", Subject::server, check_sink_dead_letters,
             Onset::at_once},
     BuiltIn{"sys.source_lag", "A source lags", Subject::server, check_lag<Consumer::Kind::source>},

@@ -188,6 +188,9 @@ void add_connectors(const query::ServerTable& table, Consumer::Kind kind, const 
         connector.connection = cell("connection").text;
         connector.dead_letters = cell("dead_letters").integer;
         connector.errors = cell("errors").integer;
+        connector.held_bytes = cell("held_bytes").integer;
+        connector.held_limit = cell("held_limit").integer;
+        connector.is_paused = parse_enum<apply::ConnectorState>(state) == apply::ConnectorState::paused;
         connector.slot_bytes = cell("slot_bytes").integer;
         connector.slot_limit = cell("slot_limit").integer;
         consumers.push_back(std::move(connector));

@@ -54,7 +54,7 @@ std::vector<std::string> created_tables_of(const catalog::CatalogSnapshot& prese
 std::string comparable_statement(sql::ChangeConnector said) {
     said.from = sql::ChangeConnector::From::unsaid;
     said.overwrites = false;
-    said.every_ms = said.max_length = said.ttl_ms = 0;
+    said.every_ms = said.max_length = said.ttl_ms = said.held_bytes_max = 0;
     if (!said.is_source && said.format == "parquet") said.format.clear();
     if (said.is_source && said.tables.empty()) said.stops_on_error = false;
     if (!said.tables.empty()) said.continues_on_error = false;
@@ -80,7 +80,7 @@ std::optional<std::string> sink_alteration(const sql::ChangeConnector& stored, s
     // A sink to ClickHouse has no FORMAT, and never an EVERY as long as the default of files.
     if (wanted.every_ms == 0 && stored.every_ms > 0 &&
         (!stored.format.empty() || stored.every_ms > clickhouse_every_ms_max))
-        wanted.every_ms = every_ms_default;
+        wanted.every_ms = wanted.is_lossless ? lossless_every_ms_default : every_ms_default;
     if ((stored.every_ms > 0 && wanted.every_ms == 0) || (stored.max_length > 0 && wanted.max_length == 0) ||
         (stored.ttl_ms > 0 && wanted.ttl_ms == 0))
         return std::nullopt;
@@ -88,6 +88,8 @@ std::optional<std::string> sink_alteration(const sql::ChangeConnector& stored, s
     if (wanted.every_ms != stored.every_ms) settings += " EVERY " + record::format_duration(wanted.every_ms);
     if (wanted.max_length != stored.max_length) settings += concat(" MAXLEN ", wanted.max_length);
     if (wanted.ttl_ms != stored.ttl_ms) settings += " TTL " + record::format_duration(wanted.ttl_ms);
+    if (std::max<std::int64_t>(wanted.held_bytes_max, 0) != stored.held_bytes_max)
+        settings += " MAX HELD " + (wanted.held_bytes_max > 0 ? sql::format_size(wanted.held_bytes_max) : "NONE");
     return settings.empty() ? "" : concat("ALTER SINK ", sql::quoted_if_needed(stored.name), " SET", settings);
 }
 

@@ -47,6 +47,12 @@ void members_of_call_limits(auto& c, const auto& visit) {
     visit("rate", c.rate), visit("rate_per_ms", c.rate_per_ms), visit("cache_ms", c.cache_ms);
 }
 
+// definitions/sink_holds.cc reads these, with `relation_id`, `epoch` and the progress's `offsets`.
+void members_of_lossless(auto& d, const auto& visit) {
+    visit("is_lossless", d.said.is_lossless), visit("held_bytes_max", d.said.held_bytes_max);
+    visit("is_detached", d.is_detached);
+}
+
 void members_of_first_table(auto& t, const auto& visit) {
     visit("target", t.target), visit("relation", t.relation), visit("relation_id", t.relation_id);
     visit("is_created", t.is_created), visit("error", t.error), visit("id", t.id);
@@ -219,6 +225,8 @@ std::string Definition::statement() const {
     if (said.with_groups) text += " WITH GROUPS";
     if (!said.prefix.empty()) text += " PREFIX " + sql::quoted_if_needed(said.prefix);
     if (!said.format.empty()) text += " FORMAT " + said.format;
+    if (said.is_lossless) text += " LOSSLESS";
+    if (said.held_bytes_max > 0) text += " MAX HELD " + sql::format_size(said.held_bytes_max);
     if (said.follows) text += " FOLLOW";
     if (said.every_ms > 0) text += " EVERY " + record::format_duration(said.every_ms);
     if (said.from == From::now) text += " FROM NOW";
@@ -264,6 +272,7 @@ std::string encode_definition(const Definition& definition) {
     Json json;
     members_of_definition(definition, PutMember{json});
     if (definition.makes_calls()) members_of_calls(definition, PutMember{json});
+    if (definition.said.is_lossless) members_of_lossless(definition, PutMember{json});
     if (!call_clauses_text(definition.said.call).empty()) members_of_call_limits(definition.said.call, PutMember{json});
     for (const FoundTable& table : definition.tables)
         members_of_first_table(table, PutMember{json["tables"].emplace_back()});
@@ -280,6 +289,7 @@ Definition decode_definition(std::string_view text) {
     const Json json = Json::parse(text, nullptr, false);
     members_of_definition(definition, GetMember{json});
     members_of_calls(definition, GetMember{json});
+    members_of_lossless(definition, GetMember{json});
     members_of_call_limits(definition.said.call, GetMember{json});
     for (const Json& table : list_member(json, "tables"))
         members_of_first_table(definition.tables.emplace_back(), GetMember{table});

@@ -46,8 +46,9 @@ inline constexpr const char* verification_part = "verified";
 inline constexpr const char* groups_part = "groups";
 inline constexpr std::size_t mirrored_topics_max = 2000;  // of one source
 inline constexpr std::size_t refusals_kept = 100;
-inline constexpr std::size_t slot_tables_max = 1000;             // of all sources of a replication slot
-inline constexpr std::int64_t every_ms_default = 60'000;         // of a sink that writes files
+inline constexpr std::size_t slot_tables_max = 1000;      // of all sources of a replication slot
+inline constexpr std::int64_t every_ms_default = 60'000;  // of a sink that writes files
+inline constexpr std::int64_t lossless_every_ms_default = 600'000;
 inline constexpr std::int64_t clickhouse_every_ms_max = 30'000;  // a verification waits for that long
 
 using apply::ConnectorState, apply::MirrorState, apply::VerificationState;

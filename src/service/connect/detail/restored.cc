@@ -54,7 +54,7 @@ Result<std::vector<std::string>> continue_after_restore(const Parts& parts, conn
 Status detach_connectors(const Parts& parts) {
     std::map<std::string, std::string> new_slots;  // sources that shared a slot still do
     for (Definition& one : definitions_in(*parts.catalog.snapshot()->objects)) {
-        one.is_paused = true;
+        one.is_paused = one.is_detached = true;
         one.revision++;
         if (!one.slot.empty()) {
             const std::string stem = one.slot.substr(0, one.slot.rfind('_') + 1);

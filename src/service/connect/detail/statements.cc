@@ -7,6 +7,8 @@
 #include "catalog/mirrored_topics.h"
 #include "connect/detail/calls.h"
 #include "connect/detail/dead_letter.h"
+#include "connect/detail/left_out.h"
+#include "connect/detail/lossless.h"
 #include "connect/detail/mirrors.h"
 #include "connect/detail/model.h"
 #include "connect/detail/renamed_columns.h"
@@ -205,6 +207,7 @@ Status bind_relation(const Parts& parts, const AskPostgres& ask, Kind kind, Defi
     const auto present = parts.catalog.snapshot();
     if (const auto* stream = present->streams.find(said.relation)) {
         said.relation = stream->name;
+        TRY(check_lossless_stream(definition, stream->value.get()));
         definition.relation_id = stream->value->id.packed();
         definition.is_keyed = stream->value->is_table() && !said.is_source;
         if (said.is_source && stream->value->is_derived) return apply::takes_no_events(*stream->value);
@@ -220,6 +223,7 @@ Status bind_relation(const Parts& parts, const AskPostgres& ask, Kind kind, Defi
             if (present->format >= Format::v5) numbers.push_back(column.number);
         }
     } else if (const auto* view = present->views.find(said.relation); view != nullptr && !said.is_source) {
+        TRY(check_lossless_stream(definition, nullptr));
         if (definition.file_format() == adapters::FileFormat::records)
             return invalid_connector("FORMAT RECORDS is for streams, and " + view->name +
                                      (has_files(kind) ? " is a view: use NDJSON" : " is a view"));
@@ -276,11 +280,14 @@ Result<Definition> new_definition(const Parts& parts, const AskPostgres& ask, co
     TRY(check_on_migration(parts, kind, said));
     Definition definition;
     definition.said = said;
+    definition.said.held_bytes_max = std::max<std::int64_t>(said.held_bytes_max, 0);
+    TRY(check_lossless_clauses(definition, has_files(kind)));
     if (said.is_source && has_files(kind) && said.from != Change::From::unsaid)
         TRY(bind_first_file(parts, definition.said));
     definition.id = catalog::random_id();
     definition.created_in = parts.catalog.snapshot()->format;
-    if (has_files(kind) && !said.is_source && said.every_ms == 0) definition.said.every_ms = every_ms_default;
+    if (has_files(kind) && !said.is_source && said.every_ms == 0)
+        definition.said.every_ms = said.is_lossless ? lossless_every_ms_default : every_ms_default;
     TRY(bind_relation(parts, ask, kind, definition, warnings));
     if (definition.makes_calls()) TRY(bind_call_clauses(parts, kind, definition));
     TRY(check_call_limits(definition, kind, definition.created_in));
@@ -371,12 +378,15 @@ Status alter_sink(const Parts& parts, const Change& statement, Definition& sink)
     alter_call_limits(statement.call, sink);
     for (const auto setting : {&Change::every_ms, &Change::max_length, &Change::ttl_ms})
         if (statement.*setting > 0) sink.said.*setting = statement.*setting;
+    if (statement.held_bytes_max != 0) sink.said.held_bytes_max = std::max<std::int64_t>(statement.held_bytes_max, 0);
     const Kind kind = TRY(kind_of_endpoint(parts, sink.said));
+    TRY(check_lossless_clauses(sink, has_files(kind)));
     TRY(check_call_limits(sink, kind, parts.catalog.snapshot()->format));
     return check_redis_clauses(kind, sink);
 }
 
 Status check_format(const Change& statement, Format in_force) {
+    if (statement.is_lossless || statement.held_bytes_max != 0) return require_format(in_force, Format::v8, "LOSSLESS");
     if (statement.is_source && statement.ttl_ms != 0) return require_format(in_force, Format::v8, "REMEMBER");
     if (statement.writes_in_parts) return require_format(in_force, Format::v7, "IN PARTS");
     if (statement.with_groups || statement.verb == Change::Verb::promote)
@@ -569,6 +579,8 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
     Definition definition = decode_definition(present.text);
     const bool exists = present.revision > 0 && definition.said.is_source == statement.is_source;
     std::vector<std::string> warnings;
+    const std::vector<std::string> given_up =
+        exists ? warnings_of_given_up(parts, statement, definition) : std::vector<std::string>();
     if (statement.verb == Change::Verb::create) {
         if (exists && statement.is_optional) return catalog::Changed{};
         if (present.revision > 0)
@@ -599,6 +611,7 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
             TRY(parts.catalog.drop_object(*apply::find_catalog_kind(definition_kind), statement.name));
         // The slot of a restored copy's source may still be production's.
         if (!definition.slot.empty() && !is_held && !parts.is_trial) TRY(release_slot(parts, ask, definition));
+        add_all(dropped.warnings, WarningCode::lost_rows, given_up);
         add_all(dropped.warnings, WarningCode::affects_connector, warnings_of_drop(*catalog->objects, definition));
         return dropped;
     } else if (statement.verb == Change::Verb::verify) {
@@ -623,7 +636,7 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
     }
     if (definition.makes_calls()) TRY(prepare_calls(parts, statement, definition, warnings));
     if (statement.verb == Change::Verb::pause) definition.is_paused = true;
-    if (statement.verb == Change::Verb::resume) definition.is_paused = false;
+    if (statement.verb == Change::Verb::resume) definition.is_paused = definition.is_detached = false;
     definition.revision = present.revision + 1;
     if (statement.is_source && (statement.stops_on_error || statement.continues_on_error)) {
         if (definition.slot.empty()) return invalid_connector("only a source of PostgreSQL has ON ERROR");
@@ -640,6 +653,7 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
     const auto warn = [&changed](const std::vector<std::string>& texts) {
         add_all(changed.warnings, WarningCode::affects_connector, texts);
     };
+    add_all(changed.warnings, WarningCode::lost_rows, given_up);
     warn(warnings);
     if (statement.verb == Change::Verb::create) {
         TRY(join_earlier_slot(parts, ask, definition));
@@ -647,6 +661,7 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskPostgres&
         warn(warnings_of_tombstones(parts, statement));
         warn(warnings_of_rounding(parts, definition));
         warn(warnings_of_record_parts(parts, definition));
+        warn(warnings_of_left_out(parts, definition));
         warn(warnings_of_placeholders(parts, definition));
     }
     if (statement.is_source && statement.from == Change::From::now && definition.said.from == Change::From::now &&

@@ -6,9 +6,12 @@
 #include "binder/tokens.h"
 #include "connect/connectors.h"
 #include "connect/detail/dead_letter.h"
+#include "connect/detail/left_out.h"
+#include "connect/detail/lossless.h"
 #include "connect/detail/model.h"
 #include "connect/detail/topic_mirrors.h"
 #include "definitions/archive_objects.h"
+#include "definitions/sink_holds.h"
 #include "query/events.h"
 #include "store/reader.h"
 
@@ -31,6 +34,7 @@ struct ConnectorStatus {
     std::int64_t dead_letters = 0;
     std::int64_t errors = 0;  // that nobody has accepted yet
     std::optional<std::int64_t> stopped_tables = {};
+    std::optional<std::int64_t> held_bytes = {}, held_limit = {};  // while retention waits for it
 
     std::optional<std::int64_t> of_slot(std::int64_t bytes) const {
         return progress.slot.bytes_limit > 0 ? std::optional(bytes) : std::nullopt;
@@ -72,9 +76,33 @@ Status measure_lag(const Parts& parts, std::unique_ptr<store::Reader>& reader, c
     };
     status.lag = lag;
     status.lag_ms = lag_ms;
+    if (status.definition.holds_events()) {
+        // A running sink may be further than its progress, and stops with this count if it has missed events.
+        const ConnectorState state = status.progress.state;
+        if (state == ConnectorState::running || state == ConnectorState::stopped) return {};
+        const std::int64_t removed = TRY(count_removed(*reader, status.definition, status.progress));
+        std::string& warning = status.progress.warning;
+        if (removed > 0)
+            append_all(warning, warning.empty() ? "" : "; ", "the stream has lost ", people_count_of(removed, "event"),
+                       " that the sink had not written");
+        return {};
+    }
     const double used = std::max(share(lag_ms, stream.retain_ms), share(lag, kept) * share(bytes, stream.retain_bytes));
     status.retain_used = lag > kept ? 1 : std::min(used, 1.0);
     return {};
+}
+
+// A stream's held bytes count for the sink that is furthest behind.
+void add_held_bytes(const Parts& parts, const apply::StreamHolds& holds, ConnectorStatus& status) {
+    const Definition& sink = status.definition;
+    const auto hold = holds.find(ObjectId::from_packed(sink.relation_id));
+    if (!sink.holds_events() || hold == holds.end()) return;
+    const bool is_last = hold->second.sink == sink.said.name && parts.spared_bytes;
+    status.held_bytes = is_last ? static_cast<std::int64_t>(parts.spared_bytes(hold->first)) : 0;
+    if (parts.catalog.home().disk_hangs()) return;
+    const apply::StreamHold own{.held_bytes_max = sink.said.held_bytes_max};
+    if (const auto free_bytes = parts.disk.free_bytes(parts.catalog.home().data_dir()))
+        status.held_limit = static_cast<std::int64_t>(own.limit_bytes(free_bytes.value()));
 }
 
 std::vector<SourceTable> shown_tables(const apply::ObjectMap& objects, const Definition& source) {
@@ -180,6 +208,7 @@ std::vector<ConnectorStatus> statuses(const Parts& parts, bool of_sources, bool 
     const auto present = parts.catalog.snapshot();
     std::vector<ConnectorStatus> all;
     std::unique_ptr<store::Reader> reader;
+    const apply::StreamHolds holds = of_sources ? apply::StreamHolds() : apply::stream_holds(*present->objects);
     for (Definition& definition : definitions_in(*present->objects)) {
         if (definition.said.is_source != of_sources) continue;
         Progress progress = decode_progress(find_state(*present->objects, definition.id, progress_part).text);
@@ -217,6 +246,7 @@ std::vector<ConnectorStatus> statuses(const Parts& parts, bool of_sources, bool 
         else if (with_lag && reads_stream && !parts.catalog.home().disk_hangs() &&
                  !measure_lag(parts, reader, *stream, status))
             reader.reset();  // the lag stays unknown
+        if (stream && stream->id.packed() == status.definition.relation_id) add_held_bytes(parts, holds, status);
         add_stall(status, parts.clock.wall_ms());
         all.push_back(std::move(status));
     }
@@ -266,7 +296,8 @@ query::ServerTable status_table(const Parts& parts, bool of_sources) {
         of_sources ? "error TEXT, statement TEXT, warning TEXT, slot TEXT, slot_bytes INTEGER, slot_limit INTEGER, "
                      "errors INTEGER"
                    : "retain_used REAL, error TEXT, statement TEXT, dead_letters INTEGER, warning TEXT, health TEXT, "
-                     "health_since TIMESTAMP, health_message TEXT, column_types JSON");
+                     "health_since TIMESTAMP, health_message TEXT, column_types JSON, left_out TEXT, held_bytes "
+                     "INTEGER, held_limit INTEGER");
     const auto rows_within = [parts, of_sources](const sql::StreamScope& scope) {
         const auto visible = catalog::within(parts.catalog.snapshot(), scope);
         const catalog::HealthReport::Ptr health = parts.catalog.health();
@@ -287,7 +318,10 @@ query::ServerTable status_table(const Parts& parts, bool of_sources) {
             row.insert(row.end(), {text_or_null(progress.error), text_or_null(one.definition.statement())});
             if (!of_sources) row.insert(row.end(), {number_or_null(one.dead_letters), text_or_null(progress.warning)});
             if (!of_sources) add_health(health->worst_of(said.relation), scope, row);
-            if (!of_sources) row.push_back(text_or_null(column_types_json(*visible, one)));
+            if (!of_sources)
+                row.insert(row.end(), {text_or_null(column_types_json(*visible, one)),
+                                       text_or_null(join_with(left_out_fields(parts, one.definition), ", ")),
+                                       number_or_null(one.held_bytes), number_or_null(one.held_limit)});
             if (of_sources)
                 row.insert(row.end(),
                            {text_or_null(progress.warning), text_or_null(one.definition.slot),
@@ -541,6 +575,10 @@ void register_connector_metrics(const Parts& parts) {
         [](const ConnectorStatus& s) { return Sampled(s.errors); });
     add(false, "dead_letters", "Rows that the target has refused, and that the sink keeps.",
         [](const ConnectorStatus& s) { return Sampled(s.dead_letters); });
+    add(false, "held_bytes", "Expired events that stay on disk until a lossless sink has written them.",
+        [](const ConnectorStatus& s) { return Sampled(s.held_bytes); });
+    add(false, "held_limit_bytes", "The held bytes at which a lossless sink's stream refuses events.",
+        [](const ConnectorStatus& s) { return Sampled(s.held_limit); });
     add(false, "retain_used_ratio",
         "Share of the stream's RETAIN or MAX that the backlog has used; at 1, events are lost.",
         [](const ConnectorStatus& s) { return s.retain_used; });

@@ -56,6 +56,10 @@ class RowReader {
     // Errors: unsupported (rows were missed, or the relation is gone), recovering (its columns have changed), io.
     virtual Status read(std::size_t rows_max, std::size_t bytes_max, Rows& out) = 0;
     virtual void stop_at(std::int64_t /*passed*/) {}  // a read of a stream that begins before this ends there
+    // Of a stream: for each partition, the first offset at or after this position that retention has left.
+    virtual Result<std::vector<std::int64_t>> offsets_at(const adapters::Position& /*position*/) {
+        return std::vector<std::int64_t>();
+    }
     virtual std::string cursor_after(std::size_t row) const = 0;  // of the last read
 };
 

@@ -88,6 +88,7 @@ class SinkRun {
         // The start is fixed before the target is asked. If that is down for longer than RETAIN, the loss is noticed.
         if (!progress_.start) {
             progress_.start = progress_.position = TRY(reader_->start());
+            TRY(note_offsets());
             TRY(job_.save_progress());
         }
         const Definition& definition = job_.definition;
@@ -115,6 +116,7 @@ class SinkRun {
                  .on_retry = [this](const connection::Retry& retry) { return pause_request(retry); }};
         sink_.relation_name = definition.said.relation;
         sink_.revision = definition.revision;
+        sink_.is_lossless = definition.said.is_lossless;
         *sink_.known_columns = saved_columns_ = TRY(job_.load(known_columns_part));
         target_ = adapters::make_target(sink_);
         const Result<std::optional<Position>> begun = target_->begin();
@@ -127,6 +129,7 @@ class SinkRun {
         if (traits_.stores_position)
             progress_.position = stored ? TRY(reader_->continuation(*stored, progress_.position)) : *progress_.start;
         position_ = progress_.position;
+        TRY(note_offsets());
         if (traits_.finds_missing && !definition.is_keyed) losses_.emplace(job_, *target_);
         may_lack_tombstones_ = progress_.warning.starts_with(tombstones_warning);
         show_warning();
@@ -140,6 +143,12 @@ class SinkRun {
         }
         TRY(note_fixed_types());
         return letters_.load();
+    }
+
+    // Retention keeps the events from these offsets on (definitions/sink_holds.h).
+    Status note_offsets() {
+        if (job_.definition.said.is_lossless) progress_.offsets = TRY(reader_->offsets_at(progress_.position));
+        return {};
     }
 
     Status save_known_columns() {
@@ -383,7 +392,7 @@ class SinkRun {
     // The target has everything up to position_.
     Status settle() {
         if (is_uncommitted_) return job_.report();
-        progress_.position = position_;
+        if (std::exchange(progress_.position, position_).passed != position_.passed) TRY(note_offsets());
         TRY(target_->maintain());
         TRY(save_known_columns());
         if (losses_) losses_->look_if_due();
@@ -751,6 +760,7 @@ class SinkRun {
     std::string reason_to_wait(const adapters::Row& row, Errc code) const {
         if (is_refusal(code) && letters_.has(row)) return {};
         if (!is_bad_data(code)) return "the target may be at fault";
+        if (job_.definition.said.is_lossless) return "it is LOSSLESS";
         if (job_.definition.said.stops_on_error) return "it has ON ERROR STOP";
         if (progress_.refused_in_a_row < refused_in_a_row_max) return {};
         return concat("the ", refused_in_a_row_max, " rows before were refused too");

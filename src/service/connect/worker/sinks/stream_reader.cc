@@ -1,9 +1,12 @@
 // Reads a stream for a sink. The journal gives the order, the segments the records.
+#include "adapters/record_lines.h"
 #include "adapters/values.h"
 #include "base/encodings.h"
 #include "base/limits.h"
 #include "base/reason.h"
 #include "base/text.h"
+#include "binder/tokens.h"
+#include "connect/detail/lossless.h"
 #include "connect/worker/sinks/readers.h"
 #include "connect/worker/sinks/sink_columns.h"
 #include "definitions/tables.h"
@@ -26,6 +29,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <map>
+#include <numeric>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -106,10 +110,14 @@ class ExactValues {
 class StreamReader final : public RowReader {
   public:
     StreamReader(Job& job, const adapters::Traits& traits)
-        : job_(job), traits_(traits), reads_columns_(traits.reads_columns), reads_events_(traits.reads_events) {}
+        : job_(job),
+          traits_(traits),
+          reads_columns_(traits.reads_columns),
+          reads_events_(traits.reads_events || job.definition.said.is_lossless) {}
 
     Status open() {
         stream_ = TRY(job_.in_snapshot([this] { return job_.stream(); }));
+        TRY(check_lossless_stream(job_.definition, stream_.get()));
         events_ = TRY(query::EventReader::open(*job_.disk, job_.shard_dir));
         const record::Schema& schema = stream_->schema;
         for (const record::Column& column : schema.columns) {
@@ -133,6 +141,12 @@ class StreamReader final : public RowReader {
             relation_.key.push_back(static_cast<std::size_t>(column - relation_.columns.begin()));
         }
         if (reads_columns_) TRY(check_column_types(job_, traits_, *stream_, relation_.columns));
+        if (adds_record_columns()) {
+            const auto [value, key, headers] = adapters::record_column_names;
+            relation_.columns.push_back({value, adapters::Type::blob});
+            relation_.columns.push_back({key, adapters::Type::blob});
+            relation_.columns.push_back({headers, adapters::Type::json});
+        }
         exact_.emplace(schema);
         if (schema.time_column() >= 0) relation_.time_column = static_cast<std::size_t>(schema.event_time);
         next_.shard_dir = job_.shard_dir;
@@ -219,11 +233,13 @@ class StreamReader final : public RowReader {
                 passed_ = TRY(count_before(next_.cursor));
                 continue;
             }
-            if (plan.value().page.skipped.any()) TRY(check_missed());
+            // The first read uses up a SKIP, and may end before the events that are gone.
+            if ((plan.value().page.skipped.any() || may_skip_missed()) && TRY(check_missed())) continue;
             if (!TRY(count_again(log))) TRY(read_planned(plan.value(), log, rows_max, bytes_max, out));
         }
         out.end = {next_.cursor.text(), passed_};
         if (reads_columns_) add_cells(out);
+        if (adds_record_columns()) TRY(add_record_cells(out));
         for (std::size_t at = 0; reads_columns_ && !relation_.key.empty() && at < out.rows.size(); at++) {
             text_.clear();
             adapters::append_json_object(text_, relation_, relation_.key, out.rows[at].values);
@@ -238,7 +254,16 @@ class StreamReader final : public RowReader {
     void stop_at(std::int64_t passed) override { stop_ = passed; }
     std::string cursor_after(std::size_t row) const override { return cursors_.at(row).text(); }
 
+    Result<std::vector<std::int64_t>> offsets_at(const adapters::Position& position) override {
+        return offsets_from(TRY(Cursor::parse(position.cursor)));
+    }
+
   private:
+    bool adds_record_columns() const { return reads_columns_ && job_.definition.said.is_lossless; }
+    bool may_skip_missed() const {
+        return job_.definition.said.is_lossless && job_.definition.skip_revision > job_.progress.skip_revision;
+    }
+
     Result<query::LogSnapshot> snapshot() {
         return job_.in_snapshot([this]() -> Result<query::LogSnapshot> {
             if (TRY(job_.stream())->version != stream_->version)
@@ -249,6 +274,11 @@ class StreamReader final : public RowReader {
 
     // All offsets before the first one that retention has left from `cursor` on.
     Result<std::int64_t> count_before(const Cursor& cursor) {
+        const std::vector<std::int64_t> offsets = TRY(offsets_from(cursor));
+        return std::accumulate(offsets.begin(), offsets.end(), std::int64_t{0});
+    }
+
+    Result<std::vector<std::int64_t>> offsets_from(const Cursor& cursor) {
         const query::LogSnapshot before = TRY(snapshot());
         std::map<PartitionNo, std::int64_t> next_offsets;
         EventQuery walk = next_;
@@ -263,10 +293,12 @@ class StreamReader final : public RowReader {
             walk.at = plan.page.at;
             is_at_end = plan.page.at_end;
         }
-        std::int64_t count = 0;
-        for (const auto& [partition, bound] : before.bounds)
-            count += next_offsets.try_emplace(partition, bound.end_offset).first->second;
-        return count;
+        std::vector<std::int64_t> offsets;
+        for (const auto& [partition, bound] : before.bounds) {
+            offsets.resize(static_cast<std::size_t>(partition));
+            offsets.push_back(next_offsets.try_emplace(partition, bound.end_offset).first->second);
+        }
+        return offsets;
     }
 
     // Thinning merges entries without events (log/rewrite.h), so a cursor among them moves, and `passed_` must not.
@@ -300,9 +332,21 @@ class StreamReader final : public RowReader {
         return std::ranges::any_of(log.bounds, [](const auto& one) { return one.second.start_offset > 0; });
     }
 
-    Status check_missed() {
+    // True: a SKIP has moved `passed_` over missed events.
+    Result<bool> check_missed() {
         const std::int64_t missed = TRY(count_before(next_.cursor)) - passed_;
-        if (missed <= 0) return {};
+        if (missed <= 0) return false;
+        if (job_.definition.said.is_lossless) {
+            const std::string loss =
+                concat("the stream has lost ", people_count_of(missed, "event"), " that the sink had not written");
+            if (!may_skip_missed())
+                return with_reason(Reason::position_lost,
+                                   make_error(Errc::unsupported, loss, ". To go on with the next event: RESUME SINK ",
+                                              sql::quoted_if_needed(job_.definition.said.name), " SKIP"));
+            TRY(job_.refuse({0, -1, 0, "", loss}, true));
+            passed_ += missed;
+            return true;
+        }
         return with_reason(
             Reason::position_lost,
             make_error(
@@ -437,6 +481,23 @@ class StreamReader final : public RowReader {
             out.cells[cell] = store::Value::of(json);
         out.point_rows_at_cells();
         exact_->finish(out);
+    }
+
+    Status add_record_cells(Rows& out) {
+        const auto bytes = [](std::optional<std::string_view> part) {
+            return part ? store::Value::of_blob(*part) : store::Value();
+        };
+        std::vector<store::Value> cells;
+        cells.reserve(out.rows.size() * relation_.columns.size());
+        for (const adapters::Row& row : out.rows) {
+            text_.clear();
+            TRY(adapters::append_record_headers(text_, row.headers));
+            cells.insert(cells.end(), row.values, row.values + stream_->schema.columns.size());
+            cells.insert(cells.end(), {bytes(row.value), bytes(row.key), store::Value::of(out.keep(text_))});
+        }
+        out.cells = std::move(cells);
+        out.point_rows_at_cells();
+        return {};
     }
 
     Job& job_;

@@ -1,0 +1,61 @@
+#include "definitions/sink_holds.h"
+
+#include "base/concat.h"
+#include "base/json.h"
+#include "base/limits.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <numeric>
+#include <utility>
+
+namespace weir::apply {
+namespace {
+
+constexpr std::size_t connector_id_member = 1, connector_text_member = 2;  // of kinds/revised.cc
+
+// A sink needs all events until a run of its epoch has noted where it is.
+std::vector<std::int64_t> written_offsets(const ObjectMap& objects, const CatalogObject& sink, const Json& definition) {
+    const auto part = objects.find({"connector_state", concat('c', sink.body[connector_id_member], ".progress")});
+    if (part == objects.end()) return {};
+    const Json progress = json_or_null<Json>(part->second->body[connector_text_member]);
+    if (!progress.is_object() || progress.value("epoch", "") != definition.value("epoch", "")) return {};
+    return progress.value("offsets", std::vector<std::int64_t>());
+}
+
+}  // namespace
+
+std::uint64_t StreamHold::limit_bytes(std::uint64_t free_bytes) const {
+    const std::uint64_t room = free_bytes - std::min(free_bytes, limits::disk_reserve_bytes);
+    return held_bytes_max > 0 ? std::min(room, static_cast<std::uint64_t>(held_bytes_max)) : room;
+}
+
+StreamHolds stream_holds(const ObjectMap& objects) {
+    StreamHolds holds;
+    std::map<ObjectId, std::int64_t> least_written;
+    for (const auto& [name, sink] : objects_of(objects, *find_catalog_kind("connector"))) {
+        const std::string& text = sink->body[connector_text_member];
+        if (text.find("is_lossless") == std::string::npos) continue;  // saves parsing the others
+        const Json definition = json_or_null<Json>(text);
+        if (!definition.is_object() || !definition.value("is_lossless", false) ||
+            definition.value("is_detached", false))
+            continue;
+        const ObjectId stream = ObjectId::from_packed(definition.value("relation_id", std::uint64_t{0}));
+        std::vector<std::int64_t> offsets = written_offsets(objects, *sink, definition);
+        const std::int64_t written = std::accumulate(offsets.begin(), offsets.end(), std::int64_t{0});
+        const bool is_first = least_written.try_emplace(stream, written).second;
+        StreamHold& hold = holds[stream];
+        if (is_first || written < least_written[stream]) {
+            least_written[stream] = written;
+            hold.sink = name;
+            hold.held_bytes_max = definition.value("held_bytes_max", std::int64_t{0});
+        }
+        if (!is_first) offsets.resize(std::min(offsets.size(), hold.offsets.size()));
+        for (std::size_t p = 0; !is_first && p < offsets.size(); p++)
+            offsets[p] = std::min(offsets[p], hold.offsets[p]);
+        hold.offsets = std::move(offsets);
+    }
+    return holds;
+}
+
+}  // namespace weir::apply

@@ -1,0 +1,29 @@
+// What lossless sinks keep from expiring. It follows from their catalog objects (connect/detail/model.h), so every node
+// finds the same, also while a sink is paused or cannot run.
+#pragma once
+
+#include "base/ids.h"
+#include "definitions/catalog_kind.h"
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+namespace weir::apply {
+
+// Of all lossless sinks of one stream.
+struct StreamHold {
+    std::vector<std::int64_t> offsets = {};  // by partition: the first that one of them has not written; missing: 0
+    std::string sink = {};                   // the one that is furthest behind
+    std::int64_t held_bytes_max = 0;         // its MAX HELD; 0: it has none
+
+    // The held bytes at which the stream takes no more events. They may use as much of the disk as is still free, so
+    // other streams keep about half of the room that there was when the sink fell behind.
+    std::uint64_t limit_bytes(std::uint64_t free_bytes) const;
+};
+using StreamHolds = std::map<ObjectId, StreamHold>;
+
+StreamHolds stream_holds(const ObjectMap& objects);
+
+}  // namespace weir::apply
