@@ -37,6 +37,7 @@ const sinkFormats = [
   ["NDJSON", "NDJSON"],
   ["ICEBERG", "Iceberg"],
 ] as const;
+const streamFormats = [...sinkFormats, ["RECORDS", "Whole records"]] as const;
 const starts = [
   ["", "the oldest event"],
   ["NOW", "now"],
@@ -58,6 +59,8 @@ export function SinkDialog({ connections: all, ...rest }: Props) {
   const target = sinkTargets[kind];
   const isStream = relations.find((r) => r.name === field("relation"))?.kind === "stream";
   const isTable = relations.find((r) => r.name === field("relation"))?.kind === "table";
+  const format = kind === "iceberg" ? "ICEBERG" : field("format");
+  const mayBeLossless = isStream && /^(PARQUET|ICEBERG|RECORDS)$/.test(format);
   const write = () => {
     need(connections.length > 0, "A sink needs a connection.");
     need(field("relation"), "A sink needs a stream, view or table.");
@@ -72,6 +75,7 @@ export function SinkDialog({ connections: all, ...rest }: Props) {
         field("answers") && `RETURNING INTO ${ident(field("answers"))} CONCURRENCY ${field("concurrency") || 8}`,
         field("format") && `FORMAT ${field("format")} EVERY ${field("every")}`,
         kind === "iceberg" && `FORMAT ICEBERG EVERY ${field("every")}`,
+        field("lossless") && "LOSSLESS",
         field("inserts") && `EVERY ${field("inserts")}`,
         field("start") && `FROM ${field("start")}`,
         field("key") &&
@@ -93,10 +97,12 @@ export function SinkDialog({ connections: all, ...rest }: Props) {
           {target && <Field label={target} name="target" value={nameOf(field("relation"))} />}
         </div>
         <div class="fields">
-          {target === "Folder" && <Select label="Format" name="format" of={isTable ? sinkFormats.slice(-1) : sinkFormats} />}
+          {target === "Folder" && (
+            <Select label="Format" name="format" of={isTable ? sinkFormats.slice(-1) : isStream ? streamFormats : sinkFormats} />
+          )}
           {kind === "clickhouse" && <Select label="An insert every" name="inserts" of={[["", "1s"], "5s", "30s"]} />}
           {(target === "Folder" || kind === "iceberg") && (
-            <Select label="A new file every" name="every" value="1m" of={["10s", "1m", "10m", "1h"]} />
+            <Select label="A new file every" name="every" value={field("lossless") ? "10m" : "1m"} of={["10s", "1m", "10m", "1h"]} />
           )}
           {isStream && <Select label="Begin with" name="start" of={starts} />}
           {isStream && /^(postgresql|mongodb)$/.test(kind) && (
@@ -108,6 +114,12 @@ export function SinkDialog({ connections: all, ...rest }: Props) {
             <Field label="Call for each event, and keep the answers in" name="answers" placeholder="no stream: send batches" />
             {field("answers") && <Select label="Calls at a time" name="concurrency" value="8" of={["1", "8", "64", "256"]} />}
           </div>
+        )}
+        {mayBeLossless && (
+          <Check label="Lossless: write whole events, and keep them in the stream until they are written" name="lossless" />
+        )}
+        {mayBeLossless && !field("lossless") && format !== "RECORDS" && (
+          <p class="dim">The files get only the stream's columns. Other members of its events are left out.</p>
         )}
         {field("key") && <Check label="A tombstone deletes the row of its key" name="tombstones" />}
         <Field label="Name" name="name" value={nameOf(`${field("relation")}_to_${field("connection")}`)} />

@@ -59,6 +59,7 @@ function nextStep({ name, object }: Fault): [icon: IconName, button: string, to:
     case "sys.connector_failing":
     case "sys.sink_lag":
     case "sys.sink_retention":
+    case "sys.sink_holds_events":
     case "sys.sink_dead_letters":
     case "sys.source_errors":
     case "sys.source_slot":

@@ -37,6 +37,9 @@ interface Connector {
   slot_bytes: number | null;
   slot_limit: number | null;
   verified: string | null;
+  left_out: string | null;
+  held_bytes: number | null; // null: retention does not wait for it
+  held_limit: number | null;
 }
 interface Refusal {
   name: string;
@@ -55,8 +58,9 @@ interface Connection {
 
 const members = "name, relation, connection, target, state, node, written, refused, lag, lag_ms, error, statement";
 const statement = `SELECT 'SINK' AS kind, ${members}, dead_letters, warning, NULL AS slot_bytes, NULL AS slot_limit,
+left_out, held_bytes, held_limit,
 (SELECT v.state FROM sys.sink_verifications v WHERE v.sink = s.name) AS verified FROM sys.sinks s
-UNION ALL SELECT 'SOURCE', ${members}, 0, warning, slot_bytes, slot_limit,
+UNION ALL SELECT 'SOURCE', ${members}, 0, warning, slot_bytes, slot_limit, NULL, NULL, NULL,
 (SELECT v.state FROM sys.source_verifications v WHERE v.source = s.name) FROM sys.sources s ORDER BY name`;
 const refusals = `SELECT sink AS name, time, partition, offset, key, error, substr(data, 1, 300) AS data FROM sys.sink_dead_letters
 UNION ALL SELECT source, time, partition, offset, key, error, NULL FROM sys.source_errors ORDER BY time DESC LIMIT 50`;
@@ -250,6 +254,8 @@ function List({
                         </Status>
                       </div>
                     )}
+                    {c.held_bytes !== null && <Held bytes={c.held_bytes} limit={c.held_limit} />}
+                    {c.left_out && <div class="dim">Leaves out: {c.left_out}</div>}
                     {c.warning && !isOfTables && (
                       <div>
                         <Status tone="warn">{c.warning}</Status>
@@ -343,6 +349,11 @@ function List({
           run={() => run("DROP", dropped)}
         >
           <p>What it has written stays. Its position is lost, so a new one would start from the beginning.</p>
+          {dropped.held_bytes !== null && dropped.lag !== 0 && (
+            <p>
+              RETAIN and MAX will no longer wait for the events that it has not written: <Count of={dropped.lag} />.
+            </p>
+          )}
           {dropped.dead_letters > 0 && (
             <p>
               Its dead letters are deleted: <Count of={dropped.dead_letters} />.
@@ -351,6 +362,19 @@ function List({
         </Danger>
       )}
     </section>
+  );
+}
+
+function Held({ bytes, limit }: { bytes: number; limit: number | null }) {
+  if (bytes === 0) return <div class="dim">Lossless: events stay until they are written</div>;
+  const isFull = limit !== null && bytes >= limit;
+  return (
+    <div>
+      <Status tone={isFull ? "err" : "warn"}>
+        Holds {f.bytes(bytes)} of expired events
+        {limit !== null && (isFull ? ", so the stream refuses new ones" : `. At ${f.bytes(limit)}, the stream refuses new ones`)}
+      </Status>
+    </div>
   );
 }
 
