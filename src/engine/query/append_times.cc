@@ -23,19 +23,21 @@ Result<bool> begins_before(log::JournalReader& from_file, PartitionNo partition,
 
 }  // namespace
 
+Result<LogIndex> journal_file_of(os::Disk& disk, const std::string& journal_dir, const log::JournalState& state,
+                                 PartitionNo partition, std::int64_t offset) {
+    if (offset <= 0 || state.files.size() <= 1) return LogIndex(0);
+    std::size_t low = 0, high = state.files.size();  // the batch of `offset` is in file `low` or later, not in `high`
+    while (high - low > 1) {
+        const std::size_t middle = low + (high - low) / 2;
+        const auto reader = TRY(log::JournalReader::open(disk, journal_dir, state, state.files[middle].first_index));
+        (TRY(begins_before(*reader, partition, offset)) ? low : high) = middle;
+    }
+    return state.files[low].first_index;
+}
+
 Result<AppendTimes> AppendTimes::open(os::Disk& disk, const std::string& journal_dir, const log::JournalState& state,
                                       PartitionNo partition, std::int64_t from) {
-    LogIndex first(0);
-    if (from > 0 && state.files.size() > 1) {
-        std::size_t low = 0, high = state.files.size();  // the batch of `from` is in file `low` or later, not in `high`
-        while (high - low > 1) {
-            const std::size_t middle = low + (high - low) / 2;
-            const auto reader =
-                TRY(log::JournalReader::open(disk, journal_dir, state, state.files[middle].first_index));
-            (TRY(begins_before(*reader, partition, from)) ? low : high) = middle;
-        }
-        first = state.files[low].first_index;
-    }
+    const LogIndex first = TRY(journal_file_of(disk, journal_dir, state, partition, from));
     return AppendTimes(TRY(log::JournalReader::open(disk, journal_dir, state, first)), partition);
 }
 

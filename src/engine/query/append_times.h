@@ -14,6 +14,10 @@
 
 namespace weir::query {
 
+// Returns the first index of a file of the journal that is not after the one with this offset. It may be 0.
+Result<LogIndex> journal_file_of(os::Disk& disk, const std::string& journal_dir, const log::JournalState& state,
+                                 PartitionNo partition, std::int64_t offset);
+
 class AppendTimes {
   public:
     // `disk` and the files must outlive this object; no offset below `from` will be asked for. Errors: io, corrupt,

@@ -1,0 +1,69 @@
+// Goes from an event to the log entry that stored it, and from an entry to its offsets in any stream of the shard.
+// Owner: one thread. Errors: not_found (no such stream, or a file was unlinked while it was read), corrupt, io.
+#pragma once
+
+#include "base/ids.h"
+#include "base/result.h"
+#include "log/journal.h"
+#include "log/offset_range.h"
+#include "os/disk.h"
+#include "query/log_snapshot.h"
+#include "store/reader.h"
+
+#include <compare>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace weir::query {
+
+// Events of one stream compare in the order of the log.
+struct LoggedEvent {
+    LogIndex index;
+    std::uint32_t ordinal = 0;  // as in a Cursor
+    PartitionNo partition = 0;
+    std::int64_t offset = 0;
+    std::int64_t append_ms = 0, event_time_ms = 0;
+    auto operator<=>(const LoggedEvent&) const = default;
+};
+
+struct WrittenOffsets {
+    std::map<PartitionNo, log::OffsetRange> ranges;
+    bool may_have_expired = false;  // some of the events that were asked for
+    bool has_gaps = false;          // the stream has lost events to DELETE or compaction
+};
+
+// Each call reads a new snapshot, and at most one file of the journal before the place that it looks for.
+class JournalLookUp {
+  public:
+    // `disk` outlives it.
+    static Result<JournalLookUp> open(os::Disk& disk, std::string shard_dir);
+
+    Result<LogSnapshot> snapshot(ObjectId stream);
+    // Returns nothing if the event or its part of the journal is gone. The search begins at `earliest`, if that is set.
+    Result<std::optional<LoggedEvent>> locate(ObjectId stream, PartitionNo partition, std::int64_t offset,
+                                              LogIndex earliest = {});
+    // Has a range only for the partitions that the entry wrote to, which may include that of the dead letters.
+    Result<WrittenOffsets> written_by(ObjectId stream, LogIndex entry);
+    // What the entries from `first` on have appended since a time. It has a range for each partition of events.
+    Result<WrittenOffsets> written_from(ObjectId stream, LogIndex first, std::int64_t since_ms = INT64_MIN);
+
+  private:
+    using OnRecord = std::function<bool(const log::JournalRecord&)>;  // false ends the walk
+
+    JournalLookUp(os::Disk& disk, std::string shard_dir, std::unique_ptr<store::Reader> reader)
+        : disk_(&disk), shard_dir_(std::move(shard_dir)), reader_(std::move(reader)) {}
+    Status walk(ObjectId stream, const log::JournalState& journal, LogIndex from, const OnRecord& on_record);
+
+    os::Disk* disk_;
+    std::string shard_dir_;
+    std::unique_ptr<store::Reader> reader_;
+    // Places where walks have begun or ended. All records before such a place have a lower index than its key.
+    std::map<ObjectId, std::map<LogIndex, log::JournalPlace>> places_;
+};
+
+}  // namespace weir::query
