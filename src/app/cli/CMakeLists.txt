@@ -12,7 +12,7 @@ room(cli LEVEL 14
           bench/bench_nexmark.cc demo/demo_traffic.cc demo/demo_failover.cc demo/demo.cc offline/offline.cc offline/doctor.cc offline/inspect.cc offline/force_reconfigure.cc offline/restore.cc offline/archive_command.cc command.cc commands.cc parse.cc help.cc
           undo/undo_command.cc undo/undo_delete.cc undo/undo_drop.cc undo/undo_server.cc completion.cc cli.cc port_holder.cc serve.cc
           test/expected_rows.cc test/test_file.cc test/test_session.cc test/test_verdict.cc test/test_command.cc
-          client/search_command.cc undo/undo_append.cc undo/undo_readers.cc undo/undo_marks.cc
+          client/search_command.cc undo/undo_append.cc undo/undo_readers.cc undo/undo_marks.cc client/why_command.cc
   DECODERS config_command.cc client/pipe.cc client/raw_json.cc produce/access_log.cc produce/json_events.cc produce/event_format.cc client/event_stream.cc client/tail.cc
   USES ${cli_uses}
   LIBS json cli11 zlib libzstd libedit)

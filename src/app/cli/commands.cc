@@ -6,7 +6,7 @@ namespace weir::cli {
 // Each adds its command to `weir`, and is defined in that command's file.
 using Declare = void(Command& weir);
 Declare declare_serve, declare_demo, declare_config, declare_key, declare_sql, declare_produce, declare_tail,
-    declare_search, declare_stream, declare_dead_letters, declare_query, declare_schema, declare_dashboard,
+    declare_search, declare_why, declare_stream, declare_dead_letters, declare_query, declare_schema, declare_dashboard,
     declare_connection, declare_sink, declare_source, declare_status, declare_group, declare_node, declare_shard,
     declare_backup, declare_archive, declare_doctor, declare_inspect, declare_bench, declare_completion, declare_man,
     declare_help, declare_connector_worker, declare_unpack_worker, declare_definitions, declare_apply, declare_test;
@@ -40,18 +40,24 @@ std::unique_ptr<Command> declare_commands() {
                   "  curl -d '{\"hello\":\"world\"}' http://127.0.0.1:8080/v1/streams/test/events\n"
                   "  weir sql 'SELECT * FROM test'   read the event back\n"};
     // In the order of the help.
-    for (Declare* declare : {declare_serve,        declare_demo,         declare_config,
-                             declare_key,          declare_sql,          declare_produce,
-                             declare_tail,         declare_search,       declare_stream,
-                             declare_definitions,  declare_apply,        declare_test,
-                             declare_dead_letters, declare_query,        declare_schema,
-                             declare_dashboard,    declare_connection,   declare_sink,
-                             declare_source,       declare_status,       declare_group,
-                             declare_node,         declare_shard,        declare_backup,
-                             declare_archive,      declare_doctor,       declare_inspect,
-                             declare_bench,        declare_completion,   declare_man,
-                             declare_version,      declare_help,         declare_connector_worker,
-                             declare_sql_worker,   declare_unpack_worker})
+    for (Declare* declare : {declare_serve,       declare_demo,
+                             declare_config,      declare_key,
+                             declare_sql,         declare_produce,
+                             declare_tail,        declare_search,
+                             declare_why,         declare_stream,
+                             declare_definitions, declare_apply,
+                             declare_test,        declare_dead_letters,
+                             declare_query,       declare_schema,
+                             declare_dashboard,   declare_connection,
+                             declare_sink,        declare_source,
+                             declare_status,      declare_group,
+                             declare_node,        declare_shard,
+                             declare_backup,      declare_archive,
+                             declare_doctor,      declare_inspect,
+                             declare_bench,       declare_completion,
+                             declare_man,         declare_version,
+                             declare_help,        declare_connector_worker,
+                             declare_sql_worker,  declare_unpack_worker})
         declare(*weir);
     return weir;
 }

@@ -29,6 +29,7 @@
 #include "statement/other_shards.h"
 #include "statement/refresher.h"
 #include "statement/schemas.h"
+#include "statement/sink_state.h"
 #include "store/database.h"
 #include "tls/context.h"
 
@@ -454,6 +455,7 @@ void Node::make_services(const Opening& opening) {
         return intake::decode_lines({*catalog_, *metrics_, clock()}, stream, std::move(lines), true);
     };
     statements_->connectors_of = [this](ObjectId id) { return connect::copies_in_connectors(*catalog_, id); };
+    statements_->sinks_of = std::bind_front(connect::sink_states, connector_parts());
     statements_->cluster_state = [this] { return cluster_state(); };
     statements_->declared = [](const catalog::CatalogSnapshot& present) {
         std::vector<statement::Declared> all = connect::declared_connectors(present);

@@ -54,6 +54,9 @@ void register_connector_metrics(const Parts& parts);
 // For DELETE: the sinks that read a relation, and the sources that fill it.
 std::vector<statement::ConnectorCopies> copies_in_connectors(catalog::Catalog& catalog, ObjectId relation);
 
+// For EXPLAIN EVENTS: the sinks that read the relation of this name.
+std::vector<statement::SinkState> sink_states(const Parts& parts, const std::string& relation);
+
 // For a restore: the connection of a catalog object that is a sink or source, or else "".
 std::string connection_of_object(const std::string& kind, const std::vector<std::string>& body);
 

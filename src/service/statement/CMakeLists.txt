@@ -12,6 +12,7 @@ room(statement LEVEL 11 SOURCES detail/column_warnings.cc copy_in.cc execute.cc 
   detail/schema_steps.cc
   doubts.cc detail/definition_doubts.cc detail/name_doubts.cc
   detail/full_disk.cc detail/token_conditions.cc detail/token_readers.cc
+  explain/consumers.cc explain/derived.cc explain/explain_events.cc explain/inquiry.cc explain/recompute.cc explain/views.cc
   USES base obs os record schemas syntax binder sql log dedup store stream definitions planner query consensus replica shard cluster
        auth catalog
   LIBS json)

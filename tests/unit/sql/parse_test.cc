@@ -582,6 +582,8 @@ TEST_CASE("DROP, SHOW, queries") {
     CHECK(std::get<Show>(parse("SHOW QUERIES").value()).what == Show::What::queries);
     CHECK(std::get<CancelQuery>(parse("cancel query 17;").value()).id == 17);
     CHECK_FALSE(check_reads("CANCEL QUERY 17"));
+    CHECK(std::get<ExplainEvents>(parse("explain events from s where a = 1 limit 2;").value()).condition == "a = 1");
+    CHECK_FALSE(check_reads("EXPLAIN EVENTS FROM s"));
     for (const std::string id : {"x", "1.5", "-", "'1'", "99999999999999999999"})
         invalid("CANCEL QUERY " + id, id, "expected the id of a query");
     invalid("SHOW STREAM", "STREAM", "did you mean STREAMS?");

@@ -180,9 +180,24 @@ Result<Statement> parse_cancel(Cursor& cursor) {
     return Statement(CancelQuery{*id});
 }
 
+Result<Statement> parse_explain_events(Cursor& cursor) {
+    TRY(cursor.expect({"FROM"}));
+    ExplainEvents explain{TRY(cursor.name("a stream after FROM"))};
+    TRY(cursor.check_name_end());
+    if (cursor.accept({"WHERE"})) {
+        const Token& first = cursor.peek();
+        explain.condition_position = cursor.position();
+        TRY(cursor.tree("a condition after WHERE"));
+        explain.condition = cursor.written_since(first);
+    }
+    if (cursor.accept({"LIMIT"})) explain.limit = TRY(cursor.integer("LIMIT", 1, ExplainEvents::limit_max));
+    return Statement(std::move(explain));
+}
+
 // Up to the ';' or the end; SQLite parses the rest.
 Result<Statement> parse_query(Cursor& cursor) {
     const Token& first = cursor.peek();
+    if (cursor.accept({"EXPLAIN", "EVENTS"})) return parse_explain_events(cursor);
     if (cursor.accept({"EXPLAIN", "VIEW"})) {
         TRY(cursor.name("a view after EXPLAIN VIEW"));
         return Statement(Select{cursor.written_since(first)});
@@ -321,6 +336,8 @@ Status check_reads(std::string_view script) {
     for (const std::string& text : split_statements(script)) {
         const Result<Statement> statement = parse_text(text, true);
         if (!statement) return Error{Errc::invalid_argument, statement.error().detail};
+        if (std::holds_alternative<ExplainEvents>(statement.value()))
+            return Error{Errc::invalid_argument, "EXPLAIN EVENTS cannot be saved; run it directly, or use `weir why`"};
         if (!is_read(statement.value()))
             return make_error(Errc::invalid_argument, next_token(text, 0).text, " is not a read-only statement");
     }

@@ -166,7 +166,7 @@ std::optional<std::int64_t> sql_deadline_us(const Call& call, const Parameters& 
     const auto statement = sql::parse(request.value().statement);
     if (!statement || !sql::is_read(statement.value())) return std::nullopt;
     // SHOW computes next to nothing, but may wait for its min_index as long.
-    const bool is_show = !std::holds_alternative<sql::Select>(statement.value());
+    const bool is_show = std::holds_alternative<sql::Show>(statement.value());
     if (is_show && request.value().min_index.empty()) return std::nullopt;
     return call.arrived_us + request.value().timeout_ms * 1000;
 }

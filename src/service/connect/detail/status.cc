@@ -13,6 +13,7 @@
 #include "definitions/archive_objects.h"
 #include "definitions/sink_holds.h"
 #include "query/events.h"
+#include "statement/sink_state.h"
 #include "store/reader.h"
 
 #include <algorithm>
@@ -505,6 +506,36 @@ query::ServerTable verifications_table(const Parts& parts, bool of_sources) {
 }
 
 }  // namespace
+
+std::vector<statement::SinkState> sink_states(const Parts& parts, const std::string& relation) {
+    const auto present = parts.catalog.snapshot();
+    std::vector<statement::SinkState> all;
+    for (const auto& one : statuses(parts, false, false)) {
+        const Definition& sink = one.definition;
+        const Progress& progress = one.progress;
+        if (sink.said.relation != relation || !sees_relation(*present, sink)) continue;
+        statement::SinkState state{sink.said.name, enum_name(progress.state), progress.error, sink.is_keyed,
+                                   progress.lag};
+        if (progress.start) state.start = progress.start->cursor;
+        state.next = progress.position.cursor;
+        state.lacks_events = progress.has_missing;
+        for (const StoredLetter& stored : dead_letters_of(*present->objects, sink)) {
+            const Result<DeadLetter> letter = decode_dead_letter(stored.text);
+            if (!letter || letter.value().origin != sink.origin()) continue;
+            const DeadLetter& own = letter.value();
+            state.dead_letters.push_back({own.partition, own.offset, own.key.value_or(""), own.error});
+        }
+        // Before format 4, a refused row was only counted. With KEY, a later event ends the letter of an earlier one.
+        const bool loses_letters = sink.discard_until > 0 || sink.created_in < Format::v4 || !sink.said.key.empty();
+        if (loses_letters && progress.position.refused > std::ssize(state.dead_letters)) {
+            for (const Refusal& refusal : decode_refusals(find_state(*present->objects, sink.id, errors_part).text))
+                state.maybe_discarded.push_back({refusal.partition, refusal.offset, {}, {}});
+            state.has_unlisted_discards = progress.position.refused > std::ssize(state.maybe_discarded);
+        }
+        all.push_back(std::move(state));
+    }
+    return all;
+}
 
 std::vector<query::ServerTable> connector_tables(const Parts& parts) {
     const auto connections_now = [read = parts.connections] {

@@ -45,10 +45,10 @@ void note_tables(const Run& run, auth::Activity& activity) {
 
 void account(const Run& run, const sql::Statement& statement, const Outcome& outcome, std::int64_t began_us) {
     auth::Activity& activity = run.context.auth.activity();
-    if (std::holds_alternative<sql::Select>(statement)) {
-        if (run.caller.meter != nullptr) run.caller.meter->count_query(run.context.clock.monotonic_us() - began_us);
-        if (activity.audits_reads()) note_tables(run, activity);
-    }
+    const bool is_select = std::holds_alternative<sql::Select>(statement);
+    if (run.caller.meter != nullptr && (is_select || std::holds_alternative<sql::ExplainEvents>(statement)))
+        run.caller.meter->count_query(run.context.clock.monotonic_us() - began_us);
+    if (is_select && activity.audits_reads()) note_tables(run, activity);
     const bool is_unknown = !outcome.summary && outcome.summary.error().code == Errc::timed_out;
     if (sql::is_read(statement) || (!outcome.has_changed && !is_unknown)) return;
     const auto name_of = [](const auto& one) -> std::string_view {

@@ -161,6 +161,25 @@ class Gatherer {
     Freshness& freshness_;
 };
 
+// No worker can run EXPLAIN EVENTS, so this makes it a query of the statement's rows.
+Status run_if_explain_events(const Context& context, Request request, query::QueryRequest& query) {
+    const Result<sql::Statement> parsed = sql::parse(query.sql);
+    const auto* explain = parsed ? std::get_if<sql::ExplainEvents>(&parsed.value()) : nullptr;
+    if (explain == nullptr) return {};
+    auth::Caller caller;
+    caller.role = query.is_admin ? auth::Role::admin : auth::Role::reader;
+    caller.streams = query.scope;
+    request.text = std::exchange(query.sql, concat("SELECT * FROM ", explanation_table));
+    request.parameters = std::exchange(query.parameters, {});
+    request.timeout_ms = query.timeout_ms;
+    request.arrived_us = context.clock.monotonic_us();
+    request.query_zone = query.time_zone;
+    EachRow none;
+    Warnings warnings;
+    query.tables = {TRY(explain_here({context, caller, request, none}, *explain, warnings))};
+    return {};
+}
+
 }  // namespace
 
 Result<std::optional<std::string>> gather(const Run& run, query::QueryRequest& query, Freshness& freshness) {
@@ -195,6 +214,24 @@ Result<query::TableRows> ask_first_shard(const Run& run, std::string text) {
     return table;
 }
 
+Result<query::TableRows> explain_in_shard(const Run& run, ShardId shard, Warnings& warnings) {
+    TRY(require_format(run.context.catalog.snapshot()->format, Format::v8,
+                       "EXPLAIN EVENTS of a stream in another shard"));
+    query::QueryRequest query;
+    query.sql = run.request.text;
+    query.parameters = run.request.parameters;
+    query.scope = run.caller.streams;
+    query.is_admin = asker_of(run.caller).sees_all;
+    query.time_zone = run.request.query_zone;
+    Freshness freshness;
+    query::TableRows table{explanation_table, {}, {}};
+    TRY(query::append_rows(TRY(Gatherer(run, query, freshness).run_in({shard}, query, false)).front(), table));
+    if (!freshness.is_current())
+        warnings.emplace_back(WarningCode::behind, concat("the node of shard ", shard.value,
+                                                          " is behind, so the result may lack the newest events"));
+    return table;
+}
+
 Result<std::string> answer_rows(const Context& context, std::string_view bytes) {
     MessageReader in(bytes);
     bool is_system = false, wants_faults = false;
@@ -202,6 +239,7 @@ Result<std::string> answer_rows(const Context& context, std::string_view bytes) 
     rows_call_fields(in, is_system, wants_faults, request.min_index);
     query::QueryRequest query = TRY(query::decode_query(in.take(in.left())));
     const Freshness freshness = TRY(wait_for_writes(context, request, query.timeout_ms));
+    if (sql::same_word(sql::first_word(query.sql), "EXPLAIN")) TRY(run_if_explain_events(context, request, query));
     query.append_ms = context.catalog.home().append_clock_ms();
     query.leader = context.leader();
     std::string answer;

@@ -163,10 +163,6 @@ Outcome perform(const Run& run, const sql::Show& show) {
     return {read_rows(showing, run.context.own_queries, std::move(text), run.sink)};
 }
 
-Outcome perform(const Run&, const sql::ExplainEvents&) {
-    return Error{Errc::unsupported, "the parser does not read EXPLAIN EVENTS"};
-}
-
 Outcome perform(const Run& run, const sql::CancelQuery& cancel) {
     TRY(run.context.queries.log().cancel(cancel.id, asker_of(run.caller)));
     return changed(run, catalog::Changed{});

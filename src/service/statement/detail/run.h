@@ -81,6 +81,7 @@ class EachRow final : public query::ResultSink {
 Result<std::optional<std::string>> gather(const Run& run, query::QueryRequest& query, Freshness& freshness);
 // The result of a query over system tables, whatever the caller's key may see.
 Result<query::TableRows> ask_first_shard(const Run& run, std::string text);
+Result<query::TableRows> explain_in_shard(const Run& run, ShardId shard, Warnings& warnings);  // EXPLAIN EVENTS
 Result<std::string> answer_rows(const Context& context, std::string_view bytes);
 
 // visible.cc. The rows of sys.dashboards for a limited key. A worker cannot choose them: it knows only one shard.
@@ -96,7 +97,9 @@ Outcome perform(const Run& run, const sql::Select& select);
 Outcome perform(const Run& run, const sql::Show& show);
 Outcome perform(const Run& run, const sql::CancelQuery& cancel);
 
-// explain_events.cc
+// explain/explain_events.cc. The rows are made in the stream's shard, and a query of this table then gives them out.
+inline constexpr const char* explanation_table = "sys.explanation";
+Result<query::TableRows> explain_here(const Run& run, const sql::ExplainEvents& explain, Warnings& warnings);
 Outcome perform(const Run& run, const sql::ExplainEvents& explain);
 
 // change.cc. The caller is an admin; each applies the key's scope itself.
