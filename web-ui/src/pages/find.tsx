@@ -8,6 +8,7 @@ import { letterPath, pathIn } from "../dead/letters.ts";
 import { labelOf, membersOf, shortText } from "../events/fields.ts";
 import { hitsOf } from "../events/search.ts";
 import { find, findSql, type Hit, listedMost, type Search, type Source } from "../find/search.ts";
+import { WhyButton } from "../pipeline/why.tsx";
 import { ident, type Problem } from "../server/api.ts";
 import { Choice, plainly } from "../ui/choice.tsx";
 import { CopyAs, formsOf } from "../ui/copy.tsx";
@@ -275,6 +276,7 @@ function Line({ hit: { at, stream, text, envelope, stored, letter }, value }: { 
         <Members text={text} value={value} wrong={path} />
       </td>
       <td class="right action">
+        <WhyButton stream={stream} place={letter ?? stored!} isQuiet />{" "}
         {letter ? (
           <Link to={letterPath(stream, letter)} class={letter.isResent ? "" : "button small"}>
             {letter.isResent ? "Open" : "Fix and resend"}

@@ -4,6 +4,7 @@ import { parse } from "../base/json.ts";
 import { Link, path as address, streamPath } from "../base/router.tsx";
 import { charsMost, membersMost, membersOf, tokenAt } from "../events/fields.ts";
 import type { ListEvent } from "../events/stored.ts";
+import { WhyButton } from "../pipeline/why.tsx";
 import { ask, ident, Problem, problemOf, quote, sql, useResource } from "../server/api.ts";
 import { cliOf, CopyAs, curlOf, shell } from "../ui/copy.tsx";
 import { Icon } from "../ui/icons.tsx";
@@ -153,6 +154,7 @@ export function EventPanel({
       <div class="panel-head">
         <h2 class={isInList ? "offscreen" : undefined}>Event</h2>
         <span class="spring" />
+        {isPlace && <WhyButton stream={stream} place={{ partition, offset }} />}
         {onAround && (
           <button type="button" class="button small" onClick={onAround}>
             Lines around it
