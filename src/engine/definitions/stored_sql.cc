@@ -86,6 +86,8 @@ sql::BoundSql binding_from(const Json& json) {
             table.hidden = std::min(hidden.get<std::size_t>(), table.columns.size());
         table.has_members = binding_field(one, "has_members") == true;
         table.replaced = binding_string(binding_field(one, "replaced"));
+        for (const Json& column : binding_field(one, "undeclared"))
+            table.undeclared.push_back(binding_string(column));
         bound.tables.push_back(std::move(table));
     }
     return bound;
@@ -101,6 +103,7 @@ Json binding_json(const sql::BoundSql& bound) {
         if (!table.renamed.empty()) one["renamed"] = table.renamed;
         if (!table.identities.empty()) one["identities"] = table.identities;
         if (!table.replaced.empty()) one["replaced"] = table.replaced;
+        if (!table.undeclared.empty()) one["undeclared"] = table.undeclared;
         json["tables"].push_back(std::move(one));
     }
     return json;

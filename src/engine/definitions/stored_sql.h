@@ -3,7 +3,7 @@
 //
 //   {"digest": hex, "replaces": checksum, "texts": [{"part", "bound": BINDING, "earlier": [BINDING]}]}
 //   BINDING = {"sql", "columns", "tables": [{"name", "columns", "hidden", "has_members", "renamed", "identities",
-//                                           "replaced"}]}
+//                                           "replaced", "undeclared"}]}
 //
 // The node that proposes an entry binds; apply only stores. Pure functions.
 #pragma once

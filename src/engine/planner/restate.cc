@@ -22,6 +22,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <tuple>
 #include <utility>
 
 namespace weir::apply {
@@ -202,8 +203,21 @@ Result<std::string> renamed_in_refreshed(const Definitions& present, const ViewD
     return statement;
 }
 
+// Returns the dropped columns that only declared a member, which their name can still read through `payload`.
+std::vector<std::string> undeclared_members(const record::Schema& from, const record::Schema& to) {
+    std::vector<std::string> names;
+    const int payload = to.column("payload");
+    if (payload < 0 || to.columns[static_cast<std::size_t>(payload)].path_text != "$") return names;
+    for (const record::Column& column : from.columns)
+        if (column.number != 0 && to.numbered(column.number) < 0 && column.paths().size() == 1 &&
+            column.path.size() == 1 && column.path[0].name == column.name)
+            names.push_back(column.name);
+    return names;
+}
+
 // Only a plain view can be an obstacle. Any writer can save the others, so they must not hold up a rename.
-void restate_stored_sql(const Definitions& present, const sql::Renaming& renaming, std::vector<log::Restated>& readers,
+void restate_stored_sql(const Definitions& present, const sql::Renaming& renaming,
+                        const std::vector<std::string>& undeclared, std::vector<log::Restated>& readers,
                         std::vector<std::string>& obstacles) {
     sql::TableShape shape;
     Relations relations = relations_in(present, shape);
@@ -212,10 +226,13 @@ void restate_stored_sql(const Definitions& present, const sql::Renaming& renamin
         const bool is_view = object.kind->name == plain_view_kind_name;
         Status followed;
         StoredSql next = renamed_object(object, relations, renaming, followed);
+        for (StoredText& text : next.texts)
+            for (const std::string& column : undeclared)
+                text.bound.note_undeclared(renaming.table, column);
         const auto is_same = [](const StoredText& a, const StoredText& b) {
+            const auto notes = [](const sql::BoundSql::Table& one) { return std::tie(one.renamed, one.undeclared); };
             return a.bound.sql == b.bound.sql && a.bound.meanings() == b.bound.meanings() &&
-                   std::ranges::equal(a.bound.tables, b.bound.tables, {}, &sql::BoundSql::Table::renamed,
-                                      &sql::BoundSql::Table::renamed);
+                   std::ranges::equal(a.bound.tables, b.bound.tables, {}, notes, notes);
         };
         if (followed && std::ranges::equal(object.texts, next.texts, is_same)) continue;
         if (Status size = fits(next); !size)
@@ -277,7 +294,10 @@ Result<std::vector<log::Restated>> restated_readers(const Definitions& present, 
         readers.push_back({widened.flow->id, widened.flow->name, version, std::move(widened.statement)});
     }
     const Restater restater(present, from, to);
-    if (restater.renaming().columns.empty()) return readers;
+    const bool renames = !restater.renaming().columns.empty();
+    const std::vector<std::string> undeclared =
+        present.format >= Format::v8 ? undeclared_members(from.schema, to->schema) : std::vector<std::string>();
+    if (!renames && undeclared.empty()) return readers;
     std::vector<std::string> obstacles;
     const auto add = [&](log::Restated reader, const std::string& before, const Result<std::string>& text) {
         if (!text) obstacles.push_back(concat(reader.name, " cannot follow: ", text.error().detail));
@@ -287,14 +307,14 @@ Result<std::vector<log::Restated>> restated_readers(const Definitions& present, 
     };
     for (const auto& named : present.views) {
         const ViewDefinition& flow = *named.value;
-        if (flow.id == from.id || std::ranges::count(flow.sources, from.id) == 0 ||
+        if (!renames || flow.id == from.id || std::ranges::count(flow.sources, from.id) == 0 ||
             std::ranges::count(readers, flow.id, &log::Restated::flow) > 0)
             continue;
         const record::StreamPtr own = present.stream(flow.name);
         add({flow.id, flow.name, own == nullptr ? crc32c(0, flow.statement) : own->version, {}}, flow.statement,
             flow.is_refreshed ? renamed_in_refreshed(present, flow, restater.renaming()) : restater.statement_of(flow));
     }
-    restate_stored_sql(present, restater.renaming(), readers, obstacles);
+    restate_stored_sql(present, restater.renaming(), undeclared, readers, obstacles);
     std::size_t bytes = 0;
     for (const log::Restated& reader : readers)
         bytes += reader.name.size() + reader.text.size();

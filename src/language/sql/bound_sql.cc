@@ -124,6 +124,20 @@ bool keeps_meaning(const Meaning& before, const Meaning& now, const HasOtherPath
     return before.kind == now.kind && same_word(before.column, now.column);
 }
 
+// Whether a name still reads what a dropped declaration has read: the member, or a newer column that took its place.
+bool follows_undeclared(const std::string& written, const Meaning& before, const Meaning& now, const BoundSql& saved,
+                        const BoundSql& present) {
+    const BoundSql::Table* table = find_named(saved.tables, before.table, &BoundSql::Table::name);
+    if (table == nullptr || !is_of_same_table(before, now) || now.is_ambiguous) return false;
+    const std::string& column = now.kind == Meaning::Kind::member ? before.column : now.column;
+    if (std::ranges::count(table->undeclared, column) == 0) return false;
+    // Unlike a column's name, that of a member must have the right letter case.
+    if (now.kind == Meaning::Kind::member)
+        return concat('.', written, '.').find(concat('.', column, '.')) != column.npos;
+    return before.kind == Meaning::Kind::member &&
+           !is_saved_column(*table, *find_named(present.tables, table->name, &BoundSql::Table::name), column);
+}
+
 std::string meaning_words(const Meaning& meaning) {
     const std::string column =
         meaning.table.empty() ? meaning.column + " of a subquery" : concat(meaning.table, '.', meaning.column);
@@ -242,9 +256,9 @@ BoundSql BoundSql::bound_to(const FindShape& find) const {
     }
     for (Table& table : next.tables)
         if (const TableShape* shape = find(table.name)) {
-            std::string replaced = std::move(table.replaced);
-            table = bound_table(table.name, *shape);
-            table.replaced = std::move(replaced);
+            Table old = std::exchange(table, bound_table(table.name, *shape));
+            table.replaced = std::move(old.replaced);
+            table.undeclared = std::move(old.undeclared);
         }
     return next;
 }
@@ -272,7 +286,9 @@ std::optional<Drift> BoundSql::drift(const FindShape& find, const HasOtherPath& 
             const Meaning before = meant.kind == Meaning::Kind::join ? with_present_join(meant, saved, present)
                                                                      : with_present_name(meant, saved);
             const Meaning& now = at->second;
-            if (keeps_meaning(before, now, is_no_member)) continue;
+            if (keeps_meaning(before, now, is_no_member) ||
+                follows_undeclared(place.second, before, now, saved, present))
+                continue;
             found = {drift_error(place.second, before, now),
                      now.kind == Meaning::Kind::column && !now.is_ambiguous && is_of_same_table(before, now)};
             if (!found->is_within_table) return found;
@@ -288,6 +304,19 @@ void BoundSql::note(const Renaming& renaming) {
         for (std::string& column : table.renamed)
             if (const std::string* name = renaming.new_name({table.name, {}, column})) column = *name;
         if (table.renamed == table.columns) table.renamed.clear();
+    }
+}
+
+void BoundSql::note_undeclared(std::string_view table_name, const std::string& column) {
+    const auto is_it = [&](const ColumnRead& read) {
+        return read.by == ColumnRead::By::name && same_word(read.table, table_name) && read.column == column;
+    };
+    for (const std::string& query : queries_in(*this)) {
+        const Result<Reads> reads = query_reads(query, finder_in(*this));
+        if (!reads || std::ranges::none_of(reads.value().columns, is_it)) continue;
+        for (Table& table : tables)
+            if (same_word(table.name, table_name) && std::ranges::count(table.undeclared, column) == 0)
+                table.undeclared.push_back(column);
     }
 }
 
@@ -351,6 +380,11 @@ void BoundSql::note_replaced_columns(const BoundSql& before) {
 }
 
 std::string BoundSql::replacement_doubt() const {
+    for (const Table& one : tables)
+        if (!one.undeclared.empty())
+            return concat(" reads column ", one.undeclared[0], " of ", one.name,
+                          ", which was dropped after the SQL was saved, so it now reads the member or a newer column "
+                          "of that name. If it still means the same, save the SQL again");
     const auto table = std::ranges::find_if_not(tables, &std::string::empty, &Table::replaced);
     if (table == tables.end()) return {};
     return concat(" reads column ", table->replaced, " of ", table->name,

@@ -98,8 +98,10 @@ Result<catalog::Changed> save_sql(const Context& context, const apply::CatalogKi
                                   concat(where, " now reads another column: ", drift->error.detail));
         keeps_meaning = keeps_meaning && !drift;
         text.bound = check.relations.bind(text.bound);
-        for (sql::BoundSql::Table& table : text.bound.tables)
+        for (sql::BoundSql::Table& table : text.bound.tables) {
             table.replaced.clear();
+            table.undeclared.clear();
+        }
         // A plain view and an alert get theirs from the trial of their query.
         for (const Warning& doubt : next.has_tokens() ? type_doubts(check, text.bound) : Warnings())
             warnings.emplace_back(doubt.code, concat(where, ": ", doubt.text));

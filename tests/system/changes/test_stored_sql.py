@@ -233,3 +233,32 @@ def test_stored_sql_and_its_tokens_pass_the_raise_of_the_format() -> None:
         assert read(server, "/v1/queries/q/rows", token) == OWN
         run(server, "ALTER STREAM sites RENAME COLUMN site_id TO id")
         assert read(server, "/v1/queries/q/rows", token) == OWN
+
+
+def test_stored_sql_reads_the_member_of_a_dropped_declaration() -> None:
+    with Keyed() as server:
+        run(server, "CREATE STREAM s (page TEXT, owner TEXT, moved TEXT FROM '$.page', payload JSON FROM '$'); "
+                    "CREATE TABLE t (k INTEGER PRIMARY KEY, owner TEXT); INSERT INTO t VALUES (1, 'ann'); "
+                    "CREATE QUERY own AS SELECT s.page FROM s WHERE owner = :owner; "
+                    "CREATE VIEW pages AS SELECT page FROM s WHERE owner = 'ann'; "
+                    "CREATE QUERY capitals AS SELECT PAGE AS page FROM s; "
+                    "CREATE QUERY other_path AS SELECT moved AS page FROM s; "
+                    "CREATE QUERY captured AS SELECT k AS page FROM t WHERE 'bob' IN (SELECT owner FROM s)")
+        events = [{"page": f"/{name}", "owner": name, "moved": "x", "next": f"/new/{name}"} for name in ("ann", "bob")]
+        assert server.post("s", "\n".join(map(json.dumps, events)))[0] == 200
+        token = token_for(server, queries=["own"])
+        said = run(server, "ALTER STREAM s DROP COLUMN page, DROP COLUMN moved; ALTER STREAM s DROP COLUMN owner")
+        for name in "capitals", "other_path", "captured":
+            assert name in said and "when the SQL was saved" in read(server, f"/v1/queries/{name}/rows"), (name, said)
+        assert "query own" not in said and "pages" not in said, said
+        assert read(server, "/v1/queries/own/rows", token) == OWN
+        assert rows_or_why(server.sql_answer("SELECT * FROM pages")) == OWN
+
+        def warnings() -> str:
+            return str(answer_of(server.request("GET", "/v1/queries/own/rows?owner=ann")).get("warnings", ""))
+
+        assert "which was dropped" in warnings()
+        run(server, "ALTER STREAM s ADD COLUMN page TEXT FROM '$.next'")
+        assert read(server, "/v1/queries/own/rows", token) == [["/new/ann"]]
+        run(server, "CREATE OR REPLACE QUERY own AS SELECT s.page FROM s WHERE owner = :owner")
+        assert warnings() == ""
