@@ -405,6 +405,18 @@ def test_postgres_changes_update_from_takes_all_values_from_one_match() -> None:
                 == session.execute("SELECT * FROM o WHERE a = 1").fetchall())
 
 
+def test_postgres_changes_returning_star_says_when_a_joined_name_repeats() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        server.sql("CREATE TABLE s (id INTEGER PRIMARY KEY, n INTEGER)")
+        session.execute("INSERT INTO s VALUES (1, 0)")
+        notices = notices_of(session)
+        update = "UPDATE s x SET n = 5 FROM (VALUES (7, 1)) v ({}, k) WHERE x.id = k RETURNING {}"
+        assert session.execute(update.format("id", "x.*")).fetchall() == [(1, 5)]
+        assert session.execute(update.format("other", "*")).fetchall() == [(1, 5, 7, 1)] and not notices, notices
+        assert session.execute(update.format("id", "*")).fetchall() == [(1, 5, 7, 1)]
+        assert len(notices) == 1 and "called id: write x.*" in notices[0], notices
+
+
 def test_postgres_changes_update_from_and_delete_using() -> None:
     with PostgresServer() as server, connect(server.postgres) as session:
         server.sql("CREATE TABLE s (id INTEGER PRIMARY KEY, n INTEGER, note TEXT)")

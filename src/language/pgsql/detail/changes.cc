@@ -138,7 +138,15 @@ std::string Translator::returning_clause(const Change& change, const Relation& t
             notice(concat("in RETURNING, ", field.name, " is ambiguous, and means the column of ", target.name,
                           ": qualify it"));
         }
+        const std::size_t first_joined = returned.items.size() + target.columns.size();
         items({.items = {item}, .from = {change.target}}, own, returned);
+        // Programs for version 0.5 expect only the target's columns, and may look them up by name.
+        for (std::size_t i = first_joined; item.table.empty() && i < returned.items.size(); ++i)
+            if (const std::string& name = returned.items[i].name;
+                syntax::find_named(target.columns, name, &Column::name))
+                notice(concat("RETURNING * includes the joined tables, so it has several columns called ", name,
+                              ": write ", syntax::quoted_if_needed(change.target.alias.value_or(target.name)),
+                              ".* for only the changed row"));
         if (!own.returned.empty()) fail(item.span.first, "0A000", "RETURNING must give one row for each changed row");
         if (error_) return {};
     }
