@@ -96,6 +96,7 @@ Error error_of(sqlite3* db, int code, std::string_view doing) {
     classify(code, sqlite3_errmsg(db), error);
     if (error.reason == Reason::no_such_function) error.detail += window_advice(error.subject);
     error.detail += keyword_advice(sqlite3_errmsg(db));
+    error.detail += limit_advice(db);
     if (damaged != nullptr && damaged[0] != '\0') error = with_reason(Reason::bad_file, std::move(error), damaged);
     if (is_storage)
         append_all(error.detail, " (SQLite code ", code, os_errno != 0 ? concat(", ", std::strerror(os_errno)) : "",

@@ -1,6 +1,7 @@
 // The one place that reads SQLite's error messages. SQLite reports most faults of a statement with the same code.
 #include "base/reason.h"
 #include "base/text.h"
+#include "store/detail/pattern.h"
 #include "store/detail/sqlite.h"
 
 #include <string_view>
@@ -36,6 +37,22 @@ constexpr SqliteMessage sqlite_messages[] = {
     {"LIKE or GLOB pattern too complex", Reason::pattern_too_long},
 };
 
+struct LimitMessage {
+    std::string_view start;
+    int limit;
+    const char* rest;  // follows the number
+};
+
+constexpr LimitMessage limit_messages[] = {
+    {"too many SQL variables", SQLITE_LIMIT_VARIABLE_NUMBER,
+     " parameters. Pass a long list as one JSON array, as in IN (SELECT value FROM json_each(?))"},
+    {"too many terms in compound SELECT", SQLITE_LIMIT_COMPOUND_SELECT,
+     " queries joined by UNION, INTERSECT or EXCEPT. Group them in subqueries, or use VALUES"},
+    {"too many terms in ", SQLITE_LIMIT_COLUMN, " terms"},
+    {"too many columns in result set", SQLITE_LIMIT_COLUMN, " columns"},
+    {"too many arguments on function ", SQLITE_LIMIT_FUNCTION_ARG, " arguments"},
+};
+
 }  // namespace
 
 int result_code_of(Reason reason) {
@@ -53,6 +70,16 @@ void classify(int code, std::string_view message, Error& error) {
         error.subject = message.substr(known.start.size());
         return;
     }
+}
+
+std::string limit_advice(sqlite3* db) {
+    const std::string_view message = sqlite3_errmsg(db);
+    if (message == "LIKE or GLOB pattern too complex")  // from our own function, which has its own limit
+        return concat("; the limit is ", Pattern::bytes_max, " bytes. instr(x, 'text') > 0 finds a longer text");
+    for (const LimitMessage& known : limit_messages)
+        if (message.starts_with(known.start))
+            return concat("; the limit is ", sqlite3_limit(db, known.limit, -1), known.rest);
+    return {};
 }
 
 std::string keyword_advice(std::string_view message) {

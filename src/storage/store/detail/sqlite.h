@@ -74,6 +74,8 @@ Error error_of(sqlite3* db, int code, std::string_view doing);
 void classify(int code, std::string_view message, Error& error);
 // Returns a sentence to append to a syntax error at a keyword, as in SELECT order. Empty: it is another message.
 std::string keyword_advice(std::string_view message);
+// Returns the number and a way out, to append to the last error of `db`. Empty: that error is about no limit.
+std::string limit_advice(sqlite3* db);
 int result_code_of(Reason reason);                                // for a function of ours that fails
 Status status_of(sqlite3* db, int code, std::string_view doing);  // the same, unless `code` is SQLITE_OK
 
