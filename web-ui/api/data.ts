@@ -48,6 +48,12 @@ const publicKey = query("key!", "A public key that names the stream.");
 const publicResult = object({ accepted: integer("Duplicates count too."), rejected: integer(), errors: list(object({ index: integer(), code: text() })) });
 const oneOrMany = json({ anyOf: [anyObject("One event."), list(anyObject(), "A batch of events.")] });
 
+const runOptions = [
+  query("weir.timeout_ms", "The time limit, instead of the query's TIMEOUT. Not with a token.", count(1)),
+  query("weir.max_rows", "Cuts the result after so many rows. Not with a token.", count(1)),
+  query("weir.time_zone", "The time zone of the query. Not with a token.", text(), "Europe/Berlin"),
+];
+
 export const dataPaths: Paths = {
   "/v1/hooks/{hook}": {
     post: events({
@@ -341,7 +347,7 @@ export const dataPaths: Paths = {
       summary: "Run a saved query",
       about: "The query's own parameters follow in the URL. With a key or a token, this description has a path for each saved query, with its parameters and columns. A token can take the place of the key.",
       role: "reader",
-      parameters: [savedQuery, query("format", "The form of the result. Without it, the result is a ServedRows.", choice(["ndjson", "csv", "excel", "JSON"])), query("require_current", "Fails with 409 instead of warning if the rows are not current.", flag()), ifNoneMatch],
+      parameters: [savedQuery, query("format", "The form of the result. Without it, the result is a ServedRows.", choice(["ndjson", "csv", "excel", "JSON"])), query("require_current", "Fails with 409 instead of warning if the rows are not current.", flag()), ...runOptions, ifNoneMatch],
       responses: {
         200: response("All rows of the result.", { ...json({ anyOf: [ref("ServedRows"), anyObject()] }), "application/x-ndjson": text(), "text/csv": text() }, { ETag: "Changes with the result." }),
         304: response("The result still has this ETag."),

@@ -40,6 +40,7 @@ std::optional<Answer> ShortSql::answer(const Call& call) {
 }
 
 std::optional<Answer> ShortSql::answer(const Call& call, const BoundQuery& query) {
+    if (query.rows_max > 0 || !query.time_zone.empty()) return std::nullopt;
     if (query.endpoint->page_table.empty() || query.endpoint->sql.size() > body_bytes_max) return std::nullopt;
     return has_credit(call) ? charge(call, read(call, query)) : std::nullopt;
 }

@@ -154,3 +154,9 @@ def test_a_limited_key_runs_a_saved_query_with_parameters_from_the_command_line(
                       for name in ("of_own", "of_other"))
         assert own.stdout == b"site\n2\n", own
         assert other.returncode == 5 and not other.stdout, other
+        for name in "own", "other":
+            admin.sql(f"CREATE QUERY all_{name} AS SELECT count(*) AS n FROM {name}")
+        own, other, greedy = (server.cli("query", "run", *words, "-o", "csv", f"--api-key={key}")
+                              for words in (["all_own"], ["all_other"], ["all_own", "--timeout", "1h"]))
+        assert own.stdout == b"n\n2\n", own
+        assert (other.returncode, greedy.returncode) == (5, 4), (other, greedy)

@@ -137,6 +137,25 @@ def test_query_run_takes_the_values_of_parameters():
         warned = run("warned")
         assert warned.returncode == 0 and warned.stderr.count(b"warning: a < b < c") == 1, warned
         for words, said in (((), b"sites"), (("sites=x",), b"integer"), (("sites",), b"PARAMETER=VALUE"),
-                            (("sites=1", "--time-zone", "UTC"), b"--time-zone")):
+                            (("sites=1", "--time-zone", "Mars"), b"Mars")):
             refused = run("sites", *words)
             assert refused.returncode != 0 and said in refused.stderr and not refused.stdout, refused
+
+
+def test_query_run_takes_limits_and_a_zone_beside_parameters():
+    with Server() as server:
+        server.sql("CREATE QUERY hours (:max_rows INTEGER) MAX AGE 5m AS SELECT "
+                   "extract(hour FROM TIMESTAMP '2026-01-01T00:00:00Z') + n AS h FROM generate_series(1, :max_rows) n")
+        server.sql("CREATE QUERY slow (:n INTEGER) AS SELECT sum(n % 7) FROM generate_series(1, :n) n")
+
+        def run(*words):
+            done = server.cli("query", "run", *words, "-o", "csv")
+            return done.returncode, done.stdout.split()[1:]
+        assert run("hours", "max_rows=2") == (0, [b"1", b"2"])
+        assert run("hours", "max_rows=2", "--time-zone", "Asia/Tokyo") == (0, [b"10", b"11"])
+        assert run("hours", "max_rows=2", "--max-rows", "1") == (7, [b"1"])
+        assert len(run("hours", "max_rows=10001", "--max-rows", "20000", "--timeout", "1m")[1]) == 10001
+        slow = server.cli("query", "run", "slow", f"n={10**15}", "--timeout", "50ms")
+        assert slow.returncode == 124, slow
+        cut = server.request("GET", "/v1/queries/hours/rows?max_rows=2&weir.max_rows=1&format=csv")
+        assert cut[1]["x-truncated"] == "true", cut

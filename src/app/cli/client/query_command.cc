@@ -53,17 +53,20 @@ Exit print_queries(const Console& console, const Json& queries, OutputFormat for
 // Only the query's own address applies the types, defaults and checks of its parameters.
 Exit run_with_arguments(const Console& console, Client& client, const std::string& name,
                         std::span<const std::string> arguments, const SqlOptions& options) {
-    if (options.timeout_ms > 0 || options.rows_max > 0 || !options.time_zone.empty())
-        return console.fail(Exit::usage, "a query with parameters takes no --timeout, --max-rows or --time-zone");
     std::string path = path_of(name) + "/rows";
     char separator = '?';
-    if (options.requires_current) append_all(path, std::exchange(separator, '&'), "require_current=true");
+    const auto add = [&](std::string_view key, std::string_view value) {
+        append_all(path, std::exchange(separator, '&'), percent_encoded(key), '=', percent_encoded(value));
+    };
+    if (options.requires_current) add("require_current", "true");
+    if (options.timeout_ms > 0) add("weir.timeout_ms", std::to_string(options.timeout_ms));
+    if (options.rows_max > 0) add("weir.max_rows", std::to_string(options.rows_max));
+    if (!options.time_zone.empty()) add("weir.time_zone", options.time_zone);
     for (const std::string& argument : arguments) {
         const std::size_t equals = argument.find('='), start = argument.starts_with(':') ? 1 : 0;
         if (equals == std::string::npos)
             return console.fail(Exit::usage, concat("expected PARAMETER=VALUE, but got ", printable(argument)));
-        append_all(path, std::exchange(separator, '&'), percent_encoded(argument.substr(start, equals - start)), '=',
-                   percent_encoded(argument.substr(equals + 1)));
+        add(argument.substr(start, equals - start), argument.substr(equals + 1));
     }
     client.set_read_timeout_ms(silence_max_ms(options));
     Client::Outcome outcome = client.get(path);
@@ -75,6 +78,7 @@ Exit run_with_arguments(const Console& console, Client& client, const std::strin
     else
         print_rows(console, rows.value(), options.format);
     outcome.answer.warnings = warnings_of(outcome.answer.body);
+    outcome.answer.truncated = rows.value().truncated;
     return say_outcome(console, outcome, "", 1);
 }
 
@@ -124,9 +128,11 @@ Exit run_query_remove(const Console& console, Client& client, const std::string&
 
 Exit run_query(const Console& console, Client& client, const std::string& name, SqlOptions options,
                std::span<const std::string> arguments) {
-    // A limited key may run a query, but it may not read the query's SQL.
     if (!arguments.empty()) return run_with_arguments(console, client, name, arguments, options);
     const Client::Outcome answer = client.get(path_of(name) + "?bindings=true");
+    // A limited key may run a query, but it may not read the query's SQL.
+    if (!answer.ok() && answer.problem.exit == Exit::not_found)
+        return run_with_arguments(console, client, name, {}, options);
     if (!answer.ok()) return report(console, answer.problem);
     const Json query = parse_or_null(answer.answer.body);
     if (!member(query, "sql").is_string()) return not_understood(console);

@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "binder/tokens.h"
 #include "http/detail/read_wait.h"
+#include "http/detail/sql_request.h"
 #include "query/short_reads.h"
 #include "record/json.h"
 #include "record/time.h"
@@ -60,6 +61,21 @@ Result<std::string> query_of_checks(const std::vector<DeclaredParameter>& parame
     const std::string text = TRY(apply::with_lists_read(concat("SELECT CASE", cases, " END"), parameters));
     // The second column names the last parameter, so that this statement takes as many values as the query.
     return concat(apply::with_numbered_parameters(text, parameters, true), ", ?", parameters.size(), " IS NULL");
+}
+
+// Moves the options that /v1/sql also has out of the URL. Their prefix keeps them apart from the query's parameters.
+Status take_run_options(Parameters& url, BoundQuery& bound) {
+    Parameters options;
+    for (const char* name : {"timeout_ms", "max_rows", "time_zone"}) {
+        const std::string prefixed_name = concat("weir.", name);
+        if (const auto value = parameter(url, prefixed_name)) options.emplace_back(name, *value);
+        std::erase_if(url, [&prefixed_name](const auto& given) { return given.first == prefixed_name; });
+    }
+    const SqlRequest asked = TRY(read_sql_request("", "", options));
+    if (parameter(options, "timeout_ms")) bound.timeout_ms = asked.timeout_ms;
+    if (parameter(options, "max_rows")) bound.rows_max = asked.rows_max;
+    bound.time_zone = asked.time_zone;
+    return {};
 }
 
 }  // namespace
@@ -160,6 +176,8 @@ Result<BoundQuery> bind_call(std::shared_ptr<const Endpoint> endpoint, const Cal
         bound.requires_current = TRY(flag_parameter(url, "require_current"));
         std::erase_if(url, [](const auto& given) { return given.first == "require_current"; });
     }
+    const auto is_option = [](const auto& given) { return given.first.starts_with("weir."); };
+    if (call.grant == nullptr && std::ranges::any_of(url, is_option)) TRY(take_run_options(url, bound));
     bound.values = TRY(bind_values(*bound.endpoint, url, call.grant.get()));
     return bound;
 }
@@ -195,7 +213,7 @@ Status check_endpoint_for(const auth::Grant& grant, const Endpoint& endpoint) {
 Answer rows_answer(ResultFormat format, std::string text, const ResultEnd& end) {
     Answer answer{.content_type = content_type_of(format), .body = std::move(text)};
     if (!end_field_names(format).empty()) {
-        answer.headers = warning_fields(end.warnings);
+        answer.headers = concat(end.truncated ? "X-Truncated: true\r\n" : "", warning_fields(end.warnings));
         return answer;
     }
     answer.body += ']';

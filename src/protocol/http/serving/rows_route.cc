@@ -2,6 +2,7 @@
 #include "base/reason.h"
 #include "base/text.h"
 #include "binder/tokens.h"
+#include "http/detail/bearer.h"
 #include "http/detail/read_wait.h"
 #include "http/serving/endpoint.h"
 #include "statement/doubts.h"
@@ -148,13 +149,15 @@ Answer run_bound(const RouteContext& context, const Call& call, const BoundQuery
     const bool is_holder = call.grant != nullptr;
     // The query's own TIMEOUT does not count the wait for a thread.
     const std::int64_t waited_ms = (context.parts.clock.monotonic_us() - call.arrived_us) / 1000;
-    const std::int64_t timeout_ms = std::min(waited_ms + query.endpoint->timeout_ms, limits::sql_timeout_ms_default);
+    const std::int64_t timeout_ms =
+        query.timeout_ms > 0 ? std::min(query.timeout_ms, (call.query_deadline_us - call.arrived_us) / 1000)
+                             : std::min(waited_ms + query.endpoint->timeout_ms, limits::sql_timeout_ms_default);
     if (const std::string& checks = query.endpoint->checks_sql; !checks.empty()) {
         const Result<TextRows> failed =
             read_texts(context, call,
                        {.text = checks,
                         .parameters = query.values,
-                        .timeout_ms = timeout_ms,
+                        .timeout_ms = std::min(timeout_ms, limits::sql_timeout_ms_default),
                         .logged_text = concat("/* CHECKs of ", call.parameter, " */ ", checks)});
         if (!failed) return answer_of_failed_run(failed.error(), is_holder, checks);
         for (const std::vector<std::string>& row : failed.value())
@@ -165,6 +168,7 @@ Answer run_bound(const RouteContext& context, const Call& call, const BoundQuery
         .text = query.endpoint->sql,
         .parameters = query.values,
         .timeout_ms = timeout_ms,
+        .rows_max = query.rows_max > 0 ? query.rows_max : limits::sql_rows_default,
         .series_rows_max = is_holder ? holder_buckets_max : 0,
         .has_exact_parameters = true,
         .amount_parameters = amount_parameters(*query.endpoint, call.grant.get()),
@@ -185,9 +189,12 @@ Answer run_bound(const RouteContext& context, const Call& call, const BoundQuery
         outcome = statement::execute(context.statements, call.caller, request, *served);
     }
     ServedRows& rows = *served;
-    if (!rows.fits() || (outcome.summary && outcome.summary.value().truncated && !query.is_for_page))
-        return refused(make_error(Errc::too_large, "the result has more than ", limits::sql_rows_default, " rows or ",
+    const bool may_cut = query.is_for_page || query.rows_max > 0;
+    if (!rows.fits() || (outcome.summary && outcome.summary.value().truncated && !may_cut))
+        return refused(make_error(Errc::too_large, "the result has more than ", request.rows_max, " rows or ",
                                   served_bytes_max / limits::mib, " MiB; ask for less"));
+    if (!outcome.summary && !is_holder && outcome.cause == statement::Cause::role)
+        return answer_of(role_problem(outcome.summary.error(), auth::Role::admin));
     if (!outcome.summary) return answer_of_failed_run(outcome.summary.error(), is_holder, request.text);
     const statement::SqlUse use = is_holder ? statement::SqlUse::token : statement::SqlUse::query;
     if (!statement::check_doubts(context.statements, call.caller, use, outcome.summary.value().warnings))

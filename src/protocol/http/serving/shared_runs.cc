@@ -29,6 +29,9 @@ std::string name_of_run(const Call& call) {
     out.u8(call.grant != nullptr ? 1 : 0);
     out.u8(static_cast<std::uint8_t>(query.format));
     out.u8(query.requires_current ? 1 : 0);
+    out.i64(query.timeout_ms);
+    out.i64(query.rows_max);
+    out.bytes(query.time_zone);
     out.u64(amount_parameters(*query.endpoint, call.grant.get()));
     // A text with the same digest may have its parameters in another order.
     for (const apply::DeclaredParameter& one : query.endpoint->parameters)
@@ -126,6 +129,8 @@ SharedRuns::Known SharedRuns::join(Run& run, std::unique_ptr<Call> call) {
 bool SharedRuns::start(std::unique_ptr<Call> call, std::vector<Waiter> waiters, Workers& workers) {
     call->flow = std::make_shared<Flow>();  // the run goes on while anybody waits
     call->query_deadline_us = call->usual_deadline_us();
+    if (call->bound != nullptr && call->bound->timeout_ms > 0)
+        call->query_deadline_us = call->arrived_us + call->bound->timeout_ms * 1000;
     const std::shared_ptr<Call> shared = std::move(call);
     if (!workers.submit(shared)) return false;
     runs_.emplace(shared->run, Run{shared, std::move(waiters)});
