@@ -169,6 +169,18 @@ def test_weir_test_contacts_no_other_system() -> None:
         assert select.select([other], [], [], 0)[0] == []
 
 
+def test_weir_test_doubts_misspelt_streams_and_stopped_views() -> None:
+    parts = """CREATE TABLE t (id INTEGER PRIMARY KEY, a JSON);
+        CREATE MATERIALIZED VIEW parts AS SELECT count(*) AS n FROM t, json_each(t.a);"""
+    stops = "INSERT INTO t SELECT 1, ('[' || repeat('0,', 100000) || '0]')::json;\n--> changed: 1\n"
+    for pipeline, test, doubt in (
+            (PIPELINE, "LOAD 'e.txt' INTO z;\n--> changed: 1\n", "t/a.sql:1: there is no stream z"),
+            (PIPELINE + "CREATE SINK out FROM totls INTO ops;", GOOD, "sink out reads totls"),
+            (parts, stops, "parts has stopped: ")):
+        with project({"a.sql": test, "e.txt": '{"k":"a"}\n'}, pipeline) as folder:
+            assert doubt in said(folder, 0) and doubt in said(folder, 1, "--careful")
+
+
 def test_weir_test_counts_the_dead_letters_of_schemas_and_flows() -> None:
     pipeline = """CREATE STREAM s (n INTEGER) SCHEMA 'checked';
         CREATE STREAM unchecked (n INTEGER) SCHEMA 'absent';

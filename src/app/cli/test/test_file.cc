@@ -283,4 +283,28 @@ std::string pipeline_for_test(std::string_view script, const std::vector<std::st
     return text;
 }
 
+std::vector<std::pair<std::string, std::string>> relations_of_sinks(std::string_view script) {
+    std::vector<std::pair<std::string, std::string>> read;
+    std::vector<sql::ChangeConnector> connectors;
+    for (const sql::ScriptStatement& one : sql::statements_of(script)) {
+        const Result<sql::Statement> parsed = sql::parse(one.text);
+        if (const auto* connector = parsed ? std::get_if<sql::ChangeConnector>(&parsed.value()) : nullptr)
+            connectors.push_back(*connector);
+    }
+    for (const sql::ChangeConnector& sink : connectors) {
+        const auto may_create = [&name = sink.relation](const sql::ChangeConnector& other) {
+            if (!other.is_source) return sql::same_word(other.call.stream, name);
+            if (!other.relation.empty()) return sql::same_word(other.relation, name);
+            const auto may_name = [&](const std::string& table) {
+                const std::string mirror = other.prefix + table.substr(table.rfind('.') + 1);
+                return table.find('*') != table.npos ? name.starts_with(other.prefix) : sql::same_word(mirror, name);
+            };
+            return may_name(other.target) || std::ranges::any_of(other.tables, may_name);
+        };
+        if (!sink.is_source && !sink.relation.empty() && std::ranges::none_of(connectors, may_create))
+            read.emplace_back(sink.name, sink.relation);
+    }
+    return read;
+}
+
 }  // namespace weir::cli

@@ -79,4 +79,7 @@ bool orders_its_rows(std::string_view statement);
 std::string statement_for_test(std::string_view statement);
 std::string pipeline_for_test(std::string_view script, const std::vector<std::string>& subjects);
 
+// The sinks of a pipeline, each with the relation that it reads, unless a source or a sink may create that relation.
+std::vector<std::pair<std::string, std::string>> relations_of_sinks(std::string_view script);
+
 }  // namespace weir::cli

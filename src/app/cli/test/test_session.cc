@@ -93,15 +93,24 @@ Result<TestSession::Printed> TestSession::run_weir(const std::vector<std::string
 Result<std::vector<std::string>> TestSession::apply_pipeline(const std::string& script) {
     const std::string path = node_.folder() + "/pipeline.sql", text = pipeline_for_test(script, subjects_);
     std::vector<std::string> doubts;
-    if (sql::split_statements(text).empty()) return doubts;
+    if (sql::split_statements(script).empty()) return doubts;
     TRY(os::replace_file(*os::make_real_disk(), path, text));
     std::vector<std::string> words{"apply", path, "-o", "json"};
     if (is_careful_) words.emplace_back("--careful");
-    const Printed printed = TRY(run_weir(words));
+    Printed printed;
+    if (!sql::split_statements(text).empty()) printed = TRY(run_weir(words));
     if (printed.exit != Exit::ok) return Error{Errc::invalid_argument, printed.err};
     TRY(node_.settle());
     StepOutcome built;
     TRY(count_dead_letters(built));
+    TRY(doubt_stopped_flows(built));
+    for (const auto& [sink, relation] : relations_of_sinks(script))
+        if (!send("DESCRIBE " + sql::quoted_name(relation)))
+            add_doubt(built,
+                      concat("sink ", sink, " reads ", relation,
+                             ", which neither the pipeline nor setup.sql creates; correct the name, or create it"));
+    if (built.error) return *built.error;
+    doubts = built.doubts;
     const Json plan = parse_or_null(printed.out);
     for (const Json& step : member(plan, "steps"))
         for (const Json& doubt : member(step, "doubts"))
@@ -123,6 +132,7 @@ Result<StepOutcome> TestSession::run(const TestStep& step, const std::filesystem
     if (step.kind == TestStep::Kind::change) outcome.changed = rows_changed(step, outcome.rows);
     TRY(node_.settle());
     TRY(count_dead_letters(outcome));
+    TRY(doubt_stopped_flows(outcome));
     return outcome;
 }
 
@@ -192,10 +202,17 @@ Result<StepOutcome> TestSession::check_alert(const std::string& name) {
 Result<StepOutcome> TestSession::load(const TestStep& step, const std::string& path) {
     const std::vector<std::string> options{"format",    "each",    "multiline",  "name_file", "sheet",     "encoding",
                                            "separator", "decimal", "title_rows", "header",    "no_header", "year"};
+    StepOutcome outcome;
+    if (!send("DESCRIBE " + sql::quoted_name(step.name)))
+        add_doubt(
+            outcome,
+            concat("there is no stream ", step.name,
+                   ", so LOAD creates it, and no flow reads its events; correct the name, or create the stream first"));
+    if (outcome.error) return outcome;
     const Printed printed = TRY(run_weir(TRY(words_of_step({"produce", "-o", "json"}, step, path, options))));
     const Json counts = parse_or_null(printed.out);
     const std::int64_t rejected = integer_of(member(counts, "rejected"));
-    StepOutcome outcome{.changed = integer_of(member(counts, "accepted"))};
+    outcome.changed = integer_of(member(counts, "accepted"));
     TRY(node_.settle());
     TRY(count_dead_letters(outcome));
     // Rejected events are no error if they have become dead letters, which the test has to expect.
@@ -208,6 +225,25 @@ Result<StepOutcome> TestSession::load(const TestStep& step, const std::string& p
     for (std::string line; std::getline(lines, line);)
         if (line.starts_with(warning)) outcome.warnings.push_back(line.substr(warning.size()));
     return outcome;
+}
+
+// For the doubts that only a test can have. The server decides about the others.
+void TestSession::add_doubt(StepOutcome& outcome, const std::string& text) const {
+    outcome.warnings.push_back(text);
+    if (!is_careful_)
+        outcome.doubts.push_back(text);
+    else if (!outcome.error)
+        outcome.error = make_error(Errc::invalid_argument, text, ". This is an error, because careful is on");
+}
+
+Status TestSession::doubt_stopped_flows(StepOutcome& outcome) {
+    const StepOutcome flows = TRY(send("SELECT name, state FROM sys.views WHERE state GLOB 'stopped*' ORDER BY 1"));
+    const std::set<std::string> known = std::exchange(stopped_flows_, {});
+    for (const std::vector<Cell>& row : flows.rows.rows) {
+        stopped_flows_.insert(row[0].text);
+        if (!known.contains(row[0].text)) add_doubt(outcome, concat(row[0].text, " has ", row[1].text));
+    }
+    return {};
 }
 
 Status TestSession::count_dead_letters(StepOutcome& outcome) {

@@ -11,6 +11,7 @@
 #include <filesystem>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -51,6 +52,8 @@ class TestSession {
     Result<StepOutcome> load(const TestStep& step, const std::string& path);
     Result<Printed> run_weir(const std::vector<std::string>& words);
     Status count_dead_letters(StepOutcome& outcome);
+    Status doubt_stopped_flows(StepOutcome& outcome);
+    void add_doubt(StepOutcome& outcome, const std::string& text) const;
 
     const Call& call_;
     server::TestNode& node_;
@@ -58,6 +61,7 @@ class TestSession {
     Client client_;
     std::vector<std::string> subjects_;              // that the test has registered
     std::map<ObjectId, std::int64_t> dead_letters_;  // so far, by the id of their stream
+    std::set<std::string> stopped_flows_;
 };
 
 }  // namespace weir::cli
