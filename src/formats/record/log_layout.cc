@@ -27,6 +27,11 @@ constexpr std::string_view log_clock_alone = R"(^\D{0,16}(?:(?:\d{1,4}|\d\d?[-/.
 constexpr std::string_view log_year_behind = R"(^.{0,16}?\d\d:\d\d:\d\d\S* (?:\S+ )?(20\d\d)\b)";
 constexpr std::string_view rails_request_time = R"(\bStarted [A-Z]+ "\S*" for \S+ at (\d{4}-\d\d-\d\d \d\d:\d\d:\d\d)";
 
+// grep and similar tools put a file's name before each line. A time in that name is not the line's.
+constexpr std::string_view log_file_name =
+    R"([\w./:-]*?\.(?:log|txt|out|err|csv|json|gz)(?:[-._][\w.-]*)?(?::\d+:|[:|\s])[|\s]*)";
+constexpr std::string_view date_in_file_name = R"((20\d\d\D?\d\d\D?\d\d))";
+
 struct YearlessTime {
     std::string_view pattern, format;  // up to the seconds; the pattern's group is still open
 };
@@ -115,14 +120,7 @@ void add_yearless_time(const std::vector<std::string_view>& lines, LogLayout& la
     }
 }
 
-}  // namespace
-
-LogLayout log_layout_of(const std::vector<std::string>& lines, bool may_lack_year) {
-    std::vector<std::string_view> heads;
-    // They are taken from the whole sample, because a log may begin with a banner.
-    for (std::size_t at = 0; at < lines.size(); at += lines.size() / log_lines_tried_max + 1)
-        if (const std::string_view line = lines[at]; !line.empty() && line[0] != ' ' && line[0] != '\t')
-            heads.push_back(line.substr(0, std::min(line.find('\n'), log_head_bytes)));
+LogLayout layout_of_heads(const std::vector<std::string_view>& heads, bool may_lack_year) {
     const auto is_usual = [&heads](std::size_t count) { return count > 0 && count * 3 >= heads.size(); };
     LogLayout layout;
     std::string opened;
@@ -155,6 +153,26 @@ LogLayout log_layout_of(const std::vector<std::string>& lines, bool may_lack_yea
         layout.level = level;
     }
     if (layout.level == level_in_capitals && has_small_levels(heads)) layout.level.insert(0, "(?i)");
+    return layout;
+}
+
+}  // namespace
+
+LogLayout log_layout_of(const std::vector<std::string>& lines, bool may_lack_year) {
+    const TextPattern file_name(concat("^(", log_file_name, ")")), date{std::string(date_in_file_name)};
+    std::vector<std::string_view> heads, behind_names;
+    // They are taken from the whole sample, because a log may begin with a banner.
+    for (std::size_t at = 0; at < lines.size(); at += lines.size() / log_lines_tried_max + 1) {
+        const std::string_view line = lines[at];
+        if (line.empty() || line[0] == ' ' || line[0] == '\t') continue;
+        const std::string_view head = heads.emplace_back(line.substr(0, std::min(line.find('\n'), log_head_bytes)));
+        if (const auto name = file_name.find(head); name && date.find(*name))
+            behind_names.push_back(head.substr(name->size()));
+    }
+    if (behind_names.size() * 2 <= heads.size()) return layout_of_heads(heads, may_lack_year);
+    LogLayout layout = layout_of_heads(behind_names, may_lack_year);
+    for (std::string* pattern : {&layout.time, &layout.level})
+        if (pattern->starts_with('^')) pattern->insert(1, log_file_name);
     return layout;
 }
 

@@ -21,6 +21,7 @@ constexpr const char* too_long = "as JSON longer than a request may be; not sent
 
 // A quiet pipe is settled every 20 ms, and a program may pause for longer than that within a stack trace.
 constexpr int settles_until_joined = 50;
+constexpr std::size_t first_line_feed_bytes = std::size_t{64} << 10;
 
 using namespace std::string_view_literals;
 
@@ -166,6 +167,7 @@ FormatReader::FormatReader(const InputOptions& options, EventLines& out, const s
                                                                     : record::TextDecoder::StrayBytes::pass),
       json_(out),
       table_(options.table, columns_of_file(options), *this),
+      ends_lines_at_cr_(format_ == EventFormat::combined),  // an access log escapes a CR within a line
       has_told_layout_(!options.tells_layout),
       has_told_encoding_(options.encoding.has_value() || !options.tells_layout) {
     if (options.joins_lines) joiner_.emplace();
@@ -188,6 +190,12 @@ Status FormatReader::take(std::string_view bytes, More more) {
     if (format_ == EventFormat::ndjson) return give_to(json_);
     if (format_ == EventFormat::csv) return give_to(table_);
     take_lines(text);
+    // Progress bars also write a CR, so it ends lines only in a file that has no LF near its beginning.
+    if (line_number_ == 1 && (more == More::never || line_.size() >= first_line_feed_bytes) &&
+        std::string_view(line_).substr(0, first_line_feed_bytes).find('\r') != std::string_view::npos) {
+        ends_lines_at_cr_ = true;
+        take_lines(std::exchange(line_, {}));
+    }
     if (more == More::never && (!line_.empty() || is_too_long_)) end_line();
     settles_ = more == More::later ? settles_ + 1 : 0;
     if (joiner_ && (more == More::never || settles_ >= settles_until_joined)) end_joined();
@@ -214,8 +222,7 @@ void FormatReader::take_lines(std::string_view text) {
             text.remove_prefix(1);
             continue;
         }
-        // An access log escapes a CR within a line, so a bare one ends the line.
-        const std::size_t feed = format_ == EventFormat::combined ? text.find_first_of("\r\n") : text.find('\n');
+        const std::size_t feed = ends_lines_at_cr_ ? text.find_first_of("\r\n") : text.find('\n');
         const std::string_view part = text.substr(0, feed);
         is_too_long_ = is_too_long_ || line_.size() + part.size() > EventLines::event_bytes_max;
         if (is_too_long_)

@@ -102,6 +102,7 @@ class FormatReader : private record::CsvSink {
     JsonEvents json_;
     record::CsvReader table_;
     std::string line_;  // raw, combined: begun and not ended
+    bool ends_lines_at_cr_;
     bool is_too_long_ = false, is_behind_cr_ = false;
     std::int64_t line_number_ = 1;
     W3cLog w3c_;

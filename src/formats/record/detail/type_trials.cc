@@ -383,18 +383,26 @@ void note_why_text(const SampledField& field, bool is_table, const ProposedColum
                                column.name, " REAL"));
 }
 
+// A name that speaks of time allows the serials of 1970 to 2099. In a table, a name that says nothing allows those of
+// up to ten years between 2000 and 2039, because few other columns stay in so narrow a range.
+bool may_be_serial_dates(const SampledField& field, bool is_table) {
+    double least = 1e9, most = 0;
+    for (const std::string& text : present_texts(field, is_table)) {
+        least = std::min(least, leading_number<double>(text));
+        most = std::max(most, leading_number<double>(text));
+    }
+    if (names_time(field.label)) return least >= 25'569 && most < 73'051;
+    return is_table && least >= 36'526 && most < 51'136 && most - least < 3'653 &&
+           !has_name_word(field.label, {"id", "no", "number", "code", "amount", "price", "total", "salary", "port"});
+}
+
 // Tells of values that may mean more than their type says.
 void note_other_readings(const SampledField& field, const Trials& trials, bool is_table, const ProposedColumn& column,
                          std::vector<std::string>& notes) {
     if (trials.rows == 0 || field.label == "message") return;
-    const std::string first = plain_text(field.values[0].text, is_table);
-    const bool is_recent_serial = std::ranges::all_of(field.values, [](const SampledField::Value& value) {
-        const auto days = leading_number<double>(value.text);
-        return days >= 25'569 && days < 73'051;  // from 1970 to 2099
-    });
     if (column.chosen == as_text) note_why_text(field, is_table, column, notes);
-    if ((column.chosen == as_integer || column.chosen == as_real) && is_recent_serial && names_time(field.label))
-        notes.push_back(concat("column ", column.name, " has numbers such as ", first,
+    if ((column.chosen == as_integer || column.chosen == as_real) && may_be_serial_dates(field, is_table))
+        notes.push_back(concat("column ", column.name, " has numbers such as ", present_texts(field, is_table)[0],
                                ". If they are a spreadsheet's dates, declare it as TIMESTAMP FORMAT 'excel'"));
 }
 
