@@ -14,6 +14,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     const std::size_t bytes_max = fuzz::translation_bytes_max(data[0]);
     const std::string_view body(reinterpret_cast<const char*>(data) + 1, size - 1);
     const auto read = data[0] % 2 == 0 ? dialect::read_loki_protobuf : dialect::read_loki_json;
-    fuzz::require_events(read(body, bytes_max), bytes_max);
+    fuzz::require_events(read(body, bytes_max, ""), bytes_max);
     return 0;
 }

@@ -33,10 +33,24 @@ using protobuf::Field;
 using protobuf::Reader;
 using protobuf::Type;
 
+// Loki stores any bytes. What is valid UTF-8 stays, so a line that was cut inside a character keeps its others.
+std::string with_latin1_decoded(std::string_view bytes) {
+    std::string text;
+    while (!bytes.empty()) {
+        const std::size_t size =
+            static_cast<unsigned char>(bytes[0]) < 0x80 ? 1 : utf8_length(bytes.data(), bytes.size());
+        if (size == 0) append_code_point(text, static_cast<unsigned char>(bytes[0]));
+        text += bytes.substr(0, size);
+        bytes.remove_prefix(std::max<std::size_t>(size, 1));
+    }
+    return text;
+}
+
 // Writes the events of both encodings: a stream's labels, and then begin(), metadata and end() for each of its lines.
 class EventWriter {
   public:
-    EventWriter(std::size_t bytes_max, std::size_t request_bytes) : out(bytes_max, 2 * request_bytes + 256) {}
+    EventWriter(std::size_t bytes_max, std::size_t request_bytes, std::string_view tenant)
+        : out(bytes_max, 2 * request_bytes + 256), tenant_(tenant) {}
 
     void clear_labels() { labels_.clear(); }
     // False: the name is empty or repeated, or there are too many.
@@ -49,13 +63,13 @@ class EventWriter {
     void begin(std::int64_t epoch_ns, std::string_view line) {
         out.raw(R"({"timestamp":)");
         out.time(epoch_ns);
-        out.name("message");
-        out.text(line);
+        add_member("message", line);
+        if (!tenant_.empty()) add_member("_tenant", tenant_);
         for (const auto& [name, value] : labels_)
-            is_reserved(name) ? out.member("label_" + name, value) : out.member(name, value);
+            is_reserved(name) ? add_member("label_" + name, value) : add_member(name, value);
     }
     void add_metadata(std::string_view name, std::string_view value) {
-        is_reserved(name) || has_label(name) ? out.member(concat("metadata_", name), value) : out.member(name, value);
+        is_reserved(name) || has_label(name) ? add_member(concat("metadata_", name), value) : add_member(name, value);
     }
     void end() {
         const std::uint64_t hash = record::content_hash({0}, out.line());
@@ -70,11 +84,16 @@ class EventWriter {
     using OwnedLabel = std::pair<std::string, std::string>;
 
     static std::string_view name_of(const OwnedLabel& label) { return label.first; }
-    static bool is_reserved(std::string_view name) {
-        return name == "timestamp" || name == "message" || name == "event_id";
+    bool is_reserved(std::string_view name) const {
+        return name == "timestamp" || name == "message" || name == "event_id" ||
+               (name == "_tenant" && !tenant_.empty());
+    }
+    void add_member(std::string_view name, std::string_view value) {
+        record::is_utf8(value) ? out.member(name, value) : out.member(name, with_latin1_decoded(value));
     }
     bool has_label(std::string_view name) const { return std::ranges::binary_search(labels_, name, {}, name_of); }
 
+    const std::string_view tenant_;
     std::vector<OwnedLabel> labels_;  // sorted, so that their order does not change an id
     // Of the whole request, because some clients begin a new stream for each line.
     std::unordered_map<std::uint64_t, std::uint32_t> counts_;
@@ -265,8 +284,9 @@ bool read_json_stream(JsonCursor& in, EventWriter& events) {
 }  // namespace
 }  // namespace loki
 
-Result<record::Translated> read_loki_protobuf(std::string_view request, std::size_t bytes_max) {
-    loki::EventWriter events(bytes_max, request.size());
+Result<record::Translated> read_loki_protobuf(std::string_view request, std::size_t bytes_max,
+                                              std::string_view tenant) {
+    loki::EventWriter events(bytes_max, request.size(), tenant);
     protobuf::Reader in(request);
     for (protobuf::Field field; !events.out.is_full() && in.next(field);)
         if (field.number == 1) loki::read_protobuf_stream(field.bytes, events);
@@ -274,8 +294,8 @@ Result<record::Translated> read_loki_protobuf(std::string_view request, std::siz
     return std::move(events.out).refuse_all(request, "the body is not a PushRequest of Loki");
 }
 
-Result<record::Translated> read_loki_json(std::string_view request, std::size_t bytes_max) {
-    loki::EventWriter events(bytes_max, request.size());
+Result<record::Translated> read_loki_json(std::string_view request, std::size_t bytes_max, std::string_view tenant) {
+    loki::EventWriter events(bytes_max, request.size(), tenant);
     JsonCursor in(request);
     bool has_streams = false;
     const bool is_read = loki::each_item(in, '{', '}', [&] {

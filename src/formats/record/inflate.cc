@@ -95,7 +95,8 @@ uInt clamp_uint(std::size_t n) {
     return static_cast<uInt>(std::min<std::size_t>(n, std::numeric_limits<uInt>::max()));
 }
 
-Result<std::string> inflate_with_zlib(std::string_view in, std::size_t bytes_max, Errc broken, int window_bits) {
+Result<std::string> inflate_with_zlib(std::string_view in, std::size_t bytes_max, Errc broken, int window_bits,
+                                      bool must_end = false) {
     z_stream z{};
     if (inflateInit2(&z, window_bits) != Z_OK) return Error{Errc::overloaded, "no memory for a gzip decoder"};
     const std::unique_ptr<z_stream, decltype(&inflateEnd)> ended_on_return(&z, inflateEnd);
@@ -120,6 +121,7 @@ Result<std::string> inflate_with_zlib(std::string_view in, std::size_t bytes_max
             return make_error(broken, "gzip: ", z.msg != nullptr ? z.msg : "not readable");
         if (!at_member_end && read == 0 && wrote == 0) return Error{broken, "gzip is cut off"};
     }
+    if (must_end && !in.empty()) return Error{broken, "bytes follow its end"};
     return std::move(out).take();
 }
 
@@ -276,6 +278,12 @@ Result<std::string> unzstd(std::string_view in, std::size_t bytes_max) {
 
 Result<std::string> undeflate(std::string_view in, std::size_t bytes_max) {
     return inflate_with_zlib(in, bytes_max, Errc::invalid_argument, raw_window_bits);
+}
+
+Result<std::string> undeflate_body(std::string_view in, std::size_t bytes_max) {
+    const bool has_header = !in.empty() && (in[0] & 0x0f) == Z_DEFLATED;  // no encoder begins a block like that
+    return inflate_with_zlib(in, bytes_max, Errc::invalid_argument, has_header ? -raw_window_bits : raw_window_bits,
+                             true);
 }
 
 }  // namespace weir::record

@@ -117,6 +117,7 @@ constexpr std::pair<std::string_view, std::string_view RequestHead::*> plain_fie
     {"accept-encoding", &RequestHead::accept_encoding},
     {"if-none-match", &RequestHead::if_none_match},
     {"weir-stream", &RequestHead::stream},
+    {"x-scope-orgid", &RequestHead::tenant},
     {"webhook-request-origin", &RequestHead::webhook_request_origin},
     {"x-forwarded-prefix", &RequestHead::forwarded_prefix},
     {"sec-fetch-site", &RequestHead::sec_fetch_site},

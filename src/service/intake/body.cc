@@ -57,8 +57,8 @@ std::string form_as_json(std::string_view body) {
 }  // namespace
 
 Result<std::string> inflated(std::string_view body, Coding coding, std::size_t bytes_max) {
-    const bool is_gzip = coding == Coding::gzip;
-    auto plain = is_gzip ? record::gunzip(body, bytes_max) : record::unzstd(body, bytes_max);
+    const bool is_gzip = coding == Coding::gzip, is_zstd = coding == Coding::zstd;
+    auto plain = (is_gzip ? record::gunzip : is_zstd ? record::unzstd : record::undeflate_body)(body, bytes_max);
     if (plain) return plain;
     Error error = std::move(plain).error();
     const bool in_mib = bytes_max % limits::mib == 0;
@@ -67,8 +67,11 @@ Result<std::string> inflated(std::string_view body, Coding coding, std::size_t b
                               bytes_max / (in_mib ? limits::mib : limits::kib), in_mib ? " MiB" : " KiB",
                               " inflated here (split it), and a zstd window 8 MiB (compress it at a lower level)");
     else
-        error.detail =
-            concat("Content-Encoding is ", is_gzip ? "gzip" : "zstd", ", and the body is not: ", error.detail);
+        error.detail = concat("Content-Encoding is ",
+                              is_gzip   ? "gzip"
+                              : is_zstd ? "zstd"
+                                        : "deflate",
+                              ", and the body is not: ", error.detail);
     return error;
 }
 

@@ -19,8 +19,7 @@ namespace {
 // Half of the usual limit, because the decompressed Protobuf is in memory together with the body and the JSON.
 constexpr std::size_t pushed_protobuf_bytes_max = limits::body_bytes_max / 2;
 
-template <auto read>
-Result<record::Translated> read_snappy(std::string_view body, std::size_t bytes_max) {
+Result<record::Translated> read_snappy(std::string_view body, std::size_t bytes_max, const auto& read) {
     if (body.empty()) return read(body, bytes_max);
     const Result<std::string> request =
         record::inflate(record::Codec::snappy, body, std::min(bytes_max, pushed_protobuf_bytes_max));
@@ -41,7 +40,9 @@ std::optional<Problem> plan_remote_write(const MediaType& type, intake::Plan& pl
     if (plan.coding != Coding::identity)
         return unsupported_media("Content-Encoding must be snappy", "Accept-Encoding: snappy\r\n");
     plan.content_type = intake::samples_content_type;
-    plan.translate = read_snappy<dialect::read_prometheus>;
+    plan.translate = [](std::string_view body, std::size_t bytes_max) {
+        return read_snappy(body, bytes_max, dialect::read_prometheus);
+    };
     return std::nullopt;
 }
 
@@ -66,10 +67,13 @@ class PushRequest final : public ForeignRequest {
         const MediaType type = media_type_of(head.content_type);
         if (!is_loki_) return plan_remote_write(type, plan);
         plan.content_type = intake::log_lines_content_type;
-        if (is_json_type(type.name))
-            plan.translate = dialect::read_loki_json;
-        else
-            plan.translate = read_snappy<dialect::read_loki_protobuf>;
+        plan.translate = [is_json = is_json_type(type.name), tenant = std::string(head.tenant)](std::string_view body,
+                                                                                                std::size_t bytes_max) {
+            if (is_json) return dialect::read_loki_json(body, bytes_max, tenant);
+            return read_snappy(body, bytes_max, [&tenant](std::string_view request, std::size_t limit) {
+                return dialect::read_loki_protobuf(request, limit, tenant);
+            });
+        };
         return std::nullopt;
     }
 

@@ -20,7 +20,10 @@ std::unique_ptr<ForeignRequest> ForeignRequest::of(const Route* route, const Req
 
 std::optional<Problem> ForeignRequest::begin(const RequestHead& head, const SenderAccess& access, intake::Plan& plan) {
     const bool is_snappy = reads_snappy() && same_text(head.content_encoding, "snappy");
-    const std::optional<Coding> coding = is_snappy ? Coding::identity : coding_of(head.content_encoding);
+    const std::optional<Coding> coding = is_snappy ? Coding::identity
+                                         : same_text(head.content_encoding, "deflate")
+                                             ? Coding::deflate
+                                             : coding_of(head.content_encoding);
     if (!coding) return unsupported_coding(head.content_encoding);
     plan.coding = *coding;
     plan.content_type = head.content_type.substr(0, 200);
