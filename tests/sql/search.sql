@@ -89,7 +89,7 @@ RUN QUERY found (q = '(warn OR (see');
 RUN QUERY found (q = 'main.go:42');
 --> n
 --> 2
---> warning: has a field main.go
+--> no warnings
 RUN QUERY found (q = 'plgu:A_PLUG');
 --> n
 --> none

@@ -85,6 +85,10 @@ class CatalogReader {
     // A warning for each of these that the sample of its stream does not have. Errors: corrupt, io.
     Result<Warnings> unknown_members(const std::vector<sql::Member>& members);
 
+    // A near_miss for each search of a query that has run (near_misses.cc). It removes from `query.members` the fields
+    // whose terms match after all. It runs statements, so it replaces the reader's warnings.
+    Warnings near_misses(sql::RewrittenQuery& query, std::string_view zone, std::int64_t deadline_us);
+
     // The doubts of a query's names (binder/names.h), as far as the samples show them. Errors: the same.
     Result<Warnings> name_doubts(std::string_view query);
 

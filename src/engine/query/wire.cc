@@ -86,12 +86,14 @@ void identity_fields(auto& wire, auto& identities) {
 }
 
 bool has_binding_fields(const QueryRequest& request) {
-    return !request.bindings.empty() || request.has_exact_parameters || request.wants_identities;
+    return !request.bindings.empty() || request.has_exact_parameters || request.wants_identities ||
+           request.searches_added_digits || request.wants_near_misses;
 }
 
 void binding_fields(auto& wire, auto& request) {
     wire.list(request.bindings, [&](auto& one) { wire(one.view, one.encoded); });
-    wire.flags(request.has_exact_parameters, request.wants_identities);
+    wire.flags(request.has_exact_parameters, request.wants_identities, request.searches_added_digits,
+               request.wants_near_misses);
     for (auto& table : request.tables)
         identity_fields(wire, table.identities);
 }
@@ -276,10 +278,11 @@ Result<Done> read_done(std::string_view body) {
     in.flags(done.truncated, done.met_damaged_column_file, has_identities);
     if (has_identities) identity_fields(in, done.identities);
     in.require(has_identities != done.identities.empty());
-    constexpr std::size_t count_max = 32, bytes_max = 512;
+    constexpr std::size_t count_max = 32, bytes_max = 512, search_bytes_max = 8192;
     while (in.goes_on() && done.warnings.size() < count_max) {
         Warning& warning = done.warnings.emplace_back(received_warning(in.bytes()).value());
         warning.text.resize(std::min(warning.text.size(), bytes_max));
+        if (warning.instead.size() > search_bytes_max) warning.instead.clear();
     }
     if (!in.is_whole()) return broken("end of a result");
     return done;

@@ -55,6 +55,7 @@ constexpr std::int64_t cpu_slack_s = 2;             // beyond the query's own ti
 constexpr std::uint64_t cached_part_of_memory = 8;  // a query over more of the log than this leaves the cache alone
 
 constexpr std::int64_t explain_us_max = 200'000;  // for views that an EXPLAIN reads on its way
+constexpr std::int64_t near_misses_us_max = 3'000'000;
 
 constexpr int idle_ms = 100;
 constexpr std::size_t default_threads_max = 16;
@@ -484,7 +485,8 @@ class QueryWorker {
         if (explain) catalog_->explain_into(&notes);
         auto rewritten = sql::rewrite_query(
             explain ? explain->text : request.sql, [this](std::string_view name) { return catalog_->find(name); },
-            arguments_of(request), request.time_zone);
+            arguments_of(request), request.time_zone,
+            request.searches_added_digits ? sql::AddedDigits::searched : sql::AddedDigits::skipped);
         TRY(Status(catalog_->status()));
         sql::RewrittenQuery query = TRY(std::move(rewritten));
         if (!query.tables.empty())
@@ -569,10 +571,15 @@ class QueryWorker {
         if (!ran) return in_text_of(query, std::move(ran).error());
         if (!sink.fault().empty()) return Error{Errc::too_large, sink.fault()};
         sink.finish();
+        const Warnings of_values = reader_->warnings();
+        const std::int64_t now_us = clock_.monotonic_us();
+        if (request.wants_near_misses)
+            add_all(query.warnings,
+                    catalog_->near_misses(query, request.time_zone,
+                                          now_us + std::min((deadline_us - now_us) / 2, near_misses_us_max)));
         Done done{catalog_->applied(), ran.value(), TRY(catalog_->unknown_members(query.members))};
         done.warnings.insert(done.warnings.end(), query.warnings.begin(), query.warnings.end());
-        for (Warning& warning : reader_->warnings())
-            done.warnings.push_back(std::move(warning));
+        done.warnings.insert(done.warnings.end(), of_values.begin(), of_values.end());
         add_all(done.warnings, of_bindings);
         // What one customer has sent must not give the served queries of all others a doubt.
         if (!request.has_exact_parameters)

@@ -58,8 +58,15 @@ Result<RewrittenQuery> rewrite_query(std::string_view text, const FindShape& fin
     if (calls_search(parsed.tree)) {
         const ExpandedSearches expanded = TRY(expand_searches(
             text, parsed.tree, binder::query_searches(parsed.tree, *parsed.root, find, false), arguments, digits));
-        RewrittenQuery bound =
-            TRY(with_known_origin(rewrite_query(expanded.text.sql, find, arguments, zone), expanded.text.places));
+        Result<RewrittenQuery> written =
+            with_known_origin(rewrite_query(expanded.text.sql, find, arguments, zone), expanded.text.places);
+        if (!written) {
+            Error error = std::move(written).error();
+            if (is_in_search(parsed.tree, error.position)) error.detail += quoting_advice;
+            return error;
+        }
+        RewrittenQuery bound = std::move(written).value();
+        bound.searches = expanded.searches;
         bound.positions = through(bound.positions, expanded.text.places);
         bound.members.insert(bound.members.end(), expanded.members.begin(), expanded.members.end());
         bound.warnings.insert(bound.warnings.end(), expanded.warnings.begin(), expanded.warnings.end());

@@ -3,6 +3,7 @@
 //
 //   search/terms.cc       text to terms and operators
 //   search/conditions.cc  those to SQL
+//   looser_readings.h     other spellings, for the warning about a near miss
 //   search_calls.cc       the calls in a query or an expression
 #pragma once
 

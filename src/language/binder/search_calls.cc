@@ -88,7 +88,7 @@ Result<NamedShape> searched_relation(const syntax::Tree& tree, const syntax::Exp
 
 Result<std::string> condition_of_call(const syntax::Tree& tree, const syntax::Expr& call,
                                       const binder::SearchCall& place, std::span<const Argument> arguments,
-                                      ExpandedSearches& out) {
+                                      AddedDigits digits, ExpandedSearches& out) {
     const syntax::Expr* given = search_argument(call);
     const bool is_parameter = given->kind == syntax::Kind::parameter;
     if ((!is_parameter && given->kind != syntax::Kind::string && given->kind != syntax::Kind::null) ||
@@ -110,10 +110,12 @@ Result<std::string> condition_of_call(const syntax::Tree& tree, const syntax::Ex
     const bool is_alone = place.sources.size() == 1 || relation.qualifier.empty();
     std::optional<record::SessionZone> zone;
     if (const syntax::Expr* name = search_zone(call)) zone = TRY(record::SessionZone::of(name->text));
-    const Result<Search> compiled =
-        compile_search_in(zone, text, relation.shape, is_alone ? "" : quoted_if_needed(relation.qualifier) + ".");
+    const Result<Search> compiled = compile_search_in(
+        zone, text, relation.shape, is_alone ? "" : quoted_if_needed(relation.qualifier) + ".", digits);
     if (!compiled) return tree.error(given->token, compiled.error().detail);
     const Search& search = compiled.value();
+    CalledSearch called{relation.shape, std::string(text), search_zone(call) != nullptr ? search_zone(call)->text : ""};
+    if (std::ranges::count(out.searches, called) == 0) out.searches.push_back(std::move(called));
     for (const SearchTerm& term : search.terms) {
         if (term.is_negated && (!term.member.empty() || !term.warning.empty()))
             out.excluded.push_back({relation.shape.name, term.field});
@@ -136,9 +138,17 @@ bool calls_search(const syntax::Tree& tree) {
     return std::ranges::any_of(tree.exprs, is_search_call);
 }
 
+bool is_in_search(const syntax::Tree& tree, std::int64_t position) {
+    return std::ranges::any_of(tree.exprs, [&](const syntax::Expr& call) {
+        if (!is_search_call(call) || position < 0) return false;
+        const Edit whole = replacing(tree, call.span, "");
+        return whole.from <= static_cast<std::size_t>(position) && static_cast<std::size_t>(position) < whole.to;
+    });
+}
+
 Result<ExpandedSearches> expand_searches(std::string_view text, const syntax::Tree& tree,
                                          const binder::SearchCalls& calls, std::span<const Argument> arguments,
-                                         AddedDigits) {
+                                         AddedDigits digits) {
     ExpandedSearches out;
     std::vector<Edit> edits = number_parameters(tree);
     std::size_t bytes = 0;
@@ -146,7 +156,8 @@ Result<ExpandedSearches> expand_searches(std::string_view text, const syntax::Tr
         if (!is_search_call(call)) continue;
         const auto place = calls.find(call.token);
         if (place == calls.end()) return tree.error(call.token, "search() cannot be used here");
-        edits.push_back(replacing(tree, call.span, TRY(condition_of_call(tree, call, place->second, arguments, out))));
+        edits.push_back(
+            replacing(tree, call.span, TRY(condition_of_call(tree, call, place->second, arguments, digits, out))));
         bytes += edits.back().text.size();
         if (bytes > limits::sql_bytes_max)
             return tree.error(call.token,

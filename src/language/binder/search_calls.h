@@ -16,11 +16,15 @@
 
 namespace weir::sql {
 
+// Ends the error of a term that may be pasted text.
+inline constexpr std::string_view quoting_advice = ". To search for the term as text, put all of it in double quotes";
+
 bool calls_search(const syntax::Tree& tree);
+bool is_in_search(const syntax::Tree& tree, std::int64_t position);
 
 // As compile_search(). A time without an offset is in `zone`, or else in the zone of the query.
 Result<Search> compile_search_in(const std::optional<record::SessionZone>& zone, std::string_view text,
-                                 const TableShape& shape, const std::string& prefix);
+                                 const TableShape& shape, const std::string& prefix, AddedDigits digits);
 
 // `tree` is that of `text`, and `calls` are the binder's. Errors: invalid_argument with a position.
 Result<ExpandedSearches> expand_searches(std::string_view text, const syntax::Tree& tree,

@@ -10,6 +10,8 @@
 namespace weir {
 namespace {
 
+constexpr std::string_view before_instead = "\nSearch for: ";  // the text of a near miss has one line
+
 struct DescribedCode {
     std::string_view name;  // empty: the value is no code
     WarningClass warning_class = WarningClass::doubt;
@@ -153,13 +155,20 @@ std::vector<std::string> texts_of(const Warnings& warnings) {
 }
 
 std::string sent_warning(const Warning& warning) {
-    return concat("[", name_of(warning.code), "] ", warning.text);
+    return concat("[", name_of(warning.code), "] ", warning.text, warning.instead.empty() ? "" : before_instead,
+                  warning.instead);
 }
 
 Result<Warning> received_warning(std::string_view sent) {
-    for (auto code = WarningCode::other; !name_of(code).empty(); code = WarningCode(static_cast<int>(code) + 1))
-        if (const std::string head = sent_warning({code, ""}); sent.starts_with(head))
-            return Warning(code, std::string(sent.substr(head.size())));
+    for (auto code = WarningCode::other; !name_of(code).empty(); code = WarningCode(static_cast<int>(code) + 1)) {
+        const std::string head = sent_warning({code, ""});
+        if (!sent.starts_with(head)) continue;
+        sent.remove_prefix(head.size());
+        const std::size_t end = code == WarningCode::near_miss ? sent.find(before_instead) : sent.npos;
+        Warning warning(code, std::string(sent.substr(0, end)));
+        if (end != sent.npos) warning.instead = sent.substr(end + before_instead.size());
+        return warning;
+    }
     return Warning(WarningCode::other, std::string(sent));
 }
 

@@ -301,8 +301,9 @@ std::string warning_fields(const Warnings& warnings) {
 std::string json_warning_codes(const Warnings& warnings) {
     std::string codes = "[";
     for (const Warning& warning : warnings)
-        append_all(codes, codes.size() > 1 ? "," : "", R"({"code":")", name_of(warning.code), R"(","class":")",
-                   name_of(class_of(warning.code)), "\"}");
+        append_object(codes, {{"code", name_of(warning.code)},
+                              {"class", name_of(class_of(warning.code))},
+                              JsonMember("instead", warning.instead).only_if(!warning.instead.empty())});
     return codes + ']';
 }
 

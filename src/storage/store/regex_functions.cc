@@ -4,6 +4,9 @@
 //   regexp_like(text, pattern [, flags])
 //   json_regexp_like(json, pattern [, flags])        a match in any value, but not in a member's name
 //   weir_has_text(pattern, json [, key [, headers]]) the same in any of these and in any letter case; never NULL
+//   weir_has_word(...)                               the same without added digits (record/added_digits.h). From
+//                                                    SEMANTICS 9 on, the binder prints it for weir_has_text()
+//   weir_has_any_text(...)                           weir_has_text() under a name that the binder leaves alone
 //   regexp_extract(text, pattern [, group])          the match, or a group of it; NULL if there is none
 //   regexp_extract_all(text, pattern)                a JSON array of the matches
 //   weir_regexp_substring(text, pattern)             the first group if the pattern has one, else the match
@@ -14,6 +17,7 @@
 #include "base/json_cursor.h"
 #include "base/reason.h"
 #include "base/utf8.h"
+#include "record/added_digits.h"
 #include "record/event_fields.h"
 #include "record/json_string.h"
 #include "record/json_syntax.h"
@@ -85,7 +89,7 @@ void regex_matches(sqlite3_context* context, int count, sqlite3_value** argument
 }
 
 // Text that is not JSON counts as one value, so that a search also finds the records of a topic of plain text.
-bool has_matching_value(std::string_view json, const RE2& regex) {
+bool has_matching_value(std::string_view json, const RE2& regex, bool skips_added_digits = false) {
     const auto matches = [&regex](std::string_view text) {
         return RE2::PartialMatch(re2::StringPiece(text.data(), text.size()), regex);
     };
@@ -96,6 +100,8 @@ bool has_matching_value(std::string_view json, const RE2& regex) {
                             pattern.find("\\z") != pattern.npos;
     if (!has_anchor && json.find('\\') == json.npos && !matches(json)) return false;
     if (!record::is_json(json)) return matches(json);
+    const bool skips = skips_added_digits && record::has_added_digits(json);
+    std::string name;
     for (JsonCursor in(json); !in.at_end();) {
         const char next = in.peek();
         if (std::string_view("{}[],:").find(next) != std::string_view::npos) {
@@ -104,7 +110,12 @@ bool has_matching_value(std::string_view json, const RE2& regex) {
         }
         const auto value = in.scalar();
         if (!value) return false;
-        if (next != 'n' && in.peek() != ':' && matches(*value)) return true;
+        if (in.peek() == ':') {
+            if (skips) name = *value;
+        } else if (next != 'n' && matches(*value)) {
+            const std::string_view own = skips ? record::without_added_digits(name, *value) : *value;
+            if (own.size() == value->size() || (!own.empty() && matches(own))) return true;
+        }
     }
     return false;
 }
@@ -116,14 +127,27 @@ void regex_matches_in_json(sqlite3_context* context, int count, sqlite3_value** 
     sqlite3_result_int(context, has_matching_value(argument_text(arguments[0]), *regex->compiled) ? 1 : 0);
 }
 
+template <bool skips_added_digits>
 void has_text(sqlite3_context* context, int count, sqlite3_value** arguments) {
     const auto regex = regex_argument(context, arguments, 0, "i");
     if (regex == nullptr) return;
-    const auto matches = [&regex](std::string_view json) { return has_matching_value(json, *regex->compiled); };
+    const bool skips = skips_added_digits && !record::seeks_added_digits(argument_text(arguments[0]));
+    const auto matches = [&](std::string_view json) { return has_matching_value(json, *regex->compiled, skips); };
+    const auto has_added_key = [&] {
+        return skips && record::is_added_id(argument_text(arguments[1]), argument_text(arguments[2]));
+    };
     bool is_found = count == 4 && std::ranges::any_of(record::header_values(argument_text(arguments[3]), ""), matches);
     for (int at = 1; !is_found && at < std::min(count, 3); ++at)
-        is_found = !has_null(1, arguments + at) && matches(argument_text(arguments[at]));
+        is_found =
+            !has_null(1, arguments + at) && matches(argument_text(arguments[at])) && !(at == 2 && has_added_key());
     sqlite3_result_int(context, is_found ? 1 : 0);
+}
+
+template <bool skips_added_digits>
+Status register_has_text(sqlite3* db, const char* name) {
+    constexpr auto function = has_text<skips_added_digits>;
+    const ScalarFunction functions[] = {{name, 2, function}, {name, 3, function}, {name, 4, function}};
+    return register_scalars(db, functions);
 }
 
 template <bool prefers_group>
@@ -228,9 +252,9 @@ void regex_replace(sqlite3_context* context, int count, sqlite3_value** argument
 }  // namespace
 
 Status register_text_search(sqlite3* db) {
-    constexpr ScalarFunction functions[] = {
-        {"weir_has_text", 2, has_text}, {"weir_has_text", 3, has_text}, {"weir_has_text", 4, has_text}};
-    return register_scalars(db, functions);
+    TRY(register_has_text<false>(db, "weir_has_text"));
+    TRY(register_has_text<false>(db, "weir_has_any_text"));
+    return register_has_text<true>(db, "weir_has_word");
 }
 
 Status register_regex_functions(sqlite3* db) {

@@ -17,6 +17,12 @@ TEST_CASE("each code of a warning has its own name, and reaches another node") {
     CHECK(names.contains("outcome"));
 }
 
+TEST_CASE("a near miss takes its other search to another node") {
+    Warning warning(WarningCode::near_miss, "a matches no row");
+    warning.instead = "b\nSearch for: c";
+    CHECK(received_warning(sent_warning(warning)).value() == warning);
+}
+
 TEST_CASE("a warning of a node without codes, or with newer ones, keeps its text and is a doubt") {
     for (const std::string text : {"", "dropped as duplicates: 1 row", "[not_yet_known] text", "[behind]"})
         CHECK(received_warning(text).value() == Warning(WarningCode::other, text));

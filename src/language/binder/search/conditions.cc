@@ -6,6 +6,7 @@
 #include "binder/search_calls.h"
 #include "binder/tokens.h"
 #include "binder/type_set.h"
+#include "record/added_digits.h"
 #include "record/event_fields.h"
 #include "record/json.h"
 #include "record/json_look_up.h"
@@ -60,6 +61,15 @@ bool looks_like_subnet(std::string_view text) {
            (std::ranges::count(text, '.') == 3 || std::ranges::count(text, ':') >= 2);
 }
 
+// Plain text with a letter that no hash or time has cannot match there.
+bool may_match_added_digits(std::string_view pattern) {
+    const auto is_class = [](char a, char b) { return a == '\\' && is_letter_or_digit(b); };
+    const bool is_plain = pattern.find_first_of("([{|?*") == pattern.npos &&
+                          std::ranges::adjacent_find(pattern, is_class) == pattern.end();
+    return !record::seeks_added_digits(pattern) &&
+           (!is_plain || lower_ascii(pattern).find_first_of("ghijklmnopqrsuvwxy") == pattern.npos);
+}
+
 struct SearchCondition {
     std::string sql;
     bool may_be_null = false;
@@ -75,8 +85,9 @@ SearchCondition joined_conditions(const std::vector<SearchCondition>& parts, std
 
 class SearchCompiler {
   public:
-    SearchCompiler(const TableShape& shape, const std::string& prefix, const std::optional<record::SessionZone>& zone)
-        : shape_(shape), prefix_(prefix), zone_(zone), log_(log_sql(shape, prefix)) {}
+    SearchCompiler(const TableShape& shape, const std::string& prefix, const std::optional<record::SessionZone>& zone,
+                   AddedDigits digits)
+        : shape_(shape), prefix_(prefix), zone_(zone), digits_(digits), log_(log_sql(shape, prefix)) {}
 
     Result<Search> compile(std::string_view text) {
         tokens_ = search_tokens(
@@ -172,11 +183,14 @@ class SearchCompiler {
     static Result<std::string> checked(std::string pattern, const SearchToken& token) {
         const std::string fault = record::search_pattern_fault(pattern);
         if (fault.empty()) return pattern;
-        return make_error(Errc::invalid_argument, "cannot search for ", beginning_within(token.text, 40), ": ", fault);
+        return make_error(Errc::invalid_argument, "cannot search for ", beginning_within(token.text, 40), ": ", fault,
+                          token.form == Form::pattern ? quoting_advice : "");
     }
 
     SearchCondition has_text(const std::string& pattern) const {
-        const std::string call = concat("weir_has_text(", quote_string(pattern), ", ");
+        const bool reads_all = digits_ == AddedDigits::searched && may_match_added_digits(pattern);
+        const std::string call =
+            concat(reads_all ? "weir_has_any_text(" : "weir_has_text(", quote_string(pattern), ", ");
         const std::string key = further_argument("_key"), headers = further_argument("_headers");
         // Other columns only repeat parts of a stream's event.
         const bool has_all = shape_.is_encoded ? !log_.event.empty() && log_.event != prefix_ + "_value"
@@ -243,7 +257,7 @@ class SearchCompiler {
         const std::string fault =
             concat(column.first, type.is(binder::of::boolean) ? " is true or false" : " is a number", ", and ",
                    quote_string(value), " is not");
-        if (sign != "=") return Error{Errc::invalid_argument, fault};
+        if (sign != "=") return make_error(Errc::invalid_argument, fault, quoting_advice);
         term().warning = fault;
         // A topic and a PAIR keep events whose value does not fit its column.
         const FieldColumn* field = find_named(shape_.fields, column.first, &FieldColumn::column);
@@ -391,6 +405,7 @@ class SearchCompiler {
     const TableShape& shape_;
     const std::string& prefix_;
     const std::optional<record::SessionZone>& zone_;
+    const AddedDigits digits_;
     const LogSql log_;
     std::vector<SearchToken> tokens_;
     std::size_t at_ = 0;
@@ -400,15 +415,15 @@ class SearchCompiler {
 }  // namespace
 
 Result<Search> compile_search(std::string_view text, const TableShape& shape, const std::string& prefix) {
-    return compile_search_in(std::nullopt, text, shape, prefix);
+    return compile_search_in(std::nullopt, text, shape, prefix, AddedDigits::skipped);
 }
 
 Result<Search> compile_search_in(const std::optional<record::SessionZone>& zone, std::string_view text,
-                                 const TableShape& shape, const std::string& prefix) {
+                                 const TableShape& shape, const std::string& prefix, AddedDigits digits) {
     if (text.size() > search_bytes_max || text.find('\0') != text.npos || !record::is_utf8(text))
         return make_error(Errc::invalid_argument, "a search must be UTF-8 text of at most ", search_bytes_max,
                           " bytes, without NUL");
-    return SearchCompiler(shape, prefix, zone).compile(text);
+    return SearchCompiler(shape, prefix, zone, digits).compile(text);
 }
 
 LogSql log_sql(const TableShape& shape, const std::string& prefix) {

@@ -229,9 +229,13 @@ std::vector<SearchToken> search_tokens(std::string_view text, const std::functio
 }
 
 std::string written_field_name(std::string_view name) {
-    if (std::string_view rest = name; take_field_name(rest) == name) return std::string(name);
+    std::string_view rest = name;
+    return take_field_name(rest) == name ? std::string(name) : written_phrase(name);
+}
+
+std::string written_phrase(std::string_view text) {
     std::string quoted(1, '"');
-    for (const char c : name)
+    for (const char c : text)
         quoted.append(c == '"' || c == '\\' ? "\\" : "") += c;
     return quoted + '"';
 }

@@ -30,7 +30,8 @@ struct SearchToken {
 std::vector<SearchToken> search_tokens(std::string_view text, const std::function<bool(std::string_view)>& is_column);
 
 std::string written_field_name(std::string_view name);  // in quotes if it needs them
-bool names_sentences(std::string_view field);           // such as error_message, in which a term finds any part
+std::string written_phrase(std::string_view text);
+bool names_sentences(std::string_view field);  // such as error_message, in which a term finds any part
 
 // These return RE2 patterns: for the text as it is, for a token within a value, and for a token as a whole value.
 std::string literal_pattern(std::string_view text);

@@ -33,6 +33,9 @@ class PlainCall {
     void run() {
         rewrite();
         if (typed_.semantics() >= 7) allow_nul();
+        // A flow stores weir_has_text(), so that its definition is the same in each SEMANTICS.
+        if (typed_.semantics() >= 9 && call_.calls({"weir_has_text"}))
+            become(*typed_.call("weir_has_word", call_, args_));
     }
 
   private:

@@ -49,7 +49,7 @@ TextSearch text_search_of(ScanTerms& terms, ScanNode node) {
     if (sides.size() < 2) return {};
     if (node->is_call("coalesce") && sides.size() == 2 && terms.is_constant(sides[1]) && is_written_false(sides[1]))
         return text_search_of(terms, sides[0]);
-    if (node->is_call("weir_has_text"))
+    if (node->is_call("weir_has_word") || node->is_call("weir_has_any_text"))
         return search_in(terms, {.kind = SearchKind::pattern, .decodes = true}, sides[0], sides.subspan(1));
     if (node->is_call("weir_has_field") && sides.size() > 3 && sides[1]->kind == syntax::Kind::string &&
         types::has_word("is term = has", sides[1]->text)) {

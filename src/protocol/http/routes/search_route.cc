@@ -10,6 +10,7 @@
 #include "query/sampled_fields.h"
 #include "record/event_fields.h"
 #include "record/time_rule.h"
+#include "statement/execute.h"
 
 #include <algorithm>
 #include <cmath>
@@ -34,6 +35,19 @@ Result<SampledStream> sampled_stream(const RouteContext& context, const Call& ca
     std::vector<query::SampledField> sample = TRY(query::sampled_fields(*reader, stream->id));
     reader->end_snapshot();
     return SampledStream{stream, sql::stream_shape(stream->name, stream->schema), std::move(sample)};
+}
+
+// Returns the warnings that a query with this search has, which depend on the events. Nothing: that query fails.
+std::optional<Warnings> warnings_of_query(const RouteContext& context, const Call& call, const std::string& stream,
+                                          const std::string& search) {
+    const statement::Request request{.text = concat("SELECT 1 FROM ", sql::quoted_name(stream), " WHERE search(",
+                                                    sql::quote_string(search), ") LIMIT 0"),
+                                     .arrived_us = call.arrived_us,
+                                     .committed = call.committed,
+                                     .pool = &context.statements.queries};
+    TextSink none(ResultFormat::ndjson);
+    const statement::Outcome outcome = statement::execute(context.statements, call.caller, request, none);
+    return outcome.summary ? std::optional(outcome.summary.value().warnings) : std::nullopt;
 }
 
 JsonMember filled_or_null(std::string_view name, std::string_view text) {
@@ -148,11 +162,17 @@ Result<Answer> handle_search(const RouteContext& context, const Call& call, cons
     const SampledStream of = TRY(sampled_stream(context, call));
     const sql::Search search = TRY(sql::compile_search(text, of.shape));
     std::string terms = "[";
+    const std::optional<Warnings> of_query = warnings_of_query(context, call, of.stream->name, text);
     Warnings warnings;
     for (const sql::SearchTerm& term : search.terms) {
         query::UnknownField doubt{term.warning, ""};
-        if (!term.member.empty()) doubt = query::unknown_field(*of.stream, of.sample, term.member).value_or(doubt);
-        const WarningCode code = doubt.warning == term.warning ? WarningCode::search_term : WarningCode::unknown_member;
+        WarningCode code = WarningCode::search_term;
+        const auto unknown =
+            term.member.empty() ? std::nullopt : query::unknown_field(*of.stream, of.sample, term.member);
+        if (unknown && (!of_query || std::ranges::count(*of_query, unknown->warning, &Warning::text) > 0)) {
+            doubt = *unknown;
+            code = WarningCode::unknown_member;
+        }
         if (!doubt.warning.empty()) add_once(warnings, {code, doubt.warning});
         append_object(terms, {{"text", text.substr(term.from, term.to - term.from)},
                               {"from", term.from},
@@ -165,6 +185,8 @@ Result<Answer> handle_search(const RouteContext& context, const Call& call, cons
                               filled_or_null("warning", doubt.warning),
                               filled_or_null("suggestion", doubt.suggestion)});
     }
+    for (const Warning& warning : of_query.value_or(Warnings()))
+        if (warning.code == WarningCode::near_miss) warnings.push_back(warning);
     return json_answer({{"sql", search.sql},
                         {"terms", RawJson{terms + ']'}},
                         {"warnings", RawJson{json_strings(texts_of(warnings))}},

@@ -901,7 +901,8 @@ Result<sql::DeleteRows> with_written_searches(const Run& run, sql::DeleteRows de
     if (find(deletion.name) == nullptr) return deletion;
     const std::string head = concat("SELECT 1 FROM ", sql::quoted_name(deletion.name), " AS ",
                                     sql::quoted_name(deletion.qualifier()), " WHERE ");
-    const Result<sql::ExpandedSearches> written = sql::write_searches({head + deletion.condition}, find);
+    const std::string whole = head + deletion.condition;
+    const Result<sql::ExpandedSearches> written = sql::write_searches({whole}, find);
     if (!written) return Error{written.error().code, written.error().detail};
     Request request = run.request;
     request.parameters.clear();
@@ -919,12 +920,23 @@ Result<sql::DeleteRows> with_written_searches(const Run& run, sql::DeleteRows de
                               "remove that term");
     }
     deletion.condition = written.value().text.sql.substr(head.size());
+    // Under a NOT, skipping added digits matches more than earlier versions did. So both readings must match.
+    const std::string with_digits =
+        TRY(sql::write_searches({whole}, find, false, sql::AddedDigits::searched)).text.sql.substr(head.size());
+    if (with_digits != deletion.condition) {
+        deletion.condition = concat("(", deletion.condition, "\n) AND (", with_digits, "\n)");
+        --deletion.condition_position;
+    }
     return deletion;
 }
 
 }  // namespace
 
-Outcome perform(const Run& run, const sql::DeleteRows& statement) {
+Outcome perform(const Run& asked, const sql::DeleteRows& statement) {
+    // For the searches that are not written out below: those of plain views, and those of an edit.
+    Request request = asked.request;
+    request.searches_added_digits = true;
+    const Run run{asked.context, asked.caller, request, asked.sink, asked.shows, asked.table, asked.returning};
     const Result<sql::DeleteRows> written = with_written_searches(run, statement);
     if (!written) return {written.error(), Cause::statement};
     if (keeps_history(run.request, statement)) return delete_table_rows(run, statement);

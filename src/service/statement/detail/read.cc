@@ -72,6 +72,9 @@ Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::st
     query.series_rows_max = run.request.series_rows_max;
     query.has_exact_parameters = run.request.has_exact_parameters;
     if (query.has_exact_parameters) query.amount_parameters = run.request.amount_parameters;
+    query.searches_added_digits = run.request.searches_added_digits;
+    // A near miss counts events that the query's conditions may hide from the holder of a token or a link.
+    query.wants_near_misses = !run.request.hides_causes;
     query.now_ms = clock.wall_ms();
     query.append_ms = context.catalog.home().append_clock_ms();
     query.scope = run.caller.streams;

@@ -100,8 +100,9 @@ Result<RefreshInputs> unchanged_inputs(const Run& run, const sql::CreateView& vi
 
 // The doubts travel as a fault whose health is `current`, or behind the cause of a real one.
 void note_doubts(const Warnings& warnings, log::Refresh::Fault& fault) {
+    // Any sender's event can cause a near miss, and a doubt can refuse the queries of tokens.
     for (const Warning& warning : warnings)
-        if (class_of(warning.code) == WarningClass::doubt)
+        if (class_of(warning.code) == WarningClass::doubt && warning.code != WarningCode::near_miss)
             append_all(fault.why, fault.why.empty() ? "" : ". Also, ", warning.text);
     fault.why.resize(cut_utf8(fault.why, refresh_reason_bytes_max).size());
 }

@@ -105,9 +105,8 @@ Status register_time_functions(sqlite3* db, ValueWarnings* warnings, bool bad_ti
 Status register_value_functions(sqlite3* db, ValueWarnings* warnings);
 Status register_string_functions(sqlite3* db);
 Status register_regex_functions(sqlite3* db);
-Status register_search_functions(sqlite3* db);  // of SEMANTICS 8
-Status register_text_search(sqlite3* db);       // a part of those
-Status register_word_search(sqlite3* db);       // replaces weir_has_text() from SEMANTICS 9 on
+Status register_search_functions(sqlite3* db);                               // of SEMANTICS 8
+Status register_text_search(sqlite3* db);                                    // a part of those
 Status register_aggregate_functions(sqlite3* db, AggregateContext* shared);  // for queries
 
 inline constexpr std::string_view numeric_overflow = "numeric overflow: a DECIMAL has at most 1000 digits";

@@ -1,0 +1,190 @@
+// A term of a search is a near miss if it matches no sampled event, but a looser reading of it does
+// (binder/looser_readings.h). The sample is the stream's newest events, whatever else the query asks of them.
+#include "base/text.h"
+#include "base/utf8.h"
+#include "binder/looser_readings.h"
+#include "binder/tokens.h"
+#include "query/catalog_reader.h"
+#include "query/sampled_fields.h"
+#include "query/view_db.h"
+
+#include <algorithm>
+#include <functional>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+namespace weir::query {
+namespace {
+
+constexpr std::int64_t searched_sample_events = 100'000, searched_partitions_max = 8;
+constexpr std::size_t tried_terms_max = 16, shown_spelling_bytes = 200;
+
+// Returns conditions that each select a part of the sample: the ends of the partitions that have the most events.
+Result<std::vector<std::string>> ranges_of_sample(store::Reader& reader, ObjectId stream) {
+    constexpr const char* ends =
+        "SELECT partition, end_offset, end_offset - start_offset FROM main._ends WHERE stream = ?1 AND "
+        "end_offset > start_offset ORDER BY 3 DESC, 1";
+    const OwnedRows partitions = TRY(select_rows(reader, ends, {id_value(stream)}));
+    std::int64_t events = 0;
+    for (const OwnedRow& row : partitions)
+        events += row[2].integer;
+    if (events <= searched_sample_events) return std::vector<std::string>{"TRUE"};
+    std::vector<std::string> ranges;
+    const std::int64_t count = std::min<std::int64_t>(std::ssize(partitions), searched_partitions_max);
+    for (const OwnedRow& row : std::span(partitions).first(static_cast<std::size_t>(count)))
+        ranges.push_back(concat("_partition = ", row[0].integer,
+                                " AND _offset >= ", row[1].integer - searched_sample_events / count));
+    return ranges;
+}
+
+class MatchCount final : public store::RowSink {
+  public:
+    bool columns(const std::vector<store::ResultColumn>& /*columns*/) override { return true; }
+    bool row(const std::vector<store::Value>& values) override {
+        total += values[0].integer;
+        return true;
+    }
+    std::int64_t total = 0;
+};
+
+class SearchedSample {
+  public:
+    using RunQuery = std::function<Status(const std::string& text, store::RowSink& sink)>;
+    SearchedSample(const sql::CalledSearch& called, const sql::TableShape& relation, std::vector<std::string> ranges,
+                   const RunQuery& run)
+        : relation_(relation.name), ranges_(std::move(ranges)), run_(run) {
+        if (!called.zone.empty()) arguments_ = " AT TIME ZONE " + sql::quote_string(called.zone);
+        if (called.shape.columns.size() < relation.columns.size())
+            for (const auto& column : called.shape.columns)
+                append_all(arguments_, ", ", sql::quoted_name(column.first));
+    }
+
+    // A search that fails, or that runs out of time, neither misses nor finds anything.
+    bool misses(const std::string& search) const { return matches(search, false) == 0; }
+    std::int64_t count(const sql::LooserReading& reading) const {
+        if (!reading.evidence.empty() && matches(reading.evidence, false).value_or(0) == 0) return 0;
+        return matches(reading.search, true).value_or(0);
+    }
+    std::optional<std::int64_t> matches(const std::string& search, bool counts_all) const {
+        MatchCount found;
+        for (const std::string& range : ranges_) {
+            const std::string query =
+                concat("SELECT ", counts_all ? "count(*)" : "1", " FROM ", sql::quoted_name(relation_), " WHERE ",
+                       range, " AND search(", sql::quote_string(search), arguments_, ")", counts_all ? "" : " LIMIT 1");
+            if (!run_(query, found)) return std::nullopt;
+            if (!counts_all && found.total > 0) break;
+        }
+        return found.total;
+    }
+
+  private:
+    const std::string relation_;
+    std::string arguments_;  // after the text
+    const std::vector<std::string> ranges_;
+    const RunQuery& run_;
+};
+
+std::string shown_spelling(std::string_view search) {
+    std::string shown(cut_utf8(search, shown_spelling_bytes));
+    std::ranges::replace(shown, '\n', ' ');
+    return search.size() > shown_spelling_bytes ? shown + "..." : shown;
+}
+
+// One warning names all the near misses of a search, so that its `instead` corrects them together.
+class NearMisses {
+  public:
+    using FindUnknown = std::function<std::optional<UnknownField>(const std::string& member)>;
+    NearMisses(const sql::CalledSearch& called, const SearchedSample& sample, std::string sampled,
+               const FindUnknown& find_unknown)
+        : called_(called), sample_(sample), sampled_(std::move(sampled)), find_unknown_(find_unknown) {}
+
+    // Removes from `members` those whose terms match.
+    std::optional<Warning> find(std::vector<sql::Member>& members) {
+        const std::vector<sql::SearchPart> parts = sql::looser_readings(called_.text, called_.shape);
+        if (parts.empty()) return std::nullopt;
+        std::string instead;
+        std::size_t copied = 0, tried = 0;
+        for (const sql::SearchPart& term : std::span(parts).first(parts.size() - 1)) {
+            const std::optional<UnknownField> unknown = term.member.empty() ? std::nullopt : find_unknown_(term.member);
+            if ((term.readings.empty() && !unknown) || ++tried > tried_terms_max) continue;
+            const std::optional<std::int64_t> found = sample_.matches(term.search, false);
+            if (found > 0) std::erase(members, sql::Member{called_.shape.name, term.member, true, true});
+            // A misspelt field has a better hint in its own warning.
+            const bool is_misspelt =
+                unknown && !unknown->suggestion.empty() && !unknown->suggestion.ends_with("." + term.member);
+            const sql::LooserReading* reading = found == 0 ? name_first_match(term, unknown && !is_misspelt) : nullptr;
+            if (reading == nullptr) continue;
+            append_all(instead, called_.text.substr(copied, term.from - copied), reading->replacement);
+            copied = term.to;
+        }
+        instead += called_.text.substr(copied);
+        if (!parts.back().readings.empty() && sample_.misses(instead)) {
+            const std::size_t of_terms = named_.size();
+            if (const sql::LooserReading* reading = name_first_match(parts.back(), false)) {
+                named_.erase(named_.begin(), named_.begin() + static_cast<std::ptrdiff_t>(of_terms));
+                instead = reading->replacement;
+            }
+        }
+        if (named_.empty()) return std::nullopt;
+        Warning warning(WarningCode::near_miss, std::string(cut_utf8(join_with(named_, "; "), 512)));
+        warning.instead = std::move(instead);
+        return warning;
+    }
+
+  private:
+    const sql::LooserReading* name_first_match(const sql::SearchPart& part, bool has_unknown_field) {
+        for (const sql::LooserReading& reading : part.readings) {
+            const std::int64_t count = reading.needs_unknown_field && !has_unknown_field ? 0 : sample_.count(reading);
+            if (count == 0) continue;
+            named_.push_back(concat(shown_spelling(part.search), " matches no ", sampled_, ", but ",
+                                    shown_spelling(reading.search), " matches ", people_count(count)));
+            return &reading;
+        }
+        return nullptr;
+    }
+
+    const sql::CalledSearch& called_;
+    const SearchedSample& sample_;
+    const std::string sampled_;
+    const FindUnknown& find_unknown_;
+    std::vector<std::string> named_;
+};
+
+}  // namespace
+
+Warnings CatalogReader::near_misses(sql::RewrittenQuery& query, std::string_view zone, std::int64_t deadline_us) {
+    const SearchedSample::RunQuery run = [&](const std::string& text, store::RowSink& sink) -> Status {
+        const auto shapes = [this](std::string_view name) { return find(name); };
+        const sql::RewrittenQuery trial = TRY(sql::rewrite_query(text, shapes, {}, zone));
+        const std::optional<sql::Pushdown> pushed = TRY(push_down(trial, {}));
+        const store::ReadLimits limits{.deadline_us = deadline_us, .prepare = take_preparation()};
+        TRY(reader_.run(pushed ? pushed->sql : trial.sql, {}, limits, sink));
+        return {};
+    };
+    Warnings warnings;
+    for (const sql::CalledSearch& called :
+         std::span(query.searches).first(std::min(query.searches.size(), sql::warnings_max))) {
+        const std::string& name = called.shape.name;
+        const Table* table = std::ranges::count(query.tables, name) > 0 ? table_named(name) : nullptr;
+        if (table == nullptr) continue;
+        const bool is_stream = table->kind == Kind::stream;
+        // Rows have no order of arrival, so only a small table or view has a sample.
+        if (!is_stream && stored_rows(name).value_or(INT64_MAX) > searched_sample_events) continue;
+        const Result<std::vector<std::string>> ranges =
+            is_stream ? ranges_of_sample(reader_, table->stream->id) : std::vector<std::string>{"TRUE"};
+        if (!ranges) continue;
+        const NearMisses::FindUnknown find_unknown = [&](const std::string& member) -> std::optional<UnknownField> {
+            if (!is_stream) return std::nullopt;
+            const Result<std::vector<SampledField>> fields = sampled_fields(reader_, table->stream->id);
+            return fields ? unknown_field(*table->stream, fields.value(), member) : std::nullopt;
+        };
+        const SearchedSample sample(called, table->shape, ranges.value(), run);
+        NearMisses misses(called, sample, concat(is_stream ? "sampled event of " : "row of ", name), find_unknown);
+        if (std::optional<Warning> warning = misses.find(query.members)) add_once(warnings, std::move(*warning));
+    }
+    return warnings;
+}
+
+}  // namespace weir::query

@@ -1,0 +1,208 @@
+#include "binder/looser_readings.h"
+
+#include "base/ascii.h"
+#include "base/concat.h"
+#include "base/text.h"
+#include "binder/search.h"
+#include "binder/search/terms.h"
+#include "record/json_look_up.h"
+#include "record/time.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+namespace weir::sql {
+namespace {
+
+using TokenForm = SearchToken::Form;
+
+// `field` is the only column.
+std::vector<SearchToken> tokens_with_field(std::string_view text, std::string_view field = {}) {
+    return search_tokens(text, [field](std::string_view name) { return name == field; });
+}
+
+// Without the punctuation that stays at the ends of what was copied from a sentence or a list.
+std::string without_punctuation(std::string_view text) {
+    constexpr std::string_view marks = ",;:.!?'\"`[]{}<>";
+    text.remove_prefix(std::min(text.size(), text.find_first_not_of(marks)));
+    return std::string(text.substr(0, text.find_last_not_of(marks) + 1));
+}
+
+std::string written_word(const std::string& text) {
+    const bool is_operator = same_text(text, "AND") || same_text(text, "OR") || same_text(text, "NOT");
+    return !is_operator && !text.starts_with('-') && is_word_with(text, "._-") ? text : written_phrase(text);
+}
+
+// Returns the day, minute or second that follows the one that `time` names, in the same form.
+std::optional<std::string> following_time(const std::string& time) {
+    const bool has_zone = time.ends_with('Z');
+    const std::size_t size = time.size() - (has_zone ? 1 : 0);
+    const std::int64_t unit_ms = size == 10 ? 86'400'000 : size == 16 ? 60'000 : size == 19 ? 1000 : 0;
+    const std::optional<std::int64_t> ms = unit_ms != 0 && time[4] == '-' ? record::parse_time(time) : std::nullopt;
+    if (!ms) return std::nullopt;
+    std::string next = record::format_rfc3339(*ms + unit_ms);
+    next.resize(size);
+    if (size > 10) next[10] = time[10];
+    return has_zone ? next + 'Z' : next;
+}
+
+// Returns a range that includes all of the day, minute or second at which the token ends.
+std::optional<std::string> range_to_end_of_time(const SearchToken& token) {
+    const auto written = [](const std::string& end) { return end.find(' ') == end.npos ? end : written_phrase(end); };
+    const bool is_range = token.form == TokenForm::range;
+    const std::optional<std::string> next = following_time(without_escapes(is_range ? token.high : token.text));
+    if (!next) return std::nullopt;
+    if (token.sign == "<=") return "<" + written(*next);
+    if (is_range ? token.sign[1] != ']' : token.sign != ":" && token.sign != "=") return std::nullopt;
+    return concat(is_range ? token.sign[0] : '[', written(token.text), " TO ", written(*next), "}");
+}
+
+void add_field_readings(const SearchTerm& term, std::string_view written, SearchPart& part) {
+    const std::string field = written_field_name(term.field) + ":";
+    const bool is_grouped = tokens_with_field(written, term.field)[0].field != term.field;
+    if (is_grouped) part.search = concat(field, written);
+    const SearchToken token = tokens_with_field(part.search, term.field)[0];
+    const auto add_value = [&](const std::string& value, const std::string& evidence = {}) {
+        part.readings.push_back({field + value, is_grouped ? value : field + value, evidence});
+    };
+    const auto add_text = [&](const std::string& search, const std::string& evidence = {}, bool is_last = false) {
+        if (!is_grouped) part.readings.push_back({search, search, evidence, is_last});
+    };
+    if (const std::optional<std::string> range = range_to_end_of_time(token)) {
+        add_value(*range);
+        part.widens_time = true;
+    }
+    const bool is_equality = token.sign == ":" || token.sign == "=";
+    const std::string value = token.form == TokenForm::plain ? without_punctuation(token.text) : token.text;
+    const std::vector<std::string> pieces = pieces_between(value, "* \t\r\n()\"");
+    if (term.kind == "level") {
+        if (is_equality || token.sign == ">=") add_text(token.text, concat(token.text, " -", field, "*"));
+    } else if (token.form == TokenForm::pattern) {
+        add_value(value.find('|') == value.npos ? concat("/.*", value, ".*/") : concat("/.*(", value, ").*/"));
+    } else if (is_equality && !pieces.empty()) {
+        if (token.sign == "=" || value != token.text) add_value(written_word(value));
+        // Nobody who asks for 50 means 500.
+        const std::string whole_number = concat(field, R"(/(.*[^\d.])?)", literal_pattern(value), R"(([^\d.].*)?/)");
+        if (token.sign == "=" || !names_sentences(term.field))
+            add_value(concat("*", join_with(pieces, "*"), "*"), record::number_of_text(value) ? whole_number : "");
+    }
+    add_text(written_phrase(written));
+    if (const std::string spaced = concat(term.field, ": ", value); is_equality && !pieces.empty() && spaced != written)
+        add_text(written_phrase(spaced));
+    if (is_equality && !pieces.empty() && !term.is_negated && !term.member.empty())
+        add_text(written_word(value), "", true);
+}
+
+void add_word_readings(std::string_view written, SearchPart& part) {
+    const SearchToken token = tokens_with_field(written)[0];
+    const auto add = [&part](const std::string& search, const std::string& evidence = {}) {
+        part.readings.push_back({search, search, evidence});
+    };
+    if (token.form == TokenForm::pattern) return add(written_phrase(written));
+    if (token.form == TokenForm::plain) {
+        if (const std::string word = without_punctuation(written); !word.empty() && word != written)
+            add(written_word(word));
+        return;
+    }
+    // A line that was stored as fields, such as that of an access log, has no value with a whole phrase of it.
+    std::vector<std::string> words = pieces_between(token.text, " \t\r\n");
+    std::ranges::transform(words, words.begin(), written_word);
+    if (const std::string all = join_with(words, " "); words.size() > 1)
+        add(concat("(", all, ")"), all + " -message:*");
+}
+
+SearchPart part_of_term(const SearchTerm& term, std::string_view text) {
+    const std::string_view written = text.substr(term.from, term.to - term.from);
+    SearchPart part{term.from, term.to, std::string(written), term.member};
+    if (term.field.empty())
+        add_word_readings(written, part);
+    else
+        add_field_readings(term, written, part);
+    return part;
+}
+
+// Returns the length of the term or the parentheses with which `text` begins.
+std::size_t operand_bytes(std::string_view text) {
+    int depth = 0;
+    for (const SearchToken& token : tokens_with_field(text)) {
+        depth += token.is_bracket("(") ? 1 : token.is_bracket(")") ? -1 : 0;
+        if (depth == 0 && token.to > 0) return token.to;
+    }
+    return text.size();
+}
+
+// Here ! and + are a part of a word. In Lucene, they exclude and require what follows them.
+std::optional<SearchPart> part_with_lucene_sign(const SearchTerm& term, std::string_view text,
+                                                const TableShape& shape) {
+    const std::string_view rest = text.substr(term.from + 1);
+    const char sign = text[term.from];
+    if (term.kind != "word" || (sign != '!' && sign != '+') || rest.empty() || rest.find_first_of(" \t\r\n)=") == 0)
+        return std::nullopt;
+    const std::string operand(rest.substr(0, operand_bytes(rest)));
+    SearchPart part{term.from, term.from + 1 + operand.size(), sign + operand};
+    const bool takes_dash = tokens_with_field("-" + operand)[0].is_operator("NOT");
+    const std::string meant = concat(sign == '+' ? "" : takes_dash ? "-" : "NOT ", operand);
+    part.readings.push_back({meant, meant});
+    const Result<Search> inner = compile_search(operand, shape);
+    if (sign == '+' && inner && inner.value().terms.size() == 1 && !inner.value().terms[0].is_negated)
+        for (const LooserReading& reading : part_of_term(inner.value().terms[0], operand).readings)
+            part.readings.push_back({reading.search, reading.search, reading.evidence, reading.needs_unknown_field});
+    return part;
+}
+
+// Returns a piece of a JSON object as one term for each member. Without the names, its nesting does not matter.
+std::string without_json_marks(std::string_view text, bool keeps_names) {
+    std::string plain;
+    std::size_t last_string = 0;
+    bool is_quoted = false, is_escaped = false;
+    for (const char c : text) {
+        if (c == '"' && !is_quoted) last_string = plain.size();
+        if (c == '"' && !is_escaped) is_quoted = !is_quoted;
+        is_escaped = c == '\\' && !is_escaped;
+        const bool is_mark = !is_quoted && std::string_view(keeps_names ? "{}," : "{},[]").find(c) != text.npos;
+        if (!keeps_names && !is_quoted && c == ':' && plain.ends_with('"'))
+            plain.resize(last_string);
+        else
+            plain += is_mark ? ' ' : c;
+        if (!keeps_names && !is_quoted && plain.ends_with("null")) plain.resize(plain.size() - 4);
+    }
+    return std::string(trimmed(plain));
+}
+
+// Pasted text may have anything that the language reads as a field, an operator or a phrase.
+SearchPart part_of_whole(std::string_view text, const std::vector<SearchTerm>& terms,
+                         const std::vector<SearchPart>& parts) {
+    SearchPart whole{0, text.size(), std::string(text)};
+    const auto add = [&whole](const std::string& search) { whole.readings.push_back({search, search}); };
+    const auto is_word = [](const SearchTerm& term) { return term.kind == "word" && !term.is_negated; };
+    // A range may match events by itself, and still leave out those that the other terms ask for.
+    std::string widened(text);
+    for (auto part = parts.rbegin(); part != parts.rend(); ++part)
+        if (part->widens_time) widened.replace(part->from, part->to - part->from, part->readings[0].replacement);
+    if (parts.size() > 1 && widened != text) add(widened);
+    if (terms.size() > 1 && !std::ranges::all_of(terms, is_word)) add(written_phrase(trimmed(text)));
+    if (text.find("\":") == text.npos) return whole;
+    for (const bool keeps_names : {true, false})
+        if (const std::string members = without_json_marks(text, keeps_names);
+            !members.empty() && members != trimmed(text))
+            add(members);
+    return whole;
+}
+
+}  // namespace
+
+std::vector<SearchPart> looser_readings(std::string_view text, const TableShape& shape) {
+    std::vector<SearchPart> parts;
+    const Result<Search> search = compile_search(text, shape);
+    if (!search) return parts;
+    for (const SearchTerm& term : search.value().terms) {
+        if (term.from == term.to || (!parts.empty() && term.from < parts.back().to)) continue;
+        std::optional<SearchPart> signed_part = part_with_lucene_sign(term, text, shape);
+        parts.push_back(signed_part ? std::move(*signed_part) : part_of_term(term, text));
+    }
+    parts.push_back(part_of_whole(text, search.value().terms, parts));
+    return parts;
+}
+
+}  // namespace weir::sql
