@@ -126,6 +126,7 @@ NEW_STATEMENTS: list[str] = [
     "CREATE MATERIALIZED VIEW {}few_pairs AS SELECT count(*) AS n FROM {}latest a JOIN {}latest b ON a.id = b.id "
     "MAX 100 PAIRS PER KEY",
     "CREATE STREAM {}ninth (n INTEGER CHECK (abs(n) > 0) SEMANTICS 9)",
+    "CREATE STREAM {}by_disk (n INTEGER) RETAIN 30d MIN 3d",
 ]
 
 JSON_EVENTS = """\

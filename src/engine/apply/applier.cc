@@ -409,6 +409,7 @@ Status Applier::apply_retain(const log::Retain& retain) {
         }
         if (is_held) stream.expired_below[p] = std::max(stream.expired_below[p], expired);
         if (offset <= log.start_offset()) return;
+        if (retain.is_for_disk) disk_cuts_->note_cut(stream, p, offset);
         for (const log::SegmentState& segment : log.state().segments)
             if (segment.base_offset < offset) purge_->note_expired(segment.last_append_ms);
         if (p != dead_letter_partition && format() >= Format::v5) stream.note_removal(log, offset);
@@ -498,6 +499,9 @@ log::PartitionOptions Applier::partition_options(const record::Stream& stream) c
             static_cast<std::uint64_t>(stream.retain_bytes) / static_cast<std::uint64_t>(stream.schema.partitions);
         options.segment_bytes = std::min(options.segment_bytes, std::max<std::uint64_t>(share / 8, 64 * limits::kib));
     }
+    if (stream.retain_min_ms >= 0)
+        options.small_segment_bytes = std::max<std::uint64_t>(
+            4 * limits::mib / static_cast<std::uint64_t>(stream.schema.partitions), 64 * limits::kib);
     return options;
 }
 
@@ -507,6 +511,7 @@ log::JournalOptions Applier::journal_options(const record::Stream& stream) const
 
 void Applier::unlink_later(std::vector<std::string> paths, bool tree) {
     const std::int64_t due_us = clock_.monotonic_us() + options_.unlink_after_us;
+    if (!tree) disk_cuts_->note_removed(paths);
     for (auto& path : paths)
         unlinks_.add({due_us, applied(), std::move(path), tree});
 }

@@ -23,6 +23,7 @@
 #include "dedup/index.h"
 #include "definitions/claims.h"
 #include "definitions/definitions.h"
+#include "definitions/disk_shortfall.h"
 #include "definitions/last_removal.h"
 #include "durable/change_notes.h"
 #include "durable/checkpoint.h"
@@ -144,6 +145,11 @@ struct FlowStart {
     std::size_t saved_columns = 0;
 };
 
+struct DiskCut {
+    log::Retain retain = {};
+    std::string mark = {};  // for the archive, encoded; empty: there is none, or nothing will be removed
+};
+
 class DiskSpace;
 class FieldSampler;
 class PastShard;
@@ -221,6 +227,9 @@ class Applier {
     std::uint64_t spared_bytes(ObjectId stream) const;
     // What the leader should propose at this append time. Costs a look at each stream.
     std::vector<log::Compact> due_compactions(std::int64_t now_ms) const;
+    // For streams with MIN (erasing/disk_cuts.h): what this node lacks, and what the leader should propose.
+    DiskShortfall measure_disk_shortfall();
+    std::vector<DiskCut> due_disk_cuts(const std::vector<DiskShortfall>& voters, std::int64_t now_ms);
     // No segment, index or column file of this node has what a Remove up to this index took out. Any thread.
     LogIndex rewritten() const { return LogIndex(counters_.rewritten_index.load()); }
     // The node stops: views that are being built go on after the next start, from the last checkpoint, but for those

@@ -654,6 +654,8 @@ Result<sql::CreateStream> settled_as(int semantics, sql::CreateStream statement,
     if (!query.event_time.sql.empty()) TRY(take_own_event_time(statement));
     statement.retain_ms = std::exchange(query.retain_ms, {}).value_or(model ? model->retain_ms : source.retain_ms);
     statement.retain_bytes = std::exchange(query.retain_bytes, {}).value_or(model ? model->retain_bytes : -1);
+    statement.retain_min_ms = std::exchange(query.retain_min_ms, {}).value_or(model ? model->retain_min_ms : -1);
+    TRY(sql::check_retain_min(statement));
     if (replaces && present->is_protected) statement.is_protected = true;
     if (replaces) query.from_now = present->query->from_now;
     if (replaces) {  // a table's _deleted moves behind a new column

@@ -71,6 +71,10 @@ std::vector<StoredTable> make_stored_tables() {
          "partitions, sum(CASE WHEN partition >= 0 THEN end_offset - start_offset - coalesce(removed, 0) ELSE 0 END) "
          "AS events, sum(bytes) AS bytes FROM main._ends LEFT JOIN main._rewrites USING (stream, partition) "
          "GROUP BY stream) e ON e.stream = o.id WHERE o.kind = 'stream'"},
+        {"sys.disk_cuts", RowsFrom::every_shard, Access::by_object,
+         typed_columns("stream TEXT, kept_since TIMESTAMP, last_cut_at TIMESTAMP, events INTEGER"),
+         "SELECT o.name AS stream, c.kept_since AS kept_since, c.time AS last_cut_at, c.events AS events "
+         "FROM main._disk_cuts c JOIN main._objects o ON o.id = c.stream"},
         {"sys.counters", RowsFrom::every_shard, Access::by_object,
          typed_columns("stream TEXT, received INTEGER, stored INTEGER, duplicate INTEGER, dead_lettered INTEGER, "
                        "refused INTEGER"),

@@ -58,6 +58,10 @@ struct Stream {
     std::int64_t retain_min_ms = -1;  // MIN: older events may go when the disk is short of space; -1: none
 
     bool is_table() const { return !primary_key.empty() || view.has_value(); }
+    // Whether it lacks events that RETAIN would still keep, if MIN has removed those before `kept_since_ms`.
+    bool is_shortened(std::int64_t kept_since_ms, std::int64_t now_ms) const {
+        return retain_min_ms >= 0 && now_ms - kept_since_ms < retain_ms;
+    }
 };
 
 using StreamPtr = std::shared_ptr<const Stream>;

@@ -88,7 +88,7 @@ class AlterParser {
         if (cursor_.accept({"RETAIN"})) {
             TRY(set(alter_.retain_ms, where, "RETAIN", TRY(parse_retain(cursor_))));
             if (alter_.retain_ms->value == 0) return cursor_.error(cursor_.previous(), "RETAIN 0 would keep nothing");
-            return cursor_.sees({"MAX"}) && !cursor_.sees({"MAX", "FUTURE"}) ? max_size() : Status{};
+            return bounds();
         }
         if (where.is("(")) {
             if (!alter_.configs.empty()) return cursor_.error(where, "put all topic configs into one SET (...)");
@@ -122,7 +122,7 @@ class AlterParser {
         }
         if (cursor_.accept({"DELAY"})) return set_duration(alter_.delay_ms, where, "DELAY");
         if (cursor_.accept({"MAX", "FUTURE"})) return set_duration(alter_.max_future_ms, where, "MAX FUTURE");
-        if (cursor_.sees({"MAX"})) return max_size();
+        if (cursor_.sees_any({"MAX", "MIN"})) return bounds();
         if (cursor_.accept({"IDLE", "AFTER", "NEVER"})) return set(alter_.idle_after_ms, where, "IDLE AFTER", -1);
         if (cursor_.accept({"IDLE", "AFTER"})) return set_duration(alter_.idle_after_ms, where, "IDLE AFTER");
         if (cursor_.accept({"CLOCKS", "TRUSTED"})) return set(alter_.trusts_clocks, where, "CLOCKS", 1);
@@ -154,9 +154,17 @@ class AlterParser {
         return {};
     }
 
-    Status max_size() {
-        const Token& where = cursor_.next();
-        return set(alter_.retain_bytes, where, "MAX", cursor_.accept({"NONE"}) ? -1 : TRY(parse_size(cursor_)));
+    // The MAX and MIN that stand here.
+    Status bounds() {
+        while (cursor_.sees_any({"MAX", "MIN"}) && !cursor_.sees({"MAX", "FUTURE"})) {
+            const Token& where = cursor_.next();
+            const bool is_none = cursor_.accept({"NONE"});
+            if (where.is_word("MAX"))
+                TRY(set(alter_.retain_bytes, where, "MAX", is_none ? -1 : TRY(parse_size(cursor_))));
+            else
+                TRY(set(alter_.retain_min_ms, where, "MIN", is_none ? -1 : TRY(cursor_.duration("MIN"))));
+        }
+        return {};
     }
 
     Status set_duration(std::optional<AlterStream::Setting>& setting, const Token& where, std::string_view what) {
@@ -414,6 +422,8 @@ Status settle_stream(CreateStream& statement, const record::Schema* present, For
         TRY(require_format(in_force, Format::v6, "EVENT TIME behind a SELECT"));
     if (statement.follows_migrations) TRY(require_format(in_force, Format::v6, "FOLLOW MIGRATIONS"));
     if (statement.is_protected) TRY(require_format(in_force, Format::v7, "PROTECTED"));
+    if (statement.retain_min_ms >= 0 || (statement.query && statement.query->retain_min_ms))
+        TRY(require_format(in_force, Format::v8, "RETAIN ... MIN"));
     if (!statement.schema.trusts_clocks) TRY(require_format(in_force, Format::v7, "CLOCKS UNTRUSTED"));
     number_columns(statement.schema, present, statement.is_table);
     if (present != nullptr) TRY(keep_gained_paths(statement.schema, *present));
@@ -467,6 +477,8 @@ Status settle_stream(AlterStream& statement, Format in_force) {
     if (statement.follows_migrations) TRY(require_format(in_force, Format::v6, "FOLLOW MIGRATIONS"));
     if (statement.protects) TRY(require_format(in_force, Format::v7, "PROTECTED"));
     if (statement.trusts_clocks) TRY(require_format(in_force, Format::v7, "SET CLOCKS"));
+    if (statement.retain_min_ms && statement.retain_min_ms->value >= 0)
+        TRY(require_format(in_force, Format::v8, "RETAIN ... MIN"));
     if (statement.schema_step) TRY(require_format(in_force, Format::v7, "DECODE AGAIN or ACCEPT SCHEMA CHANGES"));
     if (statement.compacts) TRY(require_format(in_force, Format::v4, "COMPACT"));
     if (statement.masks) TRY(require_format(in_force, Format::v4, "MASK"));
@@ -568,6 +580,8 @@ Result<CreateStream> altered(CreateStream stream, const AlterStream& as_written)
     if (statement.subject) schema.subject = *statement.subject;
     if (statement.retain_ms) stream.retain_ms = statement.retain_ms->value;
     if (statement.retain_bytes) stream.retain_bytes = statement.retain_bytes->value;
+    if (statement.retain_min_ms) stream.retain_min_ms = statement.retain_min_ms->value;
+    TRY(check_retain_min(stream));
     TRY(check_topic_clauses(stream));
     for (const auto* of_time :
          {&statement.delay_ms, &statement.max_future_ms, &statement.idle_after_ms, &statement.trusts_clocks})
@@ -702,7 +716,25 @@ std::string loss_text(const CreateStream& from, const CreateStream& to) {
     if (to.retain_bytes >= 0 && (from.retain_bytes < 0 || to.retain_bytes < from.retain_bytes))
         return concat("MAX would become ", format_size(to.retain_bytes), ", from ",
                       from.retain_bytes < 0 ? "none" : format_size(from.retain_bytes));
+    if (is_lower_min(from.retain_min_ms, to.retain_min_ms))
+        return concat("MIN would become ", record::format_duration(to.retain_min_ms), ", from ",
+                      from.retain_min_ms < 0 ? "none" : record::format_duration(from.retain_min_ms));
     return {};
+}
+
+Status check_retain_min(const CreateStream& stream) {
+    if (stream.retain_min_ms < 0) return {};
+    if (stream.is_table)
+        return Error{Errc::invalid_argument,
+                     "a table cannot have MIN, because its rows do not expire; use MAX to limit its changes"};
+    if (stream.schema.needs_keys())
+        return Error{Errc::invalid_argument,
+                     "a compacted stream cannot have MIN, because its oldest events may be the only ones of their "
+                     "keys; leave MIN out, or remove it with SET MIN NONE"};
+    if (stream.retain_min_ms < stream.retain_ms) return {};
+    return make_error(Errc::invalid_argument, "MIN ", record::format_duration(stream.retain_min_ms),
+                      " must be shorter than RETAIN ", record::format_duration(stream.retain_ms),
+                      "; change one of them, or remove MIN with SET MIN NONE");
 }
 
 }  // namespace weir::sql

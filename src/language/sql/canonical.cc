@@ -123,6 +123,7 @@ std::string query_text(const FlowQuery& query) {
     if (query.lateness_ms) out += " LATENESS " + record::format_duration(*query.lateness_ms);
     if (query.retain_ms) out += " RETAIN " + record::format_duration(*query.retain_ms);
     if (query.retain_bytes) out += " MAX " + format_size(*query.retain_bytes);
+    if (query.retain_min_ms) out += " MIN " + record::format_duration(*query.retain_min_ms);
     return out + (query.from_now ? " FROM NOW" : "") + semantics_text(std::max(query.semantics, 3), query.printed);
 }
 
@@ -152,6 +153,7 @@ std::string canonical(const CreateStream& statement) {
     if (schema.partition_by >= 0) out += " BY " + column_names(schema, {schema.partition_by});
     out += " RETAIN " + record::format_duration(statement.retain_ms);
     if (statement.retain_bytes >= 0) out += " MAX " + format_size(statement.retain_bytes);
+    if (statement.retain_min_ms >= 0) out += " MIN " + record::format_duration(statement.retain_min_ms);
     out += concat(" ON ERROR ", record::on_error_name(schema.on_error));
     if (!schema.subject.empty()) out += " SCHEMA " + quote_string(schema.subject);
     const char* before = " WITH (";
@@ -175,6 +177,7 @@ record::Stream stream_of(const CreateStream& statement, std::string text) {
     stream.schema = statement.schema;
     stream.retain_ms = statement.retain_ms;
     stream.retain_bytes = statement.retain_bytes;
+    stream.retain_min_ms = statement.retain_min_ms;
     stream.statement = std::move(text);
     stream.is_protected = statement.is_protected;
     stream.is_derived = statement.query.has_value();

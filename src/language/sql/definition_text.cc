@@ -138,6 +138,7 @@ std::string written_text(CreateStream stream, bool lists_columns) {
         stream.query->retain_ms = stream.retain_ms;
         if (!stream.query->event_time.sql.empty()) stream.query->delay_ms = schema.delay_ms;
         if (stream.retain_bytes >= 0) stream.query->retain_bytes = stream.retain_bytes;
+        if (stream.retain_min_ms >= 0) stream.query->retain_min_ms = stream.retain_min_ms;
         schema.columns.clear();
     }
     return DefinitionPrinter(definition(std::move(stream)), DefinitionPrinter::Part::head).print();

@@ -252,6 +252,9 @@ class StreamComparison {
             clauses.push_back("SET RETAIN " + retain_text(wanted_.retain_ms));
         if (wanted_.retain_bytes != stored_.retain_bytes || only_compacts(before) != only_compacts(after))
             clauses.push_back("SET MAX " + (wanted_.retain_bytes < 0 ? "NONE" : format_size(wanted_.retain_bytes)));
+        if (wanted_.retain_min_ms != stored_.retain_min_ms)
+            clauses.push_back("SET MIN " +
+                              (wanted_.retain_min_ms < 0 ? "NONE" : record::format_duration(wanted_.retain_min_ms)));
         if (after.delay_ms != before.delay_ms)
             clauses.push_back("SET DELAY " + record::format_duration(after.delay_ms));
         if (after.max_future_ms != before.max_future_ms)
@@ -320,11 +323,13 @@ Result<Difference> difference(const CreateStream& stored, const CreateStream& wa
         whole.schema.delay_ms = wanted.query->delay_ms.value_or(whole.schema.delay_ms);
         whole.retain_ms = wanted.query->retain_ms.value_or(wanted.retain_ms);
         whole.retain_bytes = wanted.query->retain_bytes.value_or(wanted.retain_bytes);
+        whole.retain_min_ms = wanted.query->retain_min_ms.value_or(wanted.retain_min_ms);
     }
     const bool states_retain = wanted.states_retain || (wanted.query && wanted.query->retain_ms);
     if (!states_retain && !only_compacts(whole.schema)) {
         whole.retain_ms = stored.retain_ms;
         if (whole.retain_bytes < 0) whole.retain_bytes = stored.retain_bytes;
+        whole.retain_min_ms = stored.retain_min_ms;
     }
     if (stored.schema.may_have_tombstones()) remember_tombstones(whole.schema);
     return StreamComparison(stored, std::move(whole), is_kept).run();

@@ -26,6 +26,9 @@ std::string removal_text(const record::Stream& from, const CreateStream& to) {
     if (!loss.columns.empty()) return concat("column ", loss.columns[0], " would be dropped");
     if (loss.has_shorter_retain) return "RETAIN would become shorter than " + record::format_duration(from.retain_ms);
     if (loss.has_lower_max) return "MAX would become lower";
+    if (is_lower_min(from.retain_min_ms, to.retain_min_ms))
+        return "MIN would let a full disk remove the events that are older than " +
+               record::format_duration(to.retain_min_ms);
     const bool begins_compaction = to.schema.needs_keys() && !from.schema.needs_keys();
     return begins_compaction ? "compaction would remove all events but the last of each key" : "";
 }

@@ -69,7 +69,7 @@ std::string clauses_of_flow(FlowQuery query) {
         key.sql = lower_ascii(key.sql);
     query.delete_when = {};
     query.event_time.sql = lower_ascii(query.event_time.sql);
-    query.retain_ms = query.retain_bytes = query.delay_ms = std::nullopt;
+    query.retain_ms = query.retain_bytes = query.retain_min_ms = query.delay_ms = std::nullopt;
     query.from_now = false;
     query.semantics = 0;
     query.printed.clear();

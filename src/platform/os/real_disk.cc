@@ -284,6 +284,19 @@ class RealDisk final : public Disk {
         if (info.f_files == 0 || info.f_favail >= few_inodes) return bytes;  // 0: the file system has no such limit
         return std::min<std::uint64_t>(bytes, info.f_favail * bytes_per_inode);
     }
+
+    std::uint64_t capacity_bytes(const std::string& dir) override {
+        struct statvfs info {};
+        if (::statvfs(dir.c_str(), &info) != 0) return 0;
+        // Without the blocks that are reserved for root, as df counts.
+        return static_cast<std::uint64_t>(info.f_blocks - info.f_bfree + info.f_bavail) * info.f_frsize;
+    }
+
+    FileSpace space_of(const std::string& path) override {
+        struct stat info {};
+        if (::stat(path.c_str(), &info) != 0) return {};
+        return {static_cast<std::uint64_t>(info.st_blocks) * 512, info.st_nlink > 1};
+    }
 };
 
 int try_lock(int fd, int how) {

@@ -339,6 +339,22 @@ LogIndex ClusterView::others_applied() const {
     return applied.value_or(LogIndex(UINT64_MAX));
 }
 
+// Writes need space on a majority, and a voter that stays away is no part of one. A restart must not cause a cut.
+std::vector<apply::DiskShortfall> ClusterView::voters_shortfalls(std::int64_t uptime_ms) const {
+    constexpr std::int64_t restart_ms_max = 300'000;
+    std::vector<apply::DiskShortfall> voters;
+    for (const SeenNode& one : nodes) {
+        if (!is_voter(one)) continue;
+        if (is_working(one))
+            voters.push_back(one.report.shortfall);
+        else if (one.last_contact_ms > restart_ms_max || (one.last_contact_ms < 0 && uptime_ms > restart_ms_max))
+            voters.push_back({.bytes = UINT64_MAX, .is_low = true, .applied = LogIndex(UINT64_MAX)});
+        else
+            voters.emplace_back();
+    }
+    return voters;
+}
+
 // A node that has not finished a build at the entry "view live" finishes it there, and applies nothing until then.
 std::vector<ObjectId> ClusterView::views_to_go_live() const {
     std::vector<ObjectId> views = node(self)->report.built_views;

@@ -102,6 +102,7 @@ void Controller::tick() {
         shard->tell(cluster_view.log_to_keep());
         shard->tell(replica::message::Archived{cluster_view.archived()});
         shard->others_applied(cluster_view.others_applied());
+        shard->set_voters_shortfalls(cluster_view.voters_shortfalls(clock_.wall_ms() - report_.started_at_ms));
         if (shard->raft().leads()) lead(cluster_view);
         stop_if_removed(cluster_view);
         follow_scrubs(cluster_view);
@@ -129,6 +130,7 @@ void Controller::update_report() {
     if (report_.trouble.empty() && !cut_off_from_.empty()) report_.trouble = "it cannot reach " + cut_off_from_;
     report_.is_disk_full = shard.disk_full();
     report_.disk = shard.disk_health();
+    report_.shortfall = shard.disk_shortfall();
     report_.scrub = shard.scrub_state();
     report_.history = shard.history();
     report_.archive = shard.archive_state();

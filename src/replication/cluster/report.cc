@@ -23,6 +23,10 @@ void archive_fields(auto& wire, auto& archive) {
     wire(archive.phase, archive.uploaded, archive.lag_ms, archive.error);
 }
 
+void shortfall_fields(auto& wire, auto& shortfall) {
+    wire(shortfall.bytes, shortfall.step_bytes, shortfall.is_low, shortfall.applied);
+}
+
 }  // namespace
 
 std::string Report::encode() const {
@@ -37,6 +41,7 @@ std::string Report::encode() const {
     archive_fields(out, archive);
     if (token_secret_print != 0 || connections) out(token_secret_print);
     if (connections) out(*connections, disk);
+    if (connections && shortfall.bytes > 0) shortfall_fields(out, shortfall);
     return bytes;
 }
 
@@ -49,6 +54,7 @@ Result<Report> Report::decode(std::string_view bytes) {
     if (in.goes_on()) archive_fields(in, report.archive);
     if (in.goes_on()) in(report.token_secret_print);
     if (in.goes_on()) in(report.connections.emplace(), report.disk);
+    if (in.goes_on()) shortfall_fields(in, report.shortfall);
     TRY(Status(in.status()));
     if (!in.ok() || report.phase > Phase::serving) return Error{Errc::corrupt, "a node's report cannot be read"};
     return report;

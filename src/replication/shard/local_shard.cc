@@ -68,7 +68,7 @@ constexpr std::int64_t early_commit_share = 5;   // commits for a reader that wa
 constexpr std::int64_t disk_space_log_every_us = 60'000'000;
 constexpr std::int64_t reads_expected_us = 3'000'000;  // after the last one
 constexpr std::chrono::milliseconds drain_max{5'000};
-constexpr std::int64_t compactions_every_us = 1'000'000;
+constexpr std::int64_t compactions_every_us = 1'000'000, disk_cuts_every_us = 100'000;
 // How long the log is kept for the archive, although a DELETE wants it gone, or the disk is full.
 constexpr std::int64_t deletion_waits_for_archive_us = 60'000'000, full_disk_waits_for_archive_us = 5'000'000;
 constexpr std::size_t copy_requests_max = 16;
@@ -251,6 +251,7 @@ class Shard final : public LocalShard {
     void fail(const char* what, const Error& error);
     bool give_room();
     void propose_compactions();
+    void propose_disk_cuts();
     void look_for_room(const replica::FlushJob::Item& item);
     bool makes_room() const { return frees_at_ > checkpointed().value; }
     replica::DiskRoom disk_room() const;
@@ -335,7 +336,7 @@ class Shard final : public LocalShard {
     std::jthread threads_[7];
     std::jthread repair_thread_;   // the apply thread's; there is one while a dedup run is made again
     std::jthread rewrite_thread_;  // likewise, while segments are rewritten
-    std::int64_t compactions_due_us_ = 0;
+    std::int64_t compactions_due_us_ = 0, disk_cuts_due_us_ = 0;
     std::atomic<std::size_t> compactions_proposed_{0};  // and not applied yet
     os::Snapshot<apply::DiskShortfall> shortfall_{std::make_shared<apply::DiskShortfall>()};
     os::Snapshot<Shortfalls> voters_shortfalls_{std::make_shared<Shortfalls>()};
@@ -956,6 +957,7 @@ Status Shard::run_apply() {
         if (is_last && entries.empty()) applier_->want_checkpoint();  // the one that was may have come before the end
         wait_us = TRY(settle_rows(entries.empty() && apply_inbox_.bytes() == 0));
         propose_compactions();
+        propose_disk_cuts();
         // A query would get deferred rows at once, so their wait is no lag.
         if (applier_->defers_rows()) query_lag_.on_visible(applier_->applied(), clock_, query_lag_seconds_);
         last_append_ms_ = std::max<std::int64_t>(applier_->last_append_ms(), 0);
@@ -979,6 +981,17 @@ void Shard::propose_compactions() {
         tell_admission(replica::message::Control{log::encode_section(compact),
                                                  [this](LogIndex, const Status&) { compactions_proposed_--; }});
     }
+}
+
+void Shard::propose_disk_cuts() {
+    if (!recovered_ || clock_.monotonic_us() < disk_cuts_due_us_) return;
+    disk_cuts_due_us_ = clock_.monotonic_us() + disk_cuts_every_us;
+    const apply::DiskShortfall own = applier_->measure_disk_shortfall();
+    if (own != disk_shortfall()) shortfall_.set(std::make_shared<apply::DiskShortfall>(own));
+    if (!admission_->ready()) return;
+    const Shortfalls voters = options_.replication ? *voters_shortfalls_.get() : Shortfalls{own};
+    for (apply::DiskCut& cut : applier_->due_disk_cuts(voters, append_clock_ms()))
+        tell_admission(replica::message::DiskCut{std::move(cut.retain), std::move(cut.mark)});
 }
 
 // For an entry that frees disk space. Column files go after the reserve, because they can be written again.

@@ -75,6 +75,8 @@ class PatientDisk final : public os::Disk {
     Status sync_dir(const std::string& dir) override { return disk_.sync_dir(dir); }
     Result<bool> exists(const std::string& path) override { return disk_.exists(path); }
     Result<std::uint64_t> free_bytes(const std::string& dir) override { return disk_.free_bytes(dir); }
+    std::uint64_t capacity_bytes(const std::string& dir) override { return disk_.capacity_bytes(dir); }
+    os::FileSpace space_of(const std::string& path) override { return disk_.space_of(path); }
 
   private:
     os::Disk& disk_;

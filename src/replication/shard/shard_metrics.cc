@@ -54,6 +54,8 @@ void register_metrics(obs::Metrics& metrics, const MetricSources& of) {
     counter("weir_wal_bytes_total", "Bytes written to the write-ahead log.", flusher.bytes);
     gauge("weir_wal_bytes_in_use", "Bytes of write-ahead log that cannot be reclaimed yet.", flusher.wal_bytes);
     gauge("weir_disk_full", "1 while the disk is below its reserve and events are refused.", flusher.disk_full);
+    counter("weir_disk_cut_events_total", "Events that MIN has removed, because disks were short of space.",
+            apply.disk_cut_events);
     counter("weir_deletions_total", "DELETE statements that this node has applied since its start.", apply.deletions);
     counter("weir_table_slices_total",
             "Slices of background work on dropped tables, dropped columns and table compaction.", apply.upkeep_slices);

@@ -165,13 +165,14 @@ bool Base::lists_all_pieces() const {
 }
 
 const char* Mark::kind_name() const {
-    constexpr std::array names{"drop", "delete", "key", "retain", "column", "trim", "delete", "update"};
+    constexpr std::array names{"drop", "delete", "key", "retain", "column", "trim", "delete", "update", "disk"};
     return names[static_cast<std::size_t>(kind)];
 }
 
 std::vector<Mark> marks_in(const log::Entry& entry, LogIndex index, std::vector<Mark>* of_rows) {
     using Kind = Mark::Kind;
-    constexpr std::array kinds{Kind::drop, Kind::deletion, Kind::retention, Kind::column, Kind::trim, Kind::rows};
+    constexpr std::array kinds{Kind::drop, Kind::deletion, Kind::retention, Kind::column,
+                               Kind::trim, Kind::rows,     Kind::disk};
     const LogIndex before(index.value - 1);
     std::vector<Mark> marks;
     for (const log::Section& section : entry.sections) {
@@ -204,7 +205,7 @@ Result<std::vector<Mark>> decode_marks(std::string_view bytes) {
     std::vector<Mark> marks;
     marks_fields(in, marks);
     if (in.goes_on()) marked_objects_fields(in, marks);
-    if (!in.is_whole() || std::ranges::any_of(marks, [](const Mark& mark) { return mark.kind > Mark::Kind::update; }))
+    if (!in.is_whole() || std::ranges::any_of(marks, [](const Mark& mark) { return mark.kind > Mark::Kind::disk; }))
         return unreadable_fields();
     return marks;
 }

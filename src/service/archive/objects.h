@@ -97,7 +97,7 @@ struct Base {
 };
 
 struct Mark {
-    enum class Kind : std::uint8_t { drop, deletion, key, retention, column, trim, rows, update };
+    enum class Kind : std::uint8_t { drop, deletion, key, retention, column, trim, rows, update, disk };
     Kind kind = Kind::drop;
     LogIndex index;  // the last entry before it
     std::int64_t time_ms = 0;

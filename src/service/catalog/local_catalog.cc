@@ -325,6 +325,7 @@ Status take_default_retain(sql::CreateStream& stream, std::int64_t default_ms, F
     if (stream.is_table || stream.query || stream.retain_ms != sql::CreateStream().retain_ms) return {};
     stream.retain_ms = stream.schema.lenient ? default_ms : std::max(default_ms, stream.schema.dedup_within_ms);
     if (default_ms == record::retain_forever_ms) TRY(require_format(in_force, Format::v3, "RETAIN FOREVER"));
+    TRY(sql::check_retain_min(stream));
     return sql::check_id_lifetime(stream, in_force);
 }
 

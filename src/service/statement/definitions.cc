@@ -22,8 +22,9 @@ std::string derived_text(const catalog::CatalogSnapshot& present, const sql::Cre
     const Result<sql::CreateStream> fresh = apply::settle_flow(
         *again, nullptr, [&present](std::string_view name) { return present.source(name); }, present.format);
     const auto settings_of = [](const sql::CreateStream& stream) {
-        return std::tie(stream.retain_ms, stream.retain_bytes, stream.schema.delay_ms, stream.schema.max_future_ms,
-                        stream.schema.idle_after_ms, stream.schema.trusts_clocks, stream.schema.topic_configs);
+        return std::tie(stream.retain_ms, stream.retain_bytes, stream.retain_min_ms, stream.schema.delay_ms,
+                        stream.schema.max_future_ms, stream.schema.idle_after_ms, stream.schema.trusts_clocks,
+                        stream.schema.topic_configs);
     };
     if (!fresh) return brief;
     const bool has_same_names = std::ranges::equal(fresh.value().schema.columns, stored.schema.columns, {},

@@ -215,10 +215,12 @@ struct SectionFields {
     }
     void operator()(Of<Retain>& s) {
         wire(s.stream, s.appended_before_ms, s.bytes_kept, s.dedup_bucket, s.version);
-        if (!follows(s.cuts_last_segment || !s.kept_from.empty())) return;
+        if (!follows(s.cuts_last_segment || !s.kept_from.empty() || s.is_for_disk)) return;
         wire(s.cuts_last_segment);
-        if (follows(!s.kept_from.empty())) wire.list(s.kept_from, [&](auto& offset) { wire(offset); });
-        refuse_if(!s.cuts_last_segment && s.kept_from.empty(), "an entry of retention has a flag that is not set");
+        if (follows(!s.kept_from.empty() || s.is_for_disk)) wire.list(s.kept_from, [&](auto& offset) { wire(offset); });
+        if (follows(s.is_for_disk)) wire(s.is_for_disk);
+        refuse_if(!s.cuts_last_segment && s.kept_from.empty() && !s.is_for_disk,
+                  "an entry of retention has a flag that is not set");
     }
     void operator()(Of<Tick>& s) { wire(s.stream); }
     void operator()(Of<Flush>& s) {
@@ -296,7 +298,7 @@ struct SectionFields {
     void operator()(Of<Mark>& s) {
         wire(s.kind, s.statement);
         if (follows(!s.object.is_null())) wire(s.object, s.changes.from, s.changes.to);
-        refuse_if(s.kind > Mark::Kind::rows, "an entry has a mark of an unknown kind");
+        refuse_if(s.kind > Mark::Kind::disk, "an entry has a mark of an unknown kind");
     }
     void operator()(Of<Undo>& s) { wire(s.appends_to, s.claim_epoch, s.author.key, s.author.text, s.step); }
     void operator()(Of<Refresh>& s) {

@@ -214,7 +214,10 @@ Status PartitionLog::flush() {
         const std::int64_t saved_bytes = record::saved_bytes_of(queued.batch);
         const std::uint64_t plain_bytes = queued.batch.size() + static_cast<std::uint64_t>(saved_bytes);
         const auto is_over = [&](const SegmentState& last) {
-            return tail_bytes + static_cast<std::uint64_t>(last.saved_bytes) + plain_bytes > options_.segment_bytes ||
+            const std::uint64_t bytes = tail_bytes + static_cast<std::uint64_t>(last.saved_bytes) + plain_bytes;
+            const bool has_its_share =
+                queued.base_offset - last.base_offset >= (last.base_offset - state_.start_offset) / 16;
+            return bytes > options_.segment_bytes || (bytes > options_.small_segment_bytes && has_its_share) ||
                    detail::is_aged(last.first_append_ms, queued.append_ms, options_.segment_ms);
         };
         if (!tail || (tail_bytes > 0 && is_over(tail->segment))) {

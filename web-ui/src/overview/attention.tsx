@@ -53,6 +53,7 @@ function nextStep({ name, object }: Fault): [icon: IconName, button: string, to:
     case "sys.view_stopped":
     case "sys.view_limit":
       return ["warn", "Show the view", viewPath(subject)];
+    case "sys.disk_cuts":
     case "sys.stream_silent":
     case "sys.hot_partition":
       return ["warn", "Show the stream", streamPath(subject)];

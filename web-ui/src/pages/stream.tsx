@@ -45,11 +45,12 @@ import { Choice } from "../ui/choice.tsx";
 import { cliOf, CopyAs, type CopyForms, curlOf, formsOf, shell } from "../ui/copy.tsx";
 import { Dropdown } from "../ui/dropdown.tsx";
 import { HealthNotice } from "../ui/health.tsx";
+import { Icon } from "../ui/icons.tsx";
 import { Protection } from "../ui/protection.tsx";
 import type { PageProps } from "../ui/pages.ts";
 import type { Pick } from "../ui/payload.tsx";
 import { Empty, Failed, Loading, Nowhere, Shown } from "../ui/states.tsx";
-import { Count, isAlarming } from "../ui/values.tsx";
+import { Count, isAlarming, Time } from "../ui/values.tsx";
 
 const tabs = [
   ["", "Events"],
@@ -190,6 +191,17 @@ function Stream({ name, rest, chooser }: PageProps & { name: string; chooser: Co
         </p>
       )}
       <HealthNotice key={name} name={name} />
+      {info.data.value?.kept_since && (
+        <p class="notice">
+          <Icon name="warn" />
+          <span>
+            <b>
+              Events go back to <Time at={info.data.value.kept_since} />.
+            </b>{" "}
+            Older ones were deleted because disk space was short.
+          </span>
+        </p>
+      )}
       {info.data.value?.settings.undeclared && <Notices key={made} info={info.data.value} />}
       {tab === "" &&
         (info.data.value && sample ? (

@@ -24,5 +24,6 @@ export interface StreamInfo {
   settings: Record<string, string | number | boolean | string[]> & { statement: string; undeclared: boolean };
   counters: { received: number; stored: number; duplicate: number; dead_lettered: number; refused: number };
   changes: { time: string; key: string | null; statement: string }[];
+  kept_since?: string; // MIN has removed events that arrived before this, and that RETAIN would have kept
   bad_times: number; // events of an undeclared stream that got their arrival time
 }

@@ -144,6 +144,7 @@ const words: Record<string, [string, string]> = {
   partition_by: ["Partitioned by", "events with the same value stay in order"],
   retain: ["Retention", "counted from arrival"],
   retain_bytes: ["Maximum size", "the oldest events are deleted first"],
+  retain_min: ["Minimum retention", "older events are deleted when disk space is short"],
   event_time: ["Event time", "the column that assigns events to windows"],
   event_clock: ["Time of day", "completes the day of the event time"],
   event_zone: ["Time zone", "of that day and time"],

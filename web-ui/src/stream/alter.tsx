@@ -21,7 +21,7 @@ export const retentions = [
 
 export function RetentionDialog({ info, ...rest }: Props) {
   const field = useFields();
-  const { retain, retain_bytes: bytes } = info.settings;
+  const { retain, retain_bytes: bytes, retain_min: min = "" } = info.settings;
   const span = () => (field("retain") === "other" ? field("span") : field("retain"));
   const lost = useResource(async (signal) => {
     const isShorter = (f.durationMs(span()) ?? Infinity) < (f.durationMs(String(retain)) ?? Infinity);
@@ -32,7 +32,9 @@ export function RetentionDialog({ info, ...rest }: Props) {
   const write = () => {
     need(/^(\d+(ms|[smhdw])|FOREVER)$/.test(span()), "Enter a duration such as 36h or 14d.");
     need(/^(\d+ ?([KMGT]i?)?B)?$/.test(field("max")), "Enter a size such as 50GB or 512MiB.");
-    return [`ALTER STREAM ${ident(info.name)} SET RETAIN ${span()}${field("max") && ` MAX ${field("max").replace(" ", "")}`}`];
+    need(/^(\d+(ms|[smhdw]))?$/.test(field("min")), "Enter a minimum such as 12h or 3d.");
+    const max = field("max") && ` MAX ${field("max").replace(" ", "")}`;
+    return [`ALTER STREAM ${ident(info.name)} SET RETAIN ${span()}${max}${field("min") === min ? "" : ` MIN ${field("min") || "NONE"}`}`];
   };
   return (
     <SqlDialog title={`Retention of ${info.name}`} verb="Save" fields={field} write={write} {...rest}>
@@ -44,8 +46,12 @@ export function RetentionDialog({ info, ...rest }: Props) {
           name="max"
           placeholder={bytes === undefined ? "none; for example 50GB" : `stays ${f.bytes(bytes as number)}`}
         />
+        <Field label="Minimum if space is short" name="min" value={String(min)} placeholder="none; for example 3d" />
       </div>
-      <p class="dim">The time counts from the arrival of an event. Beyond the maximum size, the oldest events are deleted.</p>
+      <p class="dim">
+        The time counts from the arrival of an event. Beyond the maximum size, the oldest events are deleted. With a minimum, they are also
+        deleted when the disk is nearly full.
+      </p>
       {lost ? (
         <p role="status">
           <Status tone="warn">This deletes {f.full(lost, "events")} for good.</Status>

@@ -219,7 +219,8 @@ class DeleteUndo {
         const bool is_resumed = record != nullptr && record->state == apply::UndoRecord::State::resent &&
                                 record->moment == undo_.past.moment();
         const bool has_less_room =
-            now_.retain_bytes >= 0 && (then_.retain_bytes < 0 || now_.retain_bytes <= then_.retain_bytes);
+            (now_.retain_bytes >= 0 && (then_.retain_bytes < 0 || now_.retain_bytes <= then_.retain_bytes)) ||
+            now_.retain_min_ms >= 0;
         const std::vector<std::int64_t> starts = undo_.past.expiry(then_.id, INT64_MIN).starts;
         std::vector<std::int64_t> from = live_.start_offsets;
         for (std::size_t p = 0; p < ends_.size(); p++) {

@@ -49,7 +49,8 @@ bool add_deletion_section(const log::Section& section, const archive::Mark& mark
 }  // namespace
 
 bool is_mark_of(const archive::Mark& mark, const std::string& object, const catalog::LiveShard::Object* now) {
-    if (mark.kind == archive::Mark::Kind::key) return false;
+    // A cut for the disk is no statement, and must not hide the one that the user wants to undo.
+    if (mark.kind == archive::Mark::Kind::key || mark.kind == archive::Mark::Kind::disk) return false;
     if (now != nullptr && !mark.object.is_null() && mark.kind != archive::Mark::Kind::drop &&
         now->type != apply::NameType::view)
         return mark.object == now->id;  // a view gets a new id with each ALTER

@@ -1,9 +1,20 @@
 // Retention by the disk's free space, for streams with MIN. Private to the room.
 //
+// Each node measures its own shortfall. Once no majority of the voters has enough space, the leader proposes Retain
+// entries for the oldest segments of all such streams. Every node applies those alike, whatever its disk has.
+//
+// A cut takes only a part of the shortfall, and the next one waits until its files are unlinked. So nodes that share a
+// disk see each other's cuts in its free space, and need not know of each other.
+//
 // Owner: the apply thread.
 #pragma once
 
 #include "apply/applier.h"
+
+#include <cstdint>
+#include <deque>
+#include <string>
+#include <vector>
 
 namespace weir::apply {
 
@@ -11,8 +22,31 @@ class Applier::DiskCuts {
   public:
     explicit DiskCuts(Applier& applier) : self_(applier) {}
 
+    DiskShortfall measure();
+    std::vector<DiskCut> due(std::vector<DiskShortfall> voters, std::int64_t now_ms);
+
+    // Returns the entry as it may be applied at this append time: no cut for the disk reaches beyond MIN.
+    log::Retain within_min(log::Retain retain, std::int64_t append_ms) const;
+    void note_cut(Stream& stream, PartitionNo partition, std::int64_t offset);  // before its start moves there
+    void note_removed(const std::vector<std::string>& paths);                   // they are about to be unlinked
+
   private:
-    [[maybe_unused]] Applier& self_;
+    // The files that one entry has removed. Their space counts as free, although the disk does not show it yet.
+    struct Removed {
+        LogIndex index;
+        std::uint64_t bytes = 0, linked_bytes = 0;  // the latter stay until no folder of `copies` is left
+        std::vector<std::string> copies = {};       // that existed then: backups, scrubs, copies for other nodes
+    };
+
+    std::uint64_t removed_bytes();
+    std::vector<std::string> list_copies() const;
+    std::vector<DiskCut> plan(std::uint64_t bytes, std::int64_t now_ms) const;
+
+    Applier& self_;
+    std::deque<Removed> removed_;
+    LogIndex last_cut_;
+    bool is_cutting_ = false;
+    std::int64_t next_proposal_us_ = 0;
 };
 
 }  // namespace weir::apply

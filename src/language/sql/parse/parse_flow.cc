@@ -326,6 +326,8 @@ class FlowParser {
             if (query_.retain_ms == 0) return cursor_.error(where, "RETAIN 0 would keep nothing");
         } else if (cursor_.accept({"MAX"})) {
             query_.retain_bytes = TRY(parse_size(cursor_));
+        } else if (query_.retain_ms && cursor_.accept({"MIN"})) {
+            query_.retain_min_ms = TRY(cursor_.duration("MIN"));
         } else if (cursor_.accept({"FROM", "NOW"})) {
             query_.from_now = true;
         } else if (cursor_.accept({"SEMANTICS"})) {

@@ -482,6 +482,8 @@ class StreamParser {
         if (TRY(time_option())) return {};
         if (TRY(cursor_.accept_once({"MAX"}))) {
             stream_.retain_bytes = TRY(parse_size(cursor_));
+        } else if (TRY(cursor_.accept_once({"MIN"}))) {
+            stream_.retain_min_ms = TRY(cursor_.duration("MIN"));
         } else if (TRY(cursor_.accept_once({"WITH"}))) {
             with_token_ = cursor_.at();
             configs_ = TRY(parse_configs(cursor_));
@@ -555,7 +557,7 @@ class StreamParser {
     Status follows(const std::vector<std::string_view>& optional) {
         if (cursor_.peek().kind != TokenKind::word ||
             cursor_.sees_any({"EVENT", "DEDUP", "PARTITIONS", "RETAIN", "MAX", "ON", "SCHEMA", "WITH", "LENIENT",
-                              "DELAY", "IDLE", "CLOCKS", "AS", "SHARD", "MASK"}))
+                              "DELAY", "IDLE", "CLOCKS", "AS", "SHARD", "MASK", "MIN"}))
             return {};
         const std::string_view near = nearest_word(cursor_.peek().text, optional);
         return near.empty() ? Status() : cursor_.error_near(concat("did you mean ", near, "?"));
@@ -627,6 +629,9 @@ class StreamParser {
         }
         if (cursor_.has_had("RETAIN")) stream_.retain_ms = retain_ms;
         if (cursor_.has_had("MAX")) stream_.retain_bytes = retain_bytes;
+        if (stream_.retain_min_ms >= 0 && !stream_.states_retain && !stream_.schema.needs_keys())
+            return Error{Errc::invalid_argument, "MIN needs a RETAIN, as in RETAIN 30d MIN 3d"};
+        TRY(check_retain_min(stream_));
         return check_topic_clauses(stream_);
     }
 

@@ -34,6 +34,7 @@ struct StreamState {
     std::array<std::int64_t, 4> counters{};            // stored, duplicate, dead_lettered, refused
     std::int64_t bad_times = 0;                        // of the stored
     std::string changes;                               // JSON objects with commas between them, oldest first
+    std::optional<std::int64_t> kept_since_ms;         // if MIN has cut it
     LogIndex applied;
 };
 
@@ -70,6 +71,8 @@ Result<StreamState> read_stream_state(const RouteContext& context, const record:
                                }));
     TRY(reader->query_internal("SELECT events FROM _bad_times WHERE stream = " + id,
                                [&](const std::vector<store::Value>& row) { state.bad_times = row[0].integer; }));
+    TRY(reader->query_internal("SELECT kept_since FROM _disk_cuts WHERE stream = " + id,
+                               [&](const std::vector<store::Value>& row) { state.kept_since_ms = row[0].integer; }));
     TRY(reader->query_internal(
         "SELECT time, key, object, statement FROM _changes WHERE stream = " + id + " ORDER BY number",
         [&](const std::vector<store::Value>& row) {
@@ -92,6 +95,7 @@ void append_settings(std::string& out, const record::Stream& stream) {
     if (schema.partition_by >= 0) append_member(out, "partition_by", column(schema.partition_by));
     append_member(out, "retain", record::format_duration(stream.retain_ms));
     if (stream.retain_bytes >= 0) append_member(out, "retain_bytes", stream.retain_bytes);
+    if (stream.retain_min_ms >= 0) append_member(out, "retain_min", record::format_duration(stream.retain_min_ms));
     if (schema.event_time >= 0) {
         append_member(out, "event_time", column(schema.event_time));
         if (schema.event_clock >= 0) append_member(out, "event_clock", column(schema.event_clock));
@@ -455,6 +459,8 @@ Result<Answer> handle_stream(const RouteContext& context, const Call& call, cons
                         {"dead_lettered", dead_lettered},
                         {"refused", refused_count}});
     append_member(out, "bad_times", state.bad_times);
+    if (state.kept_since_ms && stream->is_shortened(*state.kept_since_ms, shard.append_clock_ms()))
+        append_member(out, "kept_since", record::format_rfc3339(*state.kept_since_ms));
     out += ",\"changes\":[" + state.changes + ']';
     append_member(out, "applied_index", index_text(shard.id(), state.applied));
     return Answer{.body = out + "}\n"};

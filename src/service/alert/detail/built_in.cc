@@ -98,7 +98,7 @@ Findings check_full_disks(const Health& health, const State&) {
         if (!node.is_disk_full) return std::string();
         return concat("The disk of ", node.name,
                       " is full, so that node refuses events. Add space, drop what you do not need, or lower a "
-                      "stream's RETAIN or MAX",
+                      "stream's RETAIN, MAX or MIN",
                       largest_text(health), '.');
     });
 }
@@ -278,6 +278,17 @@ Findings check_disk(const Health& health, const State& state) {
                            ? std::max(full_in_ms(0, middle), full_in_ms(middle, trend_checks)) < within_ms
                            : full_in_ms(0, trend_checks) < 2 * within_ms;
     return fills ? finding(", and will be full in " + people_duration_ms(full_in_ms(0, trend_checks))) : Found();
+}
+
+Findings check_disk_cuts(const Health& health, const State&) {
+    Found found;
+    for (const auto& [name, stream] : health.shortened)
+        found.push_back(
+            {name,
+             concat("The events of ", name, " go back only ", duration_words(stream.kept_ms),
+                    ", because disk space is short. It has RETAIN ", record::format_duration(stream.retain_ms), " MIN ",
+                    record::format_duration(stream.min_ms), ". Add space to keep more, or shorten its RETAIN.")});
+    return found;
 }
 
 Findings check_certificate(const Health& health, const State&) {
@@ -625,6 +636,7 @@ constexpr std::array all_built_in{
     BuiltIn{undelivered_alert, "Alerts are not delivered", Subject::own_node, check_deliveries},
     BuiltIn{"sys.grpc_sender", "A client sends gRPC", Subject::own_node, check_grpc},
     BuiltIn{"sys.stream_silent", "A stream went silent", Subject::relation, check_silence},
+    BuiltIn{"sys.disk_cuts", "A stream keeps less than its RETAIN", Subject::relation, check_disk_cuts},
     BuiltIn{"sys.dead_letters", "Dead letters rise", Subject::relation, check_dead_letters},
     BuiltIn{"sys.late_events", "Late events rise", Subject::relation, check_late_events},
     BuiltIn{"sys.field_type", "A field changed its type", Subject::relation, check_types},

@@ -133,6 +133,19 @@ double share_of(std::int64_t part, std::int64_t whole) {
     return whole <= 0 ? 0 : static_cast<double>(part) / static_cast<double>(whole);
 }
 
+Result<std::map<std::string, Health::Shortened>> read_shortened(store::Reader& reader,
+                                                                const catalog::CatalogSnapshot& present,
+                                                                std::int64_t now_ms) {
+    std::map<std::string, Health::Shortened> found;
+    TRY(reader.query_internal(
+        "SELECT o.name, c.kept_since FROM _disk_cuts c JOIN _objects o ON o.id = c.stream", [&](const Row& row) {
+            const record::StreamPtr stream = present.stream(row[0].text);
+            if (stream != nullptr && stream->is_shortened(row[1].integer, now_ms))
+                found[stream->name] = {now_ms - row[1].integer, stream->retain_ms, stream->retain_min_ms};
+        }));
+    return found;
+}
+
 // Each group is as far behind as its slowest partition.
 Status add_groups(const Parts& parts, store::Reader& reader, std::int64_t now_ms, std::vector<Consumer>& consumers) {
     std::vector<query::GroupPosition> positions = TRY(query::read_commits(reader, std::nullopt));
@@ -430,9 +443,13 @@ Status read_shard_health(const Parts& parts, bool leads, Health& health) {
         "SELECT name, ?1 - started_at AS age FROM main._transactions WHERE is_unfinished = 1 AND age >= ?2",
         [&health](const Row& row) { health.old_transactions.emplace(row[0].text, row[1].integer); },
         {store::Value::of(parts.own_shard.append_clock_ms()), store::Value::of(old_transaction_ms)}));
+    const auto present = parts.statements.catalog.snapshot();
+    health.shortened = TRY(read_shortened(*reader, *present, parts.own_shard.append_clock_ms()));
     reader->end_snapshot();
     add_all_connectors(parts, {}, health.consumers);
-    const auto present = parts.statements.catalog.snapshot();
+    for (Consumer& one : health.consumers)
+        if (const auto cut = health.shortened.find(one.relation); cut != health.shortened.end() && one.retain_used > 0)
+            one.retain_used = std::max(one.retain_used, share_of(one.lag_ms, cut->second.kept_ms));
     health.incomplete = incomplete_relations(*parts.statements.catalog.health());
     health.exposed_streams = exposed_streams(*present, health.reloadable.public_keys);
     health.used_connections = connections_in_use(health, *present->objects);

@@ -117,6 +117,10 @@ struct Health {
     std::int64_t log_ahead_ms = 0;  // the append clock minus the wall clock
     std::vector<TypeChange> type_changes;
     std::vector<Consumer> consumers;
+    struct Shortened {  // a stream that MIN has cut
+        std::int64_t kept_ms = 0, retain_ms = 0, min_ms = 0;
+    };
+    std::map<std::string, Shortened> shortened;
     std::map<std::string, std::string> exposed_streams;    // what a visitor can do through a public key, by stream
     std::vector<catalog::Fault> incomplete;                // without the relations that only read one of them
     std::map<std::string, std::string> used_connections;   // with one user each, such as "sink out"

@@ -123,12 +123,14 @@ class RefreshedDefinition {
 
     void warn_of_retention(const record::Stream& input) {
         const bool has_age = input.retain_ms != record::retain_forever_ms;
-        if (input.is_table() || (!has_age && input.retain_bytes < 0)) return;
-        warnings.emplace_back(
-            WarningCode::flow_behavior,
-            concat(input.name, " has ", has_age ? "RETAIN " + record::format_duration(input.retain_ms) : "a MAX size",
-                   ", and each refresh reads only the events that are left. Unlike other views, ", view_.name,
-                   " loses the results of expired events"));
+        if (input.is_table() || (!has_age && input.retain_bytes < 0 && input.retain_min_ms < 0)) return;
+        warnings.emplace_back(WarningCode::flow_behavior,
+                              concat(input.name, " has ",
+                                     has_age                  ? "RETAIN " + record::format_duration(input.retain_ms)
+                                     : input.retain_bytes < 0 ? "a MIN"
+                                                              : "a MAX size",
+                                     ", and each refresh reads only the events that are left. Unlike other views, ",
+                                     view_.name, " loses the results of expired events"));
     }
 
     // A file or a script may still have the text from before a column was renamed or dropped.

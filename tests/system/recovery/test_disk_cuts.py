@@ -1,0 +1,134 @@
+"""RETAIN ... MIN: a stream gives up its oldest events before the disk is full."""
+import contextlib
+import glob
+import json
+import os
+import shutil
+
+from support.applying import applies
+from support.archives import Vault
+from support.disks import small_disk
+from support.harness import Server, noise, wait_for
+from support.statements import refusal
+from support.targets import Folder, becomes, settings
+from support.three_nodes import Cluster
+
+MIB = 1 << 20
+ONE_MIB = "\n".join(json.dumps({"a": noise(MIB // 8 - 10, seed)}) for seed in range(8))
+
+
+def send(server, mib, stream="s"):
+    for _ in range(mib):
+        status, answer = server.post(stream, ONE_MIB)
+        assert (status, answer.get("accepted")) == (200, 8), answer
+
+
+def free_mib(point):
+    return shutil.disk_usage(point).free // MIB
+
+
+def leave_free(point, mib):
+    """Of a disk of 400 MiB, cuts begin below 196 MiB, and end at 216."""
+    with open(os.path.join(point, "ballast"), "ab") as ballast:
+        os.posix_fallocate(ballast.fileno(), ballast.tell(), (free_mib(point) - mib) * MIB)
+
+
+def info(server, stream="s"):
+    return json.loads(server.request("GET", f"/v1/streams/{stream}")[2])
+
+
+def first_offset(server, stream="s"):
+    return info(server, stream)["partitions"][0]["start_offset"]
+
+
+def test_disk_cuts_statements():
+    with Server() as server:
+        server.sql("CREATE STREAM s (a TEXT) RETAIN 30d MIN 3d MAX 1GB")
+        server.sql("CREATE STREAM d AS SELECT a FROM s RETAIN 9d MIN 1d")
+        server.sql("CREATE STREAM e AS SELECT a FROM s")
+        assert [info(server, name)["settings"].get("retain_min") for name in "sde"] == ["3d", "1d", None]
+        for statement, why in [("CREATE STREAM n (a TEXT) MIN 3d", "needs a RETAIN"),
+                               ("ALTER STREAM s SET RETAIN 3d", "shorter than RETAIN"),
+                               ("ALTER STREAM s SET ('retention.ms' = '1000')", "shorter than RETAIN"),
+                               ("ALTER STREAM s SET ('cleanup.policy' = 'compact,delete')", "compacted"),
+                               ("CREATE TABLE t (k TEXT PRIMARY KEY) RETAIN 9d MIN 1d", "a table"),
+                               ("CREATE TABLE t AS SELECT a FROM s PRIMARY KEY (a) RETAIN 9d MIN 1d", "a table")]:
+            assert why in refusal(server, statement, 400), statement
+        assert "MIN would become 1d" in refusal(server, "CREATE OR REPLACE STREAM s (a TEXT) RETAIN 30d MIN 1d MAX 1GB")
+        assert applies(server, "CREATE STREAM s (a TEXT) RETAIN 30d MAX 1GB") == ["ALTER STREAM s SET MIN NONE"]
+        server.sql("ALTER STREAM s SET RETAIN FOREVER MIN 2d")
+        server.sql("ALTER STREAM s SET PROTECTED")
+        assert "protected" in refusal(server, "ALTER STREAM s SET MIN 1d")
+        server.sql("ALTER STREAM s SET MIN 5d")
+        assert info(server)["settings"]["retain_min"] == "5d"
+
+
+def test_disk_cuts_let_a_sender_write_five_times_the_disk():
+    with small_disk("400m") as point, Server(data=point, env={"WEIR_ALERTS_EVERY": "100ms"}) as server:
+        server.sql("CREATE STREAM young (a TEXT) RETAIN 30d MIN 1d")
+        server.sql("CREATE STREAM plain (a TEXT)")
+        server.sql("CREATE STREAM s (a TEXT) PARTITIONS 2 RETAIN 30d MIN 200ms")
+        send(server, 9, "young")
+        send(server, 9, "plain")
+        for _ in range(250):
+            # On a busy machine, the sender could get more CPU time than the checkpoints.
+            wait_for(lambda: free_mib(point) > 150, "free space")
+            send(server, 8)
+        assert first_offset(server, "young") == first_offset(server, "plain") == 0
+        assert server.sql("SELECT stream, epoch_ms(last_cut_at) - epoch_ms(kept_since) >= 200, "
+                          "kept_since <= (SELECT max(_append_time) FROM s) FROM sys.disk_cuts")[0][:2] == ["s", 1]
+        assert "kept_since" in info(server) and server.metric("weir_disk_cut_events_total") > 12_000
+        wait_for(lambda: server.sql("SELECT 1 FROM sys.conditions WHERE name = 'sys.disk_cuts'"), "the condition")
+
+
+def test_disk_cuts_take_only_what_is_missing_and_hide_no_statement_from_undo():
+    with small_disk("400m") as point, Vault() as vault, Server(data=point, env=vault.env) as server:
+        server.sql("CREATE STREAM s (a TEXT) RETAIN 30d MIN 1ms")
+        send(server, 60)
+        server.post("s", '{"a": "wrong"}')
+        vault.wait_for(server)
+        server.sql("DELETE FROM s WHERE a = 'wrong'")
+        wait_for(lambda: not server.sql("SELECT 1 FROM sys.deletions WHERE NOT done"), "the deletion")
+        # As a running backup does, this keeps the space of the files that are cut.
+        copy = os.path.join(point, "d/shards/0.outgoing/backup")
+        os.makedirs(copy)
+        for path in glob.glob(point + "/d/shards/0/streams/*/p0/*.log"):
+            os.link(path, os.path.join(copy, os.path.basename(path)))
+        leave_free(point, 190)
+        wait_for(lambda: first_offset(server) >= 8 * 20, "the cuts")
+        vault.wait_for(server)
+        assert "MIN of s" in json.dumps(vault.rows("disk"))
+        assert vault.undo(server, "s", "--yes")[1]["s"][0] == 1
+        assert first_offset(server) <= 8 * 45
+
+
+def test_disk_cuts_spare_what_a_lossless_sink_has_not_written():
+    with small_disk("400m") as point, Folder() as lake, Server(data=point, env=settings(None, lake=lake.url)) as server:
+        server.sql("CREATE STREAM s (a TEXT) RETAIN 30d MIN 1ms")
+        server.sql("CREATE SINK cold FROM s INTO lake('s') FORMAT RECORDS LOSSLESS EVERY 100ms")
+        send(server, 1)
+        becomes(lambda: server.sql("SELECT written, lag FROM sys.sinks"), [[8, 0]], "the first file")
+        server.sql("PAUSE SINK cold")
+        becomes(lambda: server.sql("SELECT state FROM sys.sinks"), [["paused"]], "the pause")
+        send(server, 6)
+        leave_free(point, 150)
+        becomes(lambda: server.sql("SELECT held_bytes > 0 FROM sys.sinks"), [[1]], "the held bytes")
+        assert first_offset(server) <= 8
+        server.sql("RESUME SINK cold")
+        wait_for(lambda: first_offset(server) == 8 * 7, "the cuts")
+        becomes(lambda: server.sql("SELECT written FROM sys.sinks"), [[8 * 7]], "all events")
+
+
+def test_disk_cuts_wait_for_a_majority_and_are_equal_on_all_nodes():
+    with contextlib.ExitStack() as stack:
+        points = [stack.enter_context(small_disk("400m")) for _ in range(3)]
+        cluster = stack.enter_context(Cluster(disks=points))
+        cluster.start()
+        leader, follower, _ = cluster.roles()
+        leader.sql("CREATE STREAM s (a TEXT) RETAIN 30d MIN 1ms")
+        leave_free(leader.data, 190)
+        send(leader, 20)
+        assert first_offset(leader) == 0
+        leave_free(follower.data, 150)
+        wait_for(lambda: all(first_offset(node) == 8 * 20 for node in cluster.nodes), "the cuts")
+        assert cluster.same_rows("SELECT stream, events FROM sys.disk_cuts") == [["s", 8 * 20]]
