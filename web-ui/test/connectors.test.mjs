@@ -209,3 +209,27 @@ test("the dialog for a mail server writes a command and a URL that work together
   noFaults(page);
   await page.context().close();
 });
+
+test("days are loaded back from a sink's files, without dedup and without a second mask", async (t) => {
+  const folder = fs.mkdtempSync(path.join(os.tmpdir(), "weir-sink-"));
+  t.after(() => fs.rmSync(folder, { recursive: true }));
+  const node = await Node.start({ env: { WEIR_CONNECTIONS: `{ lake = { url = "file://${folder}" } }` } });
+  await node.sql(`CREATE STREAM logs (id TEXT NOT NULL CHECK (id <> 'a, b'), ts TIMESTAMP, seen TIMESTAMP DEFAULT now(), email TEXT,
+    EVENT TIME ts IDLE AFTER 1m, DEDUP KEY (id) WITHIN 1d) PARTITIONS 2 RETAIN 2d MIN 1d MASK ('$.email' AS HASH)`);
+  await node.sql("CREATE SINK cold FROM logs INTO lake('logs') FORMAT RECORDS");
+  const page = await tab(`${node.url}/connectors`);
+  await page.getByRole("button", { name: "Load back from cold" }).click();
+  await page.getByText("can bring back a person who was erased").waitFor();
+  await page.getByLabel("First day").fill("2026-03-05");
+  await page.getByLabel("Last day").fill("2026-04-02");
+  const script = page.getByRole("region", { name: "The statement" }).filter({ hasText: "2026-04-02" });
+  assert.equal(
+    (await script.textContent()).replace(/\s+/g, " "),
+    "CREATE STREAM logs_20260305 ( id TEXT, ts TIMESTAMP, seen TIMESTAMP, email TEXT, EVENT TIME ts DELAY 0s MAX FUTURE 1h ) PARTITIONS 2 RETAIN 30d ON ERROR KEEP; " +
+      "CREATE SOURCE logs_20260305_load FROM lake('logs/day={2026-03-05..2026-04-02}/*') INTO logs_20260305 FORMAT RECORDS",
+  );
+  await page.getByRole("button", { name: "Load", exact: true }).click();
+  await page.waitForURL(/\/s\/logs_20260305/);
+  noFaults(page);
+  await page.context().close();
+});

@@ -1,10 +1,12 @@
 """Sinks that write files: whole records, and a change of their settings."""
+import json
 import pathlib
 import subprocess
 
 from support.applying import applies
 from support.harness import Server
 from support.kafka_port import KafkaServer, kcat
+from support.manual import MANUAL, blocks
 from support.restores import warnings_of
 from support.targets import Folder, becomes, settings
 
@@ -34,7 +36,8 @@ def test_records_come_back_whole_from_files():
         written(server, 10)
         with open(files.path + "/f/other.ndjson", "w") as other:
             other.write('{"n":1}\n')
-        assert not warnings_of(server, "CREATE SOURCE restore FROM lake('f/**/*.ndjson') INTO back FORMAT RECORDS")
+        assert "erased" in warnings_of(
+            server, "CREATE SOURCE restore FROM lake('f/**/*.ndjson') INTO back FORMAT RECORDS")
         becomes(lambda: server.sql("SELECT key, error FROM sys.source_errors"),
                 [["f/other.ndjson", "line 1 is not as a sink with FORMAT RECORDS writes it"]], "the last file")
         becomes(lambda: records("back"), records("flights"), "the records")
@@ -69,3 +72,20 @@ def test_a_file_sink_keeps_its_position_with_another_interval():
         assert not applies(server, script + "200ms")
         assert b"only for Redis" in server.sql_answer("ALTER SINK out SET TTL 1h")[2]
         assert "all stored events of s again" in warnings_of(server, "DROP SINK out")
+
+
+def test_a_range_of_days_comes_back_as_the_guide_says():
+    statements = next(text for _, _, text in blocks(MANUAL + "/old-events.md") if "CREATE SOURCE" in text).splitlines()
+    with Folder() as files, Server(env=settings(None, lake=files.url)) as server:
+        for day in "2026-03-04", "2026-03-05", "2026-03-31", "2026-04-02", "2026-04-03":
+            value = json.dumps({"ts": day + "T08:00:00Z", "trace_id": day})
+            folder = pathlib.Path(files.path, "logs", "day=" + day)
+            folder.mkdir(parents=True)
+            (folder / "1.ndjson").write_text(
+                json.dumps({"partition": 0, "timestamp": 0, "key": None, "headers": [], "value": value}) + "\n")
+        server.sql(statements[0])
+        assert "erased" in warnings_of(server, statements[1])
+        becomes(lambda: server.sql("SELECT _value ->> 'trace_id' FROM old_logs ORDER BY ts"),
+                [["2026-03-05"], ["2026-03-31"], ["2026-04-02"]], "the days")
+        backwards = "CREATE SOURCE b FROM lake('{2026-03-02..2026-03-01}/*') INTO old_logs"
+        assert b"ends before it begins" in server.sql_answer(backwards)[2]

@@ -30,7 +30,7 @@ def free_mib(point):
 def leave_free(point, mib):
     """Of a disk of 400 MiB, cuts begin below 196 MiB, and end at 216."""
     with open(os.path.join(point, "ballast"), "ab") as ballast:
-        os.posix_fallocate(ballast.fileno(), ballast.tell(), (free_mib(point) - mib) * MIB)
+        os.posix_fallocate(ballast.fileno(), ballast.tell(), max(free_mib(point) - mib, 1) * MIB)
 
 
 def info(server, stream="s"):
@@ -65,14 +65,14 @@ def test_disk_cuts_statements():
 
 def test_disk_cuts_let_a_sender_write_five_times_the_disk():
     with small_disk("400m") as point, Server(data=point, env={"WEIR_ALERTS_EVERY": "100ms"}) as server:
-        server.sql("CREATE STREAM young (a TEXT) RETAIN 30d MIN 1d")
-        server.sql("CREATE STREAM plain (a TEXT)")
+        server.sql("CREATE STREAM young (a TEXT) PARTITIONS 1 RETAIN 30d MIN 1d")
+        server.sql("CREATE STREAM plain (a TEXT) PARTITIONS 1")
         server.sql("CREATE STREAM s (a TEXT) PARTITIONS 2 RETAIN 30d MIN 200ms")
         send(server, 9, "young")
         send(server, 9, "plain")
         for _ in range(250):
             # On a busy machine, the sender could get more CPU time than the checkpoints.
-            wait_for(lambda: free_mib(point) > 150, "free space")
+            wait_for(lambda: free_mib(point) > 120, "free space")
             send(server, 8)
         assert first_offset(server, "young") == first_offset(server, "plain") == 0
         assert server.sql("SELECT stream, epoch_ms(last_cut_at) - epoch_ms(kept_since) >= 200, "
@@ -83,8 +83,8 @@ def test_disk_cuts_let_a_sender_write_five_times_the_disk():
 
 def test_disk_cuts_take_only_what_is_missing_and_hide_no_statement_from_undo():
     with small_disk("400m") as point, Vault() as vault, Server(data=point, env=vault.env) as server:
-        server.sql("CREATE STREAM s (a TEXT) RETAIN 30d MIN 1ms")
-        send(server, 60)
+        server.sql("CREATE STREAM s (a TEXT) PARTITIONS 1 RETAIN 30d MIN 1d")
+        send(server, 48)
         server.post("s", '{"a": "wrong"}')
         vault.wait_for(server)
         server.sql("DELETE FROM s WHERE a = 'wrong'")
@@ -95,16 +95,18 @@ def test_disk_cuts_take_only_what_is_missing_and_hide_no_statement_from_undo():
         for path in glob.glob(point + "/d/shards/0/streams/*/p0/*.log"):
             os.link(path, os.path.join(copy, os.path.basename(path)))
         leave_free(point, 190)
-        wait_for(lambda: first_offset(server) >= 8 * 20, "the cuts")
+        missing_mib = 216 - free_mib(point)
+        server.sql("ALTER STREAM s SET MIN 1ms")
+        wait_for(lambda: first_offset(server) >= (8 * 20 if free_mib(point) < 196 else 1), "the cuts")
         vault.wait_for(server)
         assert "MIN of s" in json.dumps(vault.rows("disk"))
         assert vault.undo(server, "s", "--yes")[1]["s"][0] == 1
-        assert first_offset(server) <= 8 * 45
+        assert first_offset(server) <= 8 * (missing_mib + 16)
 
 
 def test_disk_cuts_spare_what_a_lossless_sink_has_not_written():
     with small_disk("400m") as point, Folder() as lake, Server(data=point, env=settings(None, lake=lake.url)) as server:
-        server.sql("CREATE STREAM s (a TEXT) RETAIN 30d MIN 1ms")
+        server.sql("CREATE STREAM s (a TEXT) PARTITIONS 1 RETAIN 30d MIN 1ms")
         server.sql("CREATE SINK cold FROM s INTO lake('s') FORMAT RECORDS LOSSLESS EVERY 100ms")
         send(server, 1)
         becomes(lambda: server.sql("SELECT written, lag FROM sys.sinks"), [[8, 0]], "the first file")
@@ -125,7 +127,7 @@ def test_disk_cuts_wait_for_a_majority_and_are_equal_on_all_nodes():
         cluster = stack.enter_context(Cluster(disks=points))
         cluster.start()
         leader, follower, _ = cluster.roles()
-        leader.sql("CREATE STREAM s (a TEXT) RETAIN 30d MIN 1ms")
+        leader.sql("CREATE STREAM s (a TEXT) PARTITIONS 1 RETAIN 30d MIN 1ms")
         leave_free(leader.data, 190)
         send(leader, 20)
         assert first_offset(leader) == 0

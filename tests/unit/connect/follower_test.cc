@@ -319,6 +319,11 @@ TEST_CASE("the names of rotated files") {
 
 TEST_CASE("a pattern skips unfinished files") {
     CHECK(matches_pattern("out/**/*.csv", "out/day=1/part-0.csv"));
+    const std::string days = "**/day={2025-12-31..2026-01-02}/*";
+    CHECK(matches_pattern(days, "a/b/day=2025-12-31/f"));
+    CHECK(matches_pattern(days, "day=2026-01-02/f"));
+    CHECK_FALSE(matches_pattern(days, "2026-01-01/day=2026-01-03/f"));
+    CHECK(fixed_prefix("a/day={2026-01-09..2026-01-12}/*") == "a/day=2026-01-");
     CHECK_FALSE(matches_pattern("out/**/*.csv", "out/_temporary/0/part-0.csv"));
     CHECK_FALSE(matches_pattern("*/*.csv", "_temporary/part-0.csv"));
     CHECK_FALSE(matches_pattern("*.csv", ".a.csv"));

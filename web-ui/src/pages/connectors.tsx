@@ -6,6 +6,7 @@ import { Link } from "../base/router.tsx";
 import { say } from "../base/say.ts";
 import { SinkDialog, SourceDialog } from "../connectors/create.tsx";
 import { type Hook, Hooks, hooksStatement } from "../connectors/hooks.tsx";
+import { LoadBackDialog } from "../connectors/load-back.tsx";
 import { MailDialog } from "../connectors/mail.tsx";
 import { IcebergCatalog, PostgresSessions, type Session } from "../connectors/readers.tsx";
 import { type SourceTable, SourceTables, sourceTablesStatement } from "../connectors/tables.tsx";
@@ -113,7 +114,7 @@ export default function Connectors() {
         {({ connectors, tables, topics, groups, refused, connections, hooks, sessions }) => (
           <>
             {connectors.length > 0 ? (
-              <List connectors={connectors} tables={tables} topics={topics} reload={all.reload} />
+              <List connectors={connectors} connections={connections} tables={tables} topics={topics} reload={all.reload} />
             ) : (
               <Empty title="No sinks or sources yet" icon="send">
                 <p>
@@ -177,11 +178,13 @@ export default function Connectors() {
 
 function List({
   connectors,
+  connections,
   tables,
   topics,
   reload,
 }: {
   connectors: Connector[];
+  connections: Connection[];
   tables: SourceTable[];
   topics: SourceTopic[];
   reload: () => void;
@@ -234,6 +237,10 @@ function List({
               const isOfTables =
                 tables.some((t) => t.source === c.name && c.warning?.startsWith(`${t.target}: `)) ||
                 topics.some((t) => t.source === c.name && c.warning?.startsWith(`${t.topic}: `));
+              const hasRecordFiles =
+                c.kind === "SINK" &&
+                /'\) FORMAT RECORDS\b/i.test(c.statement) &&
+                connections.some((own) => own.name === c.connection && own.kind !== "kafka");
               return (
                 <tr key={c.name}>
                   <td>
@@ -286,6 +293,13 @@ function List({
                   </td>
                   <td data-name="node">{c.node}</td>
                   <td class="whole">
+                    {may("admin") && hasRecordFiles && (
+                      <>
+                        <Opener label="Load back" name={`Load back from ${c.name}`}>
+                          {(close) => <LoadBackDialog sink={{ ...c, relation: c.relation!, target: c.target! }} close={close} />}
+                        </Opener>{" "}
+                      </>
+                    )}
                     {may("operate") && (
                       <>
                         <button type="button" class="button small" aria-label={`${verb} ${c.name}`} onClick={() => toggle(verb, c)}>

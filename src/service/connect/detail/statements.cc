@@ -16,6 +16,7 @@
 #include "connect/detail/runner.h"
 #include "connect/detail/source_lists.h"
 #include "connect/detail/topic_mirrors.h"
+#include "connect/follow/file_names.h"
 #include "definitions/archive_objects.h"
 #include "os/bell.h"
 #include "record/exact_number.h"
@@ -171,6 +172,19 @@ Status bind_first_file(const Parts& parts, Change& said) {
     return {};
 }
 
+Status check_files(const Parts& parts, const Change& source, std::vector<std::string>& warnings) {
+    if (source.format == "records")
+        warnings.emplace_back(
+            "DELETE does not reach these files, so they can bring back a person who was erased. Repeat such "
+            "deletions when the source has no lag");
+    const std::optional<DayRange> days = day_range_in(source.target);
+    if (!days) return {};
+    if (days->last < days->first)
+        return invalid_connector(
+            concat("the range of days ends before it begins: write {", days->last, "..", days->first, '}'));
+    return require_format(parts.catalog.snapshot()->format, Format::v8, "a range of days");
+}
+
 // RESUME SOURCE ... FROM for a source of files. It stays in its epoch, because its position says which files it has
 // read.
 Status move_first_file(const Parts& parts, std::int64_t before_ms, Definition& source,
@@ -278,6 +292,7 @@ Result<Definition> new_definition(const Parts& parts, const AskPostgres& ask, co
     if (said.format == "records" && kind == Kind::kafka)
         TRY(require_format(parts.catalog.snapshot()->format, Format::v8, "a sink to Kafka with FORMAT RECORDS"));
     TRY(check_on_migration(parts, kind, said));
+    if (said.is_source && has_files(kind)) TRY(check_files(parts, said, warnings));
     Definition definition;
     definition.said = said;
     definition.said.held_bytes_max = std::max<std::int64_t>(said.held_bytes_max, 0);

@@ -31,16 +31,52 @@ std::size_t rotation_suffix_at(std::string_view path) {
     return dot != std::string_view::npos && path.back() >= '0' && path.back() <= '9' ? dot : std::string_view::npos;
 }
 
-}  // namespace
+constexpr std::string_view day_shape = "0000-00-00", day_range_shape = "{0000-00-00..0000-00-00}";
 
-bool matches_pattern(const std::string& pattern, const std::string& path) {
-    if (is_unfinished(pattern, path)) return false;
+// A 0 in `shape` stands for any digit.
+bool begins_with_shape(std::string_view text, std::string_view shape) {
+    return std::ranges::equal(text.substr(0, shape.size()), shape,
+                              [](char c, char wanted) { return wanted == '0' ? c >= '0' && c <= '9' : c == wanted; });
+}
+
+bool matches_wildcards(const std::string& pattern, const std::string& path) {
     const std::size_t deep = pattern.find("**/");
     if (deep == std::string::npos) return ::fnmatch(pattern.c_str(), path.c_str(), FNM_PATHNAME) == 0;
     std::string expanded = std::string(pattern).erase(deep, 3);
     for (auto depth = std::ranges::count(path, '/') - std::ranges::count(expanded, '/'); depth > 0; depth--)
         expanded.insert(deep, "*/");
     return ::fnmatch(expanded.c_str(), path.c_str(), FNM_PATHNAME) == 0;
+}
+
+}  // namespace
+
+std::optional<DayRange> day_range_in(const std::string& pattern) {
+    for (std::size_t at = pattern.find('{'); at != std::string::npos; at = pattern.find('{', at + 1)) {
+        if (!begins_with_shape(std::string_view(pattern).substr(at), day_range_shape)) continue;
+        return DayRange{at, pattern.substr(at + 1, day_shape.size()),
+                        pattern.substr(pattern.find("..", at) + 2, day_shape.size())};
+    }
+    return std::nullopt;
+}
+
+std::string fixed_prefix(const std::string& pattern) {
+    const std::size_t wildcard = pattern.find_first_of("*?[\\");
+    const std::optional<DayRange> days = day_range_in(pattern);
+    if (!days || wildcard < days->at) return pattern.substr(0, wildcard);
+    return pattern.substr(0, days->at).append(days->first.cbegin(), std::ranges::mismatch(days->first, days->last).in1);
+}
+
+bool matches_pattern(const std::string& pattern, const std::string& path) {
+    if (is_unfinished(pattern, path)) return false;
+    const std::optional<DayRange> days = day_range_in(pattern);
+    if (!days) return matches_wildcards(pattern, path);
+    for (std::size_t at = 0; at < path.size(); at++) {
+        const std::string_view day = std::string_view(path).substr(at, day_shape.size());
+        if (begins_with_shape(day, day_shape) && days->first <= day && day <= days->last &&
+            matches_wildcards(std::string(pattern).replace(days->at, day_range_shape.size(), day), path))
+            return true;
+    }
+    return false;
 }
 
 bool may_match_below(const std::string& pattern, const std::string& folder) {

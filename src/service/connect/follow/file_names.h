@@ -1,10 +1,21 @@
 // What the names of files say: which ones a source's pattern selects, and which log a rotated file comes from.
 #pragma once
 
+#include <cstddef>
+#include <optional>
 #include <string>
 #include <vector>
 
 namespace weir::connect {
+
+// {2026-03-05..2026-04-02} in a pattern, which stands for these two days and those between them.
+struct DayRange {
+    std::size_t at = 0;
+    std::string first, last;
+};
+std::optional<DayRange> day_range_in(const std::string& pattern);  // only the first one counts
+// Returns what all paths that match begin with.
+std::string fixed_prefix(const std::string& pattern);
 
 // `**/` stands for any number of folders. Unfinished files never match: those with a name or folder that begins with a
 // dot, and those below _temporary (Spark, Hadoop) unless the pattern names it.

@@ -196,7 +196,7 @@ class FileSource {
             still_unread.insert(one.path);
             return is_due_for_report(one.path) ? job_.refuse({0, -1, 0, one.path, one.why}) : Status();
         };
-        TRY(store_->list(pattern.substr(0, pattern.find_first_of("*?[\\")), on_file, on_obstacle));
+        TRY(store_->list(fixed_prefix(pattern), on_file, on_obstacle));
         std::erase_if(unread_, [&still_unread](const auto& item) { return !still_unread.contains(item.first); });
         for (const StoredFile& file : changed) {
             if (!unread_[file.path].is_reported) TRY(report(file.path, has_changed));

@@ -73,7 +73,7 @@ class FollowSource {
             obstacles.insert(one.path);
             return obstacles_.contains(one.path) ? Status() : report(one.path, one.why);
         };
-        const std::string fixed = pattern_.substr(0, pattern_.find_first_of("*?[\\"));
+        const std::string fixed = fixed_prefix(pattern_);
         TRY(store_->list(fixed.substr(0, fixed.rfind('/') + 1), on_file, on_obstacle));
         obstacles_ = std::move(obstacles);
         return listing;
