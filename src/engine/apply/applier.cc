@@ -58,7 +58,9 @@ Applier::Applier(ApplyOptions options, os::Disk& disk, Clock& clock, stream::Sta
       purge_(std::make_unique<Purge>(*this)),
       upkeep_(std::make_unique<Upkeep>(*this)),
       ids_(std::make_unique<DedupIds>(*this)),
-      disk_cuts_(std::make_unique<DiskCuts>(*this)),
+      disk_cuts_(std::make_unique<DiskCuts>(
+          DiskCuts::Parts{options_, disk_, clock_, position_, streams_, objects_, unlinks_, checkpoints_, counters_,
+                          [this](std::string text) { exec_later(std::move(text)); }})),
       checkpoints_(options_.checkpoint_log_bytes) {
     view_cache_->bytes_max = options_.views_cache_bytes;
 }
@@ -375,7 +377,8 @@ void Applier::tell_needs(Stream& stream) {
     outputs_.stream_needs(stream.def->id, due_ms, keep);
 }
 
-Status Applier::apply_retain(const log::Retain& retain) {
+Status Applier::apply_retain(const log::Retain& proposed) {
+    const log::Retain retain = disk_cuts_->within_min(proposed);
     const auto it = streams_.find(retain.stream);
     if (it == streams_.end()) return {};
     Stream& stream = *it->second;

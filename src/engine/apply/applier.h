@@ -297,7 +297,7 @@ class Applier {
     Status apply_entry(const log::Entry& entry, const log::EntryBuffer* buffer, std::vector<log::ControlDone>& done);
     Status apply_batch(const log::BatchSection& section, const log::EntryBuffer::Part* part, std::int64_t append_ms);
     Status spill_views();
-    Status apply_retain(const log::Retain& retain);
+    Status apply_retain(const log::Retain& proposed);
     void note_spared_bytes(const Stream& stream, const log::Retain& retain);
     // defining/define.cc
     Status change_objects(Result<RowWrite> change);

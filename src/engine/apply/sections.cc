@@ -2,7 +2,6 @@
 // does not compile.
 #include "apply/applier.h"
 #include "apply/detail/state.h"
-#include "apply/erasing/disk_cuts.h"
 #include "apply/erasing/purge.h"
 #include "apply/erasing/rewrites.h"
 #include "apply/flows/flows.h"
@@ -133,7 +132,7 @@ class Applier::Sections {
     }
 
     Status operator()(const log::Retain& retain) {
-        TRY(self_.apply_retain(self_.disk_cuts_->within_min(retain, append_ms_)));
+        TRY(self_.apply_retain(retain));
         TRY(self_.expire_undecoded(retain.stream, append_ms_));
         return answer({});
     }

@@ -48,30 +48,30 @@ std::vector<DiskCut> Applier::due_disk_cuts(const std::vector<DiskShortfall>& vo
 }
 
 DiskShortfall Applier::DiskCuts::measure() {
-    const std::uint64_t capacity = self_.disk_.capacity_bytes(self_.options_.dir);
-    const Result<std::uint64_t> found = self_.disk_.free_bytes(self_.options_.dir);
+    const std::uint64_t capacity = parts_.disk.capacity_bytes(parts_.options.dir);
+    const Result<std::uint64_t> found = parts_.disk.free_bytes(parts_.options.dir);
     if (capacity == 0 || !found) return {};
     // A tenth of a small disk is less than the reserve, below which the doors refuse events.
-    const std::uint64_t reserve = self_.options_.disk_reserve_bytes;
+    const std::uint64_t reserve = parts_.options.disk_reserve_bytes;
     const std::uint64_t low = std::max(capacity / 10, reserve + std::min(capacity / 4, 2 * reserve));
     const std::uint64_t enough = low + capacity / 20;
     const auto has_min = [](const auto& named) { return named.second->def->retain_min_ms >= 0; };
-    if (found.value() >= enough || std::ranges::none_of(self_.streams_, has_min)) return {};
+    if (found.value() >= enough || std::ranges::none_of(parts_.streams, has_min)) return {};
     // Ingest comes before the queries that still read those files.
-    if (found.value() < std::max(low / 2, 3 * reserve)) self_.unlinks_.hurry(last_cut_, 0);
+    if (found.value() < std::max(low / 2, 3 * reserve)) parts_.unlinks.hurry(last_cut_, 0);
     // In whole MiB, so that an idle node's reports stay the same.
     const std::uint64_t free_bytes = (found.value() + removed_bytes()) / limits::mib * limits::mib;
     if (free_bytes >= enough) return {};
     const std::uint64_t bytes = enough - free_bytes;
-    return {bytes, std::min(bytes, std::max(bytes / 4, capacity / 100)), free_bytes < low, self_.applied()};
+    return {bytes, std::min(bytes, std::max(bytes / 4, capacity / 100)), free_bytes < low, parts_.position.index()};
 }
 
 std::vector<DiskCut> Applier::DiskCuts::due(std::vector<DiskShortfall> voters, std::int64_t now_ms) {
     if (voters.empty()) return {};
     const auto with_space = static_cast<std::size_t>(std::ranges::count(voters, false, &DiskShortfall::is_low));
     is_cutting_ = with_space <= voters.size() / 2 || (is_cutting_ && shortfall_of_majority(voters).bytes > 0);
-    const std::int64_t now_us = self_.clock_.monotonic_us();
-    if (!is_cutting_ || self_.unlinks_.has_files_through(last_cut_) || now_us < next_proposal_us_) return {};
+    const std::int64_t now_us = parts_.clock.monotonic_us();
+    if (!is_cutting_ || parts_.unlinks.has_files_through(last_cut_) || now_us < next_proposal_us_) return {};
     for (DiskShortfall& voter : voters)
         if (voter.applied < last_cut_) voter = {};
     const std::uint64_t bytes = shortfall_of_majority(std::move(voters)).step_bytes;
@@ -91,18 +91,18 @@ std::vector<DiskCut> Applier::DiskCuts::plan(std::uint64_t bytes, std::int64_t n
         bool is_held = false;  // by a lossless sink
     };
     std::vector<Candidate> candidates;
-    const StreamHolds holds = stream_holds(self_.objects_.all());
+    const StreamHolds holds = stream_holds(parts_.objects.all());
     const auto is_held = [&holds](ObjectId stream, PartitionNo partition, std::int64_t end) {
         const auto hold = holds.find(stream);
         if (hold == holds.end() || partition == dead_letter_partition) return false;
         const auto at = static_cast<std::size_t>(partition);
         return at >= hold->second.offsets.size() || end > hold->second.offsets[at];
     };
-    for (const auto& [id, stream] : self_.streams_) {
+    for (const auto& [id, stream] : parts_.streams) {
         const record::Stream& def = *stream->def;
         if (def.retain_min_ms < 0 || is_restoring(def.name) || Flows::build_that_needs(*stream) != nullptr) continue;
-        const std::int64_t before_ms = log::older_than(self_.leaps(), def.retain_min_ms, now_ms);
-        const std::vector<std::int64_t> kept = kept_offsets(self_.objects_.all(), def.name, stream->partitions.size());
+        const std::int64_t before_ms = log::older_than(parts_.position.leaps(), def.retain_min_ms, now_ms);
+        const std::vector<std::int64_t> kept = kept_offsets(parts_.objects.all(), def.name, stream->partitions.size());
         for (PartitionNo p = dead_letter_partition; p < static_cast<PartitionNo>(kept.size()); p++) {
             const log::PartitionState& state = stream->partition(p).state();
             const std::vector<log::SegmentState> segments = state.stated_segments();
@@ -115,7 +115,7 @@ std::vector<DiskCut> Applier::DiskCuts::plan(std::uint64_t bytes, std::int64_t n
     }
     std::ranges::sort(candidates, {}, [](const Candidate& one) { return one.segment.last_append_ms; });
     std::map<ObjectId, DiskCut> by_stream;
-    const bool has_archive = static_cast<bool>(archive_history(self_.objects_.all()));
+    const bool has_archive = static_cast<bool>(archive_history(parts_.objects.all()));
     for (const Candidate& next : candidates) {
         if (bytes == 0) break;
         const record::Stream& def = *next.stream->def;
@@ -127,8 +127,8 @@ std::vector<DiskCut> Applier::DiskCuts::plan(std::uint64_t bytes, std::int64_t n
         // The entry spares it, and counts it as held. So only this stream's senders wait for the sink.
         if (next.is_held) continue;
         if (has_archive) cut.mark = disk_cut_mark(def, cut.retain.appended_before_ms);
-        const std::string dir = partition_dir(self_.options_.dir, def.id, next.partition);
-        const std::uint64_t stored = log_file_space(self_.disk_, log::segment_path(dir, next.segment.name())).bytes;
+        const std::string dir = partition_dir(parts_.options.dir, def.id, next.partition);
+        const std::uint64_t stored = log_file_space(parts_.disk, log::segment_path(dir, next.segment.name())).bytes;
         // A rewritten segment has another name. Its stated size is too high, so the next cut takes the rest.
         bytes -= std::min(bytes, stored > 0 ? stored : next.segment.log_bytes);
     }
@@ -139,19 +139,20 @@ std::vector<DiskCut> Applier::DiskCuts::plan(std::uint64_t bytes, std::int64_t n
     return cuts;
 }
 
-log::Retain Applier::DiskCuts::within_min(log::Retain retain, std::int64_t append_ms) const {
-    const auto found = self_.streams_.find(retain.stream);
-    if (!retain.is_for_disk || found == self_.streams_.end()) return retain;
+log::Retain Applier::DiskCuts::within_min(log::Retain retain) const {
+    const auto found = parts_.streams.find(retain.stream);
+    if (!retain.is_for_disk || found == parts_.streams.end()) return retain;
     const std::int64_t min_ms = found->second->def->retain_min_ms;
-    const std::int64_t before_ms = min_ms < 0 ? INT64_MIN : log::older_than(self_.leaps(), min_ms, append_ms);
+    const std::int64_t before_ms =
+        min_ms < 0 ? INT64_MIN : log::older_than(parts_.position.leaps(), min_ms, parts_.position.last_append_ms());
     retain.appended_before_ms = std::min(retain.appended_before_ms, before_ms);
     return retain;
 }
 
 void Applier::DiskCuts::note_cut(Stream& stream, PartitionNo partition, std::int64_t offset) {
-    last_cut_ = self_.applied();
+    last_cut_ = parts_.position.index();
     next_proposal_us_ = 0;
-    self_.checkpoints_.want();  // the files are unlinked only after one
+    parts_.checkpoints.want();  // the files are unlinked only after one
     if (partition == dead_letter_partition) return;
     const log::PartitionLog& partition_log = stream.partition(partition);
     std::int64_t newest_ms = INT64_MIN;
@@ -160,22 +161,22 @@ void Applier::DiskCuts::note_cut(Stream& stream, PartitionNo partition, std::int
     // As with MAX, their ids are still needed, and can no longer be rebuilt from them.
     stream.cut_by_max_ms = std::max(stream.cut_by_max_ms, newest_ms);
     const std::int64_t events = offset - partition_log.start_offset();
-    self_.counters_.disk_cut_events += static_cast<std::uint64_t>(events);
-    self_.exec_later(concat("INSERT INTO _disk_cuts VALUES (", stream.def->id.packed(), ", ", newest_ms + 1, ", ",
-                            self_.last_append_ms(), ", ", events,
-                            ") ON CONFLICT (stream) DO UPDATE SET kept_since = max(kept_since, excluded.kept_since), "
-                            "time = excluded.time, events = events + excluded.events"));
+    parts_.counters.disk_cut_events += static_cast<std::uint64_t>(events);
+    parts_.exec_later(concat("INSERT INTO _disk_cuts VALUES (", stream.def->id.packed(), ", ", newest_ms + 1, ", ",
+                             parts_.position.last_append_ms(), ", ", events,
+                             ") ON CONFLICT (stream) DO UPDATE SET kept_since = max(kept_since, excluded.kept_since), "
+                             "time = excluded.time, events = events + excluded.events"));
 }
 
 void Applier::DiskCuts::note_removed(const std::vector<std::string>& paths) {
     if (paths.empty()) return;
-    if (removed_.empty() || removed_.back().index != self_.applied()) {
+    if (removed_.empty() || removed_.back().index != parts_.position.index()) {
         (void)removed_bytes();
-        removed_.push_back({self_.applied()});
+        removed_.push_back({parts_.position.index()});
     }
     Removed& removed = removed_.back();
     for (const std::string& path : paths) {
-        const os::FileSpace space = log_file_space(self_.disk_, path);
+        const os::FileSpace space = log_file_space(parts_.disk, path);
         (space.has_other_names ? removed.linked_bytes : removed.bytes) += space.bytes;
     }
     if (removed.linked_bytes > 0 && removed.copies.empty()) removed.copies = list_copies();
@@ -187,7 +188,7 @@ std::uint64_t Applier::DiskCuts::removed_bytes() {
     const std::vector<std::string> copies = has_links ? list_copies() : std::vector<std::string>();
     std::uint64_t sum = 0;
     std::erase_if(removed_, [&](const Removed& one) {
-        const bool is_unlinked = !self_.unlinks_.has_files_through(one.index);
+        const bool is_unlinked = !parts_.unlinks.has_files_through(one.index);
         if (is_unlinked && std::ranges::find_first_of(one.copies, copies) == one.copies.end()) return true;
         sum += one.linked_bytes + (is_unlinked ? 0 : one.bytes);
         return false;
@@ -196,7 +197,7 @@ std::uint64_t Applier::DiskCuts::removed_bytes() {
 }
 
 std::vector<std::string> Applier::DiskCuts::list_copies() const {
-    Result<std::vector<std::string>> names = self_.disk_.list(self_.options_.dir + ".outgoing");
+    Result<std::vector<std::string>> names = parts_.disk.list(parts_.options.dir + ".outgoing");
     return names ? std::move(names).value() : std::vector<std::string>();
 }
 

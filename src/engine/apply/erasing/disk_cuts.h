@@ -13,20 +13,37 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
+#include <map>
+#include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace weir::apply {
 
 class Applier::DiskCuts {
   public:
-    explicit DiskCuts(Applier& applier) : self_(applier) {}
+    struct Parts {  // of the applier, which outlives this
+        const ApplyOptions& options;
+        os::Disk& disk;
+        Clock& clock;
+        const LogPosition& position;
+        const std::map<ObjectId, std::unique_ptr<Stream>>& streams;
+        const ObjectStore& objects;
+        Unlinks& unlinks;
+        CheckpointSchedule& checkpoints;
+        ApplyCounters& counters;
+        std::function<void(std::string)> exec_later;
+    };
+
+    explicit DiskCuts(Parts parts) : parts_(std::move(parts)) {}
 
     DiskShortfall measure();
     std::vector<DiskCut> due(std::vector<DiskShortfall> voters, std::int64_t now_ms);
 
-    // Returns the entry as it may be applied at this append time: no cut for the disk reaches beyond MIN.
-    log::Retain within_min(log::Retain retain, std::int64_t append_ms) const;
+    // Returns the entry as it may be applied now: no cut for the disk reaches beyond MIN.
+    log::Retain within_min(log::Retain retain) const;
     void note_cut(Stream& stream, PartitionNo partition, std::int64_t offset);  // before its start moves there
     void note_removed(const std::vector<std::string>& paths);                   // they are about to be unlinked
 
@@ -42,7 +59,7 @@ class Applier::DiskCuts {
     std::vector<std::string> list_copies() const;
     std::vector<DiskCut> plan(std::uint64_t bytes, std::int64_t now_ms) const;
 
-    Applier& self_;
+    const Parts parts_;
     std::deque<Removed> removed_;
     LogIndex last_cut_;
     bool is_cutting_ = false;
