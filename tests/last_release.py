@@ -58,7 +58,7 @@ def run_system_tests(folder, program, is_wanted):
     system = folder / "tests" / "system"
     tests = subprocess.run([sys.executable, "-c", listing], cwd=system, stdout=subprocess.PIPE, text=True, check=True)
     names = [name for name, topic in map(str.split, tests.stdout.splitlines())
-             if is_wanted(name) and topic + ".py" not in LISTS["left_out"]]
+             if is_wanted(name) and not {name, topic + ".py"} & LISTS["left_out"].keys()]
     if not names:
         return
     done = subprocess.run([sys.executable, system / "run.py", program, *names], cwd=folder, text=True, errors="replace",
