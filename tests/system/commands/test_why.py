@@ -115,7 +115,7 @@ def test_why_says_what_holds_an_event_back_and_what_it_cannot_know():
         says(server, "s id:9", s="not found: .*the oldest stored event arrived at")
         server.sql("CREATE OR REPLACE STREAM copied AS SELECT id, n FROM s WHERE n > 9")
         says(server, "s 0:1", copied="stored: 0:1")
-        says(server, "s 0:0", copied="filtered: .*its definition has changed since")
+        says(server, "s 0:0", copied="unknown: .*its definition has changed since.*as of now, n > 9 is false")
 
         def applied_after(statement):
             return json.loads(server.sql_answer(statement)[2])["applied_index"]
@@ -130,6 +130,43 @@ def test_why_says_what_holds_an_event_back_and_what_it_cannot_know():
             assert server.sql_answer(f"EXPLAIN EVENTS FROM {rest}")[0] == status, rest
 
 
+def test_why_does_not_take_another_event_for_this_one_after_a_change():
+    with Server() as server:
+        create(server, "CREATE STREAM s (id INTEGER, k TEXT, n INTEGER) PARTITIONS 1",
+               "CREATE STREAM wider AS SELECT k FROM s WHERE id > 1", "CREATE STREAM keys AS SELECT k FROM s",
+               "CREATE STREAM other AS SELECT id FROM s", "CREATE STREAM copied AS SELECT id, n FROM s",
+               "CREATE MATERIALIZED VIEW totals AS SELECT k, count(*) AS c FROM s GROUP BY k",
+               "CREATE MATERIALIZED VIEW positive AS SELECT count(*) AS c FROM s WHERE n > 0",
+               "CREATE MATERIALIZED VIEW by_n AS SELECT n, count(*) AS c FROM s GROUP BY n")
+        send(server, "s", {"id": 1, "k": "x", "n": 5}, {"id": 2, "k": "x", "amount": 5}, {"id": 3, "k": "y"})
+        send(server, "s", {"id": 4, "k": "z", "n": 7})
+        create(server, "CREATE OR REPLACE STREAM wider AS SELECT k, id FROM s WHERE id > 1",
+               "CREATE OR REPLACE STREAM other AS SELECT n AS id FROM s",
+               "ALTER STREAM s ALTER COLUMN n ADD FROM '$.amount'")
+        says(server, "s 0:0", wider="unknown", positive="counted", by_n="counted", copied="stored: 0:0")
+        says(server, "s 0:1", positive="unknown: the path from which n", by_n="unknown", copied="stored: 0:1")
+        says(server, "s 0:2", wider="stored: 0:1", positive="filtered", totals="counted")
+        says(server, "s 0:3", other="stored: 0:3")
+
+        create(server, "DELETE FROM totals WHERE k = 'x'", "DELETE FROM s WHERE id = 2")
+        send(server, "s", {"id": 5, "k": "x"})
+        says(server, "s 0:0", totals="row found: .*c is now 1; a later DELETE[^;]*$", keys="unknown: .*other events")
+        says(server, "s 0:4", totals="counted", keys="stored: 0:4")
+
+
+def test_why_finds_a_masked_id_and_a_row_whose_changes_have_expired():
+    with Server() as server:
+        create(server, "CREATE TABLE t (id INTEGER PRIMARY KEY) RETAIN 1s", "INSERT INTO t VALUES (1)",
+               "CREATE STREAM s (email TEXT, DEDUP KEY (email) WITHIN 1d) MASK ('$.email' AS HASH)")
+        send(server, "s", {"email": "ann@example.com"})
+        says(server, "s ann@example.com", s="stored")
+        says(server, "s bob@example.com", s="not found: .*mask_hash")
+        becomes(lambda: server.sql('SELECT count(*) FROM "t (changes)"'), [[0]], "RETAIN 1s")
+        says(server, "t 1", t="row found")
+        says(server, "t 2", t="not found")
+        says(server, "t 0:0", t="not found")
+
+
 def test_why_compares_with_the_positions_of_sinks_and_groups():
     with LogicalPostgres() as database, Server(env=connections(db={"url": database.url})) as server:
         database.rows("CREATE TABLE out (n int CHECK (n <> 2))")
@@ -138,9 +175,9 @@ def test_why_compares_with_the_positions_of_sinks_and_groups():
         server.sql("CREATE SINK out FROM s INTO db('out') FROM NOW")
         send(server, "s", {"n": 1}, {"n": 2}, {"n": 3})
         says(server, "s 0:3", out="delivered")
+        says(server, "s 0:0", out="not reached")
         server.sql("PAUSE SINK out")
         assert server.cli("group", "reset", "billing", "--stream", "s", "--to", "end").returncode == 0
-        says(server, "s 0:0", out="not reached")
         says(server, "s 0:1", out="delivered", billing="committed")
         says(server, "s 0:2", out="refused: .*check constraint")
         server.sql("ALTER SINK out DISCARD DEAD LETTERS")
@@ -148,6 +185,8 @@ def test_why_compares_with_the_positions_of_sinks_and_groups():
         server.sql("CREATE SINK stuck FROM s INTO db('nowhere.out')")
         send(server, "s", {"n": 4})
         says(server, "s 0:4", stuck="waiting", billing="not read: the group has committed offset 4")
+        server.sql("RESUME SINK out FROM NOW")
+        says(server, "s 0:1", out="unknown: .*may have written it before")
 
 
 def test_why_tells_a_limited_key_only_how_many_readers_are_hidden():

@@ -42,6 +42,11 @@ std::vector<std::string> why_conditions(const WhyOptions& options, const Json& s
         if (id != nullptr && (!is_number || number_from<std::int64_t>(text)))
             conditions.push_back(
                 concat(sql::quoted_if_needed(id->name), " = ", is_number ? text : sql::quote_string(text)));
+        // A key can only be masked by its hash.
+        if (id != nullptr &&
+            std::ranges::any_of(schema.masks, [id](const record::Mask& mask) { return id->has_path(mask.path); }))
+            conditions.push_back(
+                concat(sql::quoted_if_needed(id->name), " = mask_hash(", sql::quote_string(text), ")"));
     }
     conditions.push_back(concat("search(", sql::quote_string(text), ")"));
     return conditions;

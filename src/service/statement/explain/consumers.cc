@@ -3,6 +3,7 @@
 #include "base/number_text.h"
 #include "base/text.h"
 #include "binder/tokens.h"
+#include "catalog/catalog.h"
 #include "query/events.h"
 #include "record/json.h"
 #include "record/time.h"
@@ -39,7 +40,7 @@ bool is_before(const query::LoggedEvent& event, const std::string& cursor) {
 
 }  // namespace
 
-Step explain_sink(const SinkState& sink, const Trace& source) {
+Step explain_sink(const Inquiry& inquiry, const SinkState& sink, const Trace& source) {
     const auto is_own = [&](const SinkState::Refusal& refusal) {
         if (sink.is_keyed) return !source.rows.empty() && is_same_key(refusal.key, source.key);
         return source.event && refusal.partition == source.event->partition && refusal.offset == source.event->offset;
@@ -62,8 +63,11 @@ Step explain_sink(const SinkState& sink, const Trace& source) {
         if (!sink.dead_letters.empty()) step.add(people_count_of(std::ssize(sink.dead_letters), "dead letter"));
         step.add(state);
     } else if (is_before(*source.event, sink.start)) {
-        step = {Fate::not_reached, Basis::recorded, "the sink began after it, or was resumed FROM a later place",
-                step.query};
+        // RESUME ... FROM replaces the start and keeps no trace of the earlier one, except a new revision.
+        if (catalog::find_object(*inquiry.all().objects, "connector", sink.name).revision == 1)
+            step = {Fate::not_reached, Basis::recorded, "the sink began after it", step.query};
+        else
+            step.detail = "the sink began after it; if that was by RESUME ... FROM, it may have written it before";
     } else if (!is_before(*source.event, sink.next)) {
         step = {Fate::waiting, Basis::recorded, "the sink's last recorded position is before it; " + state, step.query};
     } else if (std::ranges::any_of(sink.maybe_discarded, is_own)) {

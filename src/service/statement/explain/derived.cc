@@ -49,9 +49,13 @@ class DerivedSearch {
         std::optional<Step> failure = TRY(dead_letter(written));
         if (!failure && plan_.events_wait()) failure = TRY(late_event());
         if (failure) return std::vector{std::move(*failure)};
-        TRY(compare_values());
         recomputed_ = TRY(recompute(inquiry_, select_, event_));
-        if (plan_.events_wait()) return find_delayed();
+        if (plan_.events_wait()) {
+            TRY(compare_values(TRY(copied_values())));
+            return find_delayed();
+        }
+        is_replaced_ = TRY(inquiry_.last_changes(*output_)).replaced_ms >= event_.append_ms;
+        if (is_replaced_) recomputed_.doubt = "its definition has changed since the event arrived";
         const auto offsets = written.ranges.find(partition_);
         if (offsets == written.ranges.end()) return absent();
         return find_in_entry(offsets->second);
@@ -102,13 +106,15 @@ class DerivedSearch {
         std::string value, column;  // an expression over the event, and the column that gets it
         bool is_own = true;         // false: the column has the partner's value, which ON makes equal
     };
-    std::vector<Copy> copied_values() const {
+    Result<std::vector<Copy>> copied_values() const {
         std::vector<Copy> copies;
         const record::Schema& own = source_.relation->schema;
         const std::vector<sql::NamedShape> shapes = select_.shapes(inquiry_.visible());
+        const std::vector<record::Column> reread = TRY(reread_columns(inquiry_, select_, event_));
         const auto is_own = [&](const std::string& text) {
             const auto read = sql::copied_column(text, shapes);
-            return read && read->qualifier == select_.alias;
+            return read && read->qualifier == select_.alias &&
+                   std::ranges::count(reread, read->column, &record::Column::name) == 0;
         };
         std::vector<std::string> values;  // by column
         for (const sql::FlowItem& item : query_.items)
@@ -135,10 +141,20 @@ class DerivedSearch {
         return copies;
     }
 
-    // Makes the conditions for events with this one's values. A column that is newer than an event is NULL in it.
-    Status compare_values() {
-        const std::vector<Copy> copies = copied_values();
-        const bool allows_null = TRY(inquiry_.was_changed_since(*output_, event_.append_ms));
+    // A column that a replacement has added is NULL in all of these rows, and so tells no event from another.
+    Result<std::vector<Copy>> filled_copies(const std::vector<Copy>& copies, const std::string& rows) {
+        std::string list = "SELECT 1";
+        for (const Copy& copy : copies)
+            append_all(list, ", count(", copy.column, ")");
+        const std::optional<Cells> counts = TRY(inquiry_.first_row(list + rows));
+        std::vector<Copy> filled;
+        for (std::size_t c = 0; counts && c < copies.size(); ++c)
+            if (counts->at(c + 1).value.integer > 0) filled.push_back(copies[c]);
+        return filled;
+    }
+
+    // Makes the conditions for events with this one's values.
+    Status compare_values(const std::vector<Copy>& copies) {
         std::string list = "SELECT 1";
         for (const Copy& copy : copies)
             append_all(list, ", ", copy.value);
@@ -150,24 +166,28 @@ class DerivedSearch {
             // JSON can be spelled differently in a derived event.
             const bool is_json = cell.type == "JSON" || (cell.type.empty() && cell.value.text.find_first_of("[{") == 0);
             if (is_json || !cell.literal()) continue;
-            const auto same = [&](const std::string& value) {
-                const std::string equal = cell.equals(value).value_or("");
-                return allows_null ? concat(" AND (", equal, " OR ", value, " IS NULL)") : " AND " + equal;
-            };
-            same_source_ += same(concat("(", copies[c].value, ")"));
-            same_output_ += same(copies[c].column);
-            has_own_value_ |= copies[c].is_own && !cell.is_null() && !allows_null;
+            append_all(same_source_, " AND ", cell.equals(concat("(", copies[c].value, ")")).value_or(""));
+            append_all(same_output_, " AND ", cell.equals(copies[c].column).value_or(""));
+            has_own_value_ |= copies[c].is_own && !cell.is_null();
         }
         return {};
     }
 
     Result<std::vector<Step>> find_in_entry(log::OffsetRange offsets) {
-        const std::string matches =
-            concat(" FROM ", events_table(*output_), " WHERE ", place_condition("", partition_, offsets), same_output_);
-        const std::int64_t found = TRY(inquiry_.count(matches));
-        if (found == 0) return absent();
         query::WrittenOffsets entry = TRY(inquiry_.journal().written_by(source_.relation->id, event_.index));
         const log::OffsetRange sent = entry.ranges[event_.partition];
+        std::string matches =
+            concat(" FROM ", events_table(*output_), " WHERE ", place_condition("", partition_, offsets));
+        const bool is_alone = sent.to - sent.from == 1;
+        if (!is_alone) {
+            std::vector<Copy> copies = TRY(copied_values());
+            if (is_replaced_) copies = TRY(filled_copies(copies, matches));
+            TRY(compare_values(copies));
+            matches += same_output_;
+        }
+        const std::int64_t found = TRY(inquiry_.count(matches));
+        if (found == 0) return absent();
+        if (is_alone) return follow(matches, 0, found, Basis::recorded);
         const auto twins_in = [&](std::int64_t from, std::int64_t to) {
             return place_condition(select_.alias, event_.partition, {from, to}) + same_source_;
         };
@@ -176,16 +196,17 @@ class DerivedSearch {
             (entry.may_have_expired || entry.has_gaps) &&
             TRY(inquiry_.count(source_rows_ + place_condition(select_.alias, event_.partition, sent))) <
                 sent.to - sent.from;
-        if (twins == 1 && (!may_lack_twins || !recomputed_.obstacle()))
-            return follow(matches, 0, found, Basis::recorded);
+        const auto passing = [&](std::int64_t from, std::int64_t to) {
+            return inquiry_.count(concat(recomputed_.from, " WHERE ", twins_in(from, to), recomputed_.where));
+        };
+        // A twin that has left the source may still be among the matches.
+        if (twins == 1 && (!may_lack_twins || (!recomputed_.obstacle() && TRY(passing(sent.from, sent.to)) == found)))
+            return follow(matches, 0, found, is_replaced_ ? Basis::recomputed : Basis::recorded);
 
         // The flow keeps the order of a partition, so the twins that pass and the matches are in the same order.
         const std::string neighbours =
             "other events that arrived with it have the same values in the columns that the flow copies";
         if (recomputed_.obstacle()) return absent(neighbours);
-        const auto passing = [&](std::int64_t from, std::int64_t to) {
-            return inquiry_.count(concat(recomputed_.from, " WHERE ", twins_in(from, to), recomputed_.where));
-        };
         const bool multiplies = std::ranges::count(select_.joins, sql::Join::Kind::each, &sql::Join::kind) > 0;
         std::vector<Step> steps;
         if (twins == found && !multiplies) {
@@ -269,7 +290,7 @@ class DerivedSearch {
         Step step = recomputed_.obstacle().value_or(Step{
             .detail =
                 "it is not there, although it passes the flow's conditions now; it may have expired or been deleted"});
-        if (!recomputed_.doubt.empty() && note.empty()) step.detail.insert(0, "it is not there; ");
+        if (!recomputed_.doubt.empty() && note.empty()) step.detail.insert(0, "it was not found there; ");
         if (!recomputed_.obstacle() && plan_.stream_join) step.detail += ", or its partner may have been late";
         step.add(note);
         return {std::move(step)};
@@ -287,6 +308,7 @@ class DerivedSearch {
     std::string source_rows_;                // " FROM ... WHERE "
     std::string same_source_, same_output_;  // " AND ..."
     bool has_own_value_ = false;
+    bool is_replaced_ = false;  // the flow had another SELECT when it read the event
     Recomputed recomputed_;
 };
 

@@ -53,7 +53,11 @@ class Explanation {
             found_.resize(static_cast<std::size_t>(asked_.limit));
             found_.back().second.add("older events match too");
         }
-        if (found_.empty()) found_.emplace_back(0, TRY(not_found()));
+        if (found_.empty()) {
+            std::optional<Step> row = names_letters ? std::optional<Step>() : TRY(row_without_changes());
+            if (!row) row = TRY(not_found());
+            found_.emplace_back(0, std::move(*row));
+        }
         for (auto& [time_ms, step] : found_) {
             ++number_;
             if (step.fate != Fate::dead_letter) step.add(dedup_rule());
@@ -170,6 +174,19 @@ class Explanation {
         return {};
     }
 
+    // A table's rows outlive its changes.
+    Result<std::optional<Step>> row_without_changes() {
+        if (!stream_->is_table()) return std::optional<Step>();
+        const std::string from = concat(" FROM ", sql::quoted_if_needed(stream_->name), " WHERE ");
+        const auto rows = select_matches("SELECT 1" + from, " LIMIT 1");  // fails for columns that only changes have
+        if (!rows && is_fatal(rows.error())) return rows.error();
+        if (!rows || rows.value().empty()) return std::optional<Step>();
+        return std::optional(Step{Fate::row_found, Basis::recorded,
+                                  "a row matches, but no stored change does, so it cannot be followed; RETAIN "
+                                  "removes a table's changes and keeps its rows",
+                                  concat("SELECT *", from, asked_.condition)});
+    }
+
     Result<Step> not_found() {
         Step step{Fate::not_found, Basis::unknown,
                   "no stored event or dead letter matches; it may never have arrived, or have been refused or deleted"};
@@ -187,6 +204,11 @@ class Explanation {
                            : "the stream is empty");
         if (has_expired) step.add("older events have expired or were deleted");
         if (stream_->schema.on_error == record::OnError::reject) step.add("ON ERROR REJECT keeps no dead letters");
+        for (const record::Mask& mask : stream_->schema.masks) {
+            step.add(mask.kind == record::Mask::Kind::hash
+                         ? concat("MASK stores ", mask.path_text, " as a hash, so compare it with mask_hash('...')")
+                         : concat("MASK changes ", mask.path_text, " before it is stored"));
+        }
         if (has_untested_letters_) {
             step.add("some dead letters cannot be tested with this condition");
             step.query = "SELECT * FROM " + sql::quoted_if_needed(concat(stream_->name, sql::dead_letters_suffix));
@@ -225,7 +247,7 @@ class Explanation {
                 left.insert(left.end(), std::make_move_iterator(readers.rbegin()),
                             std::make_move_iterator(readers.rend()));
             }
-            if (line.depth == 0 && line.step.trace && TRY(inquiry_.was_changed_since(*stream_, arrived_ms)))
+            if (line.depth == 0 && line.step.trace && TRY(inquiry_.last_changes(*stream_)).defined_ms >= arrived_ms)
                 line.step.add(
                     "its definition has changed since, and recomputed steps read the event by the present one");
             table_.rows.push_back({query::number_or_null(number_), query::number_or_null(line.depth),
@@ -252,7 +274,7 @@ class Explanation {
         const auto [sinks, is_new] = sinks_.try_emplace(source.relation->name);
         if (is_new && run_.context.sinks_of) sinks->second = run_.context.sinks_of(source.relation->name);
         for (const SinkState& sink : sinks->second)
-            lines.push_back({depth, sink.name, "sink", explain_sink(sink, source)});
+            lines.push_back({depth, sink.name, "sink", explain_sink(inquiry_, sink, source)});
         if (!commits_) commits_ = read_group_commits(inquiry_);
         if (!*commits_ && is_fatal(commits_->error())) return commits_->error();
         if (!*commits_ && source.event)
@@ -291,10 +313,10 @@ class Explanation {
         if (!explained)
             explained =
                 std::vector{Step{.detail = "a query for it has failed: " + explained.error().detail, .trace = unknown}};
-        const bool is_newer = TRY(inquiry_.was_changed_since(*relation, source.append_ms));
+        const bool is_newer = TRY(inquiry_.last_changes(*relation)).defined_ms >= source.append_ms;
         const catalog::Fault fault = run_.context.catalog.health()->worst_of(flow.name);
         for (Step& step : explained.value()) {
-            if (is_newer && step.basis != Basis::recorded)
+            if (is_newer && step.basis == Basis::recomputed)
                 step.add("its definition has changed since the event arrived");
             if (fault.health != catalog::Health::current && !flow.state.is_stopped())
                 step.add(fault.message_for(run_.caller.streams));

@@ -108,17 +108,30 @@ Result<std::int64_t> Inquiry::count(const std::string& rows) {
     return TRY(select("SELECT count(*)" + rows)).at(0).at(0).value.integer;
 }
 
-Result<bool> Inquiry::was_changed_since(const record::Stream& relation, std::int64_t time_ms) {
+Result<LastChanges> Inquiry::last_changes(const record::Stream& relation) {
     if (!last_changes_) {
-        const std::vector<Cells> rows = TRY(select("SELECT object, max(time) FROM sys.changes GROUP BY 1"));
+        Request request = request_;
+        request.rows_max = INT32_MAX;
+        // sys.deletions forgets sooner than sys.changes, but also has the statements that a limited key may not read.
+        const std::vector<Cells> rows =
+            TRY(select("SELECT object, time, substr(statement, 1, 100) FROM sys.changes UNION ALL "
+                       "SELECT relation, time, 'DELETE' FROM sys.deletions ORDER BY 2",
+                       request));
         last_changes_.emplace();
-        for (const Cells& row : rows)
-            last_changes_->emplace(row[0].value.text, row[1].value.integer);
+        for (const Cells& row : rows) {
+            LastChanges& last = (*last_changes_)[row[0].value.text];
+            const std::string_view verb = sql::first_word(row[2].value.text);
+            const bool deletes = sql::same_word(verb, "DELETE");
+            (deletes ? last.deleted_ms : last.defined_ms) = row[1].value.integer;
+            if (!deletes && !sql::same_word(verb, "ALTER")) last.replaced_ms = row[1].value.integer;
+        }
     }
     const apply::ViewPtr view = relation.view ? all_->flow(relation.name) : nullptr;
     const std::int64_t created_ms = view ? view->created_at_ms : relation.created_at_ms;
-    const auto last = last_changes_->find(relation.name);
-    return last != last_changes_->end() && last->second > created_ms && last->second >= time_ms;
+    LastChanges last = (*last_changes_)[relation.name];
+    for (std::int64_t* time_ms : {&last.defined_ms, &last.replaced_ms, &last.deleted_ms})
+        if (*time_ms <= created_ms) *time_ms = INT64_MIN;
+    return last;
 }
 
 Result<std::int64_t> Inquiry::lowest_watermark(const std::string& flow, const std::string& stream) {

@@ -92,6 +92,13 @@ struct Step {
     void add(std::string_view note) { append_all(detail, detail.empty() || note.empty() ? "" : "; ", note); }
 };
 
+// When statements last changed a relation. INT64_MIN: none has since its creation.
+struct LastChanges {
+    std::int64_t defined_ms = INT64_MIN;   // by ALTER or CREATE OR REPLACE
+    std::int64_t replaced_ms = INT64_MIN;  // by CREATE OR REPLACE
+    std::int64_t deleted_ms = INT64_MIN;   // by DELETE
+};
+
 // The error ends the whole statement. After any other, only one step is unknown.
 bool is_fatal(const Error& error);
 
@@ -113,8 +120,7 @@ class Inquiry {
     Result<std::int64_t> count(const std::string& rows);  // " FROM ..."
     const Request& request() const { return request_; }
 
-    // Whether a statement has changed the relation after it was created, and after this time.
-    Result<bool> was_changed_since(const record::Stream& relation, std::int64_t time_ms);
+    Result<LastChanges> last_changes(const record::Stream& relation);
     // The lowest watermark that a flow has of one of its streams. INT64_MIN: a partition has none yet.
     Result<std::int64_t> lowest_watermark(const std::string& flow, const std::string& stream);
 
@@ -124,7 +130,7 @@ class Inquiry {
     query::JournalLookUp journal_;
     Request request_;
     std::shared_ptr<const apply::Definitions> all_, visible_;
-    std::optional<std::map<std::string, std::int64_t>> last_changes_;  // by relation
+    std::optional<std::map<std::string, LastChanges>> last_changes_;  // by relation
 };
 
 // The table that has a relation's events. For a table, these are its changes.
@@ -150,7 +156,7 @@ Result<std::optional<FoundRow>> find_row(Inquiry& inquiry, const record::StreamP
 Result<Step> explain_view(Inquiry& inquiry, const apply::ViewDefinition& flow, const Trace& source);
 
 // consumers.cc
-Step explain_sink(const SinkState& sink, const Trace& source);
+Step explain_sink(const Inquiry& inquiry, const SinkState& sink, const Trace& source);
 struct GroupCommit {
     std::string group, stream;
     PartitionNo partition = 0;

@@ -75,6 +75,7 @@ class Recomputation {
   private:
     // The terms that read only the event come first, because they are certain whatever a table had.
     Status run_steps() {
+        TRY(check_paths());
         std::vector<std::string> own, joined;
         for (const std::string& term : select_.terms)
             (select_.joins.empty() || qualifiers_in(term, shapes_.size()) == std::set{select_.alias} ? own : joined)
@@ -83,6 +84,37 @@ class Recomputation {
         for (std::size_t j = 0; j < select_.joins.size() && !result_.stop; ++j)
             TRY(select_.joins[j].kind == sql::Join::Kind::each ? expand(select_.joins[j]) : join(j));
         if (!result_.stop) result_.stop = TRY(first_false(result_.from, joined));
+        return {};
+    }
+
+    // Whether the column decides if the event passes, or which group it joins.
+    bool decides(const record::Column& column) const {
+        std::vector<std::string> expressions = select_.terms;
+        expressions.insert(expressions.end(), select_.group_keys.begin(), select_.group_keys.end());
+        for (const sql::Join& one : select_.joins)
+            expressions.push_back(one.on.sql);
+        return std::ranges::any_of(expressions, [&](const std::string& expression) {
+            const Result<sql::Reads> reads = sql::expression_reads(expression, shapes_);
+            return !reads || std::ranges::any_of(reads.value().columns, [&](const sql::ColumnRead& read) {
+                return read.qualifier == select_.alias && read.column == column.name;
+            });
+        });
+    }
+
+    // A value at a column's first path has always been its value.
+    Status check_paths() {
+        for (const record::Column& column : TRY(reread_columns(inquiry_, select_, event_))) {
+            if (!decides(column)) continue;
+            std::vector<std::string> lacks;
+            for (const record::ColumnPath& path : column.paths())
+                lacks.push_back(concat("(CAST(_value AS TEXT) ->> ", sql::quote_string(path.text), ") IS NULL"));
+            const std::string uses_later_path = concat(" AND ", lacks[0], " AND NOT (", join_with(lacks, " AND "), ")");
+            const Result<bool> is_new = has_row(result_.from + where_ + uses_later_path);
+            if (!is_new && is_fatal(is_new.error())) return is_new.error();
+            if (!is_new || is_new.value() || inquiry_.visible().source(select_.stream)->schema.registered)
+                result_.doubt = concat("the path from which ", column.name,
+                                       " has its value may have been added after the flow read the event");
+        }
         return {};
     }
 
@@ -324,8 +356,19 @@ std::vector<sql::NamedShape> FlowSelect::shapes(const apply::Definitions& presen
 std::optional<Step> Recomputed::obstacle() const {
     if (doubt.empty()) return stop;
     Step step{.detail = doubt};
-    if (stop) step = {.detail = concat(doubt, "; with the present rows, ", stop->detail), .query = stop->query};
+    if (stop) step = {.detail = concat(doubt, "; as of now, ", stop->detail), .query = stop->query};
     return step;
+}
+
+Result<std::vector<record::Column>> reread_columns(Inquiry& inquiry, const FlowSelect& select,
+                                                   const query::LoggedEvent& event) {
+    std::vector<record::Column> columns;
+    const record::StreamPtr stream = inquiry.visible().source(select.stream);
+    if (stream == nullptr) return columns;
+    if (TRY(inquiry.last_changes(*stream)).defined_ms < std::max(event.append_ms, select.created_ms)) return columns;
+    for (const record::Column& column : stream->schema.columns)
+        if (!column.further_paths.empty()) columns.push_back(column);
+    return columns;
 }
 
 Result<Recomputed> recompute(Inquiry& inquiry, const FlowSelect& select, const query::LoggedEvent& event) {

@@ -20,6 +20,7 @@ struct FlowSelect {
     std::vector<std::string> terms = {};  // of WHERE, which AND joins
     std::int64_t created_ms = 0;          // an older event joins the tables as they were at this time
     std::string partner_times = {};       // in a join of two streams, " AND ..." that spares a scan of the other stream
+    std::vector<std::string> group_keys = {};
 
     static FlowSelect of(const std::string& stream, const std::string& alias, std::vector<sql::Join> joins,
                          const std::string& where, std::int64_t created_ms);
@@ -36,6 +37,11 @@ struct Recomputed {
     // The step if the event is not known to have passed, and nothing if it is.
     std::optional<Step> obstacle() const;
 };
+
+// Returns the stream's columns that may have got another path since the flow read the event. Such a path also applies
+// to stored events, so a query may now find a value where the flow found none.
+Result<std::vector<record::Column>> reread_columns(Inquiry& inquiry, const FlowSelect& select,
+                                                   const query::LoggedEvent& event);
 
 // A query that fails gives a doubt. Errors: only fatal ones.
 Result<Recomputed> recompute(Inquiry& inquiry, const FlowSelect& select, const query::LoggedEvent& event);

@@ -85,8 +85,10 @@ class GroupSearch {
                        windows_.begin() + static_cast<std::ptrdiff_t>(missed));  // the oldest close first
         if (windows_.front().start_ms < flow_.kept_before_ms && event_.append_ms <= flow_.created_at_ms)
             return unknown({.detail = "KEEP HISTORY has kept its window from an earlier definition"});
-        const FlowSelect select =
+        FlowSelect select =
             FlowSelect::of(view_.stream, view_.alias, view_.joins, view_.where_sql, flow_.created_at_ms);
+        for (const sql::ViewKey& key : view_.keys)
+            if (key.kind == sql::ViewKey::Kind::expression) select.group_keys.push_back(key.sql);
         const Recomputed recomputed = TRY(recompute(inquiry_, select, event_));
         if (std::optional<Step> step = recomputed.obstacle())
             return step->fate == Fate::unknown ? unknown(*step) : *step;
@@ -161,6 +163,11 @@ class GroupSearch {
         if (row && (terms.size() != bounds + columns.size() || bounds < bounds_needed))
             step = unknown(
                 {.detail = "it passes the view's conditions, but the view's columns do not tell which row is its own"});
+        // A later event starts an erased group again, so its row proves nothing.
+        if (step.fate != Fate::unknown && TRY(inquiry_.last_changes(*flow_.as_table)).deleted_ms >= event_.append_ms) {
+            if (step.fate == Fate::counted) step.fate = Fate::row_found;
+            step.add("a later DELETE may have erased its group, which then has only newer events");
+        }
         step.query = shown_by;
         if (groups.size() > 1) step.add("it also belongs to other groups");
         if (row && windows_.size() > 1) step.add(concat("it belongs to ", windows_.size(), " windows"));
