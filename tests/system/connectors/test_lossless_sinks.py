@@ -147,6 +147,17 @@ def test_lossless_sink_at_its_limit_stops_only_its_own_stream():
         assert [n for n in loaded_back(server, len(answers) + 3) if n is not None] == [0, 2, 3]
 
 
+def test_lossless_sink_does_not_wait_for_its_interval_near_its_limit():
+    with Folder() as lake, Server(env=settings(None, lake=lake.url)) as server:
+        server.sql("CREATE STREAM s (n INTEGER) PARTITIONS 1")
+        server.sql("CREATE SINK cold FROM s INTO lake('s') FORMAT RECORDS LOSSLESS MAX HELD 100KB EVERY 1h")
+        assert server.post("s", json.dumps({"n": 0, "text": noise(30_000)}))[0] == 200
+        has_written(server, "cold", 1)
+        send(server, range(3))  # too few for a file
+        shows(server, "SELECT lag FROM sys.sinks", [[3]])
+        assert "gives up 3 events of s that sink cold has not written" in warnings(server, "DROP STREAM s")
+
+
 def test_lossless_statements_say_how_many_events_they_give_up():
     with Folder() as lake, KafkaServer(env=settings(None, lake=lake.url)) as server:
         server.sql("CREATE STREAM s (n INTEGER) PARTITIONS 1")

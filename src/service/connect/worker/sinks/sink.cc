@@ -16,6 +16,7 @@
 #include "connect/worker/sinks/readers.h"
 #include "connect/worker/sinks/verifier.h"
 #include "definitions/fixed_sinks.h"
+#include "definitions/sink_holds.h"
 #include "record/exact_number.h"
 #include "record/subtypes.h"
 
@@ -38,7 +39,9 @@ constexpr std::int64_t idle_wait_ms_min = 250, idle_wait_ms_max = 4'000;
 constexpr std::size_t batch_copies = 4;  // as rows, as columns, and in the target's request
 constexpr std::size_t batch_bytes_min = 256 * limits::kib;
 constexpr std::size_t file_bytes_min = 4 * limits::mib;  // a file of changing rows may have this much on any budget
-constexpr std::int64_t rest_per_commit = 4;              // times as long as it took to write such files
+constexpr std::uint64_t backlog_file_bytes_min = 64 * limits::mib;
+constexpr std::uint64_t stored_bytes_per_event = 32;  // beside its key, headers and value; an estimate
+constexpr std::int64_t rest_per_commit = 4;           // times as long as it took to write such files
 // A row that refers to a missing one is tried until it is this old. Sinks that start together with a backlog get a
 // moment in any case.
 constexpr std::int64_t curable_ms = 60'000, curable_after_start_ms = 5'000;
@@ -238,7 +241,9 @@ class SinkRun {
             if (position_ == progress_.position) {
                 began_ms_ = job_.clock.monotonic_us() / 1000;
                 arrived_ms_ = rows_.arrived_ms;
+                collected_bytes_ = 0;
             }
+            collected_bytes_ += rows_.bytes + rows_.rows.size() * stored_bytes_per_event;
             if (rows_.may_lack_tombstones && position_.written > 0) may_lack_tombstones_ = true;
             if (!rows_.rows.empty() && !traits_.collects_files)
                 TRY(log_range(std::max(position_.passed + std::ssize(rows_.rows), rows_.end.passed)));
@@ -369,7 +374,17 @@ class SinkRun {
         const std::int64_t every_ms = job_.definition.said.every_ms;
         if (target_->held_bytes() + rows_.bytes * batch_copies >= allowed_bytes_) return true;
         return target_->is_full() || job_.clock.monotonic_us() / 1000 - began_ms_ >= every_ms ||
-               (rows_.is_last && job_.clock.wall_ms() - arrived_ms_ >= every_ms);
+               (rows_.is_last && job_.clock.wall_ms() - arrived_ms_ >= every_ms) || nears_held_limit();
+    }
+
+    // Events that wait for a commit can become held. A sink that works must not let its stream refuse events, so it
+    // commits before EVERY once they are a quarter of its limit. A backlog still goes into large files.
+    bool nears_held_limit() const {
+        if (!job_.definition.holds_events() || (!rows_.is_last && collected_bytes_ < backlog_file_bytes_min))
+            return false;
+        const Result<std::uint64_t> free_bytes = job_.disk->free_bytes(job_.shard_dir);
+        const apply::StreamHold hold{.held_bytes_max = job_.definition.said.held_bytes_max};
+        return collected_bytes_ >= hold.limit_bytes(free_bytes ? free_bytes.value() : UINT64_MAX) / 4;
     }
 
     Status log_range(std::int64_t until) {
@@ -852,6 +867,7 @@ class SinkRun {
     std::int64_t started_ms_ = 0;
     Position position_;                           // after the rows that the target was given
     std::int64_t began_ms_ = 0, arrived_ms_ = 0;  // of the first row that waits for a commit: when read, when stored
+    std::uint64_t collected_bytes_ = 0;           // of all events that wait for it
     Pass pass_;
     bool is_reading_pass_ = false;  // rows_ are the next ones of the pass
     bool has_met_failure_ = false;  // and goes on from there
