@@ -36,6 +36,19 @@ test("the old address of a page or section leads to the new one", async () => {
   await page.context().close();
 });
 
+test("the contents show the guide alone, and the reference after a click or on one of its pages", async () => {
+  const page = await tab(`${node.url}/manual`);
+  const [article, side] = [page.getByRole("article"), page.getByRole("navigation", { name: "Pages of the manual" })];
+  const link = (where, name) => where.getByRole("link", { name, exact: true });
+  await link(article, "Installation").waitFor();
+  for (const where of [article, side]) assert.equal(await link(where, "Limits").isVisible(), false);
+  await article.getByText("Reference", { exact: true }).click();
+  await link(article, "Limits").click();
+  await link(side, "Limits").waitFor();
+  noFaults(page);
+  await page.context().close();
+});
+
 test("the manual in both themes and sizes", async () => {
   await everyLook(`${node.url}/manual`, "manual", (page) => page.getByRole("heading", { name: "Manual", exact: true }).waitFor());
   await everyLook(`${node.url}/manual/windows`, "manual-windows", (page) => page.getByRole("heading", { name: "Late events" }).waitFor());

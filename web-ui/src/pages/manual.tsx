@@ -23,7 +23,6 @@ function Book({ pages, id }: { pages: ManualPage[]; id: string | undefined }) {
   const at = pages.findIndex((p) => p.id === id);
   const page = pages[at];
   const next = pages[at + 1];
-  const groups = [...new Set(pages.map((p) => p.group))].map((group) => [group, pages.filter((p) => p.group === group)] as const);
   const moved = movedTo(id ?? "", hash.value.id);
   useEffect(() => {
     if (moved) go(moved, { replace: true });
@@ -34,29 +33,33 @@ function Book({ pages, id }: { pages: ManualPage[]; id: string | undefined }) {
   return (
     <div class="manual">
       <nav class="manual-pages" aria-label="Pages of the manual">
-        {groups.map(([group, own]) => (
-          <div key={group}>
-            <p>{group}</p>
-            <ul aria-label={group}>
-              {own.map((p) => (
-                <li key={p.id}>
-                  <Link to={`/manual/${p.id}`} aria-current={p === page ? "page" : undefined}>
-                    {p.title}
-                  </Link>
-                  {p === page && (
-                    <ul>
-                      {headings(p).map(([to, title]) => (
-                        <li key={to}>
-                          <Link to={`/manual/${p.id}#${to}`}>{title}</Link>
-                        </li>
-                      ))}
-                    </ul>
-                  )}
-                </li>
-              ))}
-            </ul>
-          </div>
-        ))}
+        <Contents
+          pages={pages}
+          open={page !== undefined && isReference(page.group)}
+          draw={(group, own) => (
+            <div key={group}>
+              <p>{group}</p>
+              <ul aria-label={group}>
+                {own.map((p) => (
+                  <li key={p.id}>
+                    <Link to={`/manual/${p.id}`} aria-current={p === page ? "page" : undefined}>
+                      {p.title}
+                    </Link>
+                    {p === page && (
+                      <ul>
+                        {headings(p).map(([to, title]) => (
+                          <li key={to}>
+                            <Link to={`/manual/${p.id}#${to}`}>{title}</Link>
+                          </li>
+                        ))}
+                      </ul>
+                    )}
+                  </li>
+                ))}
+              </ul>
+            </div>
+          )}
+        />
       </nav>
       <article>
         {page ? (
@@ -78,29 +81,56 @@ function Book({ pages, id }: { pages: ManualPage[]; id: string | undefined }) {
             <p>
               Press <kbd>Ctrl K</kbd> to search it.
             </p>
-            {groups.map(([group, own]) => (
-              <section key={group}>
-                <h2>{group}</h2>
-                <dl class="manual-list">
-                  {own.map((p) => (
-                    <div key={p.id}>
-                      <dt>
-                        <Link to={`/manual/${p.id}`}>{p.title}</Link>
-                      </dt>
-                      <dd>
-                        {headings(p)
-                          .map(([, title]) => title)
-                          .join(" · ")}
-                      </dd>
-                    </div>
-                  ))}
-                </dl>
-              </section>
-            ))}
+            <Contents
+              pages={pages}
+              open={false}
+              draw={(group, own) => (
+                <section key={group}>
+                  <h2>{group}</h2>
+                  <dl class="manual-list">
+                    {own.map((p) => (
+                      <div key={p.id}>
+                        <dt>
+                          <Link to={`/manual/${p.id}`}>{p.title}</Link>
+                        </dt>
+                        <dd>
+                          {headings(p)
+                            .map(([, title]) => title)
+                            .join(" · ")}
+                        </dd>
+                      </div>
+                    ))}
+                  </dl>
+                </section>
+              )}
+            />
           </>
         )}
       </article>
     </div>
+  );
+}
+
+const isReference = (group: string) => group.startsWith("Reference");
+
+interface ContentsProps {
+  pages: ManualPage[];
+  open: boolean; // whether the reference starts unfolded
+  draw: (group: string, own: ManualPage[]) => ComponentChild;
+}
+
+// The guide's groups of pages, with those of the reference folded below them.
+function Contents({ pages, open, draw }: ContentsProps) {
+  const groups = [...new Set(pages.map((p) => p.group))];
+  const own = (group: string) => pages.filter((p) => p.group === group);
+  return (
+    <>
+      {groups.filter((group) => !isReference(group)).map((group) => draw(group, own(group)))}
+      <details open={open}>
+        <summary>Reference</summary>
+        {groups.filter(isReference).map((group) => draw(group, own(group)))}
+      </details>
+    </>
   );
 }
 
