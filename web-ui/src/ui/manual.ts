@@ -11,7 +11,8 @@ const moved = new Map([
   ["slow", "traces"],
   ["connectors#clickhouse", "clickhouse#reading-from-clickhouse"],
   ["sql#system-tables", "system-tables"],
-  ["upgrading#what-keeps-its-old-behaviour", "changes#what-keeps-its-old-behaviour"],
+  ["upgrading#what-keeps-its-old-behaviour", "earlier#what-keeps-its-old-behaviour"],
+  ["changes#what-keeps-its-old-behaviour", "earlier#what-keeps-its-old-behaviour"],
 ]);
 
 // Returns the new address of a page or section that has moved.
