@@ -20,6 +20,7 @@
 #include "planner/refresh.h"
 #include "query/answers.h"
 #include "sql/row_plan.h"
+#include "statement/detail/composed_query.h"
 #include "statement/detail/delete_search.h"
 #include "statement/detail/doubts.h"
 #include "statement/detail/full_disk.h"
@@ -32,10 +33,12 @@
 #include "statement/detail/wait_warning.h"
 
 #include <algorithm>
+#include <bit>
 #include <chrono>
 #include <future>
 #include <memory>
 #include <span>
+#include <unordered_set>
 
 namespace weir::statement {
 namespace {
@@ -891,13 +894,7 @@ class Deletion {
 
 // Expands each search() for the target's fields. The condition also runs on flows and dead letters, where a search
 // would otherwise read other fields.
-Result<sql::DeleteRows> with_written_searches(const Run& run, sql::DeleteRows deletion) {
-    const auto visible = catalog::within(run.context.catalog.snapshot(), run.caller.streams);
-    sql::TableShape last;
-    const sql::FindShape find = [&](std::string_view name) {
-        const record::StreamPtr source = visible->source(visible->declared_name(std::string(name)));
-        return source == nullptr ? nullptr : &(last = sql::source_shape(*source));
-    };
+Result<sql::DeleteRows> with_written_searches(const Run& run, sql::DeleteRows deletion, const sql::FindShape& find) {
     if (find(deletion.name) == nullptr) return deletion;
     const std::string head = concat("SELECT 1 FROM ", sql::quoted_name(deletion.name), " AS ",
                                     sql::quoted_name(deletion.qualifier()), " WHERE ");
@@ -930,15 +927,73 @@ Result<sql::DeleteRows> with_written_searches(const Run& run, sql::DeleteRows de
     return deletion;
 }
 
+// Whether the query, with the plain views that it reads, may have a search for which added digits matter.
+bool may_search_added_digits(const Run& run, const std::string& query, const sql::FindShape& find) {
+    const Result<std::optional<ExpandedQuery>> expanded = ExpandedQuery::make(run, query);
+    if (!expanded) return false;
+    const sql::Placed whole{expanded.value() ? expanded.value()->text() : query};
+    const auto skipped = sql::write_searches(whole, find);
+    const auto searched = sql::write_searches(whole, find, false, sql::AddedDigits::searched);
+    return !skipped || !searched || skipped.value().text.sql != searched.value().text.sql;
+}
+
+// Returns a hash of each row that the statement matches.
+Result<std::unordered_set<std::size_t>> matched_rows(const Run& run, const ComposedQuery& query, bool reads_digits) {
+    Request request = run.request;
+    request.searches_added_digits = reads_digits;
+    request.on_read = nullptr;
+    std::unordered_set<std::size_t> hashes;
+    const auto take = [&hashes](const std::vector<store::Value>& row) -> Status {
+        if (std::ssize(hashes) > deleted_rows_max) return Error{Errc::too_large, "too many rows to compare"};
+        std::string text;
+        for (const store::Value& value : row)
+            append_all(text, value.integer, " ", std::bit_cast<std::int64_t>(value.real), " ", value.text.size(), " ",
+                       value.text);
+        hashes.insert(std::hash<std::string>()(text));
+        return {};
+    };
+    RowTaker rows(take, [&run] { return !run.context.stopping && run.sink.wanted(); });
+    TRY(query.read({run.context, run.caller, request, rows}, run.context.catalog.home().committed(), nullptr, rows));
+    return hashes;
+}
+
+// The searches of plain views and of an edit are not written out, so one reading applies to all of them. A query skips
+// added digits. Returns whether that matches only a part of the rows, in which case the DELETE skips them too.
+bool is_narrower_without_digits(const Run& run, const sql::DeleteRows& statement, const sql::DeleteRows& written,
+                                const sql::FindShape& find) {
+    const std::string target = sql::quoted_name(statement.name), alias = sql::quoted_name(statement.qualifier());
+    const std::string& condition = keeps_history(run.request, statement) ? statement.condition : written.condition;
+    if (!may_search_added_digits(run, concat("SELECT 1 FROM ", target, " AS ", alias, " WHERE ", condition), find))
+        return false;
+    const sql::TableShape* shape = find(statement.name);
+    const bool has_offsets = shape != nullptr && std::ranges::any_of(shape->columns, [](const auto& column) {
+                                 return column.first == "_offset";
+                             });
+    ComposedQuery query(statement);
+    query.add(has_offsets ? concat("SELECT ", alias, "._partition, ", alias, "._offset")
+                          : concat("SELECT ", alias, ".*"));
+    query.add_matches(target);
+    const auto wide = matched_rows(run, query, true);
+    if (!wide || wide.value().empty()) return false;  // the statement itself reports an error
+    const auto narrow = matched_rows(run, query, false);
+    return narrow && narrow.value().size() < wide.value().size() &&
+           std::ranges::all_of(narrow.value(), [&wide](std::size_t row) { return wide.value().contains(row); });
+}
+
 }  // namespace
 
 Outcome perform(const Run& asked, const sql::DeleteRows& statement) {
-    // For the searches that are not written out below: those of plain views, and those of an edit.
-    Request request = asked.request;
-    request.searches_added_digits = true;
-    const Run run{asked.context, asked.caller, request, asked.sink, asked.shows, asked.table, asked.returning};
-    const Result<sql::DeleteRows> written = with_written_searches(run, statement);
+    const auto visible = catalog::within(asked.context.catalog.snapshot(), asked.caller.streams);
+    sql::TableShape last;
+    const sql::FindShape find = [&](std::string_view name) {
+        const record::StreamPtr source = visible->source(visible->declared_name(std::string(name)));
+        return source == nullptr ? nullptr : &(last = sql::source_shape(*source));
+    };
+    const Result<sql::DeleteRows> written = with_written_searches(asked, statement, find);
     if (!written) return {written.error(), Cause::statement};
+    Request request = asked.request;
+    request.searches_added_digits = !is_narrower_without_digits(asked, statement, written.value(), find);
+    const Run run{asked.context, asked.caller, request, asked.sink, asked.shows, asked.table, asked.returning};
     if (keeps_history(run.request, statement)) return delete_table_rows(run, statement);
     query::QueryLog::Running listed(run.context.queries.log(), run.context.clock, asker_of(run.caller),
                                     sql::without_literals(run.request.text), run.request.arrived_us);
