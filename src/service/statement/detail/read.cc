@@ -73,8 +73,9 @@ Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::st
     query.has_exact_parameters = run.request.has_exact_parameters;
     if (query.has_exact_parameters) query.amount_parameters = run.request.amount_parameters;
     query.searches_added_digits = run.request.searches_added_digits;
-    // A near miss counts events that the query's conditions may hide from the holder of a token or a link.
-    query.wants_near_misses = !run.request.hides_causes;
+    // A near miss counts events that the query's conditions may hide from the holder of a token or a link, or from
+    // the customer to whom a backend passes the answer of a saved query.
+    query.wants_near_misses = !run.request.hides_causes && !query.has_exact_parameters;
     query.now_ms = clock.wall_ms();
     query.append_ms = context.catalog.home().append_clock_ms();
     query.scope = run.caller.streams;
