@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -21,22 +22,59 @@ namespace {
 constexpr std::int64_t searched_sample_events = 100'000, searched_partitions_max = 8;
 constexpr std::size_t tried_terms_max = 16, shown_spelling_bytes = 200;
 
-// Returns conditions that each select a part of the sample: the ends of the partitions that have the most events.
-Result<std::vector<std::string>> ranges_of_sample(store::Reader& reader, ObjectId stream) {
+// A smaller stream is searched anew each time. A count is shown, so it must soon follow a DELETE.
+constexpr std::int64_t remembered_events_min = 5'000, remembered_ms = 600'000, remembered_count_ms = 60'000;
+constexpr std::size_t remembered_trials_max = 256;
+
+using PartitionOffsets = std::map<std::int64_t, std::int64_t>;
+
+// The events that the trials read. Without offsets, it is a whole table or view.
+struct SampleExtent {
+    std::int64_t events = 0;  // of the stream
+    PartitionOffsets starts = {}, ends = {};
+
+    // Returns conditions that each select a part of the sample. They may leave out what lies before `searched`.
+    std::vector<std::string> ranges(const PartitionOffsets& searched) const {
+        std::vector<std::string> conditions;
+        for (const auto& [partition, start] : starts) {
+            const auto known = searched.find(partition);
+            const std::int64_t from = known == searched.end() ? start : std::max(start, known->second);
+            if (from < ends.at(partition))
+                conditions.push_back(concat("_partition = ", partition, " AND _offset >= ", from));
+        }
+        return conditions;
+    }
+};
+
+// Of a large stream, the sample has the ends of the partitions that have the most events.
+Result<SampleExtent> extent_of_sample(store::Reader& reader, ObjectId stream) {
     constexpr const char* ends =
         "SELECT partition, end_offset, end_offset - start_offset FROM main._ends WHERE stream = ?1 AND "
         "end_offset > start_offset ORDER BY 3 DESC, 1";
     const OwnedRows partitions = TRY(select_rows(reader, ends, {id_value(stream)}));
-    std::int64_t events = 0;
+    SampleExtent extent;
     for (const OwnedRow& row : partitions)
-        events += row[2].integer;
-    if (events <= searched_sample_events) return std::vector<std::string>{"TRUE"};
-    std::vector<std::string> ranges;
-    const std::int64_t count = std::min<std::int64_t>(std::ssize(partitions), searched_partitions_max);
-    for (const OwnedRow& row : std::span(partitions).first(static_cast<std::size_t>(count)))
-        ranges.push_back(concat("_partition = ", row[0].integer,
-                                " AND _offset >= ", row[1].integer - searched_sample_events / count));
-    return ranges;
+        extent.events += row[2].integer;
+    const bool is_whole = extent.events <= searched_sample_events;
+    const std::int64_t count =
+        std::min<std::int64_t>(std::ssize(partitions), is_whole ? INT64_MAX : searched_partitions_max);
+    for (const OwnedRow& row : std::span(partitions).first(static_cast<std::size_t>(count))) {
+        extent.starts[row[0].integer] = row[1].integer - (is_whole ? row[2].integer : searched_sample_events / count);
+        extent.ends[row[0].integer] = row[1].integer;
+    }
+    return extent;
+}
+
+// Dashboards, alerts and `weir search --follow` repeat their searches, so a worker remembers what each trial found,
+// and then reads only the events that came later.
+struct PastTrial {
+    std::int64_t began_ms = 0, found = 0;
+    PartitionOffsets ends = {};
+};
+
+std::map<std::string, PastTrial>& past_trials() {
+    thread_local std::map<std::string, PastTrial> trials;
+    return trials;
 }
 
 class MatchCount final : public store::RowSink {
@@ -52,9 +90,14 @@ class MatchCount final : public store::RowSink {
 class SearchedSample {
   public:
     using RunQuery = std::function<Status(const std::string& text, store::RowSink& sink)>;
-    SearchedSample(const sql::CalledSearch& called, const sql::TableShape& relation, std::vector<std::string> ranges,
-                   const RunQuery& run)
-        : relation_(relation.name), ranges_(std::move(ranges)), run_(run) {
+    // `identity` has all else that the result of a trial depends on.
+    SearchedSample(const sql::CalledSearch& called, const sql::TableShape& relation, std::string identity,
+                   SampleExtent extent, std::int64_t now_ms, const RunQuery& run)
+        : relation_(relation.name),
+          identity_(std::move(identity)),
+          extent_(std::move(extent)),
+          now_ms_(now_ms),
+          run_(run) {
         if (!called.zone.empty()) arguments_ = " AT TIME ZONE " + sql::quote_string(called.zone);
         if (called.shape.columns.size() < relation.columns.size())
             for (const auto& column : called.shape.columns)
@@ -68,21 +111,43 @@ class SearchedSample {
         return matches(reading.search, true).value_or(0);
     }
     std::optional<std::int64_t> matches(const std::string& search, bool counts_all) const {
+        const std::string head = concat("SELECT ", counts_all ? "count(*)" : "1", " FROM ", sql::quoted_name(relation_),
+                                        " WHERE search(", sql::quote_string(search), arguments_, ") AND ");
+        const std::string key = concat(identity_, head);
+        std::map<std::string, PastTrial>& past = past_trials();
+        PastTrial trial{.began_ms = now_ms_};
+        if (const auto known = past.find(key); known != past.end() && is_usable(known->second, counts_all))
+            trial = known->second;
+        std::vector<std::string> ranges = extent_.ranges(trial.ends);
+        if (extent_.events <= searched_sample_events &&
+            (trial.ends.empty() || std::ssize(ranges) > searched_partitions_max)) {
+            trial = {.began_ms = now_ms_};
+            ranges = {"TRUE"};
+        }
         MatchCount found;
-        for (const std::string& range : ranges_) {
-            const std::string query =
-                concat("SELECT ", counts_all ? "count(*)" : "1", " FROM ", sql::quoted_name(relation_), " WHERE ",
-                       range, " AND search(", sql::quote_string(search), arguments_, ")", counts_all ? "" : " LIMIT 1");
-            if (!run_(query, found)) return std::nullopt;
+        found.total = trial.found;
+        for (const std::string& range : ranges) {
             if (!counts_all && found.total > 0) break;
+            if (!run_(concat(head, range, counts_all ? "" : " LIMIT 1"), found)) return std::nullopt;
+        }
+        if (extent_.events >= remembered_events_min) {
+            if (past.size() >= remembered_trials_max && !past.contains(key)) past.clear();
+            past[key] = {trial.began_ms, found.total, extent_.ends};
         }
         return found.total;
     }
 
   private:
-    const std::string relation_;
+    bool is_usable(const PastTrial& trial, bool counts_all) const {
+        const std::int64_t age_ms = now_ms_ - trial.began_ms;
+        return extent_.events >= remembered_events_min && age_ms >= 0 &&
+               age_ms < (counts_all && trial.found > 0 ? remembered_count_ms : remembered_ms);
+    }
+
+    const std::string relation_, identity_;
     std::string arguments_;  // after the text
-    const std::vector<std::string> ranges_;
+    const SampleExtent extent_;
+    const std::int64_t now_ms_;
     const RunQuery& run_;
 };
 
@@ -114,7 +179,9 @@ class NearMisses {
             // A misspelt field has a better hint in its own warning.
             const bool is_misspelt =
                 unknown && !unknown->suggestion.empty() && !unknown->suggestion.ends_with("." + term.member);
-            const sql::LooserReading* reading = found == 0 ? name_first_match(term, unknown && !is_misspelt) : nullptr;
+            const sql::LooserReading* reading = found == 0 ? name_first_match(term, unknown && !is_misspelt)
+                                                : found    ? name_rest_of_day(term)
+                                                           : nullptr;
             if (reading == nullptr) continue;
             append_all(instead, called_.text.substr(copied, term.from - copied), reading->replacement);
             copied = term.to;
@@ -145,6 +212,14 @@ class NearMisses {
         return nullptr;
     }
 
+    // Such a term matches the earlier days, so nothing else tells that the last one is missing.
+    const sql::LooserReading* name_rest_of_day(const sql::SearchPart& term) {
+        if (term.rest_of_day.empty() || sample_.matches(term.rest_of_day, false).value_or(0) == 0) return nullptr;
+        named_.push_back(concat(shown_spelling(term.search), " ends at the midnight with which that day begins; ",
+                                shown_spelling(term.readings[0].search), " includes the whole day"));
+        return &term.readings[0];
+    }
+
     const sql::CalledSearch& called_;
     const SearchedSample& sample_;
     const std::string sampled_;
@@ -172,15 +247,15 @@ Warnings CatalogReader::near_misses(sql::RewrittenQuery& query, std::string_view
         const bool is_stream = table->kind == Kind::stream;
         // Rows have no order of arrival, so only a small table or view has a sample.
         if (!is_stream && stored_rows(name).value_or(INT64_MAX) > searched_sample_events) continue;
-        const Result<std::vector<std::string>> ranges =
-            is_stream ? ranges_of_sample(reader_, table->stream->id) : std::vector<std::string>{"TRUE"};
-        if (!ranges) continue;
+        const Result<SampleExtent> extent = is_stream ? extent_of_sample(reader_, table->stream->id) : SampleExtent();
+        if (!extent) continue;
         const NearMisses::FindUnknown find_unknown = [&](const std::string& member) -> std::optional<UnknownField> {
             if (!is_stream) return std::nullopt;
             const Result<std::vector<SampledField>> fields = sampled_fields(reader_, table->stream->id);
             return fields ? unknown_field(*table->stream, fields.value(), member) : std::nullopt;
         };
-        const SearchedSample sample(called, table->shape, ranges.value(), run);
+        const std::string identity = concat(table->object.id.text(), " ", table->object.version, " ", zone, " ");
+        const SearchedSample sample(called, table->shape, identity, extent.value(), now_ms_, run);
         NearMisses misses(called, sample, concat(is_stream ? "sampled event of " : "row of ", name), find_unknown);
         if (std::optional<Warning> warning = misses.find(query.members)) add_once(warnings, std::move(*warning));
     }

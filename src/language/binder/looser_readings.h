@@ -25,6 +25,7 @@ struct SearchPart {
     std::string member = {};                   // see SearchTerm
     std::vector<LooserReading> readings = {};  // the closest first
     bool widens_time = false;                  // the first reading adds the rest of a day, a minute or a second
+    std::string rest_of_day = {};              // if that is a day: a search for what the reading adds
 };
 
 // The terms in their order, and at last the whole search. Empty: the search is not valid.

@@ -4,6 +4,7 @@ import random
 import zlib
 from urllib.parse import quote
 
+from support import serving
 from support.decimals import answer_to
 from support.harness import Server, wait_for
 
@@ -63,6 +64,9 @@ def test_near_misses_reach_sql_the_command_line_and_alerts():
                 "time: 0.0106": '"time: 0.0106"', "child:103": "103",
                 "time:0.0106": '"time: 0.0106"', '{"a":{"b":"Wget/1.21","c":null},"n":101}': '"Wget/1.21" 101',
                 "time:[2019-01-20 TO 2019-01-21] curl": "time:[2019-01-20 TO 2019-01-22} curl",
+                "time:[2019-01-20 TO 2019-01-22]": "time:[2019-01-20 TO 2019-01-23}",
+                "time:<=2019-01-21": "time:<2019-01-22", "time:[2019-01-20 TO 2019-01-23]": None,
+                "time:[2019-01-20 TO 2019-01-22}": None, "time:<=2019-01-21T10:43": None,
                 "status:40": None, "agent:bingbot": None, '"full disk"': None, "agent:curl/8.5": None}.items():
             instead = searched(server, "web", text)[1]
             assert (instead and " ".join(instead.split())) == want, (text, instead)
@@ -81,6 +85,25 @@ def test_near_misses_reach_sql_the_command_line_and_alerts():
         assert made["warnings"] == [warning]
         shown = "SELECT warnings FROM sys.alerts WHERE name = 'bots'"
         wait_for(lambda: server.sql(shown) == [[warning]], "the warning")
+
+
+def test_near_misses_of_a_large_stream_follow_its_new_events():
+    with Server() as server:
+        server.sql("CREATE STREAM web (n INTEGER, agent TEXT) PARTITIONS 2")
+        server.post("web", '{"n":0,"agent":"curl"}\n' * 5000)
+        for agent, want in ("curl", ([], None)), ("a bot", ([], "agent:*bot*")), ("bot", ([1], None)):
+            server.post("web", json.dumps({"n": 1, "agent": agent}))
+            for _ in range(2):
+                assert searched(server, "web", "agent:bot") == want, agent
+
+
+def test_near_misses_do_not_tell_a_saved_query_of_other_customers():
+    with serving.serving() as server:
+        serving.sql(server, "CREATE QUERY found (:site INTEGER, :q TEXT) AS "
+                            "SELECT page FROM secret_visits WHERE site = :site AND search(:q, page)")
+        for secret, url in ("limited", "site=1&"), (serving.token(server, queries=["found"]), ""):
+            answer = json.loads(serving.ask(server, secret, "found", url + "q=page:secret")[2])
+            assert answer["rows"] == [] and "warnings" not in answer, answer
 
 
 def push(server, values, **headers):
@@ -112,9 +135,16 @@ def test_words_skip_added_digits_but_no_delete_matches_more():
         inner = "(SELECT event_id FROM loki_logs WHERE search('503'))"
         for condition, want in (("search('503')", 3), (f"event_id IN {inner}", 3), ("search('NOT 503')", without),
                                 ("NOT search('503')", without), (f"event_id NOT IN {inner}", without),
+                                ("event_id IN (SELECT event_id FROM failures)", 3),
                                 ("event_id NOT IN (SELECT event_id FROM failures)", without)):
             notice = answer_to(server, "EXPLAIN DELETE FROM loki_logs WHERE " + condition)["notice"]
             assert f" {want} of 600 " in notice, (condition, notice)
+        server.sql("CREATE TABLE ids (id TEXT PRIMARY KEY)")
+        server.sql("INSERT INTO ids SELECT event_id FROM loki_logs")
+        assert len(server.sql(f"DELETE FROM ids WHERE id IN {inner} RETURNING id")) == 3
+        assert len(server.sql(f"DELETE FROM ids WHERE id NOT IN {inner} RETURNING id")) == without
+        server.sql("DELETE FROM loki_logs USING failures f WHERE f.event_id = loki_logs.event_id AND ? = 1", params=[1])
+        assert server.sql("SELECT count(*) FROM loki_logs") == [[597]]
 
 
 def test_loki_keeps_tenants_apart_and_reads_deflate_and_latin_1():

@@ -72,6 +72,9 @@ void add_field_readings(const SearchTerm& term, std::string_view written, Search
     if (const std::optional<std::string> range = range_to_end_of_time(token)) {
         add_value(*range);
         part.widens_time = true;
+        const std::string end = without_escapes(token.form == TokenForm::range ? token.high : token.text);
+        if (end.size() == 10)
+            part.rest_of_day = concat(field, "{", end, " TO ", following_time(end).value_or(end), "}");
     }
     const bool is_equality = token.sign == ":" || token.sign == "=";
     const std::string value = token.form == TokenForm::plain ? without_punctuation(token.text) : token.text;
