@@ -163,6 +163,9 @@ def test_files_with_bare_returns_dated_names_and_serial_dates():
             text = "".join(f"{name}2026-03-05 08:15:0{s} INFO up\n" for s in range(3)).encode()
             assert server.cli("produce", f"grep{n}", "--format", "raw", "--declare", input=text).returncode == 0
             assert server.sql(f"SELECT max(time) FROM grep{n}") == [["2026-03-05T08:15:02.000Z"]]
+        text = "".join(f"2026-03-05T08:15:0{s}Z:app.log: up\n" for s in range(3)).encode()
+        assert server.cli("produce", "ahead", "--format", "raw", "--declare", input=text).returncode == 0
+        assert server.sql("SELECT max(time) FROM ahead") == [["2026-03-05T08:15:02.000Z"]]
         table = b"due,order_date,amount\n45123,45100,45000\n45130,NULL,46000\n45131,45101,47000\n"
         notes = server.cli("produce", "t", "--format", "csv", "--declare", "--dry-run", input=table).stderr.decode()
         assert [line.split()[2] for line in notes.splitlines() if "'excel'" in line] == ["due", "order_date"], notes
