@@ -75,7 +75,9 @@ def test_networks_webhooks_and_alerts_pass_a_flaky_proxy():
         becomes(lambda: sorted(event["g"] for event in hook.events()), sorted(want), "each event under one id")
         assert len(passes_of(hook)) == 1
         assert len(hook.messages) - len({headers["webhook-id"] for headers, _ in hook.messages}) <= to_hook.failures
-        assert len(rows_of(hook, "counts") + rows_of(hook, "events")) <= 2 * len(want) + 1000 * to_hook.failures
+        # A row that is added during the pass can come both with the pass and as a change.
+        repeats_max = 1000 * to_hook.failures + len(want) - 3500
+        assert len(rows_of(hook, "counts") + rows_of(hook, "events")) <= 2 * len(want) + repeats_max
         becomes(lambda: sum(server.metric(f'weir_sink_retries_total{{sink="{name}"}}')
                             for name in ("counts", "events")) >= 2, True, "the metric")
         for n in range(8):
