@@ -236,6 +236,7 @@ class Recomputation {
         if (table == nullptr || !table->is_table()) return false;
         const std::vector<KeyTerm> terms = key_terms(number, *table);
         std::vector<std::string> values;
+        values.reserve(terms.size());
         for (const KeyTerm& term : terms)
             values.push_back(term.value);
         std::vector<Cells> keys;
