@@ -112,7 +112,7 @@ Result<Exit> do_why(const Asking& ask, const WhyOptions& options) {
 }  // namespace
 
 void declare_why(Command& weir) {
-    Command& why = weir.add("why", "show what each view, sink and consumer has made of an event");
+    Command& why = weir.add("why", "show what views, sinks and consumers made of an event");
     why.help = {
         "STREAM [ID | PARTITION:OFFSET | SEARCH...]",
         "  weir why orders 4711                        by its id\n"
