@@ -228,7 +228,7 @@ test("a node that is gone is said, what was there stays, and it comes back by it
   const { folder, port } = mortal;
   await mortal.stop();
   await page.getByText(/No connection to the server since/).waitFor();
-  await page.getByRole("heading", { name: "Streams", exact: true }).waitFor();
+  await page.getByRole("heading", { name: "What is arriving", exact: true }).waitFor();
   await page.locator(".stale-line").first().waitFor();
   await accessible(page);
   await shot(page, "node-down");
