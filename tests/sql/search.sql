@@ -89,7 +89,7 @@ RUN QUERY found (q = '(warn OR (see');
 RUN QUERY found (q = 'main.go:42');
 --> n
 --> 2
---> no warnings
+--> warning: has a field main.go
 RUN QUERY found (q = 'plgu:A_PLUG');
 --> n
 --> none

@@ -24,11 +24,11 @@ RUN QUERY found (q = 'level:warn user:bo tags:b');
 RUN QUERY found (q = 'req.user:ada');
 --> n
 --> 3
---> no warnings
+--> warning: has a field req.user
 RUN QUERY found (q = 'name:"Ada L" status:404');
 --> n
 --> 4
---> no warnings
+--> warning: has a field status
 RUN QUERY found (q = '-/health -*peer*');
 --> n
 --> 23
