@@ -101,13 +101,25 @@ def test_mail_is_not_held_up_by_one_recipient_or_one_text():
         reports(server, "", 0)
 
         mail.replies({BOB: "452 4.2.2 Mailbox full"})
-        change(server, 1, "full", "next")
-        mail.gets("[FIRING] down (next)")
-        reports(server, "Mailbox full", 1)
+        for host in "full", "next":
+            change(server, 1, host)
+            mail.gets(f"[FIRING] down ({host})")
+        reports(server, "Mailbox full", 2)
         mail.replies({})
         reports(server, "", 0)
         assert [receivers(host) for host in ("unknown", "grey")] == [[[BOB]], [[ANN], [BOB]]]
-        assert sorted([receivers("full"), receivers("next")]) == [[[ANN]], [[ANN], [BOB]]]
+        assert receivers("full") == receivers("next") == [[ANN], [BOB]]
+        assert [one["message"]["Subject"] for one in mail.mails()][-2:] == [
+            "[FIRING] down (full)", "[FIRING] down (next)"]
+
+        mail.replies({BOB: "452 4.2.2 Mailbox full"})
+        change(server, 1, "restart")
+        reports(server, "Mailbox full", 1)
+        assert server.stop() == 0
+        mail.replies({})
+        server.start()
+        reports(server, "", 0)
+        assert receivers("restart") == [[ANN], [BOB]]
 
         mail.replies({"DATA": "554 5.7.1 Spam"})
         change(server, 1, "spam")

@@ -2,10 +2,10 @@
 
 #include "alert/detail/messages.h"
 
+#include <algorithm>
 #include <chrono>
 #include <functional>
 #include <utility>
-#include <vector>
 
 namespace weir::alert {
 namespace {
@@ -15,17 +15,37 @@ constexpr std::int64_t refused_login_pause_ms = 300'000;
 
 }  // namespace
 
-Delivery::Delivery(connection::Connection to, const Message& message, const Reloadable& settings,
-                   const Reached& earlier, os::Bell& bell)
-    : to_(std::move(to)) {
+std::vector<std::string> recipients_of(const connection::Connection* to) {
+    if (to == nullptr || to->kind != connection::Kind::smtp) return {""};
+    return connection::mail_recipients(to->parts);
+}
+
+std::size_t next_message_of(const State& state, const std::string& recipient) {
+    const auto last = state.last_sent.find(recipient);
+    if (last == state.last_sent.end()) return 0;
+    const auto sent = std::ranges::find(state.outbox, last->second, &Message::id);
+    return sent == state.outbox.end() ? 0 : static_cast<std::size_t>(sent - state.outbox.begin()) + 1;
+}
+
+bool remove_sent_messages(State& state, const std::vector<std::string>& recipients) {
+    std::size_t count = state.outbox.size();
+    for (const std::string& recipient : recipients)
+        count = std::min(count, next_message_of(state, recipient));
+    state.outbox.erase(state.outbox.begin(), state.outbox.begin() + static_cast<std::ptrdiff_t>(count));
+    const auto is_removed = [&state](const auto& last) {
+        return std::ranges::count(state.outbox, last.second, &Message::id) == 0;
+    };
+    return std::erase_if(state.last_sent, is_removed) > 0;
+}
+
+Delivery::Delivery(connection::Connection to, std::vector<std::string> recipients, const Message& message,
+                   const Reloadable& settings, os::Bell& bell)
+    : to_(std::move(to)), recipients_(std::move(recipients)) {
     const Message sent = as_sent(message, settings.label, settings.public_url);
     std::function<DeliveryOutcome()> work;
     if (to_.kind == connection::Kind::smtp) {
         mailer_.emplace(to_);
-        work = [this, mail = mail_for(sent, settings.label),
-                reached = earlier.message_id == sent.id ? earlier : Reached()] {
-            return send_mail(mail, reached.recipients);
-        };
+        work = [this, mail = mail_for(sent, settings.label)] { return send_mail(mail); };
     } else {
         webhook_.emplace(to_);
         work = [this, sent] { return post(sent); };
@@ -42,22 +62,16 @@ Delivery::~Delivery() {
 }
 
 DeliveryOutcome Delivery::post(const Message& message) {
-    Status status = webhook_->send({message.id, body_for(to_, message)});
-    return {std::move(status), webhook_->status() == 413 || webhook_->status() == 422, webhook_->retry_after_ms()};
+    const Status status = webhook_->send({message.id, body_for(to_, message)});
+    return {status, webhook_->status() == 413 || webhook_->status() == 422, webhook_->retry_after_ms(),
+            status ? recipients_ : std::vector<std::string>()};
 }
 
-DeliveryOutcome Delivery::send_mail(const adapters::Mail& mail, std::set<std::string> reached) {
-    std::vector<std::string> left = connection::mail_recipients(to_.parts);
-    std::erase_if(left, [&reached](const std::string& address) { return reached.contains(address); });
-    if (left.empty()) return {};  // a reload has removed the others
-    const adapters::MailOutcome sent = mailer_->send(mail, left);
-    reached.insert(sent.reached.begin(), sent.reached.end());
+DeliveryOutcome Delivery::send_mail(const adapters::Mail& mail) {
     using enum adapters::MailRefusal;
-    // A server that takes no recipient at all may only lack the permission to relay, so the message waits for that.
-    return {sent.status,
-            sent.refusal == content || (sent.refusal == recipients && !reached.empty()),
-            sent.refusal == login ? refused_login_pause_ms : 0,
-            {mail.id, reached}};
+    const adapters::MailOutcome sent = mailer_->send(mail, recipients_);
+    return {sent.status, sent.refusal == content, sent.refusal == login ? refused_login_pause_ms : 0, sent.reached,
+            sent.refusal == recipients};
 }
 
 }  // namespace weir::alert

@@ -1,4 +1,7 @@
 // One attempt to send a message, to a webhook or by mail, in a thread of its own.
+//
+// Each recipient goes through an alert's outbox in order and at its own pace. So one whose mailbox is full misses
+// nothing, and does not delay the others.
 #pragma once
 
 #include "adapters/mail.h"
@@ -10,31 +13,34 @@
 #include "connection/webhook.h"
 #include "os/bell.h"
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <set>
 #include <string>
+#include <vector>
 
 namespace weir::alert {
 
-// The recipients who have got a mail, while others have not.
-struct Reached {
-    std::string message_id;
-    std::set<std::string> recipients;
-};
+// Returns the addresses of a mail connection. Any other connection, or a missing one, has one recipient named "".
+std::vector<std::string> recipients_of(const connection::Connection* to);
+// Returns the place in the outbox of the recipient's next message, or the size of the outbox if it has none.
+std::size_t next_message_of(const State& state, const std::string& recipient);
+// Removes the messages that none of `recipients` still needs. Returns whether the state has changed.
+bool remove_sent_messages(State& state, const std::vector<std::string>& recipients);
 
 struct DeliveryOutcome {
     Status status = {};
-    bool is_refused = false;    // another attempt would fail too
-    std::int64_t pause_ms = 0;  // before the connection gets any other message
-    Reached reached = {};       // in this attempt and in earlier ones
+    bool refuses_message = false;           // another attempt would fail too
+    std::int64_t pause_ms = 0;              // before the connection gets any other message
+    std::vector<std::string> reached = {};  // the recipients who have got the message
+    bool refuses_others = false;            // the mail server has permanently refused all other recipients
 };
 
 class Delivery {
   public:
-    // `to` is an alert_receiver(). `earlier` counts only if it is about this message.
-    Delivery(connection::Connection to, const Message& message, const Reloadable& settings, const Reached& earlier,
-             os::Bell& bell);
+    // `to` is an alert_receiver(), and `recipients` are some of its recipients_of().
+    Delivery(connection::Connection to, std::vector<std::string> recipients, const Message& message,
+             const Reloadable& settings, os::Bell& bell);
     ~Delivery();  // cancels it
 
     const connection::Connection& to() const { return to_; }
@@ -42,9 +48,10 @@ class Delivery {
 
   private:
     DeliveryOutcome post(const Message& message);
-    DeliveryOutcome send_mail(const adapters::Mail& mail, std::set<std::string> reached);
+    DeliveryOutcome send_mail(const adapters::Mail& mail);
 
     const connection::Connection to_;
+    const std::vector<std::string> recipients_;
     std::optional<connection::WebhookSender> webhook_;
     std::optional<adapters::MailSender> mailer_;
     std::optional<Job<DeliveryOutcome>> job_;

@@ -211,6 +211,7 @@ std::string encode_state(const State& state, bool with_pending) {
                       {"connection", state.connection},
                       {"instances", instances},
                       {"outbox", outbox},
+                      {"last_sent", state.last_sent},
                       {"past", past},
                       {"delivery_error", state.delivery_error},
                       {"warnings", state.warnings},
@@ -243,6 +244,8 @@ State decode_state(std::string_view text) {
         state.instances[text_in(one, "object")] = instance_of(one);
     for (const OrderedJson& one : member_of(json, "outbox"))
         state.outbox.push_back({text_in(one, "id"), text_in(one, "body"), integer_in(one, "at_ms")});
+    for (const auto& one : member_of(json, "last_sent").items())
+        state.last_sent[one.key()] = text_of(one.value());
     for (const OrderedJson& one : member_of(json, "past"))
         state.past.push_back({text_in(one, "object"), text_in(one, "relation"), integer_in(one, "since_ms"),
                               integer_in(one, "resolved_ms")});

@@ -130,6 +130,8 @@ struct State {
     std::string warnings;                                        // of its last check
     std::vector<PastFiring> past;                                // in the order in which they resolved
     std::string sentence;                                        // of its definition. The log does not keep this
+    // By recipient: the id of the last message of `outbox` that it no longer needs. That message stays for the others.
+    std::map<std::string, std::string> last_sent;
 };
 // With many instances, only the first ones keep their rows and their whole text, so that the result stays below 1 MiB.
 std::string encode_state(const State& state, bool with_pending);

@@ -120,9 +120,9 @@ Changed silence_alert(const Parts& parts, const sql::ChangeAlert& said, const st
 Changed send_test(const Parts& parts, const std::string& connection, const std::atomic<bool>& is_stopping) {
     const Reloadable now = parts.reloadable();
     const Moment moment{parts.statements.clock.wall_ms(), parts.node, now.label};
-    connection::Connection to = TRY(connection::alert_receiver(*now.connections, connection));
+    const connection::Connection to = TRY(connection::alert_receiver(*now.connections, connection));
     os::Bell bell;
-    const Delivery delivery(std::move(to), test_message(moment), now, {}, bell);
+    const Delivery delivery(to, recipients_of(&to), test_message(moment), now, bell);
     while (delivery.result() == nullptr) {
         if (is_stopping) return Error{Errc::shutting_down, "this node is stopping"};
         bell.wait_for(std::chrono::milliseconds(100));

@@ -365,7 +365,7 @@ void Watcher::finish_deliveries() {
         if (delivery.result() == nullptr) return false;
         paused_[item.first] = {now_us_ + delivery.result()->pause_ms * 1000, delivery.to()};
         if (const auto at = tracked_.find(item.second.state_name); at != tracked_.end())
-            note_delivery(at->second, item.second.message_id, *delivery.result());
+            note_delivery(at->second, item.second, *delivery.result());
         return true;
     });
     std::erase_if(paused_, [this](const auto& item) {
@@ -374,47 +374,80 @@ void Watcher::finish_deliveries() {
     });
 }
 
-void Watcher::note_delivery(Tracked& alert, const std::string& message_id, const DeliveryOutcome& attempt) {
+void Watcher::note_delivery(Tracked& alert, const Sending& sending, const DeliveryOutcome& attempt) {
     State& state = alert.state;
     const Status& outcome = attempt.status;
-    alert.reached = attempt.reached;
-    // Neither a refused message nor one recipient's full mailbox may hold up the next message.
+    for (const std::string& recipient : attempt.reached)
+        state.last_sent[recipient] = sending.message_id;
+    const auto message = std::ranges::find(state.outbox, sending.message_id, &Message::id);
+    const auto place = static_cast<std::size_t>(message - state.outbox.begin());
+    const auto is_past = [&](const std::string& recipient) { return next_message_of(state, recipient) > place; };
+    const std::vector<std::string> all = recipients_of(reloadable_.connections->find(state.connection));
+    // A refused message must not hold up the next one. But a server that takes no recipient at all may only lack the
+    // permission to relay, so the message waits for that.
     const bool is_over =
-        outcome || attempt.is_refused || (!attempt.reached.recipients.empty() && state.outbox.size() > 1);
-    (outcome ? delivered_ : is_over ? dropped_ : failed_).add();
-    if (!outcome && (is_over || state.delivery_error.empty())) {
-        obs::log(obs::Level::warning, "alert_not_delivered",
-                 {{"alert", state.alert}, {"connection", state.connection}, {"why", outcome.error().detail}});
+        outcome || attempt.refuses_message || (attempt.refuses_others && std::ranges::any_of(all, is_past));
+    for (const std::string& recipient : sending.recipients) {
+        Retry& retry = alert.retries[recipient];
+        if (is_over) state.last_sent[recipient] = sending.message_id;
+        retry.delay_us =
+            is_over || is_past(recipient) ? 0 : std::clamp(retry.delay_us * 2, send_retry_us_min, send_retry_us_max);
+        retry.at_us = now_us_ + retry.delay_us;
     }
-    state.delivery_error = outcome ? "" : outcome.error().detail;
-    if (is_over) std::erase_if(state.outbox, [&](const Message& message) { return message.id == message_id; });
-    alert.retry_us = is_over ? 0 : std::clamp(alert.retry_us * 2, send_retry_us_min, send_retry_us_max);
-    alert.send_at_us = now_us_ + alert.retry_us;
+    std::erase_if(alert.retries, [&all](const auto& item) { return std::ranges::count(all, item.first) == 0; });
+    if (!outcome) {
+        (is_over ? dropped_ : failed_).add();
+        if (is_over || state.delivery_error.empty())
+            obs::log(obs::Level::warning, "alert_not_delivered",
+                     {{"alert", state.alert}, {"connection", state.connection}, {"why", outcome.error().detail}});
+        state.delivery_error = outcome.error().detail;
+    } else if (message == state.outbox.end() || std::ranges::all_of(all, is_past)) {
+        delivered_.add();
+        if (std::ranges::none_of(alert.retries, [](const auto& item) { return item.second.delay_us > 0; }))
+            state.delivery_error.clear();
+    }
+    remove_sent_messages(state, all);
     alert.is_dirty = true;
 }
 
-// Each connection gets one message at a time, and each alert's messages keep their order.
+// Returns what the alert can send now, and since when. That is the next message of the recipient who has waited
+// longest, for all recipients who need the same one.
+std::optional<std::pair<std::int64_t, Watcher::Sending>> Watcher::due_sending(const std::string& name, Tracked& alert) {
+    State& state = alert.state;
+    std::vector<std::string> recipients = recipients_of(reloadable_.connections->find(state.connection));
+    if (remove_sent_messages(state, recipients)) alert.is_dirty = true;
+    if (state.outbox.empty()) state.delivery_error.clear();  // a reload has removed the recipients who were behind
+    std::pair<std::int64_t, std::size_t> first(INT64_MAX, 0);
+    for (const std::string& recipient : recipients)
+        if (const std::size_t next = next_message_of(state, recipient); next < state.outbox.size())
+            first = std::min(first, std::pair(alert.retries[recipient].at_us, next));
+    if (!has_come(first.first)) return std::nullopt;
+    const std::string& id = state.outbox[first.second].id;
+    if (waits_for_log(alert) && find_object(*catalog_->objects, state_kind, name).text.find(id) == std::string::npos)
+        return std::nullopt;
+    std::erase_if(recipients, [&](const std::string& one) { return next_message_of(state, one) != first.second; });
+    return std::pair(first.first, Sending{name, id, std::move(recipients)});
+}
+
+// Each connection gets one message at a time, and each recipient gets an alert's messages in order.
 void Watcher::begin_deliveries() {
-    std::multimap<std::int64_t, std::string> due;
-    for (const auto& [name, alert] : tracked_) {
+    std::multimap<std::int64_t, Sending> due;
+    for (auto& [name, alert] : tracked_) {
         const auto is_own = [own = &name](const auto& item) { return item.second.state_name == *own; };
-        if (alert.state.outbox.empty() || !has_come(alert.send_at_us) || std::ranges::any_of(sending_, is_own))
-            continue;
-        const std::string logged = find_object(*catalog_->objects, state_kind, name).text;
-        if (!waits_for_log(alert) || logged.find(alert.state.outbox.front().id) != std::string::npos)
-            due.emplace(alert.send_at_us, name);
+        if (alert.state.outbox.empty() || std::ranges::any_of(sending_, is_own)) continue;
+        if (auto next = due_sending(name, alert)) due.emplace(next->first, std::move(next->second));
     }
-    for (const auto& [at_us, name] : due) {
-        Tracked& alert = tracked_.at(name);
+    for (auto& [at_us, sending] : due) {
+        Tracked& alert = tracked_.at(sending.state_name);
         if (sending_.contains(alert.state.connection) || paused_.contains(alert.state.connection)) continue;
-        const Message message = alert.state.outbox.front();
         const auto to = connection::alert_receiver(*reloadable_.connections, alert.state.connection);
         if (!to) {
-            note_delivery(alert, message.id, {to.error()});
+            note_delivery(alert, sending, {to.error()});
             continue;
         }
-        sending_[alert.state.connection] = {
-            name, message.id, std::make_unique<Delivery>(to.value(), message, reloadable_, alert.reached, *bell_)};
+        const Message& message = *std::ranges::find(alert.state.outbox, sending.message_id, &Message::id);
+        sending.delivery = std::make_unique<Delivery>(to.value(), sending.recipients, message, reloadable_, *bell_);
+        sending_[alert.state.connection] = std::move(sending);
     }
 }
 

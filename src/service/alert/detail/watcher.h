@@ -25,6 +25,7 @@
 #include <set>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 namespace weir::alert {
@@ -47,20 +48,24 @@ class Watcher {
     enum class Write : std::uint8_t { none, under_way, done, failed };
     using Flag = std::shared_ptr<std::atomic<bool>>;
 
+    struct Retry {
+        std::int64_t at_us = 0;     // the earliest time of the next attempt
+        std::int64_t delay_us = 0;  // 0: the last attempt needs no retry
+    };
     struct Tracked {
         const BuiltIn* built_in = nullptr;  // neither this nor a definition: the alert, or its node, is gone
         std::optional<Definition> definition;
         Silences silences;
         State state;
-        bool is_dirty = false;   // the log may have another state
-        bool has_fired = false;  // in this process
-        bool is_current = true;  // what its last check read
-        Reached reached;         // the log does not keep this, so another leader sends to all recipients again
+        bool is_dirty = false;                 // the log may have another state
+        bool has_fired = false;                // in this process
+        bool is_current = true;                // what its last check read
+        std::map<std::string, Retry> retries;  // by recipient
         std::int64_t revision = 0;
         std::shared_ptr<std::atomic<Write>> write = std::make_shared<std::atomic<Write>>(Write::none);
         std::int64_t last_took_us = 0;  // of its query
         // Monotonic times.
-        std::int64_t write_at_us = 0, send_at_us = 0, retry_us = 0;
+        std::int64_t write_at_us = 0;
         std::int64_t check_at_us = 0, early_check_at_us = 0;  // the second applies if a view has changed
         std::int64_t resolve_at_us = 0;                       // nothing resolves before it
         Flag has_view_changed = std::make_shared<std::atomic<bool>>(false);
@@ -75,7 +80,8 @@ class Watcher {
     };
     struct Sending {
         std::string state_name, message_id;
-        std::unique_ptr<Delivery> delivery;
+        std::vector<std::string> recipients;
+        std::unique_ptr<Delivery> delivery = nullptr;
     };
     struct Pause {
         std::int64_t until_us = 0;
@@ -97,7 +103,8 @@ class Watcher {
     void finish_check();
     void begin_check();
     void finish_deliveries();
-    void note_delivery(Tracked& alert, const std::string& message_id, const DeliveryOutcome& attempt);
+    void note_delivery(Tracked& alert, const Sending& sending, const DeliveryOutcome& attempt);
+    std::optional<std::pair<std::int64_t, Sending>> due_sending(const std::string& name, Tracked& alert);
     void begin_deliveries();
     void follow_log(const std::string& name, Tracked& alert);
     void store(const std::string& name, Tracked& alert);
