@@ -179,12 +179,12 @@ def test_lossless_statements_say_how_many_events_they_give_up():
                                            (3, "RESUME SINK cold FROM '2000-01-01'", False)):
             server.sql("PAUSE SINK cold")
             send(server, range(count))
-            assert (f"gives up {count} events" in warnings(server, statement)) == gives_up
+            assert (f"gives up at most {count} events" in warnings(server, statement)) == gives_up
         has_written(server, "cold", 10)
         server.sql("PAUSE SINK cold")
         send(server, range(4))
         is_held(server)
-        assert "gives up 4 events" in warnings(server, "DROP SINK cold")
+        assert "gives up at most 4 events" in warnings(server, "DROP SINK cold")
         shows(server, "SELECT count(*) FROM s", [[0]])
 
 
@@ -198,7 +198,7 @@ def test_lossless_columns_have_the_whole_record_and_wait_at_a_refused_row():
         assert retried(lambda: produce(server.kafka, "s", batch([kept[0], too_long])))[0] == 0
         for name in "parquet", "iceberg":
             becomes(lambda: "offset 1, because it is LOSSLESS" in state_of(server, name)[1], True, name)
-            assert "gives up that 1 event" in warnings(server, f"RESUME SINK {name} SKIP")
+            assert "gives up that event" in warnings(server, f"RESUME SINK {name} SKIP")
             becomes(lambda: state_of(server, name, "lag, dead_letters"), [0, 1], name)
         server.sql("ALTER STREAM s ADD COLUMN note TEXT")
         assert produce(server.kafka, "s", batch(kept[1:]))[0] == 0

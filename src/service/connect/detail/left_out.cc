@@ -47,8 +47,8 @@ std::vector<std::string> left_out_fields(const Parts& parts, const Definition& s
     if (sink.said.is_source || sink.is_keyed || sink.said.is_lossless || parts.is_trial) return {};
     const record::StreamPtr stream = parts.catalog.snapshot()->stream(sink.said.relation);
     const auto connections = parts.connections();
-    const auto to = std::ranges::find(connections->all, sink.said.connection, &connection::Connection::name);
-    if (stream == nullptr || stream->id.packed() != sink.relation_id || to == connections->all.end() ||
+    const connection::Connection* const to = connections->find(sink.said.connection);
+    if (stream == nullptr || stream->id.packed() != sink.relation_id || to == nullptr ||
         sink.traits(to->kind).reads_events || parts.catalog.home().disk_hangs())
         return {};
     const auto sample = sample_of(parts, stream->id);

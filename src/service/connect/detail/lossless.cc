@@ -12,7 +12,8 @@ namespace {
 
 using Start = sql::ChangeConnector::From;
 
-// Counts the stored events that the sink has not written, and that arrived before `before_ms`.
+// Counts the offsets that the sink has not passed, of events that arrived before `before_ms`. That includes deleted
+// events, which only a read of all segments could tell apart.
 Result<std::int64_t> count_unwritten(const Parts& parts, const Definition& sink, const Progress& progress,
                                      std::int64_t before_ms) {
     query::EventQuery walk;
@@ -47,7 +48,7 @@ Result<std::vector<std::string>> warnings_of_skip(const Parts& parts, const Defi
     if (progress.error.empty() || sink.file_format() == adapters::FileFormat::records)
         return std::vector<std::string>();
     return std::vector{concat("if sink ", sink.said.name,
-                              " waits at a row that its target refuses, it gives up that 1 event. The event becomes a "
+                              " waits at a row that its target refuses, it gives up that event. The event becomes a "
                               "dead letter, and RETAIN and MAX no longer wait for it")};
 }
 
@@ -113,8 +114,8 @@ std::vector<std::string> warnings_of_given_up(const Parts& parts, const sql::Cha
     const Result<std::int64_t> count =
         count_unwritten(parts, sink, progress, statement.from == Start::time ? statement.from_ms : INT64_MAX);
     if (count && count.value() == 0) return {};
-    return {concat("this gives up ", count ? people_count_of(count.value(), "event") : "the events", " of ",
-                   stream->name, " that sink ", sink.said.name,
+    return {concat("this gives up ", count ? "at most " + people_count_of(count.value(), "event") : "the events",
+                   " of ", stream->name, " that sink ", sink.said.name,
                    " has not written: RETAIN and MAX no longer wait for them")};
 }
 
