@@ -49,7 +49,7 @@ class Reader {
     Result<ShardId> shard_of(const Listing& history);
     // Returns the marks of the entries after `after`.
     Result<std::vector<Mark>> marks(const Listing& history, LogIndex after);
-    // Returns the first or the last `count` marks of `kind`, `rows` or `update`, among those, the oldest first. It
+    // Returns the first or the last `count` marks after `after`, the oldest first. `kind` is `rows` or `update`. It
     // stops reading once it has them. A null `table` stands for all.
     enum class Side : std::uint8_t { first, last };
     Result<std::vector<Mark>> row_marks(const Listing& history, LogIndex after, ObjectId table, Side side,

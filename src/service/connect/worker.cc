@@ -31,7 +31,7 @@ Result<std::string> work(const Channel& channel, const FileReaders& readers) {
     connection.secret = order.text(1);
     connection.set_options(order.text(2));
     if (order.kind == Message::Kind::test) return adapters::test_connection(connection);
-    if (connection.kind == connection::Kind::smtp)  // it has replaced the connection of a connector
+    if (connection.kind == connection::Kind::smtp)  // a reload has changed the kind of a connection
         return Error{Errc::invalid_argument, "the connection is a mail server, which only alerts can use"};
     if (order.kind == Message::Kind::archive) return run_archive_job(channel, connection, order.text(3));
     if (order.kind == Message::Kind::describe && connection.kind == connection::Kind::kafka)

@@ -34,7 +34,7 @@ std::optional<std::string> decoded_secret(std::string_view text) {
     return out;
 }
 
-// The key of the second signature, if this secret gives one.
+// Returns the key of the second signature, which only a secret in base64 has.
 std::optional<std::string> second_key(std::string_view secret) {
     constexpr std::size_t unpadded_size_min = 32;  // the standard's shortest key; a shorter word is only a password
     if (secret.empty() || (secret.size() % 4 != 0 && secret.size() < unpadded_size_min)) return std::nullopt;

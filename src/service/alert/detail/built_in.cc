@@ -85,7 +85,7 @@ Findings check_slow_disks(const Health& health, const State&) {
     });
 }
 
-// Continues a sentence.
+// Returns ". Largest: ..." without a final period, or "" if no sizes are known.
 std::string largest_text(const Health& health) {
     std::string text;
     for (const auto& [name, bytes] : health.largest)

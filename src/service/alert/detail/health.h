@@ -67,7 +67,7 @@ struct Consumer {
     std::int64_t dead_letters = 0;                // of a sink
     std::int64_t slot_bytes = 0, slot_limit = 0;  // of a PostgreSQL source
     std::string connection = {};
-    std::int64_t errors = 0;                      // after which a source has skipped data, and that nobody has accepted
+    std::int64_t errors = 0;                      // of a source: the skipped files and records that nobody has accepted
     std::int64_t held_bytes = 0, held_limit = 0;  // of a lossless sink
     bool is_paused = false;
 };
@@ -117,7 +117,7 @@ struct Health {
     std::int64_t log_ahead_ms = 0;  // the append clock minus the wall clock
     std::vector<TypeChange> type_changes;
     std::vector<Consumer> consumers;
-    struct Shortened {  // a stream that MIN has cut
+    struct Shortened {  // a stream with MIN that has lost events to free disk space
         std::int64_t kept_ms = 0, retain_ms = 0, min_ms = 0;
     };
     std::map<std::string, Shortened> shortened;

@@ -27,7 +27,8 @@ bool is_without_column(const record::Schema& schema, const query::SampledField& 
             return column.source == record::ColumnSource::header &&
                    column.header == field.name.substr(record::header_prefix.size());
         });
-    // A pair is a part of its member's text, and the server makes the key of some streams from their columns.
+    // Other fields, such as key=value pairs, are parts of a member's text. `_key` is not lost if the server has
+    // computed it from the stream's columns.
     return field.name == "_key" && schema.partition_by < 0 && schema.dedup_key.empty() &&
            no_column([](const record::Column& column) { return column.source == record::ColumnSource::key; });
 }

@@ -9,8 +9,8 @@
 
 namespace weir::connect {
 
-// Returns the names that a search gives them, the most frequent first. They come from this node's sample of the stream,
-// so a rare member may be missing. There are none if the sample cannot be read.
+// Returns those fields as a search names them, the most frequent first. They come from this node's sample of the
+// stream, so a rare member may be missing. There are none if the sample cannot be read.
 std::vector<std::string> left_out_fields(const Parts& parts, const Definition& sink);
 
 // For CREATE SINK.

@@ -1,5 +1,5 @@
 // Sinks with LOSSLESS: where the clause is allowed, and how many events a statement about such a sink gives up.
-// definitions/sink_holds.h has what makes retention wait.
+// The code that makes retention wait is in definitions/sink_holds.h.
 #pragma once
 
 #include "connect/connectors.h"

@@ -3,7 +3,7 @@
 //   kind connector         NAME            its Definition; statements write it
 //   kind connector_state   cID.progress    its Progress; only its runs write these
 //                          cID.errors      the last refusals
-//                          cID.accepted    the number of the last one at ALTER ... ACCEPT ERRORS, which writes it
+//                          cID.accepted    the number of the last accepted refusal; ACCEPT ERRORS writes it
 //                          cID.files.N     the files that a source has read (worker/sources/file_source.cc)
 //                          cID.table.N     a SourceTable of a PostgreSQL source
 //                          cID.topic.NAME  a MirroredTopic; see also catalog/mirrored_topics.h
@@ -245,7 +245,7 @@ constexpr auto enum_names(GroupState /*unused*/) {
 struct MovingGroup {
     std::string name;
     GroupState state = GroupState::ready;
-    std::string reason = {};                    // why it is waiting, or will repeat records although it has moved
+    std::string reason = {};                    // why it is waiting, or why a moved group will repeat records
     std::int64_t partitions = 0;                // in which it has a position
     std::vector<std::uint32_t> checksums = {};  // of its positions in Kafka, one for each topic; empty: unknown
 };
@@ -266,12 +266,12 @@ struct Progress {
     std::vector<std::int64_t> later_bounds;   // of the further batches that a webhook has under way
     std::int64_t lag = 0;                     // of views and sources
     std::int64_t stalled_since_ms = 0;        // wall time of its last progress, while it fails or is silent; else 0
-    std::int64_t waiting_since_ms = 0;  // since when it has had `lag` and has finished no work, noted in the same way
-    std::int64_t unreadable = 0;        // the files in `lag` that cannot be opened
-    std::int64_t forgotten_before_ms = 0;  // a source with REMEMBER takes all files older than this as read
-    std::string file, version;             // that a source is reading; position.passed counts its events
-    std::string followed;                  // the position of a source with FOLLOW (connect/follower.h)
-    std::vector<std::int64_t> offsets;     // the next of each partition, of a Kafka source or a lossless sink
+    std::int64_t waiting_since_ms = 0;        // wall time since which it has had `lag` and has finished no work; else 0
+    std::int64_t unreadable = 0;              // the files in `lag` that cannot be opened
+    std::int64_t forgotten_before_ms = 0;     // a source with REMEMBER takes all files older than this as read
+    std::string file, version;                // that a source is reading; position.passed counts its events
+    std::string followed;                     // the position of a source with FOLLOW (connect/follower.h)
+    std::vector<std::int64_t> offsets;        // the next of each partition, of a Kafka source or a lossless sink
     SlotPosition slot;
     std::map<std::string, bool> are_numbers;  // a view's columns without a type, once they were sampled
     std::string warning;                      // of a sink's target, or of a source's columns
@@ -307,7 +307,7 @@ struct Refusal {
     std::int32_t partition = -1;  // -1: it is no event of a stream or topic
     std::int64_t offset = 0;
     std::string key, error;
-    std::int64_t number = 0;  // counts what a source has given up on; 0: this is something else
+    std::int64_t number = 0;  // numbers the files and records that a source has skipped; 0 for other entries
 };
 std::int64_t last_error_number(const std::vector<Refusal>& refusals);
 std::string encode_refusals(const std::vector<Refusal>& refusals);

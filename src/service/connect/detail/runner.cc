@@ -293,7 +293,8 @@ Status Runner::note_stall() {
     return {};
 }
 
-// For the same reason, the progress of a process that asks but finishes nothing is logged again.
+// Health reads no clock, and takes the lag from the time of the last entry. So this logs the progress again while a
+// process is alive but finishes no work.
 Status Runner::renew_waits() {
     for (const Definition& connector : definitions_)
         if (const Progress progress = progress_of(connector);

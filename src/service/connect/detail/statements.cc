@@ -163,7 +163,7 @@ Status bind_replaced_files(Format in_force, Definition& definition) {
     return {};
 }
 
-// A source of files keeps FROM NOW as a time. It is a little earlier, because a bucket rounds its times to seconds.
+// A source of files stores FROM NOW as a time just before now, because a bucket rounds its times to seconds.
 Status bind_first_file(const Parts& parts, Change& said) {
     TRY(require_format(parts.catalog.snapshot()->format, Format::v8, "FROM for a source of files"));
     if (said.from != Change::From::now) return {};

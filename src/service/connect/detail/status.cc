@@ -78,7 +78,8 @@ Status measure_lag(const Parts& parts, std::unique_ptr<store::Reader>& reader, c
     status.lag = lag;
     status.lag_ms = lag_ms;
     if (status.definition.holds_events()) {
-        // A running sink may be further than its progress, and stops with this count if it has missed events.
+        // A running sink may be ahead of its logged progress, so the count could be wrong. The error of a stopped
+        // sink already has the count.
         const ConnectorState state = status.progress.state;
         if (state == ConnectorState::running || state == ConnectorState::stopped) return {};
         const std::int64_t removed = TRY(count_removed(*reader, status.definition, status.progress));
@@ -525,7 +526,8 @@ std::vector<statement::SinkState> sink_states(const Parts& parts, const std::str
             const DeadLetter& own = letter.value();
             state.dead_letters.push_back({own.partition, own.offset, own.key.value_or(""), own.error});
         }
-        // Before format 4, a refused row was only counted. With KEY, a later event ends the letter of an earlier one.
+        // Before format 4, a refused row was only counted. With KEY, a later event removes the dead letter of
+        // an earlier one.
         const bool loses_letters = sink.discard_until > 0 || sink.created_in < Format::v4 || !sink.said.key.empty();
         if (loses_letters && progress.position.refused > std::ssize(state.dead_letters)) {
             for (const Refusal& refusal : decode_refusals(find_state(*present->objects, sink.id, errors_part).text))

@@ -21,9 +21,8 @@ class FileContent {
     FileContent& operator=(const FileContent&) = delete;
     ~FileContent();
 
-    Result<adapters::StoredFile> facts() const {
-        return adapters::describe_open_file(descriptor_, name_);
-    }  // as it is now
+    // Describes the file as it is now.
+    Result<adapters::StoredFile> facts() const { return adapters::describe_open_file(descriptor_, name_); }
     // Fewer bytes only at the end of the file. Errors: io.
     Result<std::string> stored_bytes(std::int64_t offset, std::int64_t count) const;
     bool is_packed() const;

@@ -14,7 +14,7 @@ struct DayRange {
     std::string first, last;
 };
 std::optional<DayRange> day_range_in(const std::string& pattern);  // only the first one counts
-// Returns what all paths that match begin with.
+// Returns the prefix that all matching paths have.
 std::string fixed_prefix(const std::string& pattern);
 
 // `**/` stands for any number of folders. Unfinished files never match: those with a name or folder that begins with a

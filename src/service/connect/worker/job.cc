@@ -160,7 +160,8 @@ std::string Job::shown(const std::string& error) const {
     return printable(cut_utf8(connection.without_secrets(error), shown_bytes_max));
 }
 
-// Sinks keep dead letters, and a PostgreSQL source counts for each table until the next copy, so they need no numbers.
+// Only sources of files and of Kafka number their refusals, for ACCEPT ERRORS. A sink keeps dead letters instead, and a
+// PostgreSQL source has a count for each table.
 Status Job::refuse(Refusal refusal, bool is_new) {
     if (definition.said.is_source && definition.slot.empty()) refusal.number = last_error_ + 1;
     return list(std::move(refusal), is_new);

@@ -61,10 +61,10 @@ class Job {
     Status pause(const std::string& why, std::int64_t pause_ms);
     bool pause_request(const connection::Retry& retry);  // a connection::OnRetry; a short pause keeps the state
     std::string shown(const std::string& error) const;   // without secrets, printable and short
-    // Lists a file or a row that the connector gives up on. A source counts that until somebody accepts it. One that is
-    // listed already counts again only with `is_new`, because each run may find it again.
+    // Lists a file or a row that the connector gives up on. A source reports it until ACCEPT ERRORS. Each run may find
+    // the same problem again, so one that is already listed counts as another error only with `is_new`.
     Status refuse(Refusal refusal, bool is_new = false);
-    // These are listed with the refusals, which are kept longer. Nothing is lost.
+    // These two list a problem that loses no data. When the list is full, their entries are removed first.
     Status put_off(const std::string& key, const std::string& why) { return list({0, -1, 0, key, why}); }
     Status warn(const std::string& key, const std::string& why);
 

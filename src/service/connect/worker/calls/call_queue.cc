@@ -141,8 +141,8 @@ bool CallQueue::is_singled_out(const Call& call) const {
     std::int64_t needed = std::clamp(racing, several_answers, many_answers);
     if (call.later_answers_ < needed) return false;
     // Another call that has failed or may yet time out, and that no answers have followed, may be the start of an
-    // outage. It may also be the next bad event, so it must not hold this one up for ever. All batches may have bad
-    // events, so they count as one such call.
+    // outage. It may also be the next bad event, so it must not hold this one up for ever. Every batch may contain a
+    // bad event, so all such batches together count as one call.
     const std::int64_t answered = call.is_part ? call.later_events_ : call.later_answers_;
     bool has_batch = false;
     for (auto at = open_.rbegin(); at != open_.rend() && needed <= answered; ++at) {
@@ -176,8 +176,9 @@ void CallQueue::note_answer(const Call& answered) {
     });
 }
 
-// An outage splits one batch, down to a few single events. Its parts have other ids, so the receiver itself must have
-// rejected it: behind a timeout, a gateway or a rate limiter, an attempt may have been stored.
+// Whether a failing batch may be split, to tell bad events from an outage. Only the oldest batch is split, and only
+// until a few single events have failed. Its parts get new ids, so the receiver itself must have rejected it. After a
+// timeout, or an error of a gateway or rate limiter, the receiver may have stored it.
 bool CallQueue::may_probe(const Call& batch, std::int64_t now_us) const {
     const CallOutcome& last = batch.outcome;
     if (last.kind != CallOutcome::Kind::unavailable || last.status < 400 || last.status >= 502) return false;
@@ -190,7 +191,7 @@ bool CallQueue::may_probe(const Call& batch, std::int64_t now_us) const {
     return failing < probed_events_max && now_us >= next_probe_us_;
 }
 
-// A batch is then only split, so it need not be singled out.
+// A batch that is out of attempts is split and not given up, so the service need not have singled it out.
 bool CallQueue::is_out_of_attempts(const Call& call, std::int64_t now_us) const {
     if (clauses_.attempts == 0) return false;
     if (call.events.size() == 1) return call.attempts_ >= clauses_.attempts;

@@ -76,7 +76,7 @@ class CallQueue {
 
     Call* front() { return calls_.empty() ? nullptr : &calls_.front(); }
     void pop();                                        // the front, which is over
-    void split(Call& batch, Call first, Call second);  // a batch that has failed gives way to its halves
+    void split(Call& batch, Call first, Call second);  // replaces a failed batch by its halves
     // Tries the failed front again, after a pause. No other call begins until it is popped.
     void hold_at_front(std::int64_t now_us);
     bool is_held() const { return is_held_; }

@@ -237,7 +237,8 @@ class CallSink {
             outcome = {refused, "the event and its answer together are larger than an event may be"};
         if (outcome.kind != answered && outcome.kind != refused) progress_.retries++;
         queue_.finish(call, std::move(outcome), now_us, is_told_to_skip() && &call == queue_.front());
-        // Its parts need not wait for the front, unless there are too many bounds already.
+        // Split a failed batch at once, unless the queue is long: the log keeps the bounds of each batch. Otherwise it
+        // is split when it reaches the front.
         if (call.is_over && !call.is_answered() && call.events.size() > 1 && queue_.size() < 2 * batches_ahead_max)
             split(call);
     }

@@ -123,7 +123,7 @@ class SinkRun {
         *sink_.known_columns = saved_columns_ = TRY(job_.load(known_columns_part));
         target_ = adapters::make_target(sink_);
         const Result<std::optional<Position>> begun = target_->begin();
-        TRY(save_known_columns());  // also the conflict at which it stops
+        TRY(save_known_columns());  // also after a failure, so that the next run finds the same conflict
         if (!begun) return begun.error();
         const std::optional<Position>& stored = begun.value();
         // A position that was restored with the table brings its events back.
@@ -377,8 +377,8 @@ class SinkRun {
                (rows_.is_last && job_.clock.wall_ms() - arrived_ms_ >= every_ms) || nears_held_limit();
     }
 
-    // Events that wait for a commit can become held. A sink that works must not let its stream refuse events, so it
-    // commits before EVERY once they are a quarter of its limit. A backlog still goes into large files.
+    // Events that wait for a commit can expire, and then count against the limit of held bytes. A healthy sink must not
+    // make its stream refuse events, so it commits early at a quarter of that limit. A backlog still gets large files.
     bool nears_held_limit() const {
         if (!job_.definition.holds_events() || (!rows_.is_last && collected_bytes_ < backlog_file_bytes_min))
             return false;
@@ -498,8 +498,8 @@ class SinkRun {
         return {};
     }
 
-    // Deletes the target's rows that the view lacks, before the pass has written any. Dead letters keep theirs, which
-    // the target has refused to delete.
+    // Deletes the target's rows that the view lacks. It spares those that the target has already refused to delete,
+    // which are dead letters.
     Status delete_absent_rows(ViewReader& view) {
         TRY(view.seek(*progress_.start));
         do {
@@ -516,8 +516,8 @@ class SinkRun {
     }
 
     Status finish_pass(ViewReader& view) {
-        // An old row may have a unique value that a new row needs, so it goes first. If rows still refer to it, it goes
-        // last, when the pass has changed them.
+        // An old row may have a unique value that a new row needs, so old rows are deleted first. If the target refuses
+        // that because other rows still refer to them, they are deleted after the pass.
         Status deleted = traits_.notes_keys ? delete_absent_rows(view) : Status();
         if (!deleted && !is_refusal(deleted.error().code)) return deleted;
         view.skip_to(pass_.cursor);

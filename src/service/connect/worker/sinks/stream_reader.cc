@@ -233,7 +233,7 @@ class StreamReader final : public RowReader {
                 passed_ = TRY(count_before(next_.cursor));
                 continue;
             }
-            // The first read uses up a SKIP, and may end before the events that are gone.
+            // A SKIP applies only to the first read, which may not reach the lost events. So look for them now.
             if ((plan.value().page.skipped.any() || may_skip_missed()) && TRY(check_missed())) continue;
             if (!TRY(count_again(log))) TRY(read_planned(plan.value(), log, rows_max, bytes_max, out));
         }
@@ -332,7 +332,7 @@ class StreamReader final : public RowReader {
         return std::ranges::any_of(log.bounds, [](const auto& one) { return one.second.start_offset > 0; });
     }
 
-    // True: a SKIP has moved `passed_` over missed events.
+    // Fails if events were removed before the sink read them. Returns true if a SKIP has moved `passed_` past them.
     Result<bool> check_missed() {
         const std::int64_t missed = TRY(count_before(next_.cursor)) - passed_;
         if (missed <= 0) return false;

@@ -2,8 +2,8 @@
 // stored, go into the same entry as those events. A finished file is remembered as hashes of its name and version, in
 // one of 64 objects, so that remembering one more does not write them all.
 //
-// With REMEMBER, one time stands for all older files, which can then be forgotten. That time never passes a file that
-// is still unread, so an outage skips nothing.
+// With REMEMBER, all files that are older than Progress::forgotten_before_ms count as read, so their hashes can be
+// removed. That time never passes a file that is still unread, so an outage skips nothing.
 #include "adapters/file_store.h"
 #include "adapters/record_lines.h"
 #include "binder/tokens.h"

@@ -113,7 +113,8 @@ class KafkaSource {
         return job_.save_progress();
     }
 
-    // The reader knows an end only from a fetch, and a broker may refuse those.
+    // The reader learns a partition's end only from a fetch. A broker may refuse all fetches, so the end that the
+    // partition had at the start also counts.
     void note_lag(const std::vector<std::int64_t>& next) {
         job_.progress.lag = 0;
         for (std::int32_t partition = 0; partition < started_; partition++) {

@@ -16,7 +16,7 @@
 namespace weir::connect {
 namespace {
 
-// All of its calls are inside one snapshot.
+// Call all of its methods inside one snapshot of the shard's tables.
 class MoveCheck {
   public:
     explicit MoveCheck(Job& job) : job_(job) {}
@@ -49,7 +49,7 @@ class MoveCheck {
             note_missing(place, there.next, there.awaited, "they are not copied yet");
             const auto group = slowest_.find({copy.stream(), static_cast<PartitionNo>(p)});
             if (group == slowest_.end() || stream == nullptr) continue;
-            // Records that Kafka has removed are no loss of the move.
+            // Records that Kafka itself has removed do not count as lost by the move.
             const std::int64_t next = std::max(group->second.committed.value_or(0), there.first);
             group->second.lag = std::max<std::int64_t>(group->second.end_offset - next, 0);
             const std::string unread =
@@ -105,8 +105,8 @@ class MoveCheck {
         return std::string(TRY(is_beyond_share(partition, group.end_offset - lag, share)) ? "retention.bytes" : "");
     }
 
-    // MAX removes whole segments, except the last, until the rest fits the partition's share. This reads at most that
-    // share, and only a segment for a group that has nearly caught up.
+    // Whether MAX would remove the record at `offset`. MAX removes whole segments, except the last, until the rest fits
+    // the partition's share. This reads at most that many bytes.
     Result<bool> is_beyond_share(const query::StoredPartition& partition, std::int64_t offset, std::int64_t share) {
         if (partition.bytes <= share || offset >= partition.bound.last_segment) return false;
         std::int64_t from = partition.bound.start_offset, bytes = 0;

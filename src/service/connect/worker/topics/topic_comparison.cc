@@ -76,7 +76,7 @@ Status TopicComparison::compare(Reading& reading, const adapters::TopicRecord& t
     } else if (!reading.is_compacted || !theirs.key) {
         note(reading, theirs.offset, "missing", found.missing);
     } else if (!theirs.value || lacking_bytes_ > lacking_bytes_max) {
-        found.unchecked++;  // a tombstone expires
+        found.unchecked++;  // a tombstone may have expired here, or `lacking` is full
     } else {
         reading.lacking.emplace(*theirs.key, theirs.offset);
         lacking_bytes_ += theirs.key->size() + bytes_beside_key;
@@ -92,7 +92,7 @@ void TopicComparison::note_replaced(Reading& reading, std::string_view key) {
     found.unchecked++;
 }
 
-// The record that replaces one may have arrived after the range.
+// Reports the records that we lack as missing, unless one of the same key after the compared range has replaced them.
 Status TopicComparison::finish(Reading& reading) {
     for (std::int64_t from = reading.left.to; !reading.lacking.empty() && from < reading.own_end;) {
         const record::Record* const later = TRY(reading.own.first_in(from, reading.own_end));

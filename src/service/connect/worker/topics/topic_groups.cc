@@ -15,7 +15,8 @@ namespace {
 
 constexpr std::int64_t group_round_every_us = 2'000'000, group_step_us = 10'000;
 constexpr std::size_t listed_groups_max = 1000;  // their list must fit one catalog object; more are still copied
-constexpr std::size_t group_checksums_max = 40;  // for the same reason; the return of a larger group is only reported
+// This also keeps the list small. If a group with more topics goes back to Kafka, it only gets a warning.
+constexpr std::size_t group_checksums_max = 40;
 
 std::map<std::string, std::uint32_t> checksums_by_topic(const std::vector<adapters::PartitionOffset>& positions) {
     std::map<std::string, std::uint32_t> sums;
@@ -63,7 +64,8 @@ Result<TopicGroups::Local> TopicGroups::read_local(const std::string& group) con
     return local;
 }
 
-// Being ahead is not enough, because somebody may have reset the group here to read records again.
+// Finds out whether a moved group has gone back to Kafka. Its position there must be ahead and must also have changed,
+// because somebody may have reset the group here to read records again.
 void TopicGroups::notice_return(const Positions& positions, bool is_arriving, Local& local, MovingGroup& group) const {
     const auto checksums = checksums_by_topic(positions);
     bool has_returned = false;
@@ -77,7 +79,7 @@ void TopicGroups::notice_return(const Positions& positions, bool is_arriving, Lo
         has_returned |= known->second.is_read() && !group.checksums.empty() &&
                         std::ranges::count(group.checksums, checksums.at(there.topic)) == 0;
     }
-    // Members that are reading here would overwrite the position, so the old checksums stay until one arrives.
+    // Members that are reading here would overwrite the position, so this waits until the group starts here again.
     if (has_returned && (job_.format < Format::v8 || (local.has_members && !is_arriving))) return;
     group.checksums.clear();
     for (const auto& [topic, checksum] : checksums)
@@ -105,7 +107,7 @@ Status TopicGroups::copy_position(const Positions& positions, const Local& local
         const std::int64_t copied =
             has_partition ? copy->partitions[static_cast<std::size_t>(there.partition)].next : -1;
         const bool is_catching_up = has_partition && copy->topic.lag > 0;
-        // A group that reads other topics here waits only for what ends by itself.
+        // A group that already reads other topics here waits only while the copy is catching up.
         if (there.offset > copied && !is_promoted && (local.own.empty() || is_catching_up)) {
             group.state = GroupState::waiting;
             group.reason = concat("the copy has not reached offset ", there.offset, " of ", there.topic, ", partition ",

@@ -30,7 +30,7 @@ class TopicGroups {
     Status copy_all();
 
     const std::map<std::string, MovingGroup>& listed() const { return groups_; }
-    const std::map<std::string, std::string>& failures() const { return failures_; }  // why a position is not copied
+    const std::map<std::string, std::string>& failures() const { return failures_; }  // by group: why it is not copied
 
   private:
     struct Local;
