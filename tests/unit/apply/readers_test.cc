@@ -188,7 +188,28 @@ TEST_CASE("readers: an oversized group stops a view before format 7, however far
     REQUIRE(oversized.size() == 1);
     CHECK(oversized[0].name == "list");
     b.reopen_and_replay();
+    CHECK(b.definitions->flow("building")->state.is_stopped());
     CHECK(b.definitions->flow("later")->oversized == oversized);
+}
+
+TEST_CASE("readers: an oversized join key stops a view before format 8, however far its build is at that entry") {
+    ReaderBench b({}, Format::v7);
+    // The low limit keeps the test quick. Before format 8, a server only has the default one.
+    const std::string side = "(SELECT k, n FROM s GROUP BY k, n)";
+    const std::string select = concat("SELECT a.k, count(*) AS n FROM ", side, " a JOIN ", side,
+                                      " b ON b.k = a.k GROUP BY 1 MAX 4 PAIRS PER KEY SEMANTICS 8");
+    b.view("running", select);
+    b.send("s", {{1, 1}, {1, 2}, {1, 3}});
+    b.view("building", select);
+    REQUIRE(b.add({log::RaiseFormat{Format::v8}}));
+    b.view("later", select);
+    b.make_live();
+    CHECK(b.definitions->flow("running")->state.is_stopped());
+    CHECK(b.definitions->flow("building")->state.is_stopped());
+    CHECK(!b.definitions->flow("later")->state.is_stopped());
+    b.reopen_and_replay();  // in a replay, the build has read nothing when the format is raised
+    CHECK(b.definitions->flow("building")->state.is_stopped());
+    CHECK(!b.definitions->flow("later")->state.is_stopped());
 }
 
 TEST_CASE("readers: those that stopped with a view run again when it is replaced, or say what to do") {

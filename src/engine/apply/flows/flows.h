@@ -141,7 +141,7 @@ class Applier::Flows {
     void pause_builds() { build_is_behind_ = false; }
     void note_entry() { busy_ = true; }
     Status make_live(View& view);
-    Status catch_up_row_builds();  // before format 7 comes into force
+    Status catch_up_row_builds();  // before format 7 or a later one comes into force
 
     // ---- readers.cc. Errors end the process.
 
