@@ -28,7 +28,8 @@ bool DiskSpace::look(const Unwritten& unwritten) {
     // Twice as much leaves room for a replay, which writes everything since the last checkpoint again.
     const std::uint64_t unsettled = owed_bytes(unwritten) + unwritten.log_bytes;
     is_short_ = unsettled >= options_.min_bytes / 4 && free_bytes_ < options_.reserve_bytes + 2 * unsettled;
-    has_room_to_spare_ = free_bytes_ >= options_.reserve_bytes + owed_bytes(unwritten);
+    // Retention waits for a build. If a build stopped as early as ingest does, each would wait for the other.
+    has_room_to_spare_ = free_bytes_ >= options_.reserve_bytes / 2 + owed_bytes(unwritten);
     if (const bool room = free_bytes_ >= needed_bytes_; std::exchange(has_room_, room) != room) {
         obs::log(room ? obs::Level::info : obs::Level::error, room ? "apply_goes_on" : "apply_waits_for_disk",
                  {{"dir", options_.dir}, {"min_free_bytes", std::to_string(needed_bytes_)}});

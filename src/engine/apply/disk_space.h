@@ -44,7 +44,7 @@ class DiskSpace {
     // These are as of the last look().
     bool has_room() const { return has_room_; }
     bool has_room_for_rows() const { return has_room_for_rows_; }
-    // For work that nobody was promised, such as a build. It ends where the node refuses events, so a DROP still fits.
+    // Whether a build may go on. It must leave half of the reserve free, so that a DROP still fits.
     bool has_room_to_spare() const { return has_room_to_spare_; }
     bool is_short() const { return is_short_; }
     std::uint64_t free_bytes() const { return free_bytes_; }

@@ -1,4 +1,5 @@
 """RETAIN ... MIN: a stream gives up its oldest events before the disk is full."""
+import concurrent.futures
 import contextlib
 import glob
 import json
@@ -119,6 +120,22 @@ def test_disk_cuts_spare_what_a_lossless_sink_has_not_written():
         server.sql("RESUME SINK cold")
         wait_for(lambda: first_offset(server) == 8 * 7, "the cuts")
         becomes(lambda: server.sql("SELECT written FROM sys.sinks"), [[8 * 7]], "all events")
+
+
+def test_disk_cuts_follow_a_build_that_ends_on_a_full_disk():
+    slow = "SELECT count(*) AS n, sum(length(regexp_replace(a, '[a-m]', 'xx', 'g'))) AS size FROM s"
+    with small_disk("400m") as point, Server(data=point) as server, concurrent.futures.ThreadPoolExecutor() as pool:
+        server.sql("CREATE STREAM s (a TEXT) PARTITIONS 1 RETAIN 30d MIN 1d")
+        send(server, 12)
+        becomes(lambda: server.sql("SELECT count(*) FROM s"), [[8 * 12]], "the segments")
+        leave_free(point, 180)
+        created = pool.submit(server.sql, f"CREATE MATERIALIZED VIEW v AS {slow}")
+        wait_for(lambda: server.sql("SELECT 1 FROM sys.views"), "the view")
+        leave_free(point, 90)
+        server.sql("ALTER STREAM s SET MIN 1ms")
+        wait_for(lambda: first_offset(server) == 8 * 12, "the cuts")
+        created.result()
+        becomes(lambda: server.sql("SELECT n FROM v"), [[8 * 12]], "all events")
 
 
 def test_disk_cuts_wait_for_a_majority_and_are_equal_on_all_nodes():
