@@ -243,8 +243,8 @@ Status Applier::apply_batch(const log::BatchSection& section, const log::EntryBu
         log.append(section.batch, section.base_offset, static_cast<std::int32_t>(section.count), section.min_time_ms,
                    section.max_time_ms, append_ms, static_cast<std::int32_t>(section.count - records)),
         "appending to ", stream.def->name, ": "));
-    checkpoints_.add_log_bytes(
-        static_cast<std::uint64_t>(record::saved_bytes_of(section.batch)));  // a replay inflates it
+    // A replay decompresses the batch, so its full size counts.
+    checkpoints_.add_log_bytes(static_cast<std::uint64_t>(record::saved_bytes_of(section.batch)));
     touch(stream);
     stream.touched_partitions.insert(section.partition);
     counters_.records.fetch_add(records, std::memory_order_relaxed);
@@ -441,6 +441,7 @@ Status Applier::apply_retain(const log::Retain& proposed) {
     return {};
 }
 
+// Publishes the size of the segments that have expired, and that stay only because a lossless sink needs them.
 void Applier::note_spared_bytes(const Stream& stream, const log::Retain& retain) {
     std::uint64_t bytes = 0;
     for (const auto& [partition, expired] : stream.expired_below) {
@@ -561,13 +562,13 @@ Result<std::int64_t> Applier::settle(bool force) {
     assert_indexes();
     const std::int64_t now_us = clock_.monotonic_us();
     const bool has_room = has_disk_space();
-    // Without room, nobody waits for readers that may still want the files.
+    // On a full disk, old files are removed at once, even if a query may still want them.
     unlinks_.run_due(disk_, has_room ? now_us : INT64_MAX, checkpoints_.durable());
     const bool makes_room =
         disk_space_->gets_room_after(checkpoints_.durable()) && !disk_space_->gets_room_after(applied());
     const bool room = has_room || makes_room;
     if (makes_room) checkpoints_.want();
-    // Rows need less room than a checkpoint. Their commit lets SQLite's log be emptied, and lets a start end.
+    // Rows need less room than a checkpoint. After their commit, SQLite's log can be emptied and recovery can end.
     if (!room && unsettled_ && disk_space_->has_room_for_rows() && (recovered_ || applied() >= options_.readable_from))
         TRY(commit_rows(false));
     // After a clean stop the tables hold everything, and reads begin on a full disk too.
@@ -590,7 +591,8 @@ Result<std::int64_t> Applier::settle(bool force) {
         begin_reads(now_us);
     }
     if (recovered_ && leader_waits_ && applied() >= *leader_waits_) {
-        if (definitions_changed_ && unsettled_ && room) TRY(commit_rows(false));  // its first cut must know all sinks
+        // The commit publishes the definitions, so that the new leader's first cut knows all lossless sinks.
+        if (definitions_changed_ && unsettled_ && room) TRY(commit_rows(false));
         answer_leader();
     }
     if (!room) return 100'000;

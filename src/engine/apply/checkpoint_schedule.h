@@ -17,7 +17,7 @@ class CheckpointSchedule {
     void restart_timer(std::int64_t now_us) { began_us_ = now_us; }
 
     void want() { is_wanted_ = true; }
-    // Something has changed that no entry says, such as the progress of a build or a repaired run.
+    // For a change that is not in the log, such as the progress of a build or a repaired run.
     void note_change() { has_change_ = true; }
     void add_log_bytes(std::uint64_t bytes) { log_bytes_ += bytes; }
 
@@ -44,8 +44,8 @@ class CheckpointSchedule {
     LogIndex durable_, newest_;
     bool is_wanted_ = false, is_running_ = false, has_change_ = false;
     std::uint64_t log_bytes_ = 0;    // applied since the last checkpoint began
-    std::uint64_t state_bytes_ = 0;  // that it writes
-    std::uint64_t small_count_ = 0;  // consecutive checkpoints that were small, and that nobody wanted
+    std::uint64_t state_bytes_ = 0;  // the state of views that the last checkpoint writes
+    std::uint64_t small_count_ = 0;  // consecutive small checkpoints that began without want()
     std::int64_t began_us_ = 0;
 };
 

@@ -1,4 +1,4 @@
-// The applier's side of a checkpoint: what it hands to run_checkpoint() (checkpoint.cc), and what it takes back.
+// The applier's side of a checkpoint: what it hands to run_checkpoint() (durable/checkpoint.h), and its result.
 #include "apply/applier.h"
 #include "apply/detail/state.h"
 #include "apply/disk_space.h"

@@ -9,9 +9,9 @@ namespace {
 
 constexpr std::uint64_t disk_copies_of_rows = 2;   // SQLite's log and view.db
 constexpr std::uint64_t disk_copies_of_state = 3;  // drafts and the state store, whose pages are two thirds full
-// Admission has left room for state of so many times the size of the events. Nobody has for more, and a write that
-// finds no room cannot be abandoned. So more state is expected to make the most wasteful rows, which overflow their
-// pages.
+// Admission leaves room for state of up to `admitted_growth` times the size of the events. No space was reserved for
+// more, and a write that runs out of space cannot be abandoned. So any further state is assumed to become the most
+// wasteful kind of rows, which overflow their pages.
 constexpr std::uint64_t admitted_growth = 4, more_copies_of_unadmitted_rows = 4;
 constexpr std::int64_t reclaim_every_us = 100'000;
 
@@ -23,7 +23,7 @@ bool DiskSpace::look(const Unwritten& unwritten) {
     if (options_.min_bytes == 0) return true;
     const std::uint64_t for_rows = options_.min_bytes + bytes_for_rows(unwritten);
     has_room_for_rows_ = free_bytes_ >= for_rows;
-    // Without the state that is on its way: waiting would not keep it from being written.
+    // State that is already handed to a checkpoint does not count, because waiting would not stop that write.
     needed_bytes_ = for_rows + disk_copies_of_state * unwritten.state_bytes;
     // Twice as much leaves room for a replay, which writes everything since the last checkpoint again.
     const std::uint64_t unsettled = owed_bytes(unwritten) + unwritten.log_bytes;

@@ -50,11 +50,11 @@ class DiskSpace {
     std::uint64_t free_bytes() const { return free_bytes_; }
     std::uint64_t wanted_bytes() const { return has_room_ ? 0 : needed_bytes_; }
 
-    // How much more of the disk it takes, at the peak, to write all of this and the state that is on its way.
+    // The peak disk space needed to write all of this, and the state that is already handed to a checkpoint.
     std::uint64_t owed_bytes(const Unwritten& unwritten) const;
-    // view.db has the rows of so much state.
+    // A row commit has written the rows for `state_bytes` of unwritten state.
     void on_rows_written(std::uint64_t state_bytes) { state_with_rows_bytes_ = state_bytes; }
-    // So much state has left the memory for the next checkpoint.
+    // `state_bytes` of state were spilled or collected for the next checkpoint.
     void on_state_taken(std::uint64_t state_bytes);
     void on_checkpoint_began() { storing_bytes_ = std::exchange(taken_bytes_, 0); }
     void on_checkpoint_done() { storing_bytes_ = 0; }

@@ -306,8 +306,8 @@ class Applier::Sections {
                 return self_.change_objects(self_.objects_.put(put, append_ms_));
             }));
         if (self_.present_.format < Format::v6 && raise.to >= Format::v6) TRY(self_.flows_->migrate_tables());
-        // Formats 7 and 8 change what a row view does at a limit, and each replica builds at its own pace. So all builds
-        // must have read the earlier events before the format changes.
+        // Formats 7 and 8 change what a row view does at a limit, and each replica builds at its own pace. So all
+        // builds must have read the earlier events before the format changes.
         if (raise.to >= Format::v7) TRY(self_.flows_->catch_up_row_builds());
         const bool resolves_schemas = self_.present_.format < Format::v7 && raise.to >= Format::v7;
         self_.present_.format = raise.to;

@@ -14,7 +14,7 @@ namespace {
 
 constexpr std::size_t connector_id_member = 1, connector_text_member = 2;  // of kinds/revised.cc
 
-// A sink needs all events until a run of its epoch has noted where it is.
+// Returns no offsets, which keeps all events, until the sink has logged a position in its present epoch.
 std::vector<std::int64_t> written_offsets(const ObjectMap& objects, const CatalogObject& sink, const Json& definition) {
     const auto part = objects.find({"connector_state", concat('c', sink.body[connector_id_member], ".progress")});
     if (part == objects.end()) return {};

@@ -12,9 +12,9 @@
 
 namespace weir::apply {
 
-// Of all lossless sinks of one stream.
+// What all lossless sinks of one stream need together.
 struct StreamHold {
-    std::vector<std::int64_t> offsets = {};  // by partition: the first that one of them has not written; missing: 0
+    std::vector<std::int64_t> offsets = {};  // by partition, the first offset that a sink lacks; 0 if absent
     std::string sink = {};                   // the one that is furthest behind
     std::int64_t held_bytes_max = 0;         // its MAX HELD; 0: it has none
 

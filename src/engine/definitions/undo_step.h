@@ -60,7 +60,7 @@ struct UndoEvents {
 // Of a view, `key` is the row's own. Of a table it is the event time as i64, and the last value is `_deleted`.
 struct UndoRows {
     struct Row {
-        std::string key, values;  // see flow/row_changes.h
+        std::string key, values;  // see stream/row_values.h
     };
     std::vector<Row> rows;
 };

@@ -1,9 +1,9 @@
 // A view's rows once more, and its late rows, windows and counters, from journal and segments alone, compared with
 // those that view.db has. Offline: for doctor. Derived streams are compared byte by byte (detail/replay.h).
 //
-// It reads as a build does (flows/build.h) and shares with it the operator and the reading of a batch, but neither the
-// walk nor the writing of rows, so that a mistake in those shows. Memory: a batch, a page of the operator's cache;
-// groups and rows are spilled to a folder that the caller gives.
+// It reads as a build does (apply/flows/build.h) and shares with it the operator and the reading of a batch, but
+// neither the walk nor the writing of rows, so that a mistake in those shows. Memory: a batch, a page of the operator's
+// cache; groups and rows are spilled to a folder that the caller gives.
 #pragma once
 
 #include "base/ids.h"

@@ -6,7 +6,7 @@
 // is being built changes between entries.
 //
 //   _undo   number | name: of the SQL table | rows | retired
-//   rows    for each: length u32 | `_k` and the other columns as flow/row_changes.h writes them; only `_k`: no row
+//   rows    for each: length u32 | `_k` and the other columns as stream/row_values.h writes them; only `_k`: no row
 //   retired the name under which a dropped or rewritten SQL table stays until a checkpoint has that change
 //
 // A record named sqlite_schema has the earlier definitions of a table and its index in `rows`: {name | SQL}..., each

@@ -34,15 +34,15 @@ struct RefreshState {
     bool was_erased = false;                      // and has had no result since
     std::int64_t behind_since_ms = 0;             // 0: no run is late or has failed
     std::string failure = {};                     // of the last run
-    log::Refresh::Fault inherited = {};           // with the health `current`, its cause is the doubts of the run
+    log::Refresh::Fault inherited = {};           // if its health is `current`, `why` has the doubts of the run
     // Its rows may have data of the DELETEs from this entry on, so the next run erases them. 0: no DELETE waits.
     LogIndex erases_from = {};
-    bool has_erased_inputs = false;  // since its result. Known from format 8 on
+    bool has_erased_inputs = false;  // a DELETE has changed an input since the result; needs format 8
 
     bool is_asked() const { return began < asked; }
     bool is_erasing() const { return erases_from != LogIndex(); }
     bool has_result() const { return ran_at_ms != 0; }
-    std::string why_empty(const std::string& view) const;  // if it has no result. Follows "because"
+    std::string why_empty(const std::string& view) const;  // the end of a message, after "because"
 
     static ObjectName name_of(ObjectId view);
     static RefreshState of(const ObjectMap& objects, ObjectId view);

@@ -10,7 +10,7 @@ namespace weir::stream::detail {
 namespace {
 
 constexpr std::size_t item_head_bytes = 10;  // LMDB's node, and the pointer to it
-constexpr double pages_per_bytes_max = 3;    // above that, the pages are those of a commit that is under way
+constexpr double pages_per_bytes_max = 3;    // a higher ratio comes from a commit that is under way
 
 Result<std::optional<std::uint64_t>> counted_bytes(const LmdbTransaction& reading, std::string_view owner) {
     std::string name = concat(LmdbSizes::prefix, owner);

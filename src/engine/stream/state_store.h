@@ -26,7 +26,7 @@ struct StateChange {
 using OnStateChange = std::function<Status(std::string_view key, std::optional<std::string_view> value)>;
 using StateSource = std::function<Status(const OnStateChange& on_change)>;
 
-// A key that begins with this letter belongs to the owner that its first bytes name, which is a flow.
+// A key that begins with this letter belongs to a flow, its owner. Its first `state_owner_bytes` identify that flow.
 constexpr char state_owner_letter = 'o';
 constexpr std::size_t state_owner_bytes = 9;
 

@@ -339,7 +339,8 @@ LogIndex ClusterView::others_applied() const {
     return applied.value_or(LogIndex(UINT64_MAX));
 }
 
-// Writes need space on a majority, and a voter that stays away is no part of one. A restart must not cause a cut.
+// Writes need space on a majority of the voters. A voter that has been away for long cannot help, so it counts as full.
+// One that may only be restarting counts as having space, so that a restart causes no cut.
 std::vector<apply::DiskShortfall> ClusterView::voters_shortfalls(std::int64_t uptime_ms) const {
     constexpr std::int64_t restart_ms_max = 300'000;
     std::vector<apply::DiskShortfall> voters;

@@ -22,7 +22,7 @@ constexpr std::int64_t expiry_every_us = 10'000'000;
 constexpr std::int64_t clock_look_every_us = 1'000'000;
 constexpr std::int64_t share_every_us = 500'000;
 constexpr std::int64_t disk_look_every_us = 100'000;
-constexpr std::int64_t reclaim_wait_us_max = 10'000'000;  // from a request's arrival; a long query can prevent it
+constexpr std::int64_t reclaim_wait_us_max = 10'000'000;  // a long query can keep apply from giving space back
 constexpr const char* another_term = "the request was sent to the leader of another term; nothing was stored";
 constexpr const char* held_detail =
     "this shard was restored from the archive and is on hold; nothing was stored: run `weir archive resume` to let it "
@@ -474,7 +474,7 @@ std::size_t Admission::ids_max() const {
     return options_.dedup_memory / table_bytes_an_id;
 }
 
-// Looking at what views read takes time, so it is done only for a request that would otherwise be refused.
+// Sampling the columns that views read is slow, so it is done only for a request that would otherwise be refused.
 DiskCost Admission::disk_cost_of(const IngestRequest& request) const {
     const auto estimate = [&](bool looks_at_views) {
         DiskCost cost;
@@ -547,8 +547,8 @@ void Admission::look_at_disk(std::int64_t now_us) {
     if (options_.disk_room) disk_budget_.look(options_.disk_room(), unwritten_.sum() > 0);
 }
 
-// Estimates are mostly high. So a request is refused only when the real size of those before it is known, and when
-// apply has given back the space that it could.
+// Estimates are usually too high. So a request that does not fit waits until the earlier requests are applied and apply
+// has given back all the space that it can. Only then is it refused.
 bool Admission::waits_for_disk(const IngestRequest& request, std::int64_t now_us) {
     if (!options_.disk_room) return false;
     const bool looks = now_us >= next_disk_look_us_;

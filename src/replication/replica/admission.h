@@ -140,7 +140,7 @@ struct StreamNeeds {  // apply: what the stream would have proposed
     std::int64_t tick_due_ms = INT64_MAX;  // a tick at this append time or later; INT64_MAX: none
     bool keep_log = false;                 // a view is being built from it: RETAIN waits
 };
-struct DiskCut {  // apply: the disk is short of space, and the stream has MIN. It is dropped while nothing may expire
+struct DiskCut {  // apply: a cut of a stream with MIN. Admission ignores it while expiry is paused
     log::Retain retain;
     std::string mark;  // encoded; empty: there is no archive
 };
@@ -189,9 +189,9 @@ struct AdmissionBoard {
 
 // What the lossless sinks of one stream need.
 struct SinkHold {
-    std::vector<std::int64_t> offsets = {};  // by partition: the first that one of them has not written; missing: 0
-    std::uint64_t held_bytes = 0;            // of the segments that retention has spared for them
-    std::string refusal = {};                // why the stream takes no events; empty: it does
+    std::vector<std::int64_t> offsets = {};  // by partition, the first offset that a sink lacks; 0 if absent
+    std::uint64_t held_bytes = 0;            // the size of the expired segments that are kept for the sinks
+    std::string refusal = {};                // why the stream refuses events; empty if it accepts them
 };
 using SinkHolds = std::unordered_map<ObjectId, SinkHold>;
 
@@ -210,7 +210,7 @@ struct AdmissionOptions {
     bool expires = true;  // false: events and dedup ids stay, whatever their age
     // Offers work to other threads, which need not do it. Null: admission compresses all batches itself.
     std::function<void(std::function<void()>)> offer_work = nullptr;
-    std::function<SinkHolds()> sink_holds = nullptr;  // as of what is applied; null: there are none
+    std::function<SinkHolds()> sink_holds = nullptr;  // as of the applied entries; null if there are no sinks
 };
 
 class Admission {

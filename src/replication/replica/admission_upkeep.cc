@@ -29,12 +29,13 @@ void Admission::expire() {
         log::Retain retain;
         retain.stream = id;
         retain.version = state->stream->version;
-        // Each entry makes apply measure the held bytes again. A full disk pays for a cut from its reserve.
+        // While a sink holds events, each round proposes an entry, so that apply measures the held bytes again. On a
+        // full disk that entry does not repeat the cut, because every cut may use up a part of the disk's reserve.
         const auto hold = sink_holds_.find(id);
         bool any = hold != sink_holds_.end() && hold->second.held_bytes > 0;
         if (any && !board_->disk_full) state->asked_before_ms = INT64_MIN;
         const std::int64_t before_ms = clock_.older_than(state->stream->retain_ms, now_ms);
-        // A mirror of a Kafka topic can keep what has expired (definitions/kept_offsets.h), so this asks again.
+        // A mirror of a Kafka topic can keep expired events (definitions/kept_offsets.h), so the cut is repeated.
         constexpr std::int64_t ask_again_ms = 60'000;
         if (!state->keep_log && state->oldest_append_ms < before_ms &&
             state->asked_before_ms < std::max(state->oldest_append_ms, before_ms - ask_again_ms)) {
@@ -63,7 +64,7 @@ void Admission::expire() {
 }
 
 void Admission::propose_cut(const StreamState& state, log::Retain retain, std::string_view mark) {
-    // sink_holds_ may lack a sink that has just begun to read.
+    // sink_holds_ is up to a second old, and could miss a new sink.
     const SinkHolds holds = options_.sink_holds ? options_.sink_holds() : SinkHolds();
     if (const auto hold = holds.find(retain.stream); hold != holds.end()) {
         retain.kept_from = hold->second.offsets;
@@ -78,7 +79,7 @@ void Admission::cut_for_disk(message::DiskCut&& cut) {
     propose_cut(*state, std::move(cut.retain), cut.mark);
 }
 
-// When a sink moves on or goes, the cuts that have spared its events are due again.
+// When a sink advances or is dropped, the cuts that kept events for it must be proposed again.
 void Admission::look_at_sinks() {
     if (!options_.sink_holds) return;
     for (const auto& [id, before] : std::exchange(sink_holds_, options_.sink_holds())) {

@@ -9,13 +9,14 @@
 namespace weir::replica {
 namespace {
 
-constexpr std::uint64_t stored_bytes_beside = 32;  // of each record or row
+constexpr std::uint64_t stored_bytes_beside = 32;  // the overhead of each record or row
 // SQLite moves the end of a longer row to a page of its own.
 constexpr std::uint64_t narrow_row_bytes_max = 900, row_page_bytes = 4096;
-// Flows are expected to multiply by no more than this. It is assumed until about a MiB of estimates has been measured.
+// Flows are expected to write at most `multiple_max` times the estimate. The budget assumes that worst case until it
+// has measured entries with an estimate of about `assumed_bytes`.
 constexpr double multiple_max = 32, assumed_bytes = limits::mib;
 constexpr double measured_half_life_us = 1'000'000;
-// Others may have taken the room while it was measured, so a refusal must not rest on that for ever.
+// A measurement also counts what other programs wrote at that time, so it must not cause refusals for ever.
 constexpr std::int64_t largest_lasts_us = 600'000'000;
 
 }  // namespace
@@ -55,7 +56,8 @@ void DiskBudget::on_applied(std::uint64_t estimated_bytes, std::int64_t now_us) 
         largest_ = last;
 }
 
-// A measurement is never scaled up: a small entry writes whole pages, or may begin a file of the log.
+// A measurement is never scaled up to a larger request. It overstates the cost of a small entry, which writes whole
+// pages and may begin a new file of the log.
 std::uint64_t DiskBudget::needed_bytes(const DiskCost& cost, std::int64_t now_us) const {
     const std::uint64_t estimated =
         cost.bytes + room_.log_file_bytes - std::min(room_.log_file_bytes, cost.logged_bytes);

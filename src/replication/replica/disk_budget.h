@@ -28,24 +28,24 @@ struct DiskRoom {
 struct DiskCost {
     std::uint64_t bytes = 0;
     std::uint64_t logged_bytes = 0;  // the part of it in the write-ahead log
-    bool has_readers = false;        // false: `bytes` is never too low
+    bool has_readers = false;        // without flows, `bytes` is an upper bound
 
-    // `view_bytes`: for some of the views, how much of the events they read. The others are taken to keep all.
+    // `view_bytes` says how many of the events' bytes some of the views read. Other views are assumed to read all.
     void add(std::uint64_t event_bytes, std::uint64_t events, Readers readers,
              std::span<const std::uint64_t> view_bytes = {});
 };
 
 class DiskBudget {
   public:
-    // `has_backlog`: what the room has shrunk by counts as written for entries.
+    // Takes a new measurement of the disk. With a backlog, any loss of space is attributed to its entries.
     void look(const DiskRoom& room, bool has_backlog);
-    // Entries with this estimate are applied, and look() has seen the room after them.
+    // Call it after look(), once entries with this estimated cost have been applied.
     void on_applied(std::uint64_t estimated_bytes, std::int64_t now_us);
 
     // The room that a request needs where there is no backlog.
     std::uint64_t needed_bytes(const DiskCost& cost, std::int64_t now_us) const;
     bool fits(const DiskCost& cost, std::uint64_t backlog_bytes, std::int64_t now_us) const;
-    // Whether it lacks only room that apply can give back.
+    // Whether the request does not fit now, but may fit once apply has given space back.
     bool needs_reclaim(const DiskCost& cost, std::int64_t now_us) const;
 
   private:
@@ -57,7 +57,7 @@ class DiskBudget {
     DiskRoom room_;
     std::uint64_t taken_bytes_ = 0;  // since the last on_applied()
     Measured recent_;                // sums that fade with time
-    Measured largest_;               // of one on_applied(), which later small ones do not replace
+    Measured largest_;               // the last large measurement; small ones do not replace it
 };
 
 }  // namespace weir::replica

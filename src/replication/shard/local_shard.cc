@@ -616,7 +616,7 @@ void Shard::look_for_room(const replica::FlushJob::Item& item) {
 }
 
 replica::DiskRoom Shard::disk_room() const {
-    // Before the free space, which shrinks as apply writes what it owes.
+    // These are read before the free space. In the other order, bytes that apply writes in between would be missed.
     const std::uint64_t owed_bytes = applier_->counters().owed_disk_bytes;
     const std::uint64_t reclaimable_bytes = applier_->counters().reclaimable_disk_bytes;
     const auto found = disk_.free_bytes(options_.data_dir);

@@ -124,7 +124,7 @@ class LocalShard : public shard::Handle {
     virtual void set_archive_state(ArchiveState state) = 0;
     virtual ArchiveState archive_state() const = 0;
     virtual std::int64_t archive_expired_ms() const = 0;  // see replica::AdmissionBoard
-    // This node's own; and those of all voters, by which a leader in a cluster cuts streams with MIN. Any thread.
+    // In a cluster, the leader cuts streams with MIN by the shortfalls that all voters report. Any thread.
     virtual apply::DiskShortfall disk_shortfall() const = 0;
     virtual void set_voters_shortfalls(std::vector<apply::DiskShortfall> voters) = 0;
 };

@@ -17,7 +17,7 @@ namespace {
 
 constexpr std::size_t sampled_events_max = 1000, sampled_bytes_max = limits::mib;
 
-// Nothing: the view reads whole events, or its text does not tell.
+// Returns nothing if the view reads whole events, or if its statement does not show what it reads.
 std::optional<ReadParts> parts_of_view(const apply::Definitions& present, const record::Stream& stream,
                                        const apply::ViewDefinition& view) {
     const auto statement = sql::stored_view(view.statement);

@@ -119,8 +119,8 @@ struct DefineStream {
     std::vector<Restated> readers = {};  // needs format 5
     // A new DEDUP KEY needs format 5, and is alone in its entry. `from_now`: the ids of stored events are not read.
     enum class Key : std::uint8_t { same, changed, from_now } key = Key::same;
-    bool migrates =
-        false;  // a table changes as planner/migration.h describes. Needs format 6, and is alone in its entry
+    // A table changes as planner/migration.h describes. Needs format 6, and is alone in its entry.
+    bool migrates = false;
 };
 // Needs format 4.
 struct RenameStream {

@@ -25,7 +25,7 @@ os::FileSpace log_file_space(os::Disk& disk, const std::string& path) {
     return plain.bytes > 0 ? plain : disk.space_of(concat(path, log::compressed_suffix));
 }
 
-// Returns the least shortfall whose end gives space to a majority of the voters.
+// Returns the smallest shortfall that must be freed for a majority of the voters to have enough space.
 DiskShortfall shortfall_of_majority(std::vector<DiskShortfall> voters) {
     std::ranges::sort(voters, {}, &DiskShortfall::bytes);
     return voters[voters.size() / 2];
@@ -57,7 +57,7 @@ DiskShortfall Applier::DiskCuts::measure() {
     const std::uint64_t enough = low + capacity / 20;
     const auto has_min = [](const auto& named) { return named.second->def->retain_min_ms >= 0; };
     if (found.value() >= enough || std::ranges::none_of(parts_.streams, has_min)) return {};
-    // Ingest comes before the queries that still read those files.
+    // When space is very short, the files that were cut go at once, even if a query still reads them.
     if (found.value() < std::max(low / 2, 3 * reserve)) parts_.unlinks.hurry(last_cut_, 0);
     // In whole MiB, so that an idle node's reports stay the same.
     const std::uint64_t free_bytes = (found.value() + removed_bytes()) / limits::mib * limits::mib;
@@ -72,6 +72,7 @@ std::vector<DiskCut> Applier::DiskCuts::due(std::vector<DiskShortfall> voters, s
     is_cutting_ = with_space <= voters.size() / 2 || (is_cutting_ && shortfall_of_majority(voters).bytes > 0);
     const std::int64_t now_us = parts_.clock.monotonic_us();
     if (!is_cutting_ || parts_.unlinks.has_files_through(last_cut_) || now_us < next_proposal_us_) return {};
+    // A shortfall that was measured before the last cut is outdated.
     for (DiskShortfall& voter : voters)
         if (voter.applied < last_cut_) voter = {};
     const std::uint64_t bytes = shortfall_of_majority(std::move(voters)).step_bytes;
@@ -124,7 +125,7 @@ std::vector<DiskCut> Applier::DiskCuts::plan(std::uint64_t bytes, std::int64_t n
                       .appended_before_ms = next.segment.last_append_ms + 1,
                       .version = def.version,
                       .is_for_disk = true};
-        // The entry spares it, and counts it as held. So only this stream's senders wait for the sink.
+        // Apply keeps this segment and counts it as held. At the sink's limit, only this stream refuses events.
         if (next.is_held) continue;
         if (has_archive) cut.mark = disk_cut_mark(def, cut.retain.appended_before_ms);
         const std::string dir = partition_dir(parts_.options.dir, def.id, next.partition);
@@ -182,7 +183,7 @@ void Applier::DiskCuts::note_removed(const std::vector<std::string>& paths) {
     if (removed.linked_bytes > 0 && removed.copies.empty()) removed.copies = list_copies();
 }
 
-// Also forgets the files whose space the disk has got back.
+// Returns the size of the removed files whose space is not free yet, and forgets the others.
 std::uint64_t Applier::DiskCuts::removed_bytes() {
     const bool has_links = std::ranges::any_of(removed_, [](const Removed& one) { return !one.copies.empty(); });
     const std::vector<std::string> copies = has_links ? list_copies() : std::vector<std::string>();

@@ -51,8 +51,8 @@ class Applier::DiskCuts {
     // The files that one entry has removed. Their space counts as free, although the disk does not show it yet.
     struct Removed {
         LogIndex index;
-        std::uint64_t bytes = 0, linked_bytes = 0;  // the latter stay until no folder of `copies` is left
-        std::vector<std::string> copies = {};       // that existed then: backups, scrubs, copies for other nodes
+        std::uint64_t bytes = 0, linked_bytes = 0;  // linked files take space until all `copies` are gone
+        std::vector<std::string> copies = {};       // the backups, scrubs and copies that were running then
     };
 
     std::uint64_t removed_bytes();

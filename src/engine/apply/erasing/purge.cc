@@ -158,7 +158,8 @@ void Applier::Purge::wait_for_room(Step step, std::uint64_t bytes) {
     wanted_bytes_ = bytes + self_.options_.disk_reserve_bytes;
 }
 
-// The checkpoint is also for the undo records of tables. A retry still counts as a wait for room.
+// The checkpoint is needed even without a rewrite, because it ends the undo records of tables. go_to() is not used, so
+// that a retry is reported as part of the same wait for disk space.
 bool Applier::Purge::take_state_turn() {
     if (step_ != Step::state || self_.clock_.monotonic_us() < retry_us_) return false;
     in_round_.in_state |= std::exchange(has_stale_state_, false);

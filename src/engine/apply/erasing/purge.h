@@ -40,7 +40,7 @@ class Applier::Purge {
     // The deletions after this entry wait until a run has replaced the rows of this refreshed view. 0: none waits.
     void await_run(ObjectId view, LogIndex after);
     // Goes on as far as it can. True: a DELETE waits for more. Errors end the process.
-    // Without room for a checkpoint, it only says that it waits.
+    // Without room for a checkpoint, it does no work and only reports that it waits.
     Result<bool> step(std::int64_t now_us, bool has_room);
 
     bool take_state_turn();  // whether the checkpoint that begins is to rewrite the state store

@@ -27,7 +27,8 @@ Result<std::int64_t> tree_bytes(store::Database& database, const std::string& na
         name, measured_pages_max, rows);
 }
 
-// The same for a tree whose rows nobody counts. The pages on the way to its first leaf tell how many leaves it has.
+// Estimates the size of a b-tree whose number of rows is unknown. The fan-out of the pages above its first leaf gives
+// the number of leaves.
 Result<std::int64_t> uncounted_tree_bytes(store::Database& database, const std::string& name) {
     const auto pages = TRY(database.prepare("SELECT pagetype, ncell, pgsize FROM dbstat WHERE name = ?1 LIMIT ?2"));
     pages->bind(1, store::Value::of(std::string_view(name)));

@@ -6,7 +6,8 @@
 // A run is refused if it belongs to another term or definition, or began before the last result or an erasing DELETE.
 //
 // From format 8 on, DELETE ... CASCADE leaves the rows to the next run, so that readers go from one whole result to
-// the next. The view's state has that duty, and the purge waits for it. Only a run that fails empties the view.
+// the next. RefreshState::erases_from records that, and the purge waits for the run. Only a failed run empties the
+// view.
 #include "apply/erasing/purge.h"
 #include "apply/erasing/rewrites.h"
 #include "apply/flows/flows.h"
@@ -111,7 +112,7 @@ Status Applier::Flows::empty_after_failure(View& view) {
     return {};
 }
 
-// A new flow must neither copy what is about to be erased, nor take the lack of a result for an empty one.
+// Refuses a new flow that would copy rows that are about to be erased, or join events with a view that has no result.
 Status Applier::Flows::check_results(const View& view, const View& feeder, bool joins_events) const {
     if (self_.format() < Format::v8) return {};
     std::set<const View*> above{&feeder};

@@ -1,9 +1,9 @@
 // The upkeep of the streams' dedup ids: those in memory, their runs, and the jobs that write runs again. Private to the
 // room. Its parts are in four files:
 //
-//   ids/dedup_ids.cc   new ids, the start, and checkpoints
+//   dedup_ids.cc          new ids, the start, and checkpoints
 //   known_ids.cc          expiry, and what readers look up events by
-//   repair.cc             choosing the next job, and damaged runs
+//   repair_jobs.cc        choosing the next job, and damaged runs
 //   id_changes.cc         SET DEDUP KEY and FORGET IDS
 //
 // At most one job runs. It begins, and its result is adopted, only between checkpoints, because a checkpoint has its

@@ -5,7 +5,7 @@
 
 namespace weir::apply {
 
-// The record of a DELETE, which is its last entry. add() names it by that entry's index.
+// The record of a DELETE, which is its last entry. Purge::add() names it by that entry's index.
 CatalogKinds deletion_kinds() {
     return {{.name = deletion_kind_name,
              .noun = "deletion",

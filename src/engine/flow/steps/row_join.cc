@@ -295,7 +295,7 @@ class JoinSlice {
         return put_numbers(counts, rows);
     }
 
-    // Takes those versions of a row out of its change that have an oversized key.
+    // If the old or the new version of the row has an oversized key, moves it from the change to the rows set aside.
     Status take_rows_aside(RowChange& change, Slots& slots) {
         const auto take = [&](Slot& slot, std::string& row, bool comes) -> Status {
             if (slot.key.empty() || !TRY(step_.oversized.has(oversized_place(slot.key)))) return {};
@@ -319,6 +319,7 @@ class JoinSlice {
         }
     }
 
+    // Removes all rows of the key from the join, as if they were deleted, and stores them for bring_back().
     Status set_aside(const std::string& key) {
         TRY(store_counts());
         for (std::size_t side = 0; side < 2; ++side) {
