@@ -57,8 +57,10 @@ std::vector<std::string> selects_of_flow(const sql::Statement& statement) {
 // Each of these warnings holds only if the sample has the member at its place, unless that has no stream.
 sql::FlowDoubts doubts_of_flow_names(const sql::Statement& statement, const sql::FindShape& find) {
     sql::FlowDoubts all;
+    const auto* view = std::get_if<sql::CreateView>(&statement);
+    const sql::RunBy run_by = view != nullptr && view->is_row_view ? sql::RunBy::row_view : sql::RunBy::event_flow;
     for (const std::string& select : selects_of_flow(statement)) {
-        for (sql::DoubtfulName& name : sql::doubtful_names(select, find, true)) {
+        for (sql::DoubtfulName& name : sql::doubtful_names(select, find, run_by)) {
             if (name.warning.code == WarningCode::unbound_condition) continue;  // it also has hidden_member
             all.warnings.push_back(std::move(name.warning));
             all.members.push_back({std::move(name.relation), std::move(name.member)});

@@ -1282,7 +1282,8 @@ class Binder {
             (event_of(right) != nullptr || std::ranges::any_of(scope.sources, event_of)))
             typed_.warn(WarningCode::misleading_syntax,
                         "NATURAL JOIN does not compare members, and these tables share no column, so it pairs all "
-                        "rows; write JOIN ... ON a.x = b.x");
+                        "rows. A filter on one table then does not limit the other, and a token could read other "
+                        "customers' rows. Write JOIN ... ON a.x = b.x");
         if (table.is_natural || !table.using_columns.empty())
             note_meaning(
                 table.join_span.first,

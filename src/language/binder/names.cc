@@ -57,6 +57,20 @@ class NameJudge {
     NameJudge(const syntax::Tree& tree, std::vector<NameUse> uses, const Select* change)
         : tree_(tree), uses_(std::move(uses)), change_(change), is_in_condition_(tree.tokens.size()) {}
 
+    // For RunBy::event_flow, before run(). The binder has bound these names to aliases, as it does in a query. They get
+    // a doubt of their own, and the other rules then treat them as unknown.
+    void prefer_members_to_aliases() {
+        for (NameUse& use : uses_) {
+            if (use.owner == nullptr || use.source || use.rivals.empty() || groups_by_alias(use)) continue;
+            for (const NameUse::Rival& rival : use.rivals)
+                if (hides(use, rival))
+                    add(WarningCode::hidden_member, use, &rival,
+                        concat(use.name, " is ambiguous: here it reads the member of ", rival.relation,
+                               ", but in a query it would name ", meaning_of(use)));
+            use = {use.written, use.select};
+        }
+    }
+
     DoubtfulNames run(bool is_deletion = false) {
         for (const Select& select : tree_.selects)
             read_conditions(select);
@@ -71,7 +85,7 @@ class NameJudge {
                 if (hides(use, rival) && !faulty_.contains(&use))
                     add(WarningCode::hidden_member, use, &rival,
                         concat(use.name, " is ambiguous: it names ", meaning_of(use), ", and events of ",
-                               rival.relation, " have a member of that name"));
+                               rival.relation, " have a member of that name", risk_of(use)));
         return std::move(found_);
     }
 
@@ -170,6 +184,16 @@ class NameJudge {
         return rival.is_hidden && (use.source || std::ranges::none_of(uses_in(use.value->span), is_that_member));
     }
 
+    // In an event flow, a whole term of GROUP BY means the alias, unless another item is that very name.
+    static bool groups_by_alias(const NameUse& use) {
+        const auto is_that_name = [&use](const syntax::Item& item) {
+            return item.value != nullptr && item.value->path.size() == 1 &&
+                   same_word(item.value->path[0].text, use.name);
+        };
+        return std::ranges::count(use.owner->group_by, use.written) > 0 &&
+               std::ranges::none_of(use.owner->items, is_that_name);
+    }
+
     // The rules.
 
     void read_conditions(const Select& select) {
@@ -262,6 +286,10 @@ class NameJudge {
                            concat(use->name, " means ", meaning_of(*use), ", so a value is compared with itself"));
             }
         }
+        if (syntax::binding_of(whole) == syntax::Binding::equality)
+            for (const auto& [own, other] : {std::pair(&a, &b), std::pair(&b, &a)})
+                for (const NameUse* use : own->names)
+                    if (other->identities.contains(identity_of(*use))) on_both_sides_.insert(use);
         // In a change, even a qualified column is suspect on both sides, if a stream has a member of its name.
         if (change_ == nullptr || a.names.empty() || b.names.empty() ||
             identity_of(*a.names[0]) != identity_of(*b.names[0]) ||
@@ -319,8 +347,18 @@ class NameJudge {
         return qualified_by(use.qualifier, use.name);
     }
 
+    // What can go wrong in a comparison such as `coalesce(van, page) = f.van`, which no rule refuses.
+    std::string risk_of(const NameUse& use) const {
+        if (!on_both_sides_.contains(&use)) return {};
+        const bool may_serve_tokens = change_ == nullptr && std::ranges::any_of(tree_.exprs, is_parameter);
+        return concat(". So both sides of a comparison read ", meaning_of(use), ", and it could match unrelated rows",
+                      may_serve_tokens ? ". A token for this query could then read other customers' rows" : "");
+    }
+
+    std::string_view item_text(const NameUse& use) const { return tree_.text(use.value->bare().span); }
+
     std::string meaning_of(const NameUse& use) const {
-        if (!use.source) return concat("the item ", tree_.text(use.value->span));
+        if (!use.source) return concat("the item ", item_text(use));
         return use.qualifier.empty() ? concat("the column ", use.name, " of a subquery") : spelling_of(use);
     }
 
@@ -334,7 +372,7 @@ class NameJudge {
         append_all(text, rival != nullptr ? ". Otherwise " : ". If that is intended, ",
                    !spelling_of(use).empty() ? "write " + spelling_of(use)
                    : use.source              ? "give the subquery an alias, and qualify the name"
-                                             : concat("write ", tree_.text(use.value->span)));
+                                             : concat("write ", item_text(use)));
         if (!texts_.insert(text).second) return;
         found_.push_back({Warning(code, std::move(text))});
         if (needed == nullptr) return;
@@ -343,11 +381,12 @@ class NameJudge {
     }
 
     const syntax::Tree& tree_;
-    const std::vector<NameUse> uses_;
+    std::vector<NameUse> uses_;
     const Select* const change_;
     std::vector<bool> is_in_condition_;                    // by token
     std::map<const Select*, std::set<std::size_t>> tied_;  // the tables that a term reads together with another
     std::set<const NameUse*> faulty_;                      // these have a doubt that needs no events
+    std::set<const NameUse*> on_both_sides_;               // the other side of their equality reads the same column
     std::size_t followed_items_ = 0;
     std::set<std::string> texts_;
     DoubtfulNames found_;
@@ -379,15 +418,17 @@ bool may_have_doubts(const syntax::Tree& tree, const syntax::Change* change) {
 
 }  // namespace
 
-DoubtfulNames doubtful_names(std::string_view query, const FindShape& find, bool is_view) {
+DoubtfulNames doubtful_names(std::string_view query, const FindShape& find, RunBy run_by) {
     const auto parsed = syntax::read_query(query, syntax::Grammar::weir);
-    return parsed ? doubtful_names(parsed.value().tree, *parsed.value().root, find, is_view) : DoubtfulNames();
+    return parsed ? doubtful_names(parsed.value().tree, *parsed.value().root, find, run_by) : DoubtfulNames();
 }
 
 DoubtfulNames doubtful_names(const syntax::Tree& tree, const syntax::Query& query, const FindShape& find,
-                             bool is_view) {
+                             RunBy run_by) {
     if (!may_have_doubts(tree, nullptr)) return {};
-    return NameJudge(tree, binder::name_uses(tree, query, find, is_view), nullptr).run();
+    NameJudge judge(tree, binder::name_uses(tree, query, find, run_by != RunBy::query), nullptr);
+    if (run_by == RunBy::event_flow) judge.prefer_members_to_aliases();
+    return judge.run();
 }
 
 DoubtfulNames doubtful_names(const syntax::Tree& tree, const syntax::Change& change, const FindShape& find) {

@@ -7,6 +7,7 @@
 #include "syntax/change.h"
 #include "syntax/tree.h"
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -26,12 +27,21 @@ struct DoubtfulName {
 };
 using DoubtfulNames = std::vector<DoubtfulName>;
 
+// What runs a query. That decides what some of its names mean.
+enum class RunBy : std::uint8_t {
+    query,
+    row_view,
+    // A derived stream or table, or a view that only groups a stream. There a member comes before an alias in ON, in
+    // WHERE, and inside an expression of GROUP BY.
+    event_flow,
+};
+
 // Each doubt is listed once. A name has none if a table that `find` does not know could give it another meaning.
-// `is_view`: the query is that of a flow. A text that does not parse has no doubts.
-DoubtfulNames doubtful_names(std::string_view query, const FindShape& find, bool is_view = false);
+// A text that does not parse has no doubts.
+DoubtfulNames doubtful_names(std::string_view query, const FindShape& find, RunBy run_by = RunBy::query);
 // These take the trees of both dialects. All tokens must be slices of one text.
 DoubtfulNames doubtful_names(const syntax::Tree& tree, const syntax::Query& query, const FindShape& find,
-                             bool is_view = false);
+                             RunBy run_by = RunBy::query);
 DoubtfulNames doubtful_names(const syntax::Tree& tree, const syntax::Change& change, const FindShape& find);
 
 }  // namespace weir::sql

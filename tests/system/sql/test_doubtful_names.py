@@ -4,8 +4,9 @@ import os
 import tempfile
 
 from support.postgres import PostgresServer, connect, failure, notices_of
-from support.statements import answer_of, refusal
+from support.statements import answer_of, refusal, settled
 from support.stored_sql import JSON, Keyed, read, token_for
+from support.targets import becomes
 
 TABLES = ("CREATE TABLE users (id INTEGER PRIMARY KEY, email TEXT, created_at TIMESTAMP, n INTEGER)",
           "INSERT INTO users VALUES (1, 'a@x', now(), 0), (2, 'b@x', now(), 0), (3, 'c@x', now(), 0)",
@@ -90,6 +91,25 @@ def test_doubtful_names_that_may_be_meant_only_warn():
             assert codes_of(server, statement) == [], statement
 
 
+def test_doubtful_names_say_whether_a_flow_reads_the_alias_or_the_member():
+    member, alias = "here it reads the member of stops, but in a query it would name the item owner.", "the item owner,"
+    count = "SELECT owner AS page, count(*) AS n FROM stops "
+    flows = (("STREAM", "SELECT owner AS page FROM stops WHERE page = '/ann'", member, ["ann"]),
+             ("STREAM", "SELECT owner AS page FROM stops WHERE page > '/ann' AND page <> owner", member, ["bob"]),
+             ("MATERIALIZED VIEW", count + "WHERE page = '/ann' GROUP BY owner", member, ["ann"]),
+             ("MATERIALIZED VIEW", count + "GROUP BY page", alias, ["ann", "bob"]),
+             ("MATERIALIZED VIEW", count + "WHERE page = 'bob' GROUP BY owner ORDER BY n LIMIT 3", alias, ["bob"]),
+             ("MATERIALIZED VIEW", count + "JOIN vans v ON v.carrier = owner WHERE page = 'bob' GROUP BY owner", alias,
+              ["bob"]))
+    with PostgresServer() as server:
+        fill(server)
+        for number, (kind, select, meaning, _) in enumerate(flows):
+            assert meaning in str(answer_of(server, f"CREATE {kind} f{number} AS {select}")[1]), select
+        settled(server)
+        for number, (_, select, _, pages) in enumerate(flows):
+            becomes(lambda: [row[0] for row in server.sql(f"SELECT page FROM f{number} ORDER BY 1")], pages, select)
+
+
 def test_doubtful_names_of_a_change_are_found_in_a_rare_member():
     with PostgresServer() as server:
         fill(server)
@@ -107,6 +127,9 @@ def test_doubtful_names_do_not_let_a_token_see_other_customers():
             server, "CREATE QUERY q AS SELECT page FROM stops JOIN vans f ON van = f.van WHERE f.carrier = :owner", 400)
         server.post("stops", "\n".join(map(json.dumps, EVENTS["stops"])))
         assert "with itself" in refusal(server, "CREATE QUERY q AS " + alias, 400)
+        for join in ("JOIN vans f ON coalesce(van, page) = f.van", "NATURAL JOIN vans f"):
+            saved = answer_of(server, f"CREATE OR REPLACE QUERY q AS SELECT page FROM stops {join} WHERE carrier = :o")
+            assert "read other customers' rows" in str(saved[1]), saved
         assert "refused" in read(server, "/v1/queries/early/rows", token_for(server, queries=["early"]))
 
         server.sql("INSERT INTO vans VALUES ('v1', 'ann')")

@@ -5,6 +5,7 @@
 #include "sql/flow.h"
 #include "sql/script.h"
 #include "statement/detail/doubts.h"
+#include "statement/detail/pipeline.h"
 #include "statement/stored_sql.h"
 #include "syntax/parser.h"
 
@@ -19,7 +20,7 @@ namespace {
 // A SELECT of a definition, or a script of a saved query.
 struct DefiningSql {
     std::string text;
-    bool is_flow = false;
+    sql::RunBy run_by = sql::RunBy::query;
     bool is_new = true;     // false: it is stored already, so a member that has arrived since then only warns
     std::string part = {};  // of a dashboard
 };
@@ -38,7 +39,7 @@ std::string select_text_of(const sql::FlowQuery& select) {
 DefiningSql saved_sql(const Context& context, const std::string& kind, const std::string& name,
                       const sql::BoundSql& text) {
     const auto stored = apply::StoredSql::find(*context.catalog.snapshot()->objects, kind, name);
-    return {text.sql, false, !stored || stored->version_like(text).first == nullptr};
+    return {text.sql, sql::RunBy::query, !stored || stored->version_like(text).first == nullptr};
 }
 
 // Nothing: the statement defines nothing, at least not now.
@@ -49,10 +50,13 @@ std::optional<std::vector<DefiningSql>> defining_sql(const Context& context, con
         if (stream->if_not_exists && present->source(stream->name) != nullptr) return std::nullopt;
         if (!stream->query || stream->query->is_from_topic) return all;
         for (const sql::FlowQuery* select : stream->query->selects())
-            all.push_back({select_text_of(*select), true});
+            all.push_back({select_text_of(*select), sql::RunBy::event_flow});
     } else if (const auto* view = std::get_if<sql::CreateView>(&statement)) {
         if (view->if_not_exists && present->source(view->name) != nullptr) return std::nullopt;
-        all.push_back({view->query.sql, !view->is_refreshed()});
+        // The parser cannot tell every row view, because that also depends on what the view reads.
+        const bool is_row_view = view->is_row_view || as_stored(*present, {}, *view).is_row_view;
+        const sql::RunBy run_by = is_row_view ? sql::RunBy::row_view : sql::RunBy::event_flow;
+        all.push_back({view->query.sql, view->is_refreshed() ? sql::RunBy::query : run_by});
     } else if (const auto* plain = std::get_if<sql::CreatePlainView>(&statement)) {
         if (!plain->fields_of.empty() || plain->follows_rename ||
             (plain->if_not_exists && apply::find_plain_view(*present->objects, plain->name)))
@@ -108,12 +112,12 @@ Result<Warnings> check_defining_sql(const Run& run, const std::vector<DefiningSq
             const std::string query = sql::respelled_statement(statement.text).value_or(std::string(statement.text));
             Warnings doubts = TRY(
                 name_doubts(run.context, run.caller, run.request, one.is_new ? SqlUse::definition : SqlUse::query,
-                            [&](const sql::FindShape& find) { return sql::doubtful_names(query, find, one.is_flow); }));
+                            [&](const sql::FindShape& find) { return sql::doubtful_names(query, find, one.run_by); }));
             for (Warning& doubt : doubts)
                 if (!one.part.empty()) doubt.text.insert(0, one.part + ": ");
             add_all(all, doubts);
             if (one.is_new && is_careful(run.context, run.caller))
-                add_all(doubts, unknown_members(run, query, one.is_flow));
+                add_all(doubts, unknown_members(run, query, one.run_by != sql::RunBy::query));
             if (one.is_new) TRY(check_doubts(run.context, run.caller, SqlUse::definition, doubts));
         }
     }
