@@ -128,8 +128,8 @@ struct RangeKey {
     Nodes distances = {};
 };
 
-// Whether a path begins as that of a bare name does, with quotes only where they are needed. The translator of
-// PostgreSQL's dialect always writes them.
+// Whether the resolver could have written this path for a bare name. It quotes a step only where that is needed,
+// whereas the translator of PostgreSQL's dialect quotes every step.
 bool is_path_of_name(std::string_view path) {
     if (!path.starts_with("$.\"")) return path.starts_with("$.");
     return path.find_first_of(".[", 3) < path.find('"', 3);
@@ -296,7 +296,7 @@ class Binder {
   private:
     // What names mean.
 
-    // `read`: its place among the reads, which a later -> can narrow to a member.
+    // `read` is the index of the name in reads_. It is looked up at the end, because a later -> can add a member.
     void note_use(const Expr& written, const Resolved& found, const Scope& scope, std::size_t read) {
         std::optional<NameUse> use = use_of(scope, written, result_names_.contains(&written) ? Resolved() : found);
         if (use) uses_->try_emplace(written.span.first, std::move(*use), found.column != nullptr ? read : SIZE_MAX);
@@ -505,8 +505,8 @@ class Binder {
         node.type.bits |= given.bits;
     }
 
-    // A member that is read as a document may be text that holds one, as the lines of Loki and Docker are. A flow is
-    // stored with its bare names written out (bind_members()), so that spelling means the same, also in a query.
+    // The member on the left of -> or ->> may be text that holds JSON, as in the lines of Loki and Docker. A flow
+    // stores a bare name as `payload ->> '$.name'` (bind_members()), so that spelling must behave the same everywhere.
     void open_text(Node& document) {
         if (!converts_ || typed_.semantics() < 9 || !document.is(Op::member)) return;
         const bool is_written_out =
@@ -515,6 +515,7 @@ class Binder {
             TypedTree::replace(document, *typed_.call("weir_document", document, {typed_.detach(document)}));
     }
 
+    // Returns the stored TEXT column behind `column`, or null. Sorting by one warns if it holds only numbers.
     const Member* stored_text_of(const Source& source, const Column& column) {
         if (source.table.empty() || column.is_hidden || !column.type.is(of::text) || column.type.has(of::uuid))
             return column.stored_text;
@@ -824,6 +825,7 @@ class Binder {
                     Errc::unsupported);
     }
 
+    // Warns of each column whose types do not go together across the branches of a UNION or the rows of VALUES.
     void check_column_types(const std::vector<Outputs>& branches) {
         for (std::size_t c = 0; c < branches[0].values.size(); ++c) {
             TypeSet earlier;
@@ -1366,7 +1368,7 @@ class Binder {
     const Query* outermost_ = nullptr;
     std::map<const syntax::Window*, RangeKey> range_keys_;  // by the window that has the ORDER BY
     std::vector<Common> commons_;                           // of the WITHs around the present query, the innermost last
-    std::deque<Member> stored_texts_;                       // that nodes and columns point to
+    std::deque<Member> stored_texts_;                       // nodes and columns point into it
     std::deque<Expr> calls_;                                // for functions in FROM
     std::vector<std::string> member_names_;  // the first part of each bare name that was read as a member
     std::size_t mentions_ = 0, forward_reads_ = 0;

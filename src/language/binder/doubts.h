@@ -10,10 +10,11 @@
 
 namespace weir::sql::binder {
 
-// Binds the query as a flow of this SEMANTICS reads it. The result has no SQL, but all else that a query's has.
+// Binds the query as a flow of this SEMANTICS reads it. The result has no SQL, but its other members are set.
 RewrittenQuery flow_as_query(const syntax::Tree& tree, const syntax::Query& query, const FindShape& find,
                              int semantics);
 
+// Returns a doubt if the column does not take a value of this type.
 // The types are those of a TableShape, or of a result.
 std::optional<Warning> assignment_doubt(std::string_view column, std::string_view column_type,
                                         std::string_view value_type);

@@ -1,4 +1,4 @@
-// The rules ask only what an expression reads, so they hold whatever functions stand around a name.
+// The rules look only at which columns and parameters an expression reads, so a function call cannot hide a name.
 #include "binder/names.h"
 
 #include "base/ascii.h"
@@ -18,17 +18,18 @@ namespace {
 
 using binder::NameUse;
 
-// Of following aliases and the columns of subqueries to their items, each of which may read several others.
+// Limits on tracing an alias or the column of a subquery back to its item, which may read several more such names.
 constexpr std::size_t followed_depth_max = 8, followed_items_max = 10'000;
-constexpr std::size_t compared_arguments_max = 8;  // of one call, which are compared in pairs
+constexpr std::size_t compared_arguments_max = 8;  // a call's arguments are compared in pairs
 
 // The names and parameters from which an expression's value is computed.
 struct Inputs {
     std::vector<const NameUse*> written = {}, names = {};  // before and after aliases are followed
-    std::set<std::string> identities = {};                 // of both
-    bool has_others = false;                               // such as an unknown name or count(*)
+    std::set<std::string> identities = {};                 // one key for each of `names` and for each parameter
+    bool has_others = false;  // it also reads something else, such as an unknown name or count(*)
 };
 
+// Returns a key that is equal for two names if they read the same column or member of the same entry of FROM.
 std::string identity_of(const NameUse& use) {
     return concat(use.owner->span.first, ' ', use.owner->span.last, ' ', use.source.value_or(SIZE_MAX), ' ',
                   lower_ascii(use.column), ' ', use.member);
@@ -115,8 +116,8 @@ class NameJudge {
         return tables;
     }
 
-    // `is_whole`: it follows all items, and looks into aggregates. Otherwise it follows only those that give a column
-    // or parameters another name, because a computed value may well be compared with its own input.
+    // With `is_whole`, it traces every alias to its item, and looks into aggregates. Otherwise it traces only items
+    // that rename a column or read only parameters, because comparing a computed value with its own input is normal.
     void add_inputs(const Expr& whole, bool is_whole, std::size_t depth, Inputs& inputs) {
         syntax::walk(whole, [&](const Expr& part) {
             if (part.kind == Kind::parameter) inputs.identities.insert(concat('?', part.number));
@@ -154,7 +155,7 @@ class NameJudge {
         return inputs;
     }
 
-    // Its tokens, with what each name is bound to in the place of that name, and without parentheses around it.
+    // Returns the expression's tokens with each name replaced by what it is bound to, so that spellings compare equal.
     std::string bound_text(const Expr& written, bool follows_aliases = true) const {
         const TokenSpan span = written.bare().span;
         std::string text;
@@ -175,7 +176,7 @@ class NameJudge {
         return text;
     }
 
-    // An alias that is computed from the member of its name is meant to take its place.
+    // An alias that is computed from the member of the same name replaces it on purpose, and so does not hide it.
     bool hides(const NameUse& use, const NameUse::Rival& rival) const {
         const auto is_that_member = [&](const NameUse& read) {
             return read.owner == rival.select && read.source == rival.source &&
@@ -217,12 +218,14 @@ class NameJudge {
         }
     }
 
+    // Whether FROM has a table that no condition joins to another one.
     bool has_loose_table(const Select& select) {
         const std::size_t count = syntax::tables_of(select.from).size();
         const std::set<std::size_t>& tied = tied_[&select];
         return count > 1 && tied.size() - tied.count(SIZE_MAX) < count;
     }
 
+    // Finds a subquery whose result reads only columns of outer queries.
     void check_results(const Expr& expr) {
         const bool is_set = expr.kind == Kind::in_query || expr.kind == Kind::quantified;
         const TokenSpan within = expr.query->span;
@@ -266,6 +269,7 @@ class NameJudge {
         }
     }
 
+    // Finds a comparison whose sides read the same value, although they are written differently.
     void check_sides(const Expr& whole, const Expr& left, const Inputs& a, const Expr& right) {
         if (const Expr& x = left.bare(), &y = right.bare(); x.kind == Kind::row && y.kind == Kind::row) {
             for (std::size_t c = 0; c < std::min(x.args.size(), y.args.size()); ++c)
@@ -302,7 +306,8 @@ class NameJudge {
                     concat("the condition compares ", meaning_of(use), " with itself, so every row could match"));
     }
 
-    // The name can mean nothing else in `lower(email) <> users.email`, nor where two items of one parameter meet.
+    // Whether the author may have meant something else by the name. That is not so in `lower(email) <> users.email`
+    // with one table, or if both sides are aliases that are computed from the same parameter.
     bool may_mean_other(const NameUse& use, const Inputs& left, const Inputs& right) {
         if (left.names.empty()) return left.written.empty() || right.written.empty();
         return use.has_other_table || has_loose_table(*use.owner);
@@ -326,6 +331,7 @@ class NameJudge {
         return found;
     }
 
+    // Finds a name that leaves the target of an UPDATE or DELETE without a condition that joins it to the other tables.
     void check_target(bool is_deletion) {
         const std::size_t target = syntax::tables_of(change_->from).size() - 1;
         if (target == 0 || tied_[change_].contains(target)) return;

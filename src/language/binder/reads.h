@@ -84,6 +84,6 @@ Result<std::string> renamed_in_query(std::string_view text, const FindShape& fin
                                      bool is_view = false);
 // Returns the expression with the new names in the places of `reads`, and checks nothing.
 std::string with_names(std::string_view text, const std::vector<ColumnRead>& reads, const Renaming& renaming);
-Error name_is_taken();  // that conflict
+Error name_is_taken();  // the error for a new name that already means something else
 
 }  // namespace weir::sql

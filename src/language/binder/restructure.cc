@@ -116,7 +116,8 @@ class Step {
         write(" ");
         append(apply_edits(text_, tree_.begin(span), tree_.end(span), edits));
     }
-    // As in the binder, `ms / 1000 AS ms` and an aggregate's alias hide no member in items, WHERE and aggregates.
+    // Whether `name` means the item's alias. As in the binder, an alias such as `ms / 1000 AS ms`, or that of an
+    // aggregate, does not hide the member in the items, in WHERE, or inside an aggregate.
     bool is_hidden_by(const syntax::Item& item, const Expr& name) const {
         const auto is_own_name = [&](const Expr& part) { return select_.aliased(part) == &item; };
         const auto aggregates_it = [&name](const Expr* call) {

@@ -13,9 +13,8 @@ namespace weir::sql {
 //   4  expressions are those of today's queries, and the definition stores what became of them (Printed). Its columns
 //      have the types of their expressions. Needs format 4
 //   5  DECIMAL and TIMESTAMP(6) are exact, the keys of joins compare as in a query, and computed JSON in a view is
-//   JSON. JSON is compared
-//      by value, a view without keys always has its row, first() and last() over a table go by time, and FLUSH ends the
-//      wait of all events in OVER. Needs format 5
+//      JSON. JSON is compared by value, a view without keys always has its row, first() and last() over a table go by
+//      time, and FLUSH ends the wait of all events in OVER. Needs format 5
 //   6  only for row views. Its expressions are those of 5. Its planner orders the joins, applies conditions early, and
 //      takes any join and subqueries in expressions. Needs format 5
 //   7  numbers from JSON equal text in every comparison, substring(s FOR n) starts at 1, an alias does not hide the

@@ -1,4 +1,5 @@
-// The doubtful names of a statement in PostgreSQL's dialect. Its translation has none, because that qualifies them all.
+// The doubtful names of a statement in PostgreSQL's dialect. They are looked for in the text as it was sent,
+// because the translation qualifies every name.
 #pragma once
 
 #include "binder/names.h"

@@ -154,7 +154,7 @@ class AlterParser {
         return {};
     }
 
-    // The MAX and MIN that stand here.
+    // Reads any MAX and MIN clauses at the cursor.
     Status bounds() {
         while (cursor_.sees_any({"MAX", "MIN"}) && !cursor_.sees({"MAX", "FUTURE"})) {
             const Token& where = cursor_.next();

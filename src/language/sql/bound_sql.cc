@@ -124,7 +124,8 @@ bool keeps_meaning(const Meaning& before, const Meaning& now, const HasOtherPath
     return before.kind == now.kind && same_word(before.column, now.column);
 }
 
-// Whether a name still reads what a dropped declaration has read: the member, or a newer column that took its place.
+// Whether a name whose column was dropped still reads the same data: the member that the column declared, or a newer
+// column of that name.
 bool follows_undeclared(const std::string& written, const Meaning& before, const Meaning& now, const BoundSql& saved,
                         const BoundSql& present) {
     const BoundSql::Table* table = find_named(saved.tables, before.table, &BoundSql::Table::name);

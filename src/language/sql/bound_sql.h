@@ -63,8 +63,8 @@ struct BoundSql {
     void note_undeclared(std::string_view table_name, const std::string& column);  // if the text names that column
 
     bool has_replaced_column(const BoundSql& present) const;  // in bound_to(), a name has another identity
-    void note_replaced_columns(const BoundSql& before);       // of which this is the bound_to()
-    std::string replacement_doubt() const;                    // it follows a subject. Empty: no column is replaced
+    void note_replaced_columns(const BoundSql& before);       // `*this` is the result of before.bound_to()
+    std::string replacement_doubt() const;                    // a sentence without its subject; empty: none
     std::string meanings() const;                             // what each name means, as text for comparisons
     // Returns the columns of its result. Nothing: a table is unknown, or it is no query.
     std::optional<TableShape> result_shape(const FindShape& find) const;

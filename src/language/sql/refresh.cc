@@ -116,7 +116,7 @@ bool is_volatile_part(const syntax::Expr& part) {
     return lacks_time || function->flows == types::Flows::clock || function->flows == types::Flows::chance;
 }
 
-// A view's query without the words behind its window, which the grammar of queries lacks.
+// A view's query without ZONE, OFFSET and WINDOW (...), which only views can say, and the values of those clauses.
 struct WindowWords {
     std::string query, zone = {}, offset = {};
     std::string kind = {};  // of ksqlDB's WINDOW TUMBLING (...)
@@ -144,7 +144,7 @@ WindowWords cut_window_words(std::string_view query) {
     return out;
 }
 
-// Returns SQL that cuts the time as a TUMBLE does, or as the slide of a HOP.
+// Returns the call of bucket() that gives the start of a TUMBLE's window, or of a HOP's slide.
 std::string bucket_for(const syntax::Tree& tree, const syntax::Table& window, const WindowWords& words,
                        std::string time) {
     const syntax::Expr* const named = syntax::window_time_column(window);

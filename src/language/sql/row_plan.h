@@ -87,8 +87,8 @@ struct RowJoin {
     // high end.
     std::optional<std::array<RowRange, 2>> ranges = {};
     std::optional<RowAsOf> as_of = {};  // of a look-up
-    std::uint64_t key_pairs_max = 0;    // of one join key with several rows on each side
-    bool is_many_to_many = false;       // its equalities have the whole key of neither side
+    std::uint64_t key_pairs_max = 0;    // the most pairs of a key that has several rows on each side
+    bool is_many_to_many = false;       // its equalities cover the whole key of neither side
 };
 
 // One comparison of a time with now() plus an offset.

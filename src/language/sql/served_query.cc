@@ -66,8 +66,8 @@ Status check_parameter_condition(std::string_view condition) {
 
 Status check_types_strictly(std::string_view query) {
     const FindShape no_tables = [](std::string_view) -> const TableShape* { return nullptr; };
-    // Stored queries must pass this too, so it cannot refuse more than version 0.6 did. Types that do not go together
-    // and '6M' are only doubts, which the author gets when saving the query.
+    // Stored queries must also pass this check, so it cannot refuse more than version 0.6 did. It therefore ignores the
+    // doubts about mixed types, and binds '6M' as '6m'. The author gets those doubts when saving the query.
     const auto parsed = TRY(syntax::read_query(query, syntax::Grammar::weir));
     std::string in_minutes(query);
     for (const Token& token : parsed.tree.tokens)

@@ -152,7 +152,7 @@ Result<CreateStream> altered(CreateStream present, const AlterStream& statement)
 Status check_change(const CreateStream& from, const CreateStream& to, bool changes_columns = false);
 // Why the other definition would lose events that the one keeps (a shorter RETAIN, a lower MAX); empty: it does not.
 std::string loss_text(const CreateStream& from, const CreateStream& to);
-// Whether a change of MIN lets a disk that is short of space take younger events than before.
+// Whether a change of MIN lets the server remove younger events than before when the disk is nearly full.
 inline bool is_lower_min(std::int64_t from_ms, std::int64_t to_ms) {
     return to_ms >= 0 && (from_ms < 0 || to_ms < from_ms);
 }

@@ -15,11 +15,11 @@
 namespace weir::sql {
 namespace {
 
-// How far outside of the range a neighbour may be. Prometheus looks back as far.
+// How far outside of the range the previous or next point of a series may be. This is Prometheus's lookback delta.
 constexpr std::int64_t metric_reach_ms = 300'000;
 
-// The numbers of an OpenTelemetry histogram as JSON, from members that column files have. NULL for other points.
-// json_object() would keep the query out of scans.
+// Returns SQL that collects the numbers of an OpenTelemetry histogram as JSON, and is NULL for other points. It joins
+// single members as text, because column files have those, and because a scan cannot compute json_object().
 std::string histogram_counts_sql() {
     const auto member = [](std::string_view object, std::string_view name) {
         const std::string value = concat("_value ->> '$.", object, name, "'");
@@ -67,7 +67,7 @@ class MetricQuery {
   private:
     using Expr = syntax::Expr;
 
-    // What a series counts. Calls with the same argument and FILTER share one.
+    // The value whose increase a call measures. Calls with the same argument and FILTER share one.
     struct Amount {
         const Expr* value = nullptr;  // null: the values in a histogram's buckets
         const Expr* filter = nullptr;
@@ -110,14 +110,14 @@ class MetricQuery {
         return {};
     }
 
-    // A label of that name, such as attributes.timestamp, does not count.
+    // Whether `expr` is the column or top-level member `name`. A label such as attributes.timestamp is not.
     bool is_named(const Expr& expr, std::string_view name) const {
         if (expr.kind != syntax::Kind::column || !same_word(expr.path.back().text, name)) return false;
         return expr.path.size() == 1 || same_word(expr.path[expr.path.size() - 2].text, "payload") ||
                (expr.path.size() == 2 && given_.from.qualifying(expr) != nullptr);
     }
     bool is_time(const Expr& expr) const { return is_named(expr, time_name_); }
-    // Also through the alias of an item.
+    // Whether `expr` reads a time of the point, directly or through the alias of an item.
     bool reads_time(const Expr& expr) const {
         const auto is_some_time = [this](const Expr& part) {
             return is_time(part) || is_named(part, "timestamp") || is_named(part, "_append_time");
@@ -188,7 +188,7 @@ class MetricQuery {
     }
     void copy(const Expr& expr) { copy(expr.span, given_.aliases_expanded(expr)); }
 
-    // The user's bucket, of another time.
+    // Returns the user's bucket call with `time` as its time argument.
     std::string bucket_of(const std::string& time) const {
         std::vector<Edit> edits{replacing(tree_, bucketed_time(*bucket_)->span, time)};
         return apply_edits(given_.text, tree_.begin(bucket_->span), tree_.end(bucket_->span), edits).sql;
@@ -207,7 +207,7 @@ class MetricQuery {
     }
     std::string slot_before(const std::string& ms) const { return slot_of(sql_time_of(ms + " - 1"), ms + " - 1"); }
 
-    // The keys but the bucket, each with a comma behind it.
+    // Lists all keys except the bucket, each followed by a comma.
     std::string key_names() const {
         std::string names;
         for (std::size_t k = 0; k < given_.keys.size(); ++k)
@@ -222,8 +222,8 @@ class MetricQuery {
         write(")");
     }
 
-    // A counter that falls was reset, unless it is an up-down counter. lag(x, 0) takes x through the sort once for both
-    // of its uses.
+    // A counter that falls was reset, unless it is an up-down counter. The present value is written as
+    // lag(x, 0), so that the scan sorts only one copy of x for both the present and the previous value.
     void write_increase(const Amount& amount, const std::string& is_first) {
         const auto counter = [&](std::string_view before, int back) {
             write(before, " lag(");
@@ -238,8 +238,9 @@ class MetricQuery {
         write(" END");
     }
 
-    // A delta point counts from its start time. So does a first point, unless earlier points may be missing. The newest
-    // point of a series is `open_since` while the next one is due, and a rate assumes that the series keeps its pace.
+    // A delta point counts from its start time. So does a first point, unless earlier points may be missing.
+    // `open_since` is the time of a series' newest point, as long as the next point can still be expected. From then
+    // on, a rate assumes that the series grows as fast as before.
     void write_increases() {
         const std::string time = quoted_name(time_name_), t = concat("epoch_ms(", time, ")");
         const std::string le = "CAST(_value ->> '$.attributes.le' AS TEXT)",
@@ -322,7 +323,7 @@ class MetricQuery {
                       has_rate_ ? "open_since, " : "", "last_slot");
     }
 
-    // Where the two slots differ, `late` is what falls into the last one. `pace` is per millisecond.
+    // If an increase spans several slots, `late` is its part in the last one. `pace` is the increase per millisecond.
     void write_sums() {
         write("SELECT ", sum_keys(), ", min(since_slot, last_slot) AS first_slot, max(t) AS last_t");
         for (std::size_t a = 0; a < amounts_.size(); ++a) {
@@ -348,7 +349,8 @@ class MetricQuery {
               ", ", slot_before("slot"), ", slot FROM \"metric parts\" WHERE slot > first_slot) ");
     }
 
-    // The milliseconds of a slot. The length of the bucket before it says where to look for the next one.
+    // Returns the length of a slot in milliseconds. Buckets such as months differ in length, so it finds the next
+    // bucket by stepping forward once or twice by the length of the previous one.
     std::string length_sql() const {
         if (bucket_ == nullptr) return concat("(", finish_, " - ", start_, ")");
         const std::string own = bucket_ms("slot"), step = concat("(", own, " - ", bucket_ms(own + " - 1"), ")");

@@ -35,7 +35,7 @@ struct MetricSelect {
     const FromColumns& from;
     const FindShape& find;
     std::span<const syntax::Expr*const> keys, aggregates;
-    std::function<std::vector<Edit>(const syntax::Expr&)> aliases_expanded;  // for outside of the SELECT
+    std::function<std::vector<Edit>(const syntax::Expr&)> aliases_expanded;  // replaces aliases by their items
 };
 
 // Returns a query whose columns are the keys and then the aggregates. Errors: invalid_argument with position.

@@ -11,7 +11,7 @@ namespace weir::sql {
 
 struct TimeBounds {
     std::string start, finish;               // SQL; empty: it is unknown. `finish` is not included
-    std::vector<const syntax::Expr*> tests;  // the conjuncts that say nothing else
+    std::vector<const syntax::Expr*> tests;  // the AND terms that `start` and `finish` fully replace
 
     void limit(const syntax::Tree& tree, const syntax::Expr& value, bool is_start, bool is_included);
 };

@@ -61,7 +61,7 @@ bool looks_like_subnet(std::string_view text) {
            (std::ranges::count(text, '.') == 3 || std::ranges::count(text, ':') >= 2);
 }
 
-// Plain text with a letter that no hash or time has cannot match there.
+// The server's added digits are hashes and times, so plain text with any other letter cannot match them.
 bool may_match_added_digits(std::string_view pattern) {
     const auto is_class = [](char a, char b) { return a == '\\' && is_letter_or_digit(b); };
     const bool is_plain = pattern.find_first_of("([{|?*") == pattern.npos &&

@@ -17,12 +17,12 @@ namespace {
 
 using TokenForm = SearchToken::Form;
 
-// `field` is the only column.
+// Splits a search as if `field` were the only column.
 std::vector<SearchToken> tokens_with_field(std::string_view text, std::string_view field = {}) {
     return search_tokens(text, [field](std::string_view name) { return name == field; });
 }
 
-// Without the punctuation that stays at the ends of what was copied from a sentence or a list.
+// Trims the punctuation that often surrounds a word that was copied from a sentence or a list.
 std::string without_punctuation(std::string_view text) {
     constexpr std::string_view marks = ",;:.!?'\"`[]{}<>";
     text.remove_prefix(std::min(text.size(), text.find_first_not_of(marks)));
@@ -85,7 +85,7 @@ void add_field_readings(const SearchTerm& term, std::string_view written, Search
         add_value(value.find('|') == value.npos ? concat("/.*", value, ".*/") : concat("/.*(", value, ").*/"));
     } else if (is_equality && !pieces.empty()) {
         if (token.sign == "=" || value != token.text) add_value(written_word(value));
-        // Nobody who asks for 50 means 500.
+        // Suggest *50* only if some value has 50 as a number of its own, and not just as a part of 500.
         const std::string whole_number = concat(field, R"(/(.*[^\d.])?)", literal_pattern(value), R"(([^\d.].*)?/)");
         if (token.sign == "=" || !names_sentences(term.field))
             add_value(concat("*", join_with(pieces, "*"), "*"), record::number_of_text(value) ? whole_number : "");
@@ -108,7 +108,7 @@ void add_word_readings(std::string_view written, SearchPart& part) {
             add(written_word(word));
         return;
     }
-    // A line that was stored as fields, such as that of an access log, has no value with a whole phrase of it.
+    // If a line was stored as fields, as in an access log, the words of a phrase can be in different values.
     std::vector<std::string> words = pieces_between(token.text, " \t\r\n");
     std::ranges::transform(words, words.begin(), written_word);
     if (const std::string all = join_with(words, " "); words.size() > 1)
@@ -135,7 +135,7 @@ std::size_t operand_bytes(std::string_view text) {
     return text.size();
 }
 
-// Here ! and + are a part of a word. In Lucene, they exclude and require what follows them.
+// In our searches, ! and + are part of a word. In Lucene, they exclude and require what follows them.
 std::optional<SearchPart> part_with_lucene_sign(const SearchTerm& term, std::string_view text,
                                                 const TableShape& shape) {
     const std::string_view rest = text.substr(term.from + 1);
@@ -154,7 +154,7 @@ std::optional<SearchPart> part_with_lucene_sign(const SearchTerm& term, std::str
     return part;
 }
 
-// Returns a piece of a JSON object as one term for each member. Without the names, its nesting does not matter.
+// Turns a pasted piece of JSON into one term for each member. Terms without names also match nested members.
 std::string without_json_marks(std::string_view text, bool keeps_names) {
     std::string plain;
     std::size_t last_string = 0;
@@ -173,7 +173,7 @@ std::string without_json_marks(std::string_view text, bool keeps_names) {
     return std::string(trimmed(plain));
 }
 
-// Pasted text may have anything that the language reads as a field, an operator or a phrase.
+// The readings of the whole search, for pasted text that happens to contain fields, operators or quotes.
 SearchPart part_of_whole(std::string_view text, const std::vector<SearchTerm>& terms,
                          const std::vector<SearchPart>& parts) {
     SearchPart whole{0, text.size(), std::string(text)};

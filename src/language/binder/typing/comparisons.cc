@@ -460,8 +460,8 @@ class Comparisons {
         if (const auto interval = record::parse_interval(text); interval && interval->months == 0)
             text = std::to_string(interval->ms);
         if (record::number_of_text(text)) return rewrite(literal, Kind::number, text);
-        // The value of a parameter is no slip of the statement's author. Beside a column, SQLite reads '.5' and '+7'.
-        // And `n <> ''` is a common way to ask for any value.
+        // not_a_number refuses a change, so three cases only warn: the value of a parameter, text such as '.5' or '+7'
+        // that SQLite reads as a number, and `n <> ''`, which is a common way to ask for any value.
         const bool is_slip = literal.written != nullptr && !text.empty() && !record::ExactNumber::parse(trimmed(text));
         typed_.warn(is_slip ? WarningCode::not_a_number : WarningCode::mixed_types,
                     "a number is compared with text that is not a number, " + typed_.near(literal));

@@ -223,7 +223,8 @@ class Decimals {
         }
     }
 
-    // The last step finds these for other numbers, but here the literal is converted before that.
+    // Warns of a literal that is not a number. comparisons.cc does that for other numeric types, but beside a DECIMAL
+    // the literal is already converted by then.
     void warn_of_words(const Nodes& operands) {
         const ComparedColumns columns = compared_columns(operands, false);
         for (std::size_t c = 0; c < columns.types.size(); ++c) {

@@ -47,7 +47,7 @@ bool is_certain_use(const NameUse& use, const Scope& inner, const Scope& owner, 
 }
 
 void add_rivals(NameUse& use, const Scope& inner, const Scope& owner, const Resolved& found) {
-    // In HAVING, QUALIFY and ORDER BY, everybody expects the alias.
+    // In HAVING, QUALIFY and ORDER BY, a name is expected to mean the alias, so it hides nothing.
     const bool is_result = !use.source && use.written->token >= owner.select->group_end;
     const bool comes_first = found.names_column || (found.source != nullptr && found.source == owner.partner);
     bool is_nearer = true;

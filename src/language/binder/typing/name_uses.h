@@ -1,4 +1,5 @@
-// What each name of a query is bound to, and what else was in its reach. names.cc judges these. Private to binder/.
+// What each name of a query is bound to, and what else it could have meant. names.cc finds the doubts in these.
+// Private to binder/.
 #pragma once
 
 #include "binder/typing/scope.h"
@@ -16,7 +17,7 @@ struct NameUse {
         const syntax::Select* select = nullptr;
         std::size_t source = 0;
         std::string relation, qualifier;
-        bool is_hidden = false;  // with a column of this name, it would be meant, or the name would be ambiguous
+        bool is_hidden = false;  // if the member were a column, the name would mean it or be ambiguous
         bool is_in_subquery = false;
     };
 
@@ -33,10 +34,10 @@ struct NameUse {
     std::vector<Rival> rivals = {};  // the nearest come first
 };
 
-// Nothing: it is TRUE or FALSE.
+// Returns nothing for the words TRUE and FALSE.
 std::optional<NameUse> use_of(const Scope& scope, const syntax::Expr& written, const Resolved& found);
 
-// binder.cc. They are in the order of the text.
+// Returns the uses in the order of the text. It is defined in binder.cc.
 std::vector<NameUse> name_uses(const syntax::Tree& tree, const syntax::Query& query, const FindShape& find,
                                bool is_view);
 

@@ -14,7 +14,7 @@
 namespace weir::sql::binder {
 namespace operands {
 
-// Types that all operations treat alike. A value of this type is a set of them.
+// A family is a group of types that all operations treat alike. `Families` has one bit for each.
 using Families = std::uint16_t;
 constexpr Families any_family = 0;  // of a value that fits every operation
 constexpr Families number = 1U << 0, boolean = 1U << 1, text = 1U << 2, stamp = 1U << 3, date = 1U << 4,
@@ -71,14 +71,14 @@ struct Signature {
     Operation operation;
     Families left;
     Families right = any_family;
-    Families gives = any_family;  // only in a sum, whose next term meets it
+    Families gives = any_family;  // only needed for + and -, where the result is the left operand of the next term
 };
 
 using enum Operation;
 constexpr auto signatures = std::to_array<Signature>({
     {add, numeric, numeric, number},
     {add, interval, number | interval, interval},
-    {add, interval, text | member},  // that is a time
+    {add, interval, text | member},  // the text or member is read as a time
     {add, stamp, number | text | member | interval, stamp},
     {add, date, interval, stamp},
     {add, date, number | text | member, date},  // days
@@ -150,7 +150,7 @@ constexpr bool is_symmetric(Operation operation) {
     return operation != subtract && operation != divide && operation != assign;
 }
 
-// What the first step has made of each CAST.
+// The functions into which the first step (steps.h) has turned each CAST.
 struct Cast {
     std::string_view function;
     Operation operation;

@@ -33,7 +33,7 @@ class PlainCall {
     void run() {
         rewrite();
         if (typed_.semantics() >= 7) allow_nul();
-        // A flow stores weir_has_text(), so that its definition is the same in each SEMANTICS.
+        // search() always writes weir_has_text(), so that the text of a flow is the same in every SEMANTICS.
         if (typed_.semantics() >= 9 && call_.calls({"weir_has_text"}))
             become(*typed_.call("weir_has_word", call_, args_));
     }

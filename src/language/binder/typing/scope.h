@@ -24,7 +24,7 @@ struct Column {
     std::size_t entry = 0;
     std::string table = {};
     const syntax::Expr* value = nullptr;  // the one item that gives it, if it is the column of a subquery
-    const Member* stored_text = nullptr;  // of a subquery: as in Node
+    const Member* stored_text = nullptr;  // of a subquery: the stored TEXT column that it shows
 };
 
 // An entry of FROM.

@@ -112,7 +112,7 @@ std::string Translator::where_clause(const Expr* where, Scope& scope) {
 
 std::string Translator::returning_clause(const Change& change, const Relation& target, Scope scope, Translation& out) {
     if (change.returning.empty()) return {};
-    if (change.is_explained) return " RETURNING 1";  // it gives no rows, but a DELETE then keeps the history
+    if (change.is_explained) return " RETURNING 1";  // no rows, but RETURNING implies KEEP HISTORY
     if (change.from.empty()) {
         scope.fields.resize(target.columns.size());  // an event gets its hidden columns only when it is stored
         // Without qualifiers, the clause also fits a statement that keeps its own text and alias.

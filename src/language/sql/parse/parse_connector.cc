@@ -57,7 +57,7 @@ Status parse_on_migration(Cursor& cursor, ChangeConnector& change) {
     return *change.copies_migrated || cursor.accept({"CONTINUE"}) ? Status() : cursor.unexpected({"COPY", "CONTINUE"});
 }
 
-// Behind REMEMBER.
+// Reads the duration or FOREVER that follows REMEMBER.
 Status parse_remember(Cursor& cursor, ChangeConnector& change) {
     if (cursor.accept({"FOREVER"})) {
         change.ttl_ms = change.verb == ChangeConnector::Verb::alter ? -1 : 0;
