@@ -12,6 +12,18 @@
 namespace weir::query {
 namespace {
 
+constexpr std::size_t sent_warnings_max = 32;
+
+// A reader refuses a frame with more warnings. Those whose code occurs earlier are left out first, because callers
+// act on the codes.
+Warnings within_limit(Warnings warnings) {
+    for (std::size_t i = warnings.size(); i > 0 && warnings.size() > sent_warnings_max; --i)
+        if (std::ranges::count(warnings, warnings[i - 1].code, &Warning::code) > 1)
+            warnings.erase(warnings.begin() + static_cast<std::ptrdiff_t>(i - 1));
+    if (warnings.size() > sent_warnings_max) warnings.resize(sent_warnings_max);
+    return warnings;
+}
+
 Error broken(std::string_view what) {
     return {Errc::corrupt, concat("the query's process sent a broken ", what)};
 }
@@ -265,7 +277,7 @@ std::string done_frame(LogIndex applied, bool truncated, const Warnings& warning
         const bool has_identities = !identities.empty();
         out.flags(truncated, met_damaged_column_file, has_identities);
         if (has_identities) identity_fields(out, identities);
-        for (const Warning& warning : warnings)
+        for (const Warning& warning : within_limit(warnings))
             out(sent_warning(warning));
     });
 }
@@ -278,8 +290,8 @@ Result<Done> read_done(std::string_view body) {
     in.flags(done.truncated, done.met_damaged_column_file, has_identities);
     if (has_identities) identity_fields(in, done.identities);
     in.require(has_identities != done.identities.empty());
-    constexpr std::size_t count_max = 32, bytes_max = 512, search_bytes_max = 8192;
-    while (in.goes_on() && done.warnings.size() < count_max) {
+    constexpr std::size_t bytes_max = 512, search_bytes_max = 8192;
+    while (in.goes_on() && done.warnings.size() < sent_warnings_max) {
         Warning& warning = done.warnings.emplace_back(received_warning(in.bytes()).value());
         warning.text.resize(std::min(warning.text.size(), bytes_max));
         if (warning.instead.size() > search_bytes_max) warning.instead.clear();

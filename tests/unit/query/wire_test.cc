@@ -76,6 +76,11 @@ TEST_CASE("frames: what is written is read") {
     frame = only_frame(buffer, done_frame(LogIndex(9), true));
     CHECK(read_done(frame.body).value().applied == LogIndex(9));
     CHECK(read_done(frame.body).value().truncated);
+    Warnings many(40, Warning(WarningCode::mixed_types, "w"));
+    many.emplace_back(WarningCode::several_rows, "last");
+    frame = only_frame(buffer, done_frame(LogIndex(9), true, many));
+    many.erase(many.begin(), many.begin() + 9);
+    CHECK(read_done(frame.body).value().warnings == many);
     frame = only_frame(buffer, error_frame({Errc::not_found, "gone", 2, 17}));
     const Error error = decode_error(frame.body);
     CHECK(error.code == Errc::not_found);
