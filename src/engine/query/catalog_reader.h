@@ -36,6 +36,13 @@ namespace weir::query {
 
 class TermEvaluator;
 
+// What a search found in a stream's sample when it was last tried (near_misses.cc).
+struct PastTrial {
+    std::int64_t began_ms = 0, found = 0;
+    std::map<std::int64_t, std::int64_t> ends = {};  // by partition: the offset up to which it has searched
+};
+using PastTrials = std::map<std::string, PastTrial>;
+
 class CatalogReader {
   public:
     // All outlive this object. `fingerprint_key`: of the shard's log.
@@ -85,15 +92,15 @@ class CatalogReader {
     // A warning for each of these that the sample of its stream does not have. Errors: corrupt, io.
     Result<Warnings> unknown_members(const std::vector<sql::Member>& members);
 
-    // A near_miss for each search of a query that has run (near_misses.cc). It removes from `query.members` the fields
-    // whose terms match after all. It runs statements, so it replaces the reader's warnings.
+    // Returns at most one near_miss for each search of a query that has run (near_misses.cc). It removes from
+    // `query.members` the fields whose terms do match. It runs statements, so it replaces the reader's warnings.
     Warnings near_misses(sql::RewrittenQuery& query, std::string_view zone, std::int64_t deadline_us);
 
-    // The doubts of a query's names (binder/names.h), as far as the samples show them. Errors: the same.
+    // Returns those doubts about a query's names (binder/names.h) that the samples confirm. Errors: corrupt, io.
     Result<Warnings> name_doubts(std::string_view query);
 
-    // A doubt for each of these TEXT columns whose first rows have only numbers. Their tables have been added. It runs
-    // statements, so it replaces the reader's warnings.
+    // Returns a doubt for each of these TEXT columns whose first rows have only numbers. Call it after add_tables().
+    // It runs statements, so it replaces the reader's warnings.
     Warnings numbers_in_text(const std::vector<sql::Member>& columns, const store::ReadLimits& limits);
 
     // A query over streams of more bytes than these leaves the page cache as it was (os::File::read_aside).
@@ -131,6 +138,9 @@ class CatalogReader {
         std::string statement;
         sql::TableShape shape;
     };
+    struct KeptDoubts {
+        sql::FlowDoubts of_definition, of_names;
+    };
     struct Table {
         Kind kind = Kind::stream;
         sql::TableShape shape = {};
@@ -150,7 +160,7 @@ class CatalogReader {
     Result<sql::TableShape> shape_of_view(const sql::CreateView& view, const record::Stream& stream);
     Result<sql::FindStream> sources_of(const sql::CreateView& view);
     Result<bool> is_in_scope(ObjectId id);
-    // doubts.cc. The second needs the first once in each query.
+    // doubts.cc. A query calls forget_outdated_doubts() before its first doubts_of_flow().
     Status forget_outdated_doubts();
     Result<std::vector<std::string>> doubts_of_flow(const std::string& name);
     // explain_view.cc
@@ -198,8 +208,9 @@ class CatalogReader {
     // Parsed definitions, kept from query to query: by id, checked by version, or by what they were made of.
     std::unordered_map<ObjectId, record::StreamPtr> streams_;
     std::unordered_map<ObjectId, ViewShape> view_shapes_;
-    std::map<std::string, sql::FlowDoubts> flow_doubts_;  // by name, while all definitions have this checksum
-    std::uint32_t doubts_checksum_ = 0;
+    std::map<std::string, KeptDoubts> flow_doubts_;  // by the flow's name
+    std::uint32_t doubts_checksum_ = 0;              // of all definitions, when those doubts were found
+    PastTrials past_trials_;
     std::shared_ptr<ScanCounters> counters_;
 };
 

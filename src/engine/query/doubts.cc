@@ -16,7 +16,8 @@
 namespace weir::query {
 namespace {
 
-// Finds out whether a column's texts are numbers that sort in another order as text. Codes of one length do not.
+// Finds out whether a column's texts are numbers that sort in another order as text. Unsigned integers of one length,
+// such as postal codes, sort in the same order.
 class NumbersInText final : public store::RowSink {
   public:
     bool columns(const std::vector<store::ResultColumn>& /*columns*/) override { return true; }
@@ -54,14 +55,15 @@ std::vector<std::string> selects_of_flow(const sql::Statement& statement) {
     return all;
 }
 
-// Each of these warnings holds only if the sample has the member at its place, unless that has no stream.
+// Returns one member for each warning, at the same index. If that member names a stream, the warning applies only while
+// the stream's sample has the member.
 sql::FlowDoubts doubts_of_flow_names(const sql::Statement& statement, const sql::FindShape& find) {
     sql::FlowDoubts all;
     const auto* view = std::get_if<sql::CreateView>(&statement);
     const sql::RunBy run_by = view != nullptr && view->is_row_view ? sql::RunBy::row_view : sql::RunBy::event_flow;
     for (const std::string& select : selects_of_flow(statement)) {
         for (sql::DoubtfulName& name : sql::doubtful_names(select, find, run_by)) {
-            if (name.warning.code == WarningCode::unbound_condition) continue;  // it also has hidden_member
+            if (name.warning.code == WarningCode::unbound_condition) continue;  // hidden_member reports the same name
             all.warnings.push_back(std::move(name.warning));
             all.members.push_back({std::move(name.relation), std::move(name.member)});
         }
@@ -101,19 +103,18 @@ Status CatalogReader::forget_outdated_doubts() {
 }
 
 Result<std::vector<std::string>> CatalogReader::doubts_of_flow(const std::string& name) {
-    const std::string key_of_names = name + "\n";  // no flow has this name
     auto known = flow_doubts_.find(name);
     if (known == flow_doubts_.end()) {
         const std::optional<Object> flow = TRY(object_where("name = ?1", store::Value::of(name)));
         const Result<sql::Statement> statement = sql::parse(flow ? flow->statement : "");
         if (!statement) return std::vector<std::string>();
         const auto shapes = [this](std::string_view table) { return find(table); };
-        known = flow_doubts_.emplace(name, sql::flow_doubts(statement.value(), shapes)).first;
-        flow_doubts_[key_of_names] = doubts_of_flow_names(statement.value(), shapes);
+        KeptDoubts found{sql::flow_doubts(statement.value(), shapes), doubts_of_flow_names(statement.value(), shapes)};
+        known = flow_doubts_.emplace(name, std::move(found)).first;
     }
-    Warnings all = known->second.warnings;
-    add_all(all, TRY(unknown_members(known->second.members)));
-    const sql::FlowDoubts& of_names = flow_doubts_[key_of_names];
+    Warnings all = known->second.of_definition.warnings;
+    add_all(all, TRY(unknown_members(known->second.of_definition.members)));
+    const sql::FlowDoubts& of_names = known->second.of_names;
     for (std::size_t i = 0; i < of_names.warnings.size(); ++i) {
         const sql::Member& member = of_names.members[i];
         if (member.stream.empty() || (stream_named(member.stream) != nullptr && TRY(unknown_members({member})).empty()))

@@ -1,5 +1,10 @@
 // A term of a search is a near miss if it matches no sampled event, but a looser reading of it does
-// (binder/looser_readings.h). The sample is the stream's newest events, whatever else the query asks of them.
+// (binder/looser_readings.h). The sample is the stream's newest events, regardless of the query's other conditions.
+//
+// Each search of the sample is a trial. Dashboards, alerts and `weir search --follow` repeat their searches, so the
+// CatalogReader remembers what each trial found, and the next one reads only the events that came later. All keys share
+// those results. That is safe because a result depends only on the stream and the search, and because a trial is looked
+// up only for a stream that table_named() has found in the scope of the present query.
 #include "base/text.h"
 #include "base/utf8.h"
 #include "binder/looser_readings.h"
@@ -22,18 +27,19 @@ namespace {
 constexpr std::int64_t searched_sample_events = 100'000, searched_partitions_max = 8;
 constexpr std::size_t tried_terms_max = 16, shown_spelling_bytes = 200;
 
-// A smaller stream is searched anew each time. A count is shown, so it must soon follow a DELETE.
+// The trials of a smaller stream are not remembered. A count expires sooner than other results, because the warning
+// shows it, and a DELETE can make it wrong.
 constexpr std::int64_t remembered_events_min = 5'000, remembered_ms = 600'000, remembered_count_ms = 60'000;
-constexpr std::size_t remembered_trials_max = 256;
+constexpr std::size_t remembered_trials_max = 256;  // each has the text of a search, which is at most 8 KiB
 
 using PartitionOffsets = std::map<std::int64_t, std::int64_t>;
 
-// The events that the trials read. Without offsets, it is a whole table or view.
+// The events that the trials read. A table or view has no offsets here, and is read whole.
 struct SampleExtent {
     std::int64_t events = 0;  // of the stream
     PartitionOffsets starts = {}, ends = {};
 
-    // Returns conditions that each select a part of the sample. They may leave out what lies before `searched`.
+    // Returns conditions that each select a part of the sample. They skip the offsets before `searched`.
     std::vector<std::string> ranges(const PartitionOffsets& searched) const {
         std::vector<std::string> conditions;
         for (const auto& [partition, start] : starts) {
@@ -46,7 +52,7 @@ struct SampleExtent {
     }
 };
 
-// Of a large stream, the sample has the ends of the partitions that have the most events.
+// The sample of a large stream consists of the newest events of its largest partitions.
 Result<SampleExtent> extent_of_sample(store::Reader& reader, ObjectId stream) {
     constexpr const char* ends =
         "SELECT partition, end_offset, end_offset - start_offset FROM main._ends WHERE stream = ?1 AND "
@@ -65,18 +71,6 @@ Result<SampleExtent> extent_of_sample(store::Reader& reader, ObjectId stream) {
     return extent;
 }
 
-// Dashboards, alerts and `weir search --follow` repeat their searches, so a worker remembers what each trial found,
-// and then reads only the events that came later.
-struct PastTrial {
-    std::int64_t began_ms = 0, found = 0;
-    PartitionOffsets ends = {};
-};
-
-std::map<std::string, PastTrial>& past_trials() {
-    thread_local std::map<std::string, PastTrial> trials;
-    return trials;
-}
-
 class MatchCount final : public store::RowSink {
   public:
     bool columns(const std::vector<store::ResultColumn>& /*columns*/) override { return true; }
@@ -90,21 +84,22 @@ class MatchCount final : public store::RowSink {
 class SearchedSample {
   public:
     using RunQuery = std::function<Status(const std::string& text, store::RowSink& sink)>;
-    // `identity` has all else that the result of a trial depends on.
+    // `identity` names everything that a trial's result depends on, apart from its SQL and the events.
     SearchedSample(const sql::CalledSearch& called, const sql::TableShape& relation, std::string identity,
-                   SampleExtent extent, std::int64_t now_ms, const RunQuery& run)
+                   SampleExtent extent, std::int64_t now_ms, const RunQuery& run, PastTrials& past)
         : relation_(relation.name),
           identity_(std::move(identity)),
           extent_(std::move(extent)),
           now_ms_(now_ms),
-          run_(run) {
+          run_(run),
+          past_(past) {
         if (!called.zone.empty()) arguments_ = " AT TIME ZONE " + sql::quote_string(called.zone);
         if (called.shape.columns.size() < relation.columns.size())
             for (const auto& column : called.shape.columns)
                 append_all(arguments_, ", ", sql::quoted_name(column.first));
     }
 
-    // A search that fails, or that runs out of time, neither misses nor finds anything.
+    // If a trial fails or runs out of time, matches() returns nothing, misses() is false, and count() is 0.
     bool misses(const std::string& search) const { return matches(search, false) == 0; }
     std::int64_t count(const sql::LooserReading& reading) const {
         if (!reading.evidence.empty() && matches(reading.evidence, false).value_or(0) == 0) return 0;
@@ -114,9 +109,8 @@ class SearchedSample {
         const std::string head = concat("SELECT ", counts_all ? "count(*)" : "1", " FROM ", sql::quoted_name(relation_),
                                         " WHERE search(", sql::quote_string(search), arguments_, ") AND ");
         const std::string key = concat(identity_, head);
-        std::map<std::string, PastTrial>& past = past_trials();
         PastTrial trial{.began_ms = now_ms_};
-        if (const auto known = past.find(key); known != past.end() && is_usable(known->second, counts_all))
+        if (const auto known = past_.find(key); known != past_.end() && is_usable(known->second, counts_all))
             trial = known->second;
         std::vector<std::string> ranges = extent_.ranges(trial.ends);
         if (extent_.events <= searched_sample_events &&
@@ -131,8 +125,8 @@ class SearchedSample {
             if (!run_(concat(head, range, counts_all ? "" : " LIMIT 1"), found)) return std::nullopt;
         }
         if (extent_.events >= remembered_events_min) {
-            if (past.size() >= remembered_trials_max && !past.contains(key)) past.clear();
-            past[key] = {trial.began_ms, found.total, extent_.ends};
+            if (past_.size() >= remembered_trials_max && !past_.contains(key)) past_.clear();
+            past_[key] = {trial.began_ms, found.total, extent_.ends};
         }
         return found.total;
     }
@@ -145,10 +139,11 @@ class SearchedSample {
     }
 
     const std::string relation_, identity_;
-    std::string arguments_;  // after the text
+    std::string arguments_;  // of search(), after its text
     const SampleExtent extent_;
     const std::int64_t now_ms_;
     const RunQuery& run_;
+    PastTrials& past_;
 };
 
 std::string shown_spelling(std::string_view search) {
@@ -212,7 +207,8 @@ class NearMisses {
         return nullptr;
     }
 
-    // Such a term matches the earlier days, so nothing else tells that the last one is missing.
+    // A range that ends with a date leaves out the rest of that day. It still matches events of the earlier days, so
+    // it needs a check of its own.
     const sql::LooserReading* name_rest_of_day(const sql::SearchPart& term) {
         if (term.rest_of_day.empty() || sample_.matches(term.rest_of_day, false).value_or(0) == 0) return nullptr;
         named_.push_back(concat(shown_spelling(term.search), " ends at the midnight with which that day begins; ",
@@ -245,7 +241,7 @@ Warnings CatalogReader::near_misses(sql::RewrittenQuery& query, std::string_view
         const Table* table = std::ranges::count(query.tables, name) > 0 ? table_named(name) : nullptr;
         if (table == nullptr) continue;
         const bool is_stream = table->kind == Kind::stream;
-        // Rows have no order of arrival, so only a small table or view has a sample.
+        // A table or view has no newest rows to sample, so it is checked only if it is small.
         if (!is_stream && stored_rows(name).value_or(INT64_MAX) > searched_sample_events) continue;
         const Result<SampleExtent> extent = is_stream ? extent_of_sample(reader_, table->stream->id) : SampleExtent();
         if (!extent) continue;
@@ -255,7 +251,7 @@ Warnings CatalogReader::near_misses(sql::RewrittenQuery& query, std::string_view
             return fields ? unknown_field(*table->stream, fields.value(), member) : std::nullopt;
         };
         const std::string identity = concat(table->object.id.text(), " ", table->object.version, " ", zone, " ");
-        const SearchedSample sample(called, table->shape, identity, extent.value(), now_ms_, run);
+        const SearchedSample sample(called, table->shape, identity, extent.value(), now_ms_, run, past_trials_);
         NearMisses misses(called, sample, concat(is_stream ? "sampled event of " : "row of ", name), find_unknown);
         if (std::optional<Warning> warning = misses.find(query.members)) add_once(warnings, std::move(*warning));
     }
