@@ -14,7 +14,8 @@
 
 namespace weir::query {
 
-// Returns the first index of a file of the journal that is not after the one with this offset. It may be 0.
+// Returns where to start reading the journal for this offset: the first index of the file that has its batch, or of an
+// earlier file. 0 is the start of the journal.
 Result<LogIndex> journal_file_of(os::Disk& disk, const std::string& journal_dir, const log::JournalState& state,
                                  PartitionNo partition, std::int64_t offset);
 

@@ -4,7 +4,6 @@
 #include "binder/tokens.h"
 #include "definitions/stored_sql.h"
 
-#include <span>
 #include <utility>
 #include <vector>
 
@@ -32,18 +31,19 @@ Result<Warnings> check_bindings(CatalogReader& catalog, const QueryRequest& requ
     for (const auto& [view, text] : texts)
         if (std::optional<sql::Drift> drift = relations.drift(text); drift && first)
             first = prefixed(Status(std::move(drift->error)), view.empty() ? "" : "in view " + view + ": ");
+    if (!first && (missing.empty() || !request.scope.is_limited())) return first.error();
+    // The full message could reveal a table outside the key's scope.
+    if (!first)
+        return with_reason(Reason::no_such_table, make_error(Errc::not_found, "no such table: ", missing), missing);
     Warnings doubts;
-    for (const auto& [view, text] : std::span(texts).first(first ? texts.size() : 0)) {
+    for (const auto& [view, text] : texts) {
         sql::BoundSql present = relations.bind(text);
         present.note_replaced_columns(text);
         if (const std::string doubt = present.replacement_doubt(); !doubt.empty())
             doubts.emplace_back(WarningCode::changed_meaning,
                                 concat(view.empty() ? "this SQL" : "view " + view, doubt));
     }
-    if (first) return doubts;
-    if (missing.empty() || !request.scope.is_limited()) return first.error();
-    // The full message could reveal a table outside the key's scope.
-    return with_reason(Reason::no_such_table, make_error(Errc::not_found, "no such table: ", missing), missing);
+    return doubts;
 }
 
 }  // namespace weir::query

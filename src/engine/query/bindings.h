@@ -7,7 +7,7 @@
 
 namespace weir::query {
 
-// Returns the doubts about columns that were created again.
+// Returns a doubt for each stored text that reads a column which was dropped and created again.
 // Errors: invalid_argument (a name has another meaning, or a binding is malformed); not_found.
 Result<Warnings> check_bindings(CatalogReader& catalog, const QueryRequest& request);
 

@@ -12,7 +12,7 @@
 namespace weir::query {
 namespace {
 
-// Completes `written`, whose ranges are those of the entries from `first` on.
+// Sets the two flags of `written`, whose ranges come from the entries from `first` on.
 void note_losses(const LogSnapshot& snapshot, LogIndex first, WrittenOffsets& written) {
     const std::optional<LogIndex> oldest = snapshot.journal.first_index();
     const bool lacks_journal = snapshot.journal.last_index >= first && (!oldest || *oldest > first);

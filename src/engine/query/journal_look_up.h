@@ -1,4 +1,4 @@
-// Goes from an event to the log entry that stored it, and from an entry to its offsets in any stream of the shard.
+// Finds the log entry that stored an event, and the offsets that an entry wrote in any stream of the shard.
 // Owner: one thread. Errors: not_found (no such stream, or a file was unlinked while it was read), corrupt, io.
 #pragma once
 
@@ -47,9 +47,9 @@ class JournalLookUp {
     // Returns nothing if the event or its part of the journal is gone. The search begins at `earliest`, if that is set.
     Result<std::optional<LoggedEvent>> locate(ObjectId stream, PartitionNo partition, std::int64_t offset,
                                               LogIndex earliest = {});
-    // Has a range only for the partitions that the entry wrote to, which may include that of the dead letters.
+    // Returns a range for each partition that the entry wrote to, including the partition of dead letters.
     Result<WrittenOffsets> written_by(ObjectId stream, LogIndex entry);
-    // What the entries from `first` on have appended since a time. It has a range for each partition of events.
+    // Returns what the entries from `first` on have appended since `since_ms`, with a range for each event partition.
     Result<WrittenOffsets> written_from(ObjectId stream, LogIndex first, std::int64_t since_ms = INT64_MIN);
 
   private:
@@ -62,7 +62,8 @@ class JournalLookUp {
     os::Disk* disk_;
     std::string shard_dir_;
     std::unique_ptr<store::Reader> reader_;
-    // Places where walks have begun or ended. All records before such a place have a lower index than its key.
+    // Where earlier walks began or ended, so that a later one can start there. All records before such a place have a
+    // lower index than its key.
     std::map<ObjectId, std::map<LogIndex, log::JournalPlace>> places_;
 };
 

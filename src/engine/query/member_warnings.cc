@@ -34,7 +34,7 @@ Result<Warnings> CatalogReader::name_doubts(std::string_view query) {
     Warnings doubts;
     std::map<std::string, std::vector<std::string>> sampled;  // by relation
     for (sql::DoubtfulName& name : sql::doubtful_names(query, [this](std::string_view table) { return find(table); })) {
-        // This doubt refuses a statement, so it needs all events. Its name also has the doubt hidden_member.
+        // This doubt refuses a statement, so it must not depend on a sample. hidden_member reports the same name.
         if (name.warning.code == WarningCode::unbound_condition) continue;
         if (!name.relation.empty()) {
             const auto [members, is_new] = sampled.try_emplace(name.relation);

@@ -51,7 +51,7 @@ struct QueryRequest {
     // Another shard can read these two from format 7 on.
     bool has_exact_parameters = false;  // see sql::Argument
     bool wants_identities = false;      // in the summary
-    // A bit for each parameter that is not exact in spite of that, from the lowest on. Needs format 8.
+    // If bit N is set, has_exact_parameters does not apply to parameter N, counted from 0. Needs format 8.
     std::uint64_t amount_parameters = 0;
     bool searches_added_digits = false;  // see sql::AddedDigits. Needs format 8
     bool wants_near_misses = false;      // of its searches (near_misses.cc). Needs format 8

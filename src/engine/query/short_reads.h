@@ -33,7 +33,7 @@ struct PageStatement {
     std::vector<OwnedValue> literals;
     std::vector<std::string>
         compared;  // the column that each, or else each parameter, is compared with; empty of the LIMIT
-    // The columns that < or > compares with a parameter, and its place among the values. SIZE_MAX: that is unknown.
+    // Each column that < or > compares with a parameter, and the index of that parameter, or SIZE_MAX if it is unknown.
     std::vector<std::pair<std::string, std::size_t>> bounds;
 };
 std::optional<PageStatement> parse_page_statement(std::string_view sql);

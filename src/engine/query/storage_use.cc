@@ -12,10 +12,10 @@
 namespace weir::query {
 namespace {
 
-// Counts a file with several names only once. A copy for another node has links to the segments.
+// Counts a file with several hard links only once, because a copy for another node links to the segments.
 class FileSizes {
   public:
-    // Of a file or a folder. What cannot be read, or goes meanwhile, counts as nothing.
+    // Returns the size of a file or a folder. Files that cannot be read, or are removed during the walk, count as 0.
     std::int64_t bytes_at(const std::string& path) {
         std::int64_t bytes = own_bytes(path.c_str());
         std::error_code failed;

@@ -14,7 +14,7 @@
 namespace weir::query {
 
 struct StorageUse {
-    std::string kind;  // of an object: stream, table, view or replacement. Else: log, reserve, store or other
+    std::string kind;  // stream, table, view or replacement for an object; otherwise log, reserve, store or other
     std::string name;
     std::int64_t bytes = 0;
 };
@@ -23,7 +23,7 @@ struct StorageUse {
 // chosen by the sizes in view.db, so the cost is that of listing the files of `count` objects. `reader` has a snapshot.
 Result<std::vector<StorageUse>> largest_objects(store::Reader& reader, const std::string& shard_dir, std::size_t count);
 
-// Returns all objects, and what belongs to none. Together they are the data directory.
+// Returns all objects, and the files that belong to no object. Their sizes add up to that of the data directory.
 Result<std::vector<StorageUse>> all_storage(store::Reader& reader, const std::string& shard_dir,
                                             const std::string& data_dir);
 

@@ -24,7 +24,7 @@ struct MemberReader {
     std::size_t column = 0;
     std::optional<record::JsonLookUp> look_up;  // none: the column itself
     bool is_truth = false, is_json = false, is_series = false;
-    std::optional<record::JsonLookUp> inner = {};  // of the steps behind an empty one
+    std::optional<record::JsonLookUp> inner = {};  // for the part of the path after an empty step
 };
 
 record::JsonLookUp look_up_of(std::span<const std::string> path) {
@@ -49,8 +49,8 @@ record::JsonPiece find_in_document(record::JsonLookUp& look_up, const record::Js
     return look_up.find({padded.data(), json.size()});
 }
 
-// A path has an empty step behind a member that may be text with JSON in it. Column files do not look into text, so
-// where that can be so, the input's NULLs must be checked in the log.
+// An empty step in a path follows a member that may be text with JSON in it. Column files do not look into text. So if
+// that member may be text in this file, the rows in which the input is NULL must be read from the log.
 bool may_be_within_text(const ColumnFile& file, std::span<const store::SourceColumn> columns,
                         std::span<const sql::PushedScan::Member> members, std::size_t input) {
     if (input < columns.size()) return false;
@@ -59,7 +59,7 @@ bool may_be_within_text(const ColumnFile& file, std::span<const store::SourceCol
     if (empty_step == member.path.end() || member.lookup != sql::PushedScan::none) return false;
     const InputKey key(columns[member.column].name, {member.path.begin(), empty_step});
     InputKey never_text = key;
-    never_text.text += "{}";  // see column_builder.cc
+    never_text.text += never_text_mark;
     never_text.others.clear();
     if (file.has(never_text)) return false;
     const auto outer = file.bounds(key);

@@ -357,8 +357,8 @@ class ColumnFileBuilder {
                     if (!truths.empty()) metadata_.emplace_back(concat(key.text, truth_mark), truths);
                     if (member.is_stored && member.has_only_arrays)
                         metadata_.emplace_back(concat(key.text, json_mark), "");
-                    // The mark {} says that it is never text, so the file also has the members that -> finds in it.
-                    if (member.has_objects && !member.has_texts) metadata_.emplace_back(key.text + "{}", "");
+                    if (member.has_objects && !member.has_texts)
+                        metadata_.emplace_back(concat(key.text, never_text_mark), "");
                 }
             }
             for (const std::string& name : names)

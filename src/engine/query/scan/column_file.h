@@ -28,6 +28,10 @@
 //
 //   "payload"."tags"[]               the member is an array wherever it is present, so -> gives what ->> does
 //
+// The operator -> also looks into text that holds JSON, but a column file does not. So it notes where there is none:
+//
+//   "payload"."user"{}               the member is an object in some rows, and is never text
+//
 // A long text stays in the log. Its input is marked `log`, because version 0.5 does not know these two keys:
 //
 //   "message"~                8      the other values
@@ -35,9 +39,9 @@
 //
 // The keys `words` and `ids` give the columns of the word index (word_index.h), if the file has one.
 //
-// If all events are points of metrics, their labels need not be read to tell the series apart:
+// If all events are metric points, the file identifies their series, so that a scan need not read their labels:
 //
-//   "_value"#                 11     the series of each (store/metric_series.h)
+//   "_value"#                 11     the series of each event (store/metric_series.h)
 //
 // From format 7 on, a file of version 2 derives some columns from others (derived_values.h). Such a column stores only
 // its least and greatest value, for the statistics:
@@ -71,6 +75,7 @@ namespace weir::query {
 inline constexpr std::string_view column_file_kind = "weirhouse columns", column_file_version = "1";  // in the metadata
 inline constexpr std::string_view deriving_file_version = "2", derived_mark = "^";
 inline constexpr std::string_view input_in_log = "log", truth_mark = "?", json_mark = "[]", series_mark = "#";
+inline constexpr std::string_view never_text_mark = "{}";
 inline constexpr std::string_view short_mark = "~", long_mark = "!", words_mark = "words", ids_mark = "ids";
 
 struct ColumnFileName {

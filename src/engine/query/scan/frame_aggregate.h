@@ -22,7 +22,7 @@
 
 namespace weir::query {
 
-// The functions that change it return false if its result stays the same. They ignore a NULL.
+// The functions that change the aggregate return false if its result stays the same. They ignore NULL values.
 class FrameAggregate {
   public:
     explicit FrameAggregate(const sql::PushedScan::WindowCall& call)
@@ -39,7 +39,7 @@ class FrameAggregate {
         if (value.type == store::ValueType::null) return false;
         return is_extreme() ? add_candidate(row, value) : add_to_sum(value, 1);
     }
-    // Rows leave min and max by their numbers, and the other aggregates by their values.
+    // drop_before() removes rows from min and max, and remove() does so for the other aggregates.
     bool drop_before(std::size_t row) {
         const std::size_t before = candidate_bytes_;
         for (; !candidates_.empty() && candidates_.front().row < row; candidates_.pop_front())
@@ -48,7 +48,7 @@ class FrameAggregate {
     }
     bool remove(const store::Value& value) { return value.type != store::ValueType::null && add_to_sum(value, -1); }
 
-    // False: it overflows.
+    // Adds the result to `out`. Returns false if it overflows.
     bool show(VectorBuilder& out) const {
         if (is_extreme()) {
             out.add(candidates_.empty() ? store::Value::null() : borrow(candidates_.front().value));
@@ -119,7 +119,7 @@ class FrameAggregate {
     }
 
     const Kind kind_;
-    const bool only_grows_;  // then the first candidate never leaves, and no other is needed
+    const bool only_grows_;  // no row leaves the frame, so only the best candidate is kept
     Sum sum_;
     std::deque<Candidate> candidates_;
     std::size_t candidate_bytes_ = 0;

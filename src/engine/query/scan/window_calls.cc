@@ -46,7 +46,7 @@ class ColumnCursor {
     Vector values_;
 };
 
-// The current row, and where its partition and its peers are. An end is the row behind the last one.
+// The current row, and where its partition and its peers are. All ends are exclusive.
 struct RowPlace {
     std::size_t row = 0;
     std::size_t start = 0, end = 0;
@@ -94,7 +94,7 @@ class FrameEdge {
             if (++row_ < place.end && cursor_.code(row_) != 0) ++dense_rank_;
     }
 
-    // Moves a number towards the end of the order.
+    // Moves a numeric key by the frame's distance, in the direction of the sort order.
     store::Value moved_key(const store::Value& key) const {
         if (!key.is_number()) return key;
         const std::int64_t steps = key_.is_descending ? -std::abs(steps_) : std::abs(steps_);
@@ -106,7 +106,8 @@ class FrameEdge {
     }
 
     // The distance is added to the key that comes first, so that REALs round as in SQLite, which runs small streams.
-    // Rounding never moves PRECEDING starts or FOLLOWING ends past a peer. Without a number, only peers are in range.
+    // Rounding never moves PRECEDING starts or FOLLOWING ends past a peer. If the current row's key is not a number,
+    // only its peers are in range.
     void pass_range(const RowPlace& place) {
         const store::Value own = (own_key_ ? *own_key_ : own_key_.emplace(cursor_)).at(place.row);
         const int least = is_end_ ? 1 : 0;

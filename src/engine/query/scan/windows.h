@@ -22,7 +22,7 @@
 
 namespace weir::query {
 
-// Below zero: `a` comes first.
+// Returns a negative number if `a` sorts before `b`, and 0 if they are equal.
 inline int order_by_key(const sql::PushedScan::SortKey& key, const store::Value& a, const store::Value& b) {
     const bool is_null = a.type == store::ValueType::null;
     if (is_null != (b.type == store::ValueType::null)) return is_null == key.has_nulls_first ? -1 : 1;
