@@ -17,18 +17,19 @@ namespace {
 
 using TokenForm = SearchToken::Form;
 
-// Splits a search as if `field` were the only column.
+// Splits `text` into tokens as if the relation had only the column `field`.
 std::vector<SearchToken> tokens_with_field(std::string_view text, std::string_view field = {}) {
     return search_tokens(text, [field](std::string_view name) { return name == field; });
 }
 
-// Trims the punctuation that often surrounds a word that was copied from a sentence or a list.
+// Removes punctuation from both ends, where it often remains when a word is copied from a sentence or a list.
 std::string without_punctuation(std::string_view text) {
     constexpr std::string_view marks = ",;:.!?'\"`[]{}<>";
     text.remove_prefix(std::min(text.size(), text.find_first_not_of(marks)));
     return std::string(text.substr(0, text.find_last_not_of(marks) + 1));
 }
 
+// Returns `text` as a search term, in quotes if it would otherwise be read as syntax.
 std::string written_word(const std::string& text) {
     const bool is_operator = same_text(text, "AND") || same_text(text, "OR") || same_text(text, "NOT");
     return !is_operator && !text.starts_with('-') && is_word_with(text, "._-") ? text : written_phrase(text);
@@ -47,7 +48,8 @@ std::optional<std::string> following_time(const std::string& time) {
     return has_zone ? next + 'Z' : next;
 }
 
-// Returns a range that includes all of the day, minute or second at which the token ends.
+// A time such as 2019-01-22 means its first instant. Returns a condition that instead includes the whole day, minute
+// or second with which the token ends.
 std::optional<std::string> range_to_end_of_time(const SearchToken& token) {
     const auto written = [](const std::string& end) { return end.find(' ') == end.npos ? end : written_phrase(end); };
     const bool is_range = token.form == TokenForm::range;
@@ -58,6 +60,7 @@ std::optional<std::string> range_to_end_of_time(const SearchToken& token) {
     return concat(is_range ? token.sign[0] : '[', written(token.text), " TO ", written(*next), "}");
 }
 
+// Adds the readings of a term field:value. They first loosen the value, and then take the whole term as plain text.
 void add_field_readings(const SearchTerm& term, std::string_view written, SearchPart& part) {
     const std::string field = written_field_name(term.field) + ":";
     const bool is_grouped = tokens_with_field(written, term.field)[0].field != term.field;
@@ -85,7 +88,7 @@ void add_field_readings(const SearchTerm& term, std::string_view written, Search
         add_value(value.find('|') == value.npos ? concat("/.*", value, ".*/") : concat("/.*(", value, ").*/"));
     } else if (is_equality && !pieces.empty()) {
         if (token.sign == "=" || value != token.text) add_value(written_word(value));
-        // Suggest *50* only if some value has 50 as a number of its own, and not just as a part of 500.
+        // *50* also matches 500, so it is offered only if some value contains 50 as a whole number.
         const std::string whole_number = concat(field, R"(/(.*[^\d.])?)", literal_pattern(value), R"(([^\d.].*)?/)");
         if (token.sign == "=" || !names_sentences(term.field))
             add_value(concat("*", join_with(pieces, "*"), "*"), record::number_of_text(value) ? whole_number : "");
@@ -97,6 +100,7 @@ void add_field_readings(const SearchTerm& term, std::string_view written, Search
         add_text(written_word(value), "", true);
 }
 
+// Adds the readings of a term that has no field.
 void add_word_readings(std::string_view written, SearchPart& part) {
     const SearchToken token = tokens_with_field(written)[0];
     const auto add = [&part](const std::string& search, const std::string& evidence = {}) {
@@ -108,7 +112,8 @@ void add_word_readings(std::string_view written, SearchPart& part) {
             add(written_word(word));
         return;
     }
-    // If a line was stored as fields, as in an access log, the words of a phrase can be in different values.
+    // If a log line was split into fields, a phrase from it may span several values. So offer its words separately, but
+    // only if they match an event that has no message.
     std::vector<std::string> words = pieces_between(token.text, " \t\r\n");
     std::ranges::transform(words, words.begin(), written_word);
     if (const std::string all = join_with(words, " "); words.size() > 1)
@@ -135,7 +140,8 @@ std::size_t operand_bytes(std::string_view text) {
     return text.size();
 }
 
-// In our searches, ! and + are part of a word. In Lucene, they exclude and require what follows them.
+// In our searches, a leading ! or + is part of the word. In Lucene, ! excludes what follows, and + requires it. Returns
+// a part with Lucene's meaning if the term begins with such a sign.
 std::optional<SearchPart> part_with_lucene_sign(const SearchTerm& term, std::string_view text,
                                                 const TableShape& shape) {
     const std::string_view rest = text.substr(term.from + 1);
@@ -154,7 +160,8 @@ std::optional<SearchPart> part_with_lucene_sign(const SearchTerm& term, std::str
     return part;
 }
 
-// Turns a pasted piece of JSON into one term for each member. Terms without names also match nested members.
+// Turns a pasted piece of a JSON object into one term for each member. Unless `keeps_names` is set, only the values
+// remain, and those also match members of nested objects.
 std::string without_json_marks(std::string_view text, bool keeps_names) {
     std::string plain;
     std::size_t last_string = 0;
@@ -173,13 +180,14 @@ std::string without_json_marks(std::string_view text, bool keeps_names) {
     return std::string(trimmed(plain));
 }
 
-// The readings of the whole search, for pasted text that happens to contain fields, operators or quotes.
+// Returns the readings of the whole search. Pasted text can look like fields, operators or phrases by accident, so
+// these readings include the text as one phrase, and the text without its JSON punctuation.
 SearchPart part_of_whole(std::string_view text, const std::vector<SearchTerm>& terms,
                          const std::vector<SearchPart>& parts) {
     SearchPart whole{0, text.size(), std::string(text)};
     const auto add = [&whole](const std::string& search) { whole.readings.push_back({search, search}); };
     const auto is_word = [](const SearchTerm& term) { return term.kind == "word" && !term.is_negated; };
-    // A range may match events by itself, and still leave out those that the other terms ask for.
+    // A time range can match some events and still exclude all that match the other terms. So widen all ranges at once.
     std::string widened(text);
     for (auto part = parts.rbegin(); part != parts.rend(); ++part)
         if (part->widens_time) widened.replace(part->from, part->to - part->from, part->readings[0].replacement);
