@@ -33,7 +33,8 @@ using protobuf::Field;
 using protobuf::Reader;
 using protobuf::Type;
 
-// Loki stores any bytes. What is valid UTF-8 stays, so a line that was cut inside a character keeps its others.
+// Loki accepts any bytes, but an event must be UTF-8. Only the invalid bytes are read as Latin-1, so a line that was
+// cut inside a character keeps its other characters.
 std::string with_latin1_decoded(std::string_view bytes) {
     std::string text;
     while (!bytes.empty()) {

@@ -1,7 +1,8 @@
-// The digits that the server adds to the events of other systems (dialect/): a hash as event_id, and nine places of a
-// second in each time. A short word such as 503 occurs in them by chance, so searches skip them.
+// The digits that the server adds to the events of other systems (dialect/): a hash as event_id, and nine fractional
+// digits in each time. A short word such as 503 occurs in them by chance, so searches skip them.
 //
-// Stored events have no mark of their origin, so their layout decides. Flows depend on these rules (SEMANTICS 9).
+// Stored events have no mark of their origin, so such events are recognised by their layout. Stored flows depend on
+// these rules (SEMANTICS 9).
 #pragma once
 
 #include "base/ascii.h"
@@ -27,7 +28,7 @@ inline bool has_added_digits(std::string_view event) {
     while (time != event.npos && !is_nanosecond_time(event.substr(time + time_name.size(), 30)))
         time = event.find(time_name, time + 1);
     if (time == event.npos) return false;
-    const std::string_view end = event.substr(event.size() - id_bytes);  // the time alone is longer
+    const std::string_view end = event.substr(event.size() - id_bytes);  // in range, because the time member is longer
     const bool has_hash = end.starts_with(id_name) && is_lower_hex(end.substr(id_name.size(), 16));
     const bool is_otlp = event.find(R"(,"resource":{)", time) != event.npos;
     const bool is_influx = event.starts_with(R"({"event_type":)") && event.rfind(R"(,"fields":{)", time) != event.npos;
@@ -45,7 +46,8 @@ inline std::string_view without_added_digits(std::string_view name, std::string_
     return (name == "timestamp" || name.ends_with("_time")) && is_nanosecond_time(value) ? value.substr(0, 19) : value;
 }
 
-// Whether a search's pattern is a time of day, or so much of a hash that it must have been copied from an event.
+// Whether a search must read the added digits after all. That is so if its pattern looks like a time of day, or begins
+// with eight hexadecimal digits, which were probably copied from an id.
 inline bool seeks_added_digits(std::string_view pattern) {
     const auto is_clock = [](char a, char b) { return is_digit(a) && b == ':'; };
     return std::ranges::adjacent_find(pattern, is_clock) != pattern.end() ||

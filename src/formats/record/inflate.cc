@@ -281,7 +281,8 @@ Result<std::string> undeflate(std::string_view in, std::size_t bytes_max) {
 }
 
 Result<std::string> undeflate_body(std::string_view in, std::size_t bytes_max) {
-    const bool has_header = !in.empty() && (in[0] & 0x0f) == Z_DEFLATED;  // no encoder begins a block like that
+    // In raw DEFLATE, these bits would begin a stored block whose padding is not zero, which no encoder writes.
+    const bool has_header = !in.empty() && (in[0] & 0x0f) == Z_DEFLATED;
     return inflate_with_zlib(in, bytes_max, Errc::invalid_argument, has_header ? -raw_window_bits : raw_window_bits,
                              true);
 }

@@ -18,7 +18,7 @@ Result<std::string> unzstd(std::string_view in, std::size_t bytes_max);  // one 
 // The same for DEFLATE without a header or checksum (RFC 1951), as Avro files have it. Bytes behind its end are
 // ignored.
 Result<std::string> undeflate(std::string_view in, std::size_t bytes_max);
-// The same for Content-Encoding: deflate, which has zlib's header (RFC 1950), or from Loki's clients none.
+// The same for Content-Encoding: deflate. zlib's header (RFC 1950) is optional, because Loki's clients omit it.
 Result<std::string> undeflate_body(std::string_view in, std::size_t bytes_max);
 
 }  // namespace weir::record

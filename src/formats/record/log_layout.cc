@@ -27,8 +27,8 @@ constexpr std::string_view log_clock_alone = R"(^\D{0,16}(?:(?:\d{1,4}|\d\d?[-/.
 constexpr std::string_view log_year_behind = R"(^.{0,16}?\d\d:\d\d:\d\d\S* (?:\S+ )?(20\d\d)\b)";
 constexpr std::string_view rails_request_time = R"(\bStarted [A-Z]+ "\S*" for \S+ at (\d{4}-\d\d-\d\d \d\d:\d\d:\d\d)";
 
-// grep and similar tools put a file's name before each line. A time in that name is not the line's. A colon that
-// no digit follows is no part of a name.
+// grep and similar tools put a file's name before each line. A time in that name must not be taken for the
+// line's time. A name may contain a colon only before a digit.
 constexpr std::string_view log_file_name =
     R"((?:[\w./-]|:\d)*?\.(?:log|txt|out|err|csv|json|gz)(?:[-._][\w.-]*)?(?::\d+:|[:|\s])[|\s]*)";
 constexpr std::string_view date_in_file_name = R"((20\d\d\D?\d\d\D?\d\d))";

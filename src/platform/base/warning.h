@@ -1,5 +1,4 @@
-// What a statement tells its caller beside its result. Code asks a warning for its code or class, and never searches
-// its text.
+// The warnings that come with a statement's result. Callers tell them apart by code or class, never by their text.
 #pragma once
 
 #include "base/result.h"
@@ -89,7 +88,7 @@ void add_all(Warnings& warnings, WarningCode code, const std::vector<std::string
 std::vector<std::string> texts_of(const Warnings& warnings);
 
 // Between processes, a warning is "[code] text", which a node without codes can show as it is. Reading never fails:
-// what has no known code is `other`.
+// a text without a known code gets the code `other`. It returns a Result only to fit MessageReader::coded().
 std::string sent_warning(const Warning& warning);
 Result<Warning> received_warning(std::string_view sent);
 

@@ -82,7 +82,7 @@ class Disk {
     virtual Status sync_dir(const std::string& dir) = 0;  // makes create, rename, remove in it durable
     virtual Result<bool> exists(const std::string& path) = 0;
     virtual Result<std::uint64_t> free_bytes(const std::string& dir) = 0;  // for unprivileged writers
-    // The bytes that are used or free. 0: it is not known.
+    // The size of the file system, as its used bytes plus its free bytes. 0: it is not known.
     virtual std::uint64_t capacity_bytes(const std::string& /*dir*/) { return 0; }
     // 0 bytes: the file is not there, or its size is not known.
     virtual FileSpace space_of(const std::string& /*path*/) { return {}; }

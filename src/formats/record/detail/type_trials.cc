@@ -383,8 +383,9 @@ void note_why_text(const SampledField& field, bool is_table, const ProposedColum
                                column.name, " REAL"));
 }
 
-// A name that speaks of time allows the serials of 1970 to 2099. In a table, a name that says nothing allows those of
-// up to ten years between 2000 and 2039, because few other columns stay in so narrow a range.
+// Whether the numbers may be a spreadsheet's dates, which count days. If the column's name suggests a time, they may
+// lie between 1970 and 2099. Otherwise they must be in tabular data, and span at most ten years from 2000 to 2039,
+// because few other columns stay in so narrow a range.
 bool may_be_serial_dates(const SampledField& field, bool is_table) {
     double least = 1e9, most = 0;
     for (const std::string& text : present_texts(field, is_table)) {
