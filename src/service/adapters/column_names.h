@@ -35,7 +35,7 @@ struct FollowedNames {
 FollowedNames follow_names(const Sink& sink, const std::vector<NameChoice>& choices,
                            const std::vector<std::string>& present, const std::string& note, bool may_rename,
                            const std::vector<FoundColumn>& found = {});
-// Identifies a column of the relation that has a number.
+// Returns a key for a column of the relation, which a rename does not change. The column must have a number.
 std::string note_key(const Sink& sink, std::size_t column);
 
 // Returns the warning for the columns whose `names` in the target are not the wanted ones. Empty: there are none.

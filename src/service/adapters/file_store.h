@@ -22,7 +22,7 @@ struct StoredFile {
     std::string version = {};  // the ETag, or size and time of modification
     std::int64_t bytes = 0;
     bool is_settled = true;  // false: somebody may still be writing it
-    // A bucket has only the last of these. A time of 0 is unknown.
+    // A bucket gives only `changed_ms`. A time of 0 is unknown.
     std::uint64_t inode = 0;
     std::int64_t born_ns = 0, changed_ms = 0;
 };

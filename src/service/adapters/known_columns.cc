@@ -81,7 +81,8 @@ std::string KnownColumns::present_name(std::size_t c, const TableColumns& table)
     return at == table.columns.end() ? "" : at->name;
 }
 
-// Without numbers, a rename shows as a name that has gone while another has come, and a swap as a change of order.
+// Guesses the present name of a filled column in a table without column numbers. If its name is gone and a new one has
+// appeared, it may have been renamed. If columns of one type have changed their order, they may have swapped names.
 std::string KnownColumns::guessed_name(std::size_t c, const TableColumns& table) const {
     const TableColumn& old = filled(c)->column;
     std::vector<std::string> before = names_, now, appeared;
@@ -109,7 +110,8 @@ bool KnownColumns::is_name_of_another(std::size_t c, const std::string& name) co
     return false;
 }
 
-// A column that was not found again takes a free one with its old or its wanted name. Otherwise it was removed.
+// Gives each filled column that is still missing an unclaimed column with its old or its wanted name. If there is none,
+// the owner has removed it.
 void KnownColumns::find_the_rest(const TableColumns& table, const std::vector<bool>& prefers_wanted) {
     for (const bool is_second_choice : {false, true}) {
         for (std::size_t c = 0; c < choices_.size(); c++) {
@@ -136,7 +138,8 @@ Result<std::vector<FoundColumn>> KnownColumns::find_by_name(const TableColumns& 
             found_[c].name = now;
             continue;
         }
-        // An owner who puts a column aside, and gives its name to another one, wants the values there.
+        // It is no conflict if the owner has renamed a column and given its name to a new one, which then gets the
+        // values.
         conflicts[c] = !now.empty() && (table.find(old.name) == nullptr || is_name_of_another(c, now));
         if (conflicts[c]) changes.push_back(concat(old.name, has_number ? " is now " : " may now be ", now));
     }
@@ -160,7 +163,7 @@ std::vector<FoundColumn> KnownColumns::find_by_number(const TableColumns& table)
         if (known == nullptr || known->is_removed) continue;
         const std::string now = present_name(c, table);
         const bool is_renamed = !now.empty() && now != known->column.name && !same_text(now, choices_[c].wanted);
-        // The owner has put it aside, to make room for a column of the relation's new type.
+        // The relation's type has changed, and the owner has renamed the old column so that the sink can add a new one.
         if (is_renamed && known->own_type != own_type_of(c))
             filled_.erase(key_of(c));
         else

@@ -28,26 +28,27 @@ struct TableColumns {
 
 class KnownColumns {
   public:
-    // `choices`: of the relation's columns. `added`: the names of those that the target adds, which follow them in all
-    // lists. `sink` outlives this object.
+    // `choices` has one entry for each of the relation's columns. `added` names the columns that the target adds, which
+    // come after the relation's in all lists. `sink` outlives this object.
     KnownColumns(const Sink& sink, std::vector<NameChoice> choices, const std::vector<std::string>& added);
 
     void forget() { filled_.clear(); }          // for a table that is new, or that was restored to an earlier state
-    std::uint64_t run() const { return run_; }  // the one that last changed what is remembered
+    std::uint64_t run() const { return run_; }  // the sink's run that last changed what is remembered
 
-    // For a table whose names count. Errors: unsupported, with the end of a sentence about the table, if a column seems
-    // to have another name now. The same names are accepted after RESUME.
+    // Finds the filled columns in a table that identifies its columns by name. Errors: unsupported, if one seems to
+    // have been renamed; the message continues "the table T". After RESUME, the same change is accepted.
     Result<std::vector<FoundColumn>> find_by_name(const TableColumns& table);
-    std::vector<FoundColumn> find_by_number(const TableColumns& table);  // for a table whose numbers count
+    // The same for a table that identifies its columns by number, as Iceberg does.
+    std::vector<FoundColumn> find_by_number(const TableColumns& table);
 
-    // After one of those, once `table` is committed. `names`: the columns that get the relation's values.
+    // Call it after one of those two, once `table` is committed. `names`: the columns that get the relation's values.
     void remember(const TableColumns& table, const std::vector<std::string>& names);
 
   private:
     struct Filled {
         TableColumn column;
         std::string own_type;  // of the relation's column
-        std::string kept_for;  // the owner has renamed it while the relation called it this
+        std::string kept_for;  // set if the owner has renamed the column: the relation's name for it then
         bool is_removed = false;
     };
 
@@ -68,8 +69,8 @@ class KnownColumns {
     std::string identity_;
     std::vector<std::string> names_;  // of all of the table's columns, in order
     std::uint64_t run_ = 0;
-    std::string conflict_;  // at which the sink has stopped, in the definition's revision below
-    std::int64_t conflict_revision_ = 0;
+    std::string conflict_;                // the renames at which the sink has stopped
+    std::int64_t conflict_revision_ = 0;  // Sink::revision at that time, so a RESUME can be noticed
 };
 
 }  // namespace weir::adapters

@@ -54,7 +54,7 @@ Status load_curl() {
     return started == CURLE_OK ? Status() : Error{Errc::io, "libcurl cannot be initialised"};
 }
 
-// The options of one transfer. The first that this libcurl does not take is remembered.
+// Sets the options of one transfer, and keeps the first error.
 struct CurlOptions {
     CURL* handle;
     CURLcode outcome = CURLE_OK;
@@ -230,7 +230,7 @@ Status MailSender::perform(Exchange& exchange) {
         options.set(CURLOPT_UPLOAD, 1L);
         options.set(CURLOPT_MAIL_FROM, connection_.parts.option("from").c_str());
         options.set(CURLOPT_MAIL_RCPT, to.get());
-        options.set(CURLOPT_MAIL_RCPT_ALLLOWFAILS, 1L);  // spelled so until version 8.2, and still known
+        options.set(CURLOPT_MAIL_RCPT_ALLLOWFAILS, 1L);  // the spelling before version 8.2, which still works
     }
     const CURLcode code = options.outcome == CURLE_OK ? CLIENT(curl_easy_perform)(handle.get()) : options.outcome;
     if (code == CURLE_OK) return {};

@@ -4,7 +4,7 @@
 // A login is sent only over TLS with a verified certificate. The same is required for smtps:// and with a ca_file.
 // Otherwise TLS is used if the server offers it, with any certificate (RFC 7435). Proxy variables are ignored.
 //
-// Owner: one thread, but for cancel().
+// Owner: one thread, except for cancel().
 #pragma once
 
 #include "base/result.h"
@@ -27,12 +27,12 @@ struct Mail {
 // The headers and the body, in ASCII lines. No text in `mail` can start a line.
 std::string mail_text(const connection::Url& url, const Mail& mail);
 
-// What the server has refused for good.
+// What the server has refused permanently.
 enum class MailRefusal : std::uint8_t { none, login, recipients, content };
 
 struct MailOutcome {
     Status status = {};  // ok: every recipient has it. Errors: io, with the server's reply and without secrets
-    MailRefusal refusal = MailRefusal::none;  // `recipients`: all who are not in `reached`
+    MailRefusal refusal = MailRefusal::none;  // `recipients` means all that are not in `reached`
     std::vector<std::string> reached = {};
 };
 
@@ -42,7 +42,7 @@ class MailSender {
 
     // One attempt, which ends after 30 s of silence, or after 2 minutes. A refused recipient does not stop the others.
     MailOutcome send(const Mail& mail, const std::vector<std::string>& to);
-    // Logs in and sends no mail. Returns what it found, for people. Errors: io.
+    // Logs in and sends no mail. Returns a sentence that describes the result. Errors: io.
     Result<std::string> check();
     void cancel();  // takes up to a second; any thread
 

@@ -25,14 +25,14 @@ Domain domain_of(const Column& column) {
     return by_type.at(static_cast<std::size_t>(column.type));
 }
 
-// Returns the relation's kind of value as SQL users know it, or null if the pair is sound. Text and JSON can spell a
-// value of any type, so there the target decides for each value.
+// If a column of the domain `to` cannot hold this column's values, returns their kind for a message. Otherwise returns
+// null. Text and JSON can spell a value of any type, so for them the target accepts or refuses each value.
 const char* misfitting_kind(const Column& column, Domain to) {
     if (to == Domain::text || to == Domain::label || to == Domain::json) return nullptr;
     const bool is_calendar = to == Domain::instant || to == Domain::date;
     const bool is_counted = to == Domain::number || to == Domain::boolean;
     switch (domain_of(column)) {
-        case Domain::number:  // its size gives the unit of a time, but not that of a duration
+        case Domain::number:  // the unit of a time follows from the number's size, but that of a duration does not
             return is_counted || is_calendar ? nullptr : "a number";
         case Domain::boolean:
             return is_counted ? nullptr : "a BOOLEAN";
@@ -95,7 +95,7 @@ std::string_view without_padding(std::string_view text) {
     return text.substr(0, text.find_last_not_of(' ') + 1);
 }
 
-// A large double has more digits as an integer than in its shortest form, and both spell it.
+// Compares as doubles, because a target may print a large double with more digits than its shortest form has.
 bool spells_real(const store::Value& value, std::string_view read) {
     return value.type == store::ValueType::real && number_from<double>(read) == value.real;
 }
@@ -134,7 +134,7 @@ Verdict compare_meanings(const Column& column, const store::Value& value, const 
         case Domain::json:
             if (value.type == store::ValueType::real && !std::isfinite(value.real)) return Verdict::unknown;
             return read ? compare_as_json(from, value, *read) : Verdict::different;
-        case Domain::bytes:  // text may spell its bytes
+        case Domain::bytes:  // a text may be an encoding of the bytes, such as hex
             return read == value.text ? Verdict::same : from == Domain::bytes ? Verdict::different : Verdict::unknown;
         case Domain::uuid:
             if (!record::uuid_of_text(value.text)) return Verdict::unknown;
@@ -163,7 +163,8 @@ Result<std::string> check_pair(const Sink& sink, const Column& from, const std::
                         to.domain == Domain::number && to.places && *to.places < from.scale;
     if (rounds) return concat("the column ", name, " has the type ", to.name, ", so its values are rounded");
     if (kind == nullptr) return std::string();
-    if (domain_of(from) == Domain::number && to.domain == Domain::duration)  // which may well be meant
+    // This is only a warning, because the number may really be seconds.
+    if (domain_of(from) == Domain::number && to.domain == Domain::duration)
         return concat("the column ", name, " has the type ", to.name, ", which reads a number as seconds. If ",
                       present_name_of(from), " has milliseconds, cast it to INTERVAL in a derived stream or a view");
     const std::string text = concat("has the type ", to.name, " in the column ", name, ", where ", kind,

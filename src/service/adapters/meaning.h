@@ -1,5 +1,5 @@
-// What a value means in a target's column: which pairs of types can keep a meaning, and whether a value has kept its
-// own.
+// Checks that values keep their meaning in a target's columns. A sink checks each pair of types when it starts, and a
+// verification checks each value.
 //
 // A verification uses this as a second opinion on the sinks' encoders, so it must share no code with them. A target
 // reads each value by the type of its column, and gives it in one of these forms:
@@ -47,15 +47,15 @@ struct TargetType {
     int significant_bits = 0;        // of a floating-point type
 };
 
-// Returns a warning, such as that the column rounds, or "". Errors: unsupported, with the end of a sentence about the
-// table, if no value of `from` has its meaning in the column `name`. A sink from before format 8 gets that as the
-// warning, because its owner may rely on how the target reads the values.
+// Returns a warning, such as that the column rounds, or "". Errors: unsupported, if the column `name` would refuse or
+// misread every value of `from`; the message continues "the table T". A sink from before format 8 gets a warning
+// instead, because its owner may rely on how the target reads the values.
 Result<std::string> check_pair(const Sink& sink, const Column& from, const std::string& name, const TargetType& to);
 
 // Compares values during a verification, and collects what it could not compare fully. Owner: one thread.
 class MeaningCheck {
   public:
-    // `read`: what the target has made of `value`; nothing is NULL. False: that means something else.
+    // `read` is what the target gives back for `value`, or nothing for NULL. Returns false if their meanings differ.
     bool agrees(const Column& from, const store::Value& value, const TargetType& to,
                 std::optional<std::string_view> read);
     void note_uncompared(const Column& column, const std::string& why);
@@ -67,7 +67,7 @@ class MeaningCheck {
     std::map<std::string, std::set<std::string>> columns_;  // by the text of their note
 };
 
-// Ends the content of a row that the sink would write wrongly, so that no row of the target equals it.
+// This is appended to the content of a row that the sink would write wrongly, so that no row of the target equals it.
 inline constexpr std::string_view wrong_meaning_mark = " (wrong meaning)";
 
 }  // namespace weir::adapters

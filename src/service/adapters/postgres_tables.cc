@@ -334,7 +334,7 @@ Status PostgresReader::publish(const PostgresTable& table) {
     // Version 0.3 set the option only if its one table was partitioned.
     const std::string option = concat("ALTER PUBLICATION ", slot_, " SET (publish_via_partition_root = true); ");
     // Autovacuum gives up its lock only for a session that has waited for deadlock_timeout. Such a wait holds up
-    // neither readers nor writers. Its workers are the sessions without a user.
+    // neither readers nor writers. Autovacuum's workers are the sessions without a user.
     const std::string outwait_autovacuum = concat(
         "SELECT set_config('lock_timeout', least(setting::int + 1000, 10000)::text, true) FROM pg_settings "
         "WHERE name = 'deadlock_timeout' AND EXISTS (SELECT FROM pg_locks JOIN pg_stat_activity USING (pid) "

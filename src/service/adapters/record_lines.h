@@ -21,10 +21,10 @@ namespace weir::adapters {
 
 // Appends the line with its newline. Errors: corrupt (the headers).
 Status append_record_line(std::string& out, const Row& event);
-// Appends the list of its member `headers`. Errors: corrupt.
+// Appends the JSON array that a line has as its member `headers`. Errors: corrupt.
 Status append_record_headers(std::string& out, std::string_view headers);
 
-// What LOSSLESS adds to the columns of Parquet and Iceberg: two of bytes, and that list.
+// The columns that LOSSLESS adds in Parquet and Iceberg: the value and the key as bytes, and that array of headers.
 inline constexpr std::array record_column_names{"_record_value", "_record_key", "_record_headers"};
 
 struct RecordLine {

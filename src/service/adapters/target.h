@@ -147,7 +147,7 @@ struct Traits {
     bool repeats_ranges = false;   // a batch's range is logged first, and a retry has the same rows
     bool collects_files = false;   // write() only collects, until commit()
     bool replaces_files = false;   // write() collects one file, until replace_range(); commit() shows those files
-    bool notes_keys = false;       // sweep() goes by keep(), so it can come before the rows of its pass
+    bool notes_keys = false;       // keep() tells sweep() what stays, so a pass can sweep before it writes
     bool reads_columns = false;
     bool widens_decimals = false, widens_integers = false;  // begin() follows Column::is_widened, or fails
     bool retypes_keyed = false;                             // and Column::new_type
@@ -193,7 +193,7 @@ class Target {
     virtual WriteNumber newest_write() const { return {}; }
     // True: it renames its columns where it can, and warning() names the others (column_names.h).
     virtual bool follows_names() const { return false; }
-    // With Traits::notes_keys: the next sweep() leaves these rows. That sweep may also fail as write() refuses a row.
+    // With Traits::notes_keys: the next sweep() keeps these rows. It can fail with the errors by which write() refuses.
     virtual Status keep(std::span<const Row> /*rows*/) { return {}; }
     virtual std::size_t held_bytes() const { return 0; }  // of memory, until commit()
     virtual bool is_full() const { return false; }        // commit() is due

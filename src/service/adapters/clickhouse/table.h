@@ -46,7 +46,7 @@ struct ClickHouseTable {
     std::vector<ClickHouseField> fields;
     std::vector<std::string> warnings;
     std::string definition_query;
-    std::vector<std::string> definition;  // its answer when the fields were found
+    std::vector<std::string> definition;  // the answer to that query at the time of open()
 };
 
 }  // namespace weir::adapters

@@ -57,7 +57,7 @@ struct ClickHouseType {
     // ClickHouse stores NULL if it cannot convert a value to a Nullable type.
     bool hides_bad_values() const;
     TargetType meaning() const;
-    // Returns a value that is neither converted nor a collection in the form of meaning.h, from its binary form.
+    // Decodes a binary value into the form of meaning.h. The type must be neither converted nor a collection.
     std::string read(std::string_view value) const;
 };
 

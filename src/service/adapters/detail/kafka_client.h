@@ -41,7 +41,7 @@ class KafkaClient {
     rd_kafka_t* handle_ = nullptr;
     rd_kafka_topic_t* topic_ = nullptr;
     std::map<std::int32_t, std::int32_t> led_partitions_;
-    std::string login_advice_;  // for a login that fails
+    std::string login_advice_;  // added to the error of a failed login
     // Set by callbacks, which run within rd_kafka_poll().
     std::string trouble_;
     rd_kafka_resp_err_t undelivered_ = RD_KAFKA_RESP_ERR_NO_ERROR;

@@ -13,10 +13,10 @@
 
 namespace weir::adapters {
 
-// In place of its id: the table's owner has dropped this field, so no file gets it.
+// A field has this id if the table's owner has dropped its column. No file gets such a field.
 inline constexpr std::int32_t left_out_id = -2;
 
-TargetType meaning_of(const parquet::Field& field);  // without a name
+TargetType meaning_of(const parquet::Field& field);  // the result's `name` is empty
 // Returns a value that a file has in Parquet's plain encoding, in the form of meaning.h.
 std::string read_value(const parquet::Field& field, std::string_view plain);
 

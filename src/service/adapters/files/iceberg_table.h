@@ -68,7 +68,7 @@ class IcebergTable {
     // Makes fields(), and renames the table's columns that the relation has renamed. True: the metadata has changed.
     // It follows the owner's renames by the columns' ids. A field that the owner has dropped gets left_out_id.
     Result<bool> follow_renames();
-    void remember_columns();      // once the table has the schema that metadata() has
+    void remember_columns();      // call it once the schema of metadata() is committed
     Result<bool> match_schema();  // as that of TableMetadata, for fields()
     bool is_rolled_back() const;  // to before position()
     Status remove_hint_checksum();

@@ -38,8 +38,8 @@ class FilesTarget final : public Target {
 
 // A source reads files in the order of their paths, and a tombstone must follow the record that it deletes. So the
 // folder is the day of the arrival, and a name begins with the position, which rises through all sinks of a stream.
-// A lossless sink compresses its lines as they come, so that its memory holds large files. They are zstd frames in a
-// row.
+// A lossless sink compresses its lines as they arrive, so that large files fit in its memory. Such a file is a sequence
+// of zstd frames.
 class RecordsTarget final : public Target {
   public:
     explicit RecordsTarget(const Sink& sink) : sink_(sink), store_(file_store(sink.connection, sink.on_retry)) {}

@@ -239,7 +239,8 @@ struct BsonReading {
     std::optional<std::string> text = {};  // in the form of meaning.h
 };
 
-// `value` is in relaxed Extended JSON, which cannot be told from a JSON value with members of the same names.
+// `value` is in relaxed Extended JSON. A JSON column is not read back, because its own members could have names such as
+// $date.
 BsonReading reading_of(const nlohmann::json* value, Type from) {
     const auto text_at = [value](const char* path) {
         const nlohmann::json::json_pointer pointer(path);

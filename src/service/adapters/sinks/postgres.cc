@@ -56,7 +56,8 @@ SELECT name, prefix || CASE typtype WHEN 'e' THEN 'anyenum' ELSE ltrim(typname, 
   format_type(type, modifier) || replace(prefix, '_', '[]') FROM c JOIN pg_type t ON t.oid = type
 WHERE typtype <> 'd' AND (typcategory <> 'A' OR typelem = 0))sql";
 
-// Each column's name, type and number, the table's oid, and what else a start reads. TRUNCATE changes the relfilenode.
+// Each column's name, type and number, the table's oid, and the other properties that begin() depends on. Among those
+// is the relfilenode, which TRUNCATE changes.
 constexpr std::size_t postgres_definition_cells = 5;
 constexpr const char* postgres_definition = R"sql(
 SELECT attname, format_type(atttypid, atttypmod), attnum, attrelid,
@@ -105,7 +106,7 @@ Status check_name_length(std::string_view name) {
                       " to 63 bytes; use a shorter one, with AS for a column");
 }
 
-// The keys that a sweep leaves, as COPY's text. There may be more than fit in memory.
+// The keys that a sweep must keep, as COPY's text. There may be more than fit in memory.
 class SeenKeys {
   public:
     Status add(const std::string& folder, std::string_view text) {
@@ -300,7 +301,7 @@ class PostgresTarget final : public Target {
         return key_.empty() && field_of(columns_.size() - 2) != nullptr && field_of(columns_.size() - 1) != nullptr;
     }
 
-    // A large table has no index for this, and the user may lack SELECT. Then it cannot tell.
+    // A large table has no index for this, and the user may lack SELECT. If the search fails, it returns false.
     Result<bool> lacks_any(std::span<const EventPlace> written) override {
         if (!may_copy_ || written.empty()) return false;
         Texts found;
@@ -417,14 +418,15 @@ class PostgresTarget final : public Target {
         for (std::size_t c = sink_.relation.columns.size(); c < columns_.size(); c++)
             added.push_back(columns_[c].name);
         KnownColumns known(sink_, choices(), added);
-        // A database that was restored has the columns of an earlier run, and nobody has removed the later ones.
+        // A restored database lacks the columns that later runs added. Those must not count as removed by the owner.
         if (definition_.empty() || (!is_first_run && leading_number<std::uint64_t>(last_run[0]) < known.run()))
             known.forget();
         Result<std::vector<FoundColumn>> found = known.find_by_name(table_columns());
         if (!found) return of_table(found.error());
         found_ = std::move(found).value();
         TRY(match_columns());
-        // Without a lock of our own, the owner may have changed it since. The first transaction then notices that.
+        // Read it again only after our own change, whose lock keeps others out. Otherwise this could hide a change by
+        // the owner, which the first transaction must notice.
         if (has_altered_) definition_ = TRY(database_.run(postgres_definition, {table_}));
         if (is_keyed_ || is_upsert()) TRY(find_key());
         TRY(check_required_columns());
@@ -717,7 +719,7 @@ class PostgresTarget final : public Target {
             if (!moved) return Error{Errc::io, moved.error().detail};  // no row is at fault
             if (moved.value().empty()) return superseded();
             TRY(work());
-            TRY(check_unaltered());  // now, because the work's lock keeps ALTER TABLE out until the commit
+            TRY(check_unaltered());  // after the work, whose lock keeps ALTER TABLE out until the commit
             return database_.execute(is_nested_ ? "RELEASE weir_batch" : "COMMIT");
         };
         Status done = attempt();
@@ -725,7 +727,7 @@ class PostgresTarget final : public Target {
             position_ = std::move(after);
             return done;
         }
-        // No row is at fault if it was written for another definition. If the connection is gone, `done` says so.
+        // If the table was altered, report that instead, so that no row is blamed. A lost connection is in `done`.
         const Status unaltered = roll_back() ? check_unaltered() : Status();
         return !unaltered && unaltered.error().code == Errc::recovering ? unaltered : done;
     }
@@ -759,7 +761,8 @@ class PostgresTarget final : public Target {
         return {};
     }
 
-    // The sink never deletes a row that stays, which would fire the owner's cascades. So it cannot free the value.
+    // A unique value may be moving from one row to another. The sink cannot free it by deleting the first row, because
+    // that would fire the owner's cascades.
     std::string unique_advice() const {
         if (key_.empty() || !database_.has_broken_unique_index()) return "";
         return ". If rows swap this value or pass it on, make the constraint DEFERRABLE INITIALLY DEFERRED. Then use "
