@@ -97,8 +97,10 @@ uInt clamp_uint(std::size_t n) {
 
 Result<std::string> inflate_with_zlib(std::string_view in, std::size_t bytes_max, Errc broken, int window_bits,
                                       bool must_end = false) {
+    const char* const format = window_bits == gzip_window_bits ? "gzip" : "deflate";
     z_stream z{};
-    if (inflateInit2(&z, window_bits) != Z_OK) return Error{Errc::overloaded, "no memory for a gzip decoder"};
+    if (inflateInit2(&z, window_bits) != Z_OK)
+        return make_error(Errc::overloaded, "no memory for a ", format, " decoder");
     const std::unique_ptr<z_stream, decltype(&inflateEnd)> ended_on_return(&z, inflateEnd);
     GrowingOutput out(in.size() * 4, bytes_max);
     bool at_member_end = false;
@@ -115,11 +117,11 @@ Result<std::string> inflate_with_zlib(std::string_view in, std::size_t bytes_max
         const std::size_t read = in_before - z.avail_in, wrote = out_before - z.avail_out;
         in.remove_prefix(read);
         out.produced(wrote);
-        if (out.is_over()) return Error{Errc::too_large, "gzip inflates beyond the limit"};
+        if (out.is_over()) return make_error(Errc::too_large, format, " inflates beyond the limit");
         at_member_end = code == Z_STREAM_END;
         if (!at_member_end && code != Z_OK && code != Z_BUF_ERROR)
-            return make_error(broken, "gzip: ", z.msg != nullptr ? z.msg : "not readable");
-        if (!at_member_end && read == 0 && wrote == 0) return Error{broken, "gzip is cut off"};
+            return make_error(broken, format, ": ", z.msg != nullptr ? z.msg : "not readable");
+        if (!at_member_end && read == 0 && wrote == 0) return make_error(broken, format, " is cut off");
     }
     if (must_end && !in.empty()) return Error{broken, "bytes follow its end"};
     return std::move(out).take();

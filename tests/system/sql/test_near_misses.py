@@ -152,6 +152,9 @@ def test_loki_keeps_tenants_apart_and_reads_deflate_and_latin_1():
         for tenant, bits in ("a", -15), ("b", 15), ("a", None):
             push(server, [["1772698500000000000", "grün"]], bits=bits, **{"X-Scope-OrgID": tenant})
         assert server.sql("SELECT _tenant, message FROM loki_logs ORDER BY 1") == [["a", "grün"], ["b", "grün"]]
+        headers = {"Content-Type": "application/json", "Content-Encoding": "deflate"}
+        status, _, answer = server.request("POST", "/loki/api/v1/push", zlib.compress(b'{"streams":[]}')[:-6], headers)
+        assert status == 400 and b"deflate is cut off" in answer, answer
 
 
 def test_files_with_bare_returns_dated_names_and_serial_dates():
