@@ -293,6 +293,8 @@ export const dataPaths: Paths = {
               action: choice(["create", "alter", "rebuild", "drop", "unchanged", "unlisted", "refused"]),
               statement: text("Empty if there is nothing to send."),
               notes: list(text(), "Why the step is refused, or its warnings."),
+              "doubts?": list(text(), "The notes that are doubts."),
+              "doubt_codes?": list(object({ code: text(), class: text() }), "One for each doubt, in the same order."),
             }),
             "Those that change something come first, in the order in which they must run.",
           ),

@@ -210,7 +210,7 @@ class Planner {
             step = goal.step("refused", proposal.statement, {allowed.error().detail});
         step.rows = fate.word();
         for (const Warning& warning : warnings)
-            if (class_of(warning.code) == WarningClass::doubt) step.doubts.push_back(warning.text);
+            if (class_of(warning.code) == WarningClass::doubt) step.doubts.push_back(warning);
         step.notice = std::move(fate.notice);
         return true;
     }
@@ -219,8 +219,9 @@ class Planner {
         PlanStep step = goal.step("unchanged", {}, goal.notes);
         const auto present = context_.catalog.snapshot();
         sql::TableShape shape;
-        step.doubts = texts_of(sql::flow_doubts(goal.object->create, apply::query_shapes(*present, shape)).warnings);
-        step.notes.insert(step.notes.end(), step.doubts.begin(), step.doubts.end());
+        step.doubts = sql::flow_doubts(goal.object->create, apply::query_shapes(*present, shape)).warnings;
+        for (const Warning& doubt : step.doubts)
+            step.notes.push_back(doubt.text);
         return step;
     }
 

@@ -8,6 +8,7 @@
 
 #include "auth/authenticator.h"
 #include "base/result.h"
+#include "base/warning.h"
 #include "statement/context.h"
 
 #include <cstdint>
@@ -28,10 +29,10 @@ struct PlanStep {
     std::string kind;    // as in a Definition (definitions.h)
     std::string action;  // create, alter, rebuild, drop, unchanged, unlisted or refused
     std::string statement = {};
-    std::vector<std::string> notes = {};   // why it is refused, or its warnings
-    std::string rows = {};                 // RowFate::word()
-    std::string notice = {};               // RowFate::notice
-    std::vector<std::string> doubts = {};  // those of the notes that are doubts
+    std::vector<std::string> notes = {};  // why it is refused, or its warnings
+    std::string rows = {};                // RowFate::word()
+    std::string notice = {};              // RowFate::notice
+    Warnings doubts = {};                 // those of the notes that are doubts
 };
 
 // The steps that change something come first, in the order in which they must run. `caller` is an unlimited admin.

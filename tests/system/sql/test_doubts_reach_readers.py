@@ -108,6 +108,9 @@ def test_doubts_are_shown_by_apply_and_test() -> None:
         for _ in "created", "unchanged":
             done = server.cli("apply", str(pipeline))
             assert done.returncode == 0 and str(done.stderr).count("warning: twice: + does not take a DATE") == 1, done
+        plan = answer_of(server.request("POST", "/v1/plan", pipeline.read_bytes(), {"Content-Type": "text/plain"}))
+        codes = {step["name"]: step.get("doubt_codes") for step in plan["steps"]}
+        assert codes == {"s": None, "twice": [{"code": "mixed_types", "class": "doubt"}]}, plan
         done = subprocess.run([str(harness.WEIR), "test", pipeline, test], capture_output=True, text=True, timeout=120)
         assert done.returncode == 0 and "pipeline.sql: twice: + does not take" in done.stderr, done
         assert "one.sql:1: a minus sign does not take a DATE" in done.stderr, done

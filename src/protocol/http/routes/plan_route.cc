@@ -3,6 +3,7 @@
 #include "cluster/shard_calls.h"
 #include "http/detail/call.h"
 #include "http/detail/read_wait.h"
+#include "http/detail/result_writer.h"
 #include "record/json.h"
 #include "statement/definitions.h"
 #include "statement/plan.h"
@@ -73,14 +74,16 @@ Result<Answer> handle_plan(const RouteContext& context, const Call& call, const 
     if (!steps) return steps.error().position < 0 ? refused(steps.error()) : refused(steps.error(), call.body);
     std::string list = "[";
     for (const statement::PlanStep& step : steps.value())
-        append_object(list, {{"name", step.name},
-                             {"kind", step.kind},
-                             {"action", step.action},
-                             {"statement", step.statement},
-                             {"notes", RawJson{json_strings(step.notes)}},
-                             JsonMember("doubts", RawJson{json_strings(step.doubts)}).only_if(!step.doubts.empty()),
-                             {"rows", step.rows},
-                             {"notice", step.notice}});
+        append_object(
+            list, {{"name", step.name},
+                   {"kind", step.kind},
+                   {"action", step.action},
+                   {"statement", step.statement},
+                   {"notes", RawJson{json_strings(step.notes)}},
+                   JsonMember("doubts", RawJson{json_strings(texts_of(step.doubts))}).only_if(!step.doubts.empty()),
+                   JsonMember("doubt_codes", RawJson{json_warning_codes(step.doubts)}).only_if(!step.doubts.empty()),
+                   {"rows", step.rows},
+                   {"notice", step.notice}});
     return json_answer({{"steps", RawJson{list + ']'}}});
 }
 
