@@ -89,6 +89,12 @@ def test_why_goes_by_the_row_that_a_table_had_when_the_event_arrived():
         says(server, "s 3", gold="no partner: t got id 3 only", tiers="no partner: t got id 3 only")
         says(server, "s 4", gold="no partner: t has no row with id 4$")
         says(server, "s 5", gold="no partner: s.who is NULL")
+        send(server, "s", {"id": 6, "who": 77})
+        says(server, "s --search 77", s="stored")
+        says(server, "s who:77", s="stored")
+        for absent in ("s", "77"), ("t", "tin"):
+            done = server.cli("why", *absent)
+            assert done.returncode == 5 and b"not found" in done.stdout and b"add --search" in done.stderr, done
         says(server, "t 2", t="stored: .*no row with its key now", gold="not explained")
         create(server, "CREATE STREAM newer AS SELECT s.id FROM s JOIN t ON t.id = s.who")
         says(server, "s 2", newer="no partner: t has no row with id 2")

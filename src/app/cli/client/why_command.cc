@@ -2,6 +2,7 @@
 #include "base/encodings.h"
 #include "base/number_text.h"
 #include "base/text.h"
+#include "binder/search.h"
 #include "binder/tokens.h"
 #include "cli/command.h"
 #include "cli/detail/json.h"
@@ -23,33 +24,56 @@ struct WhyOptions {
     bool is_search = false, shows_queries = false;
 };
 
-// Returns the conditions that the words can mean, the most exact one first. `stream` is the server's description.
-std::vector<std::string> why_conditions(const WhyOptions& options, const Json& stream) {
-    const std::string text = join_with(options.words, " ");
-    if (text.empty()) return {options.where.empty() ? "true" : options.where};
-    std::vector<std::string> conditions;
+// How the command's words were read.
+struct WhyTarget {
+    std::vector<std::string> conditions;  // tried in this order, until one has a match
+    bool is_id = false;                   // every condition compares the id
+    std::string note = {};                // for the user, if the last condition is reached
+};
+
+std::vector<std::string> id_conditions(const record::Schema& schema, const record::Column& id,
+                                       const std::string& text) {
+    const std::string column = sql::quoted_if_needed(id.name), quoted = sql::quote_string(text);
+    const bool is_number = id.type == record::ColumnType::integer && number_from<std::int64_t>(text);
+    std::vector<std::string> conditions{concat(column, " = ", is_number ? text : quoted)};
+    // The only MASK that a key can have is a hash.
+    if (std::ranges::any_of(schema.masks, [&id](const record::Mask& mask) { return id.has_path(mask.path); }))
+        conditions.push_back(concat(column, " = mask_hash(", quoted, ")"));
+    return conditions;
+}
+
+bool searches_a_field(const sql::CreateStream& create, const std::string& text) {
+    const Result<sql::Search> search = sql::compile_search(text, sql::stream_shape(create.name, create.schema));
+    return search && std::ranges::any_of(search.value().terms, [](const sql::SearchTerm& term) {
+               return term.kind == "field" || term.kind == "level";
+           });
+}
+
+// `stream` is the server's description of the stream or table, or null.
+WhyTarget why_target(const WhyOptions& options, const Json& stream) {
+    const std::string text = join_with(options.words, " "), search = concat("search(", sql::quote_string(text), ")");
+    if (text.empty()) return {{options.where.empty() ? "true" : options.where}};
+    if (options.is_search || options.words.size() > 1) return {{search}};
     const std::size_t colon = std::min(text.find(':'), text.size() - 1);
     const auto partition = number_from<std::uint16_t>(text.substr(0, colon));
     const auto offset = number_from<std::uint64_t>(text.substr(colon + 1));
-    if (partition && offset && !options.is_search)
-        return {concat("_partition = ", *partition, " AND _offset = ", *offset)};
+    if (partition && offset) return {{concat("_partition = ", *partition, " AND _offset = ", *offset)}};
     const auto create = sql::parse_as<sql::CreateStream>(string_of(member(member(stream, "settings"), "statement")));
-    if (create && options.words.size() == 1 && !options.is_search) {
-        const record::Schema& schema = create.value().schema;
-        const std::vector<int>& key = create.value().is_table ? create.value().primary_key : schema.dedup_key;
-        const record::Column* id = key.size() == 1 ? &schema.columns[static_cast<std::size_t>(key[0])] : nullptr;
-        const bool is_number = id != nullptr && id->type == record::ColumnType::integer;
-        if (id != nullptr && (!is_number || number_from<std::int64_t>(text)))
-            conditions.push_back(
-                concat(sql::quoted_if_needed(id->name), " = ", is_number ? text : sql::quote_string(text)));
-        // A key can only be masked by its hash.
-        if (id != nullptr &&
-            std::ranges::any_of(schema.masks, [id](const record::Mask& mask) { return id->has_path(mask.path); }))
-            conditions.push_back(
-                concat(sql::quoted_if_needed(id->name), " = mask_hash(", sql::quote_string(text), ")"));
-    }
-    conditions.push_back(concat("search(", sql::quote_string(text), ")"));
-    return conditions;
+    if (!create) return {{search}};
+    const record::Schema& schema = create.value().schema;
+    const std::vector<int>& key = create.value().is_table ? create.value().primary_key : schema.dedup_key;
+    const bool names_field = searches_a_field(create.value(), text);
+    if (key.size() != 1)
+        return {{search}, false, names_field ? "" : options.stream + " has no key of one column, so this is a search"};
+    const record::Column& id = schema.columns[static_cast<std::size_t>(key[0])];
+    // An id is not searched for, because a search could find it in another column of another event.
+    if (!names_field) return {id_conditions(schema, id, text), true};
+    if (id.type != record::ColumnType::text) return {{search}};
+    // A text such as order:17 can be an id, and is also a search.
+    WhyTarget target{id_conditions(schema, id, text), false,
+                     "no event has this id, and it names a field, so this is a search"};
+    target.conditions.push_back(search);
+    return target;
 }
 
 std::string why_tree(const RowSet& rows, bool shows_queries) {
@@ -85,20 +109,21 @@ Result<Exit> do_why(const Asking& ask, const WhyOptions& options) {
     const SqlOptions limits{.timeout_ms = TRY(duration_of(options.timeout, "--timeout"))};
     ask.client.set_read_timeout_ms(silence_max_ms(limits));
     const Client::Outcome stream = ask.client.get("/v1/streams/" + percent_encoded(options.stream));
-    const std::vector<std::string> conditions =
-        why_conditions(options, parse_or_null(stream.ok() ? stream.answer.body : ""));
-    for (const std::string& condition : conditions) {
+    // A name that is no stream may still be that of dead letters. Otherwise the statement reports it.
+    if (!stream.ok() && stream.problem.exit != Exit::not_found) return report(ask.console, stream.problem);
+    const WhyTarget target = why_target(options, parse_or_null(stream.ok() ? stream.answer.body : ""));
+    for (const std::string& condition : target.conditions) {
         const std::string statement = concat("EXPLAIN EVENTS FROM ", sql::quoted_if_needed(options.stream), " WHERE ",
                                              condition, "\nLIMIT ", options.count);
         const Client::Outcome outcome = ask.client.post("/v1/sql", "application/json", sql_request(statement, limits));
-        const bool is_last = &condition == &conditions.back();
-        if (!outcome.ok() && !is_last && outcome.problem.status == 400) continue;  // the word cannot be an id
+        const bool is_last = &condition == &target.conditions.back();
+        if (!outcome.ok() && !is_last && outcome.problem.status == 400)
+            continue;  // the text does not fit the id's type
         if (!outcome.ok()) return report(ask.console, outcome.problem);
         const RowSet rows = TRY(parse_sql_answer(outcome.answer.body));
         const bool is_found = !rows.rows.empty() && rows.rows[0].at(rows.column("outcome")).text != "not found";
         if (!is_found && !is_last) continue;
-        if (conditions.size() > 1 && is_last && is_found)
-            ask.console.say("no event has this id; these events match it as a search");
+        if (is_last && !target.note.empty()) ask.console.say(printable(target.note));
         const Json answer = parse_or_null(outcome.answer.body);
         for (const Json& warning : member(answer, "warnings"))
             ask.console.say("warning: ", printable(string_of(warning)));
@@ -106,7 +131,9 @@ Result<Exit> do_why(const Asking& ask, const WhyOptions& options) {
                                                                   : format_rows(rows, ask.format));
         if (is_found) return Exit::ok;
     }
-    return Exit::not_found;
+    if (!target.is_id) return Exit::not_found;
+    return ask.console.fail(Exit::not_found, printable(concat("no stored event of ", options.stream, " has the id ",
+                                                              options.words[0], "; to search for it, add --search")));
 }
 
 }  // namespace
@@ -119,7 +146,7 @@ void declare_why(Command& weir) {
         "  weir why orders 0:812                       by its position\n"
         "  weir why orders 'customer:7 status:paid'    by a search\n"
         "  weir why orders --where 'total > 100' -n 1\n",
-        "An id is a value of the DEDUP KEY, or of a table's PRIMARY KEY. If no event has it, it is searched for.\n"
+        "An id is a value of the DEDUP KEY, or of a table's PRIMARY KEY. To search for a single word, add --search.\n"
         "The exit code is 5 if nothing matches.\n"};
     auto& options = why.keep<WhyOptions>();
     why.required("STREAM", &options.stream, "the stream or table");
