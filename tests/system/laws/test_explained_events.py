@@ -25,7 +25,7 @@ def explain(twin, stream, condition):
     assert steps[0].outcome == "stored", steps[0]
     for step in steps:
         assert (step.basis == "unknown") == (step.outcome in ("unknown", "not explained")), step
-        assert "a query for it has failed" not in step.detail, step
+        assert "a query for this step failed" not in step.detail, step
     return steps
 
 

@@ -27,7 +27,7 @@ bool is_same_value(const OrderedJson& written, const Cell& cell) {
     return record::is_shallow_json(value.text) && written == json_or_discarded(value.text);  // a DECIMAL, or JSON
 }
 
-// A sink keeps the first names of columns, so only the order of a key's parts counts.
+// A sink keeps a column's old name after a rename, so the parts of a key are compared by position.
 bool is_same_key(const std::string& object, const Cells& key) {
     const OrderedJson written = record::is_shallow_json(object) ? json_or_null(object) : OrderedJson();
     return written.is_object() && std::equal(written.begin(), written.end(), key.begin(), key.end(), is_same_value);
@@ -63,7 +63,7 @@ Step explain_sink(const Inquiry& inquiry, const SinkState& sink, const Trace& so
         if (!sink.dead_letters.empty()) step.add(people_count_of(std::ssize(sink.dead_letters), "dead letter"));
         step.add(state);
     } else if (is_before(*source.event, sink.start)) {
-        // RESUME ... FROM replaces the start and keeps no trace of the earlier one, except a new revision.
+        // RESUME ... FROM overwrites the start. Only a sink that was never changed is sure to have its first one.
         if (catalog::find_object(*inquiry.all().objects, "connector", sink.name).revision == 1)
             step = {Fate::not_reached, Basis::recorded, "the sink began after it", step.query};
         else

@@ -14,9 +14,10 @@ namespace weir::statement::explaining {
 namespace {
 
 constexpr std::size_t compared_values_max = 16;
-constexpr std::int64_t followed_events_max = 3;  // of those that one event has given
+constexpr std::int64_t followed_events_max = 3;  // of the events that a flow has made from one event
 
-// One input of a derived stream or table, and one event of it.
+// Looks for one event in a derived stream or table, through one of that flow's inputs. A twin is a source event that
+// has the same values as this one in all columns that the flow copies. The event counts as its own twin.
 class DerivedSearch {
   public:
     DerivedSearch(Inquiry& inquiry, const record::StreamPtr& output, const sql::CreateStream& create,
@@ -106,6 +107,7 @@ class DerivedSearch {
         std::string value, column;  // an expression over the event, and the column that gets it
         bool is_own = true;         // false: the column has the partner's value, which ON makes equal
     };
+    // Returns the values that the flow copies unchanged from the event, by which its result can be recognised.
     Result<std::vector<Copy>> copied_values() const {
         std::vector<Copy> copies;
         const record::Schema& own = source_.relation->schema;
@@ -141,7 +143,8 @@ class DerivedSearch {
         return copies;
     }
 
-    // A column that a replacement has added is NULL in all of these rows, and so tells no event from another.
+    // Leaves out the columns that are NULL in all of `rows`. A replacement may have added such a column later, and
+    // comparing it with the event's value would then match nothing.
     Result<std::vector<Copy>> filled_copies(const std::vector<Copy>& copies, const std::string& rows) {
         std::string list = "SELECT 1";
         for (const Copy& copy : copies)
@@ -153,14 +156,14 @@ class DerivedSearch {
         return filled;
     }
 
-    // Makes the conditions for events with this one's values.
+    // Builds the conditions that select the event's twins in the source, and their results in the output.
     Status compare_values(const std::vector<Copy>& copies) {
         std::string list = "SELECT 1";
         for (const Copy& copy : copies)
             append_all(list, ", ", copy.value);
         const std::optional<Cells> row = TRY(inquiry_.first_row(concat(
             list, source_rows_, place_condition(select_.alias, event_.partition, {event_.offset, event_.offset + 1}))));
-        if (!row) return Error{Errc::not_found, "the event was removed meanwhile"};
+        if (!row) return Error{Errc::not_found, "the event was removed while it was being explained"};
         for (std::size_t c = 0; c < copies.size(); ++c) {
             const Cell& cell = row->at(c + 1);
             // JSON can be spelled differently in a derived event.
@@ -199,7 +202,7 @@ class DerivedSearch {
         const auto passing = [&](std::int64_t from, std::int64_t to) {
             return inquiry_.count(concat(recomputed_.from, " WHERE ", twins_in(from, to), recomputed_.where));
         };
-        // A twin that has left the source may still be among the matches.
+        // A twin that has expired or was deleted in the source may still be among the matches.
         if (twins == 1 && (!may_lack_twins || (!recomputed_.obstacle() && TRY(passing(sent.from, sent.to)) == found)))
             return follow(matches, 0, found, is_replaced_ ? Basis::recomputed : Basis::recorded);
 
@@ -238,7 +241,7 @@ class DerivedSearch {
             const std::string own = is_right_ ? "true" : concat("_partition = ", event_.partition);
             const std::int64_t twins =
                 TRY(inquiry_.count(concat(" FROM (SELECT 1", source_rows_, own, same_source_, " LIMIT 2)")));
-            // Without a value of its own, a right event also matches the left events that had no partner.
+            // If the flow copies no value from a right event, the matches include left events that had no partner.
             if (twins == 1 && (!is_right_ || has_own_value_ || !plan_.stream_join->is_left_join))
                 return follow(matches, 0, found, Basis::recorded);
             if (!recomputed_.stop)
@@ -258,7 +261,7 @@ class DerivedSearch {
                  "SELECT * FROM sys.watermarks WHERE view = " + sql::quote_string(output_->name)}};
     }
 
-    // The event has given `count` of the matches, after `before` others.
+    // Returns steps for the `count` matches that were made from the event. They come after `before` other matches.
     Result<std::vector<Step>> follow(const std::string& matches, std::int64_t before, std::int64_t count, Basis basis) {
         std::vector<Step> steps;
         for (const Cells& row :
@@ -268,8 +271,7 @@ class DerivedSearch {
                                         row[1].value.integer, event_.index));
             step.basis = basis;
             if (count > 1)
-                step.add(
-                    concat("it is number ", steps.size() + 1, " of the ", count, " events that this one has given"));
+                step.add(concat("it is number ", steps.size() + 1, " of the ", count, " events made from this one"));
             if (!recomputed_.padding.empty())
                 step.add(recomputed_.doubt.empty()
                              ? "recomputed: LEFT JOIN found no partner, because " + recomputed_.padding
@@ -301,7 +303,7 @@ class DerivedSearch {
     const apply::FlowPlan& plan_;
     const Trace& source_;
     const query::LoggedEvent& event_;
-    const bool is_right_;  // the event is of the second stream of a join
+    const bool is_right_;  // the event belongs to the second stream of a join
     const sql::FlowQuery& query_;
     const PartitionNo partition_;            // of the output
     FlowSelect select_;                      // begins with the event's stream
@@ -354,7 +356,8 @@ Result<std::vector<Step>> explain_derived(Inquiry& inquiry, const apply::ViewDef
     const apply::Definitions& present = inquiry.visible();
     const record::StreamPtr output = present.stream(flow.name);
     const auto create = TRY(sql::parse_as<sql::CreateStream>(flow.statement));
-    if (output == nullptr || !create.query) return Error{Errc::not_found, flow.name + " was dropped meanwhile"};
+    if (output == nullptr || !create.query)
+        return Error{Errc::not_found, flow.name + " was dropped while the event was being explained"};
     if (auto unreached = unreached_step(flow, create.query->from_now, output->created_at_ms, source))
         return std::vector{std::move(*unreached)};
     const apply::FlowPlan plan =

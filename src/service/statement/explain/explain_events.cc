@@ -51,7 +51,7 @@ class Explanation {
         std::ranges::stable_sort(found_, std::greater<>(), &std::pair<std::int64_t, Step>::first);
         if (std::ssize(found_) > asked_.limit) {
             found_.resize(static_cast<std::size_t>(asked_.limit));
-            found_.back().second.add("older events match too");
+            found_.back().second.add("older events also match");
         }
         if (found_.empty()) {
             std::optional<Step> row = names_letters ? std::optional<Step>() : TRY(row_without_changes());
@@ -94,8 +94,8 @@ class Explanation {
         return error;
     }
 
-    // One more than the limit is found, to show that there are more. Few matches need no order. Of many, the newest are
-    // usually near the ends of the partitions.
+    // Finds one match more than the limit, to learn whether there are more. If so, it needs the newest ones. To avoid
+    // sorting the whole stream, it searches a growing range at the end of each partition.
     Status find_events() {
         const std::string from =
             concat(" FROM ", events_table(*stream_), " AS ", sql::quoted_name(stream_->name), " WHERE ");
@@ -174,7 +174,7 @@ class Explanation {
         return {};
     }
 
-    // A table's rows outlive its changes.
+    // RETAIN removes a table's changes and keeps its rows, so a row can match although no change does.
     Result<std::optional<Step>> row_without_changes() {
         if (!stream_->is_table()) return std::optional<Step>();
         const std::string from = concat(" FROM ", sql::quoted_if_needed(stream_->name), " WHERE ");
@@ -218,7 +218,7 @@ class Explanation {
         return step;
     }
 
-    // A duplicate leaves no trace, so the event that was asked for may be one of the stored event.
+    // The user may be looking for a duplicate, which leaves no trace. So the answer names the rule that drops them.
     std::string dedup_rule() const {
         std::vector<std::string> names;
         for (const int column : stream_->schema.dedup_key)
@@ -228,7 +228,7 @@ class Explanation {
                       record::format_duration(stream_->schema.dedup_within_ms), " drops repeats without a trace");
     }
 
-    // Lists each relation before its readers.
+    // Adds the rows of one event to the answer, depth first, so that each relation comes before its readers.
     Status walk(Line root, std::int64_t arrived_ms) {
         std::vector<Line> left{std::move(root)};
         for (std::size_t count = 1; !left.empty(); ++count) {
@@ -311,8 +311,8 @@ class Explanation {
         }
         if (!explained && is_fatal(explained.error())) return explained;
         if (!explained)
-            explained =
-                std::vector{Step{.detail = "a query for it has failed: " + explained.error().detail, .trace = unknown}};
+            explained = std::vector{
+                Step{.detail = "a query for this step failed: " + explained.error().detail, .trace = unknown}};
         const bool is_newer = TRY(inquiry_.last_changes(*relation)).defined_ms >= source.append_ms;
         const catalog::Fault fault = run_.context.catalog.health()->worst_of(flow.name);
         for (Step& step : explained.value()) {

@@ -112,7 +112,8 @@ Result<LastChanges> Inquiry::last_changes(const record::Stream& relation) {
     if (!last_changes_) {
         Request request = request_;
         request.rows_max = INT32_MAX;
-        // sys.deletions forgets sooner than sys.changes, but also has the statements that a limited key may not read.
+        // Both tables are needed. sys.changes goes back further, and sys.deletions also lists the DELETEs whose text a
+        // limited key may not read.
         const std::vector<Cells> rows =
             TRY(select("SELECT object, time, substr(statement, 1, 100) FROM sys.changes UNION ALL "
                        "SELECT relation, time, 'DELETE' FROM sys.deletions ORDER BY 2",

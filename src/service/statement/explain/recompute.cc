@@ -25,7 +25,7 @@ std::vector<std::string> terms_of(const std::string& condition) {
     return terms;
 }
 
-// The columns and members that an expression reads, as it writes them.
+// Returns the first few columns and members that an expression reads, as they are spelled in it.
 std::vector<std::string> operands_of(const std::string& expression) {
     const auto parsed = syntax::read_expression(expression, syntax::Grammar::weir);
     std::vector<std::string> operands;
@@ -73,7 +73,7 @@ class Recomputation {
     }
 
   private:
-    // The terms that read only the event come first, because they are certain whatever a table had.
+    // The terms that read only the event are tested first, because their result does not depend on a table's past.
     Status run_steps() {
         TRY(check_paths());
         std::vector<std::string> own, joined;
@@ -101,7 +101,8 @@ class Recomputation {
         });
     }
 
-    // A value at a column's first path has always been its value.
+    // Sets a doubt if a deciding column takes its value from a later path, which the flow may not have known. The flow
+    // has always read a column's first path.
     Status check_paths() {
         for (const record::Column& column : TRY(reread_columns(inquiry_, select_, event_))) {
             if (!decides(column)) continue;
@@ -118,7 +119,7 @@ class Recomputation {
         return {};
     }
 
-    // Of the sources that an expression reads, among the first `sources`.
+    // Returns the aliases of the relations that an expression reads. Only the first `sources` relations are in scope.
     std::set<std::string> qualifiers_in(const std::string& expression, std::size_t sources) const {
         std::set<std::string> found;
         const Result<sql::Reads> reads = sql::expression_reads(expression, std::span(shapes_).first(sources));
@@ -140,6 +141,7 @@ class Recomputation {
         return step;
     }
 
+    // Returns a step for the first term that is not true for the event, or nothing if all of them are true.
     Result<std::optional<Step>> first_false(const std::string& from, const std::vector<std::string>& terms) {
         std::string rows = from + where_;
         if (terms.empty() || TRY(has_row(concat(rows, " AND (", join_with(terms, ") AND ("), ")"))))
@@ -155,7 +157,7 @@ class Recomputation {
             step.detail = concat(term, result->at(0).is_null() ? " is NULL" : " is false", step.detail);
             return std::optional(std::move(step));
         }
-        return Error{Errc::conflict, "the event or its partner was changed meanwhile"};
+        return Error{Errc::conflict, "the event or its partner was changed while it was being explained"};
     }
 
     Status expand(const sql::Join& each) {
@@ -168,6 +170,7 @@ class Recomputation {
         return {};
     }
 
+    // Adds one join to the result's FROM, and notes a missing partner as a stop or, in a LEFT JOIN, as padding.
     Status join(std::size_t number) {
         const sql::Join& written = select_.joins[number];
         sql::Join met = written;
@@ -204,6 +207,7 @@ class Recomputation {
         return {};
     }
 
+    // Returns a term of ON for each column of the table's key, or none if ON does not give the whole key.
     std::vector<KeyTerm> key_terms(std::size_t number, const record::Stream& table) const {
         const sql::Join& written = select_.joins[number];
         std::vector<KeyTerm> terms;
@@ -229,8 +233,8 @@ class Recomputation {
         return terms.size() == table.primary_key.size() ? terms : std::vector<KeyTerm>();
     }
 
-    // Makes `met` a join with only the row that the key had when the flow read the event, or says in `missing` why it
-    // had none. False: the event has no single key, so `met` stays as it is.
+    // Narrows the join `met` to the row that the event's key had when the flow read the event. If there was no such
+    // row, `missing` says why. Returns false, and leaves `met` alone, unless the event looks up exactly one key.
     Result<bool> pin_partner(std::size_t number, sql::Join& met, Step& missing) {
         const record::StreamPtr table = inquiry_.visible().source(met.name);
         if (table == nullptr || !table->is_table()) return false;
@@ -286,7 +290,8 @@ class Recomputation {
         return true;
     }
 
-    // The same from the table's changes. False: its present row has to serve.
+    // As pin_partner(), but finds the earlier row in the table's changes. Returns false if the present row must be
+    // used, because the key has not changed since or its earlier row is unknown.
     Result<bool> pin_earlier_row(const record::Stream& table, const query::WrittenOffsets& later, bool is_asof,
                                  const std::string& words, sql::Join& met, Step& missing) {
         const std::string changes =
@@ -299,7 +304,8 @@ class Recomputation {
                                           " ORDER BY 1", is_after ? "" : " DESC")));
             if (!row) return {};
             const auto change = TRY(inquiry_.journal().locate(table.id, partition, row->at(0).value.integer));
-            if (!change) return Error{Errc::not_found, "a change of " + table.name + " has expired meanwhile"};
+            if (!change)
+                return Error{Errc::not_found, "a change of " + table.name + " expired while it was being read"};
             (is_after ? after : before).insert(*change);
             return {};
         };
@@ -318,7 +324,7 @@ class Recomputation {
         if (before.empty() ? has_expired || later.has_gaps : table.is_derived || is_asof) {
             result_.doubt = concat(table.name, " changed ", words, " ", delay, ", and what it had before is not known");
         } else if (changed_ms == select_.created_ms) {
-            result_.doubt = concat(table.name, " changed ", words, " in the moment in which the flow was created");
+            result_.doubt = concat(table.name, " changed ", words, " just as the flow was created");
         }
         if (!result_.doubt.empty()) return false;
         missing.query = "SELECT _append_time, *" + changes;

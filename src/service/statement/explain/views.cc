@@ -81,8 +81,8 @@ class GroupSearch {
                                " was closed when it arrived"),
                         "SELECT *" + late};
         }
-        windows_.erase(windows_.begin(),
-                       windows_.begin() + static_cast<std::ptrdiff_t>(missed));  // the oldest close first
+        // Windows close in order, so the event has missed the oldest ones.
+        windows_.erase(windows_.begin(), windows_.begin() + static_cast<std::ptrdiff_t>(missed));
         if (windows_.front().start_ms < flow_.kept_before_ms && event_.append_ms <= flow_.created_at_ms)
             return unknown({.detail = "KEEP HISTORY has kept its window from an earlier definition"});
         FlowSelect select =
@@ -104,7 +104,7 @@ class GroupSearch {
   private:
     bool has_sessions() const { return view_.window.kind == sql::WindowKind::session; }
 
-    // A session counts as the shortest that can have the event.
+    // Finds the windows of the event's time. A session's bounds are unknown, so it takes the shortest possible one.
     Status find_windows() {
         const std::int64_t time_ms = event_.event_time_ms;
         windows_ = {{time_ms, has_sessions() ? time_ms + view_.window.size : INT64_MAX}};
@@ -139,7 +139,7 @@ class GroupSearch {
         }
     }
 
-    // `rows` are the event's, after the joins and WHERE.
+    // `rows` is the FROM and WHERE that select the event after the view's joins and conditions.
     Result<Step> find_group(const std::string& rows) {
         std::vector<std::string> terms, columns;
         add_window_terms(terms);
@@ -151,7 +151,7 @@ class GroupSearch {
             append_all(list, ", ", key.sql);
         }
         const std::vector<Cells> groups = TRY(inquiry_.select(concat(list, rows, " LIMIT 2")));
-        if (groups.empty()) return Error{Errc::not_found, "the event was removed meanwhile"};
+        if (groups.empty()) return Error{Errc::not_found, "the event was removed while it was being explained"};
         for (std::size_t c = 0; c < columns.size(); ++c)
             if (const auto equal = groups[0][c + 1].equals(columns[c]); equal && !columns[c].empty())
                 terms.push_back(*equal);
@@ -163,7 +163,7 @@ class GroupSearch {
         if (row && (terms.size() != bounds + columns.size() || bounds < bounds_needed))
             step = unknown(
                 {.detail = "it passes the view's conditions, but the view's columns do not tell which row is its own"});
-        // A later event starts an erased group again, so its row proves nothing.
+        // After a DELETE, a later event can start the group again. So a row does not prove that this event is in it.
         if (step.fate != Fate::unknown && TRY(inquiry_.last_changes(*flow_.as_table)).deleted_ms >= event_.append_ms) {
             if (step.fate == Fate::counted) step.fate = Fate::row_found;
             step.add("a later DELETE may have erased its group, which then has only newer events");
