@@ -35,8 +35,10 @@ query::ServerTable keys_table(std::function<std::shared_ptr<const login::InForce
 // sys.hooks: the hooks of this node's settings, and their requests since its start. `metrics` outlives the table.
 query::ServerTable hooks_table(std::function<std::vector<auth::Hook>()> hooks, const obs::Metrics& metrics);
 
-// sys.metrics(name, labels, value): what /metrics shows when the query comes. `metrics` outlives the table.
+// sys.storage(name, kind, bytes): what takes up this node's disk space.
 query::ServerTable storage_table(std::string shard_dir, std::string data_dir);
+
+// sys.metrics(name, labels, value): what /metrics shows when the query comes. `metrics` outlives the table.
 query::ServerTable metrics_table(const obs::Metrics& metrics);
 
 // sys.history(time, events_stored, ...) and sys.history_day: a column a series of /v1/metrics/history, in the steps

@@ -111,7 +111,7 @@ std::string with_instants(const std::string& query, const std::vector<pgsql::Col
     return concat("SELECT ", join_with(values, ", "), " FROM (", query, "\n) AS q (", join_with(names, ", "), ')');
 }
 
-// Returns the SQL that makes a value of our own type out of a translation's column (pgsql/types.h).
+// Returns the SQL that converts a column of a translated query (pgsql/types.h) to our own type.
 std::string own_value(const pgsql::Column& column, const std::string& name) {
     using pgsql::Type;
     if (column.has_months)
@@ -122,7 +122,7 @@ std::string own_value(const pgsql::Column& column, const std::string& name) {
     return name;
 }
 
-// Returns the translation with values that a view can store. Empty: it has those already.
+// Wraps the translated query so that a view can store its values. Returns "" if no column needs a conversion.
 std::string with_own_types(const pgsql::Translation& translation) {
     std::vector<std::string> items;
     bool converts = false;

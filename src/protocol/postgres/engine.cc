@@ -206,7 +206,7 @@ Result<Warnings> doubts_in_text(const statement::Context& context, const Job& jo
     });
 }
 
-// Refuses a translated change or view whose names are gravely doubtful. Returns the other doubts.
+// Returns the doubts about the names in a translated change or view, or an error if one of them refuses the statement.
 Result<Warnings> check_translated(const statement::Context& context, const Job& job, const statement::Request& request,
                                   const Command& command) {
     using statement::SqlUse;
@@ -395,7 +395,7 @@ Checked<Answer> Engine::run_query(const Job& job, const std::string& text, const
     auto warnings = run_request(context_, job, request, sink, true);
     if (!warnings && is_quick_ && warnings.error().state == "57014" && !job.is_cancelled) return Problem();
     answer.warnings = TRY(std::move(warnings));
-    // The result is whole, so a failure to ask the sample must not fail the query.
+    // The result is already complete, so a failed look for doubts must not fail the query.
     if (translation.reads_streams)
         if (const auto doubts = doubts_in_text(context_, job, request, statement::SqlUse::query, text))
             add_all(answer.warnings, doubts.value());

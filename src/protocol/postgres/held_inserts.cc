@@ -19,7 +19,7 @@ void append_rows(HeldRows& rows, const HeldRows& more) {
     }
     rows.lines += more.lines;
     rows.seen += more.seen;
-    // The rows get one mark in the archive. It must be a DELETE's if there is one, or an undo cannot find that.
+    // The rows get one mark in the archive. It must name a DELETE if there is one, or an undo cannot find it.
     const bool hides_delete = more.deletion.starts_with("UPDATE ") && !rows.deletion.empty();
     if (more.count > 0 && !more.deletion.empty() && !hides_delete) rows.deletion = more.deletion;
     rows.count += more.count;

@@ -323,7 +323,7 @@ void Session::notify(const char* severity, const char* state, const Warnings& wa
 }
 
 void Session::put_warning(const char* severity, const char* state, const Warning& warning) {
-    // The field of the routine: drivers pass it on, and psql does not print it.
+    // The code goes into the notice's routine field, which drivers expose and psql does not print.
     const std::string code = concat(name_of(class_of(warning.code)), '.', name_of(warning.code));
     put_problem(output, severity, {.state = state, .message = warning.text, .routine = code.c_str()});
 }

@@ -42,7 +42,7 @@ RowSet answered_rows(const Client::Outcome& outcome) {
     return outcome.ok() && rows ? std::move(rows).value() : RowSet();
 }
 
-// `counts` and `answer` are those of an EXPLAIN DELETE or EXPLAIN UPDATE.
+// Whether the user must confirm a statement. `counts` and `answer` come from its EXPLAIN DELETE or EXPLAIN UPDATE.
 bool needs_question(const RowSet& counts, const Json& answer) {
     const std::size_t column = std::min(counts.column("deleted"), counts.column("updated"));
     if (column == counts.names.size()) return true;

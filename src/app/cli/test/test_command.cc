@@ -199,7 +199,7 @@ class TestCommand {
         return {};
     }
 
-    // Each once, although the pipeline and setup.sql run again for every file.
+    // Prints each doubt once, although the pipeline and setup.sql run again for every file.
     void show_doubts(const std::string& place, const std::vector<std::string>& doubts) {
         for (const std::string& doubt : doubts)
             if (shown_doubts_.insert(place + doubt).second) call_.console.say("warning: ", printable(place + doubt));

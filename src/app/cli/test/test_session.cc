@@ -227,7 +227,7 @@ Result<StepOutcome> TestSession::load(const TestStep& step, const std::string& p
     return outcome;
 }
 
-// For the doubts that only a test can have. The server decides about the others.
+// Adds a doubt that `weir test` has found itself. The server never sees it, so --careful is applied here.
 void TestSession::add_doubt(StepOutcome& outcome, const std::string& text) const {
     outcome.warnings.push_back(text);
     if (!is_careful_)

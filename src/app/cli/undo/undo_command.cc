@@ -182,7 +182,7 @@ class UndoCommand {
                            TRY(server_.look(TRY(reader.shard_of(history)))), options_.object);
     }
 
-    // The user may mean an earlier statement, and has to choose one.
+    // Lists the last statements, and returns the error that asks the user to choose one of them.
     Error refuse_to_guess(ObjectMarks& marks, const std::string& doubt) const {
         std::string command = concat("weir archive undo ", source_.connection, " --object ", options_.object);
         if (!source_.config.empty()) append_all(command, " --config ", source_.config);

@@ -18,7 +18,7 @@ namespace {
 constexpr std::size_t deletion_objects_max = 100;  // log objects that are searched for the end of a DELETE
 constexpr std::size_t candidates_max = 5;          // of removals, and of UPDATEs
 
-// Edits in one entry have the same index.
+// Edits in one entry have the same index, so the offsets of their changes decide.
 bool is_earlier_mark(const archive::Mark& a, const archive::Mark& b) {
     return std::pair(a.index, a.changes_from) < std::pair(b.index, b.changes_from);
 }
@@ -42,14 +42,14 @@ bool add_deletion_section(const log::Section& section, const archive::Mark& mark
     }
     const auto* const put = std::get_if<log::ObjectPut>(&section);
     if (put == nullptr || put->kind != apply::deletion_kind_name) return false;
-    // DELETEs of other objects may run at the same time. A view's record has the id of its stream.
+    // DELETEs of other objects may run at the same time. A DELETE from a view is recorded under its stream's id.
     return put->body.at(2) == mark.what || leading_number<std::uint64_t>(put->body.at(4)) == mark.object.packed();
 }
 
 }  // namespace
 
 bool is_mark_of(const archive::Mark& mark, const std::string& object, const catalog::LiveShard::Object* now) {
-    // A cut for the disk is no statement, and must not hide the one that the user wants to undo.
+    // A removal to free disk space is not a statement, and must not hide the one that the user wants to undo.
     if (mark.kind == archive::Mark::Kind::key || mark.kind == archive::Mark::Kind::disk) return false;
     if (now != nullptr && !mark.object.is_null() && mark.kind != archive::Mark::Kind::drop &&
         now->type != apply::NameType::view)

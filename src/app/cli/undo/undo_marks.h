@@ -1,7 +1,7 @@
 // What the archive lists of one object's removals and UPDATEs, and what each of them has done.
 //
-// Without --to, an undo takes the last of these statements or none. An older removal may be an erasure, which nobody
-// must undo by accident.
+// Without --to, an undo takes the last of these statements or refuses. It never falls back to an older removal, because
+// that may have erased data on purpose.
 #pragma once
 
 #include "archive/reader.h"
@@ -15,11 +15,11 @@
 
 namespace weir::cli {
 
-// The entries of one erasing DELETE.
+// What the log entries of one erasing DELETE have done.
 struct LoggedDeletion {
     std::set<ObjectId> reached = {};             // the relations that it has changed
     std::optional<std::int64_t> count = {};      // of its target's events or rows; nullopt: unknown
-    std::optional<LogIndex> end = std::nullopt;  // of the first record of such a DELETE; nullopt: none was found
+    std::optional<LogIndex> end = std::nullopt;  // the entry that records its end; nullopt: none was found
 };
 
 // Errors: those of archive::Reader.

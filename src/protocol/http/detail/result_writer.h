@@ -43,7 +43,7 @@ std::string_view end_field_names(ResultFormat format);  // "A, B"
 std::string end_fields(ResultFormat format, const ResultEnd& end);
 std::string warning_fields(const Warnings& warnings);  // an X-Warning and an X-Warning-Code for each
 std::string json_warning_codes(const Warnings& warnings);
-// The members `warnings` and `warning_codes`, behind a comma, if there are any.
+// Appends a comma and the members `warnings` and `warning_codes`, unless there are no warnings.
 void append_warnings(std::string& out, const Warnings& warnings);
 
 // One value as JSON, shown by its column's type: TIMESTAMP as RFC 3339, BOOLEAN as true or false, BLOB as base64,

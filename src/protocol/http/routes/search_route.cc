@@ -37,7 +37,7 @@ Result<SampledStream> sampled_stream(const RouteContext& context, const Call& ca
     return SampledStream{stream, sql::stream_shape(stream->name, stream->schema), std::move(sample)};
 }
 
-// Returns the warnings that a query with this search has, which depend on the events. Nothing: that query fails.
+// Runs a query with this search to get its warnings, which depend on the events. Returns nothing if the query fails.
 std::optional<Warnings> warnings_of_query(const RouteContext& context, const Call& call, const std::string& stream,
                                           const std::string& search) {
     const statement::Request request{.text = concat("SELECT 1 FROM ", sql::quoted_name(stream), " WHERE search(",

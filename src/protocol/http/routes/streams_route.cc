@@ -34,7 +34,7 @@ struct StreamState {
     std::array<std::int64_t, 4> counters{};            // stored, duplicate, dead_lettered, refused
     std::int64_t bad_times = 0;                        // of the stored
     std::string changes;                               // JSON objects with commas between them, oldest first
-    std::optional<std::int64_t> kept_since_ms;         // if MIN has cut it
+    std::optional<std::int64_t> kept_since_ms;         // if a full disk has shortened its RETAIN
     LogIndex applied;
 };
 

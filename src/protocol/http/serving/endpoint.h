@@ -50,8 +50,8 @@ struct BoundQuery {
 // Errors, which name the parameter: invalid_argument; forbidden, if the URL has one that the token fixes.
 Result<std::vector<query::OwnedValue>> bind_values(const Endpoint& endpoint, const Parameters& url,
                                                    const auth::Grant* grant);
-// Returns a bit for each REAL or DECIMAL parameter that no token fixes. Those are amounts and name no customer, so 9.9
-// equals "9.90".
+// Returns a bit for each REAL or DECIMAL parameter that no token fixes. Such a value is an amount and does not identify
+// a customer, so it is safe to compare it as a number: 9.9 equals "9.90".
 std::uint64_t amount_parameters(const Endpoint& endpoint, const auth::Grant* grant);
 // Returns values for a query that is only described: the defaults, and else NULL.
 std::vector<query::OwnedValue> default_values(const Endpoint& endpoint);

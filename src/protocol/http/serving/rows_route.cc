@@ -105,7 +105,8 @@ Answer answer_of_failed_run(Error error, bool is_holder, const std::string& text
     return refused(error, text);
 }
 
-// Whether a query may have failed at a value in a row, which may be another customer's.
+// Whether a value in a row may have caused the failure. The row could belong to another customer, so a token's query
+// then runs again, and tests the token's conditions first.
 bool may_be_by_value(const statement::Outcome& outcome) {
     if (outcome.summary) return false;
     return outcome.summary.error().code == Errc::invalid_argument || outcome.summary.error().code == Errc::too_large;

@@ -38,7 +38,7 @@ struct PositionRequest {
         broker.propose(log::ObjectDrop{catalog::connector_state_kind, name}, [](LogIndex, const Status&) {});
         const bool is_copied = answer.revision > 1 ? answer.text.empty() : is_optional;
         if (is_copied || waited_us >= position_retries_us) return done(is_copied);
-        is_optional = false;  // the source has told it to wait
+        is_optional = false;  // the source has answered, so its next answer is required
         send();
     }
 };

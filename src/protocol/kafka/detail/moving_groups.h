@@ -1,7 +1,7 @@
 // Consumer groups that move in from another cluster. Until such a group has committed here, each OffsetFetch has the
 // source read its position again (catalog/mirrored_topics.h), because an older copy would make it repeat records.
-// After that, and until the promotion, the source is still asked, because the group may have gone back meanwhile. But
-// such a group does not depend on the source, so that answer is optional.
+// After its first commit here, the source is still asked until the promotion, because the group may have returned to
+// the other cluster. That answer is optional, because a group that has moved must not depend on the source.
 #pragma once
 
 #include "catalog/catalog.h"

@@ -1,7 +1,7 @@
-// What the parts of EXPLAIN EVENTS share: the steps of an answer, and the queries from which they learn them.
+// What the parts of EXPLAIN EVENTS share: the steps of an answer, and the means to query for them.
 //
 //   explain_events.cc finds the events, and walks the pipeline. For each reader, it calls one of:
-//     derived.cc    a derived stream or table: looks for the event in what its entry has written there
+//     derived.cc    a derived stream or table: looks among the events that the same log entry wrote there
 //     views.cc      a view: looks up the event's row
 //     consumers.cc  a sink or a consumer group: compares positions
 //   recompute.h runs a flow's joins and WHERE for one event.
@@ -83,6 +83,7 @@ struct Trace {
     Cells key = {};                                // of its row in a table or view
 };
 
+// One row of the answer: what one relation, sink or consumer group did with the event.
 struct Step {
     Fate fate = Fate::unknown;
     Basis basis = Basis::unknown;
@@ -99,12 +100,14 @@ struct LastChanges {
     std::int64_t deleted_ms = INT64_MIN;   // by DELETE
 };
 
-// The error ends the whole statement. After any other, only one step is unknown.
+// Whether the error ends the whole statement. Any other error only makes one step unknown.
 bool is_fatal(const Error& error);
 
+// Runs the queries of one EXPLAIN EVENTS, and holds the definitions and the journal that all its steps use.
 class Inquiry {
   public:
-    // All outlive it. Queries see at least what this node has applied now, and stop when `listed` is cancelled.
+    // `outer` and `listed` outlive it. Queries see at least what this node has applied now, and stop when `listed` is
+    // cancelled.
     Inquiry(const Run& outer, const query::QueryLog::Running& listed, query::JournalLookUp journal);
 
     const Context& context() const { return run_.context; }
@@ -142,7 +145,7 @@ std::string place_condition(std::string_view qualifier, PartitionNo partition, l
 // The step for an event that is known to be stored at this place. The search for its entry begins at `earliest`.
 Result<Step> stored_step(Inquiry& inquiry, const record::StreamPtr& relation, PartitionNo partition,
                          std::int64_t offset, LogIndex earliest = {});
-// There is a step for each input that reads the event, and for each of the first few events that it has given.
+// There is a step for each input that reads the event, and for each of the first few events made from it.
 Result<std::vector<Step>> explain_derived(Inquiry& inquiry, const apply::ViewDefinition& flow, const Trace& source);
 
 // views.cc

@@ -27,6 +27,7 @@ struct FlowSelect {
     std::vector<sql::NamedShape> shapes(const apply::Definitions& present) const;  // of the stream and each join
 };
 
+// What a flow's joins and WHERE do with one event.
 struct Recomputed {
     std::string from;               // " FROM ...", in which each join has only the row that the event met
     std::string where = {};         // " AND ..." for each term
@@ -34,7 +35,7 @@ struct Recomputed {
     std::string doubt = {};         // why the flow may have decided otherwise; empty: there is no reason
     std::string padding = {};       // why a LEFT JOIN has no partner; empty: it has one
 
-    // The step if the event is not known to have passed, and nothing if it is.
+    // Returns nothing if the event is known to have passed. Otherwise returns the step that says why not.
     std::optional<Step> obstacle() const;
 };
 
@@ -43,7 +44,7 @@ struct Recomputed {
 Result<std::vector<record::Column>> reread_columns(Inquiry& inquiry, const FlowSelect& select,
                                                    const query::LoggedEvent& event);
 
-// A query that fails gives a doubt. Errors: only fatal ones.
+// If one of its queries fails, the result's `doubt` says so. Errors: only those for which is_fatal() holds.
 Result<Recomputed> recompute(Inquiry& inquiry, const FlowSelect& select, const query::LoggedEvent& event);
 
 // Returns a step if the flow has certainly or possibly not read the event.
