@@ -218,6 +218,9 @@ test("days are loaded back from a sink's files, without dedup and without a seco
     EVENT TIME ts IDLE AFTER 1m, DEDUP KEY (id) WITHIN 1d) PARTITIONS 2 RETAIN 2d MIN 1d MASK ('$.email' AS HASH)`);
   await node.sql("CREATE SINK cold FROM logs INTO lake('logs') FORMAT RECORDS");
   const page = await tab(`${node.url}/connectors`);
+  const drop = await page.getByRole("button", { name: "Drop cold" }).boundingBox();
+  const load = await page.getByRole("button", { name: "Load back from cold" }).boundingBox();
+  assert.ok(drop.y > load.y, "a third button wraps instead of widening the table");
   await page.getByRole("button", { name: "Load back from cold" }).click();
   await page.getByText("can bring back a person who was erased").waitFor();
   await page.getByLabel("First day").fill("2026-03-05");

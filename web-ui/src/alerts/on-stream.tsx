@@ -35,7 +35,7 @@ function queryOf(field: Fields, stream: string, condition: string, among: string
   const matching = filter ? `count(*) FILTER (WHERE ${filter})` : "count(*)";
   // Where only the matching events matter, the alert reads only those, and a log's alert quotes the newest one.
   const readsMatches = !isShare && condition !== "" && field("test") === ">";
-  const all = condition ? `count(*) FILTER (WHERE ${condition})` : "count(*)"; // of any period
+  const all = condition ? `count(*) FILTER (WHERE ${condition})` : "count(*)"; // like `matching`, without its range of time
   const example = message ? `,\n  arg_max(substr(${message.sql}, 1, 200), _append_time) AS example` : "";
   const counted = (count: string) =>
     `${isShare ? `${count} * 100.0 / count(*)` : count} ${field("test")} ${field("limit")}${isShare && Number(field("least")) > 1 ? ` AND count(*) >= ${field("least")}` : ""}`;
@@ -71,7 +71,8 @@ function sentenceOf(field: Fields, stream: string, { text, isSql }: Filter): str
   return `In ${stream}${field("among") && ` (${field("among")})`}, the ${measure} of events${which} is ${limit} within ${f.period(f.durationMs(field("window")) ?? 0)}.`;
 }
 
-// The last 24 hours with the limit, and how often the value was beyond it. `warns`: no search box shows the query's warnings.
+// Shows the last 24 hours with the limit, and says how often the value was beyond it. With `warns`, it also shows the query's
+// warnings. That is needed for a SQL condition, because the search box shows only the warnings of a search.
 function Preview({ of, limit, measure, warns }: { of: Omit<Watched, "limit">; limit: number; measure: string; warns: boolean }) {
   const settled = useSettled(JSON.stringify([of, measure]), async () => ({ of, measure })).data;
   if (!settled) return <Loading />;

@@ -13,7 +13,8 @@ import { pastOf, type Watched } from "./watched.ts";
 
 export const clockErrorMs = 2000; // the page knows the server's clock only roughly
 
-// It needs a new key when anything but the limit changes. `children` gets the values, the oldest first, and the query's warnings.
+// Only a new limit is drawn without loading again, so the caller must change the `key` when any other property changes.
+// `children` gets the values, oldest first, and the query's warnings.
 export function Past({
   of: w,
   object,

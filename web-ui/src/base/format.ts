@@ -197,7 +197,8 @@ function offsetOf(ms: number): string {
   return `${minutes < 0 ? "−" : "+"}${pad(Math.floor(Math.abs(minutes) / 60))}:${pad(Math.floor(Math.abs(minutes) % 60))}`;
 }
 
-// The zone's offset at one time. A heading has no one time, and its times can have several offsets, so it gets the zone's city.
+// Returns the zone's offset at the given time. Without a time, it returns the zone's city: the times below a heading can have
+// different offsets.
 export function zoneName(ms?: number): string {
   if (ms !== undefined || zone.value === "utc") return offsetOf(ms ?? 0);
   const name = place.value || Intl.DateTimeFormat().resolvedOptions().timeZone;

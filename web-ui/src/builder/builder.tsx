@@ -242,7 +242,8 @@ function Built({ info, fields, found }: Props & { found: Found }) {
     metric && metric.kind !== "gauge" && info.settings.event_time ? ident(String(info.settings.event_time)) : timeOf({ info, fields });
   const hasShare = measures.some((m) => m.how === "share");
   const part = asked("share") || asked("share_as") ? storedFilter(asked("share"), asked("share_as"), fields) : failuresOf(fields);
-  const needsRange = !isOverTime && measures.some((m) => m.how === "rate"); // which it divides by
+  // A rate without buckets divides by the range of time in WHERE, so that range must have both ends.
+  const needsRange = !isOverTime && measures.some((m) => m.how === "rate");
   const planOf = (age: string | undefined): Plan => ({
     stream: eventsName(info),
     time,

@@ -9,7 +9,7 @@ export interface Metric {
   kind: "counter" | "histogram" | "summary" | "gauge" | "buckets"; // buckets: a counter for each value of the label le
   unit: string;
   isScraped: boolean;
-  quantile?: string; // of a Prometheus summary that is not split by them: the one that is shown
+  quantile?: string; // the quantile that is shown of a Prometheus summary, unless the chart is split by quantile
 }
 
 // `examples`: some of its events. Prometheus has the unit and the kind of a histogram only in the name.

@@ -37,7 +37,7 @@ function plainColumn(column: string): string {
   return kept.join(" ");
 }
 
-// It has no DEDUP KEY, because ids may have been used again, and no MASK, because the files are masked already.
+// The new stream has no DEDUP KEY, because ids may have been used again, and no MASK, because the files are masked already.
 function streamSql({ settings, columns }: StreamInfo, name: string, retain: string): string {
   const list = split(settings.statement, " ").find((part) => part.startsWith("("))!;
   const items = split(list.slice(1, -1), ",");

@@ -95,7 +95,7 @@ function useOffers(info: StreamInfo, fields: Field[], term: string | undefined):
   return named.slice(0, offersMost).map((f) => ({ label: `${nameOf(f)}:`, note: f.type.toLowerCase(), text: `${nameOf(f)}:` }));
 }
 
-// The server's warnings, each with the search that a click puts in the place of `text`, if there is one.
+// Returns the server's warnings. If one offers a correction, `instead` is the search that replaces `text`.
 function doubtsIn({ terms, warnings, warning_codes: codes }: Explained, text: string) {
   return warnings.map((warning, i) => {
     const term = terms.find((one) => one.warning === warning && one.suggestion),
@@ -165,7 +165,7 @@ export function SearchBox({ info, fields, filter, label = "Search", placeholder,
   const quoted = withQuotedHeading(searchIn(filter), fields);
   const doubts = [
     ...(read.data && read.isCurrent ? doubtsIn(read.data, value) : []),
-    ...(quoted ? [{ warning: "A field with such a name needs quotes.", label: quoted, instead: quoted }] : []),
+    ...(quoted ? [{ warning: "This field's name needs double quotes.", label: quoted, instead: quoted }] : []),
   ];
   return (
     <div class="search-box">

@@ -39,7 +39,7 @@ interface Connector {
   slot_limit: number | null;
   verified: string | null;
   left_out: string | null;
-  held_bytes: number | null; // null: retention does not wait for it
+  held_bytes: number | null; // null unless it is a lossless sink
   held_limit: number | null;
 }
 interface Refusal {
@@ -292,7 +292,7 @@ function List({
                     {!!c.lag_ms && <span class="dim"> ({f.seconds(c.lag_ms / 1000)})</span>}
                   </td>
                   <td data-name="node">{c.node}</td>
-                  <td class="whole">
+                  <td class="connectors-actions whole">
                     {may("admin") && hasRecordFiles && (
                       <>
                         <Opener label="Load back" name={`Load back from ${c.name}`}>
@@ -365,7 +365,7 @@ function List({
           <p>What it has written stays. Its position is lost, so a new one would start from the beginning.</p>
           {dropped.held_bytes !== null && dropped.lag !== 0 && (
             <p>
-              RETAIN and MAX will no longer wait for the events that it has not written: <Count of={dropped.lag} />.
+              The events that it has not written can then expire: <Count of={dropped.lag} />.
             </p>
           )}
           {dropped.dead_letters > 0 && (

@@ -77,7 +77,7 @@ function Body({ list }: { list: StreamRow[] }) {
       <TopStreams list={list} since={isLimited ? 0 : history && (history.times[0] ?? Date.now())} />
       {history && <Machine list={list} history={history} faults={faults ?? []} />}
       <p class="onward dim">
-        <Link to="/pipeline">Pipeline</Link> shows where the events go, and <Link to="/alerts">Alerts</Link> what is being watched.
+        <Link to="/pipeline">Pipeline</Link> shows where the events go, and <Link to="/alerts">Alerts</Link> shows what is being watched.
         {!isLimited && (
           <>
             {" "}

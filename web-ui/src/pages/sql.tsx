@@ -122,7 +122,7 @@ export default function Sql() {
     }
   }, [text.value, isCallerKnown.value]);
   useEffect(() => () => cancel(), []);
-  // Without the focus, typing would run shortcuts. On a touch screen, the focus would open a keyboard over the result.
+  // The editor gets the focus, because typing would otherwise run shortcuts. Not on a touch screen, where a keyboard would hide the result.
   useEffect(() => void (matchMedia("(pointer: coarse)").matches || editor.current?.focus()), []);
   const chooseZone = (name: string) => {
     setQuery({ zone: name });
@@ -211,7 +211,7 @@ export default function Sql() {
                 </button>
               ) : (
                 <button type="button" class="button primary" onClick={() => go()} title="Ctrl+Enter">
-                  <Icon name="play" /> Run
+                  <Icon name="play" /> {counting.value ? "Counting rows …" : "Run"}
                 </button>
               )}
               <button type="button" class="button" onClick={() => go("EXPLAIN ")} disabled={running} title="Show the query plan">

@@ -336,7 +336,7 @@ function Events({
   return (
     <div class="events-tab">
       <Filter info={info} fields={fields} />
-      <div class="over-time">
+      <div>
         <Histogram key={`${where} ${shownZone()} ${layout.level?.sql}`} info={info} fields={fields} counts={counts} />
         {query.value.has("compare") && (
           <Later>{({ Compare }) => <Compare key={`${names} ${where}`} info={info} fields={fields} shown={shown} />}</Later>

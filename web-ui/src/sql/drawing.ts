@@ -67,7 +67,7 @@ export type Drawn =
       lines: (Line & Pick<Picked, "value">)[];
       left: number;
       addsUp: boolean;
-      rankedBy: "sum" | "peak"; // what chose the series, if some are left out
+      rankedBy: "sum" | "peak"; // how the series were chosen, if some are left out
       calendar?: Calendar;
       timeColumn: string;
       lastRowAt: number;
@@ -182,7 +182,7 @@ export function draw(
     return { kind: "none", why: "A number shows one series, and this result has several. Group by time only, or choose another chart." };
   const addsUp = y.every((column) => /^(sum_\w+|events|increase|count\(\*\))$/i.test(columns[column]!.name)); // over time
   const column = columns[split]?.name ?? "";
-  // A sum of maxima or means says only how often a series has a point.
+  // Maxima and means are ranked by their peak, because their sum would favour the series with the most points.
   const rankedBy = addsUpOverTime(columns[first]!.name, asked) ? "sum" : "peak";
   const kept: Line[] = split >= 0 ? largestEight(lines, rankedBy, display.chart === "columns") : lines;
   const own = kept.slice(0, 8).sort(split >= 0 ? byLabel(column) : () => 0),

@@ -1,4 +1,4 @@
-// What to ask before a DELETE or UPDATE. Its count shows slips that no check of its text can find.
+// The question that the page asks before a DELETE or UPDATE. The number of rows can reveal a mistake that the text does not.
 import { answerTo, Problem } from "../server/api.ts";
 import { hasDelete, undoNote } from "./lex.ts";
 import type { Limits } from "./run.ts";
@@ -16,7 +16,8 @@ interface Explained {
   warning_codes?: { class: string }[];
 }
 
-// Undefined: the statement changes at most one row and has no doubt, or it fails and should say why.
+// Returns undefined if there is nothing to ask. Either the statement changes at most one row and has no doubt, or it is
+// invalid, and running it shows the error.
 export async function questionOf(statement: string, { timeoutMs, zone }: Limits): Promise<Question | undefined> {
   const undo = hasDelete(statement) ? ` ${undoNote}` : "";
   try {
