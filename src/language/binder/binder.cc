@@ -370,6 +370,7 @@ class Binder {
             rename_by_position(table.span.first, table.columns, source);
         if (!meanings_ && !uses_) return;
         source.only_filters = table.keeps != syntax::Keeps::pairs;
+        source.runs_in_exists = source.only_filters && uses_ && !is_view_;
         assign_columns_to("");
     }
 
@@ -1083,7 +1084,7 @@ class Binder {
             // Only its own condition sees the table of a SEMI or ANTI JOIN.
             const auto own = std::ranges::find(scope.sources, table.qualifier(), &Source::qualifier);
             const bool only_filters = own != scope.sources.end() && std::exchange(own->only_filters, false);
-            scope.partner = only_filters && uses_ && !is_view_ ? &*own : nullptr;
+            scope.partner = only_filters && own->runs_in_exists ? &*own : nullptr;
             condition(table.on, scope, owner);
             scope.partner = nullptr;
             if (only_filters) own->only_filters = true;

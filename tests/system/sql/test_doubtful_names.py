@@ -44,6 +44,14 @@ def codes_of(server, statement, **members):
     return [one["code"] for one in json.loads(body).get("warning_codes", []) if one["class"] == "doubt"]
 
 
+def test_the_table_of_a_semi_join_does_not_hide_a_doubt_in_a_later_join():
+    with PostgresServer() as server:
+        fill(server)
+        first = "SELECT 1 FROM logins l SEMI JOIN copies c ON c.id = l.user_id "
+        assert codes_of(server, first + "JOIN users u ON l.id = id") == ["hidden_member"]
+        assert codes_of(server, first + "ANTI JOIN shop s ON id = s.id") == ["self_comparison"]
+
+
 def test_doubtful_names_warn_in_queries_and_refuse_changes_and_definitions():
     with PostgresServer() as server, connect(server.postgres) as session:
         fill(server)

@@ -43,6 +43,8 @@ class Resolver {
     }
 
   private:
+    static bool is_visible(const Source& source) { return !source.only_filters || !source.runs_in_exists; }
+
     bool names_series() {
         for (const Scope* scope = &scope_; scope != nullptr; scope = scope->parent) {
             const auto has_it = [this](const Source& source) { return source.find(path_[0].text) != nullptr; };
@@ -84,7 +86,7 @@ class Resolver {
         for (const Scope* scope = &scope_; scope != nullptr; scope = scope->parent) {
             for (const Source& source : scope->sources) {
                 const Column* column = source.find(name);
-                if (column == nullptr) continue;
+                if (column == nullptr || !is_visible(source)) continue;
                 found_ = {&source, column};
                 return column->type;
             }
@@ -110,12 +112,13 @@ class Resolver {
     }
 
     void event_member() {
+        const auto has_events = [](const Source& one) { return is_visible(one) && event_of(one) != nullptr; };
         for (const Scope* scope = &scope_; scope != nullptr; scope = scope->parent) {
             const bool is_partners = scope->partner != nullptr && event_of(*scope->partner) != nullptr;
             const auto first = is_partners ? scope->sources.begin() + (scope->partner - scope->sources.data())
-                                           : std::ranges::find_if(scope->sources, event_of);
+                                           : std::ranges::find_if(scope->sources, has_events);
             if (first == scope->sources.end()) continue;
-            const auto second = std::find_if(first + 1, scope->sources.end(), event_of);
+            const auto second = std::find_if(first + 1, scope->sources.end(), has_events);
             const std::string name = dotted_name(path_);
             if (!is_partners && second != scope->sources.end())
                 return typed_.fail(node_.token,

@@ -39,6 +39,7 @@ struct Source {
     std::vector<std::string> key = {};  // of a table
     std::string event_clock = {};       // as in TableShape
     bool only_filters = false;          // SEMI JOIN or ANTI JOIN
+    bool runs_in_exists = false;        // such a table of a query, which bare names outside of its ON do not read
 
     const Column* find(std::string_view name) const { return find_named(columns, name, &Column::name); }
     // As SQLite calls it.
