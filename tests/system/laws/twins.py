@@ -28,8 +28,11 @@ class Answer:
         said = json.loads(body)
         if status >= 300:
             return Answer(status=status, error=said["detail"])
+        # This doubt shares its code with others that do not depend on a value.
+        warnings = ((warning["class"], "seconds_in_a_value" if text.startswith("rfc3339() takes") else warning["code"])
+                    for text, warning in zip(said.get("warnings", ()), said.get("warning_codes", ())))
         return Answer(tuple(column["name"] for column in said.get("columns", ())), said.get("rows", []),
-                      frozenset((warning["class"], warning["code"]) for warning in said.get("warning_codes", ())))
+                      frozenset(warnings))
 
     def after(self, earlier):
         """This answer with the warnings of an earlier step, or that step's refusal."""

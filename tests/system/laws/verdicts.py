@@ -16,9 +16,10 @@ JOINS_ON_ARRIVAL = "flows.md", "An event joins the table as it was when the even
 EXPIRED_EVENTS = "flows.md", "| events that `RETAIN` removes | still count | no longer count |"
 OWN_HASHES = "streams.md", "Its key is a random 64-bit secret of the cluster"
 SILENT_NULLS = "windows.md", "An expression that fails for an event is NULL"
+SINGLE_VALUES = "sql.md", "except those about single values"
 LAST_RUN = "sql.md", "get the doubts of its last run, with the code `doubtful_input`"
 EXCEPTIONS = (AS_SENT, TELLS_APART, STORED_TYPES, ROUNDED_SUMS, JOINS_ON_ARRIVAL, EXPIRED_EVENTS, OWN_HASHES,
-              SILENT_NULLS, LAST_RUN)
+              SILENT_NULLS, SINGLE_VALUES, LAST_RUN)
 
 
 def exactly(cell):
@@ -77,7 +78,8 @@ class Law:
             if self is DECLARED and "ambiguous" in reference.error and not doubts:
                 return BROKEN, f"only the reference refuses: {reference.error}"
             return EXCUSED, "a refusal of the reference"
-        lost = reference.codes("doubt") - subject.codes("doubt") - {"unreadable_value"}  # See SILENT_NULLS.
+        lost = reference.codes("doubt") - subject.codes("doubt")
+        lost -= {"unreadable_value", "seconds_in_a_value"}  # See SILENT_NULLS and SINGLE_VALUES.
         if lost and self.keeps_doubts and "doubtful_input" not in doubts:  # See LAST_RUN.
             return BROKEN, f"the subject lacks the warning {', '.join(sorted(lost))}"
         if self.agree(subject, reference):
