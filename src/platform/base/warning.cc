@@ -111,6 +111,8 @@ DescribedCode described(WarningCode code) {
             return {"visible_sql", WarningClass::notice};
         case WarningCode::near_miss:
             return {"near_miss", WarningClass::doubt};
+        case WarningCode::unknown_partner:
+            return {"unknown_partner", WarningClass::doubt};
     }
     return {};
 }

@@ -65,6 +65,7 @@ enum class WarningCode : std::uint8_t {
     postgres_difference,
     visible_sql,
     near_miss,
+    unknown_partner,
 };
 
 struct Warning {

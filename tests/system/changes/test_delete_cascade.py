@@ -164,6 +164,30 @@ def test_cascade_behind_a_join_follows_the_deleted_rows() -> None:
         assert "not reached: 1 that match" in str(server.sql("DELETE FROM accounts WHERE plan = 'trial' CASCADE"))
 
 
+def test_a_repeated_cascade_spares_the_events_of_rows_that_no_longer_match() -> None:
+    with Server() as server:
+        server.sql("CREATE TABLE accounts (id INTEGER PRIMARY KEY, email TEXT, plan TEXT)")
+        server.sql("CREATE STREAM clicks (n INTEGER)")
+        for name, shown in ("mails", "a.email AS address, a.plan"), ("plans", "a.plan"):
+            server.sql(f"CREATE STREAM {name} AS SELECT c.n + 0 AS n, {shown} FROM clicks c "
+                       "JOIN accounts a ON a.id = c.n")
+        server.sql("INSERT INTO accounts VALUES (1, 'ann', 'trial'), (2, 'bob', 'trial'), (3, 'cy', 'paid'), "
+                   "(4, 'dan', 'closed'), (5, 'eve', 'closed')")
+        server.sql("INSERT INTO clicks VALUES (1), (2), (3), (4), (5)")
+        server.sql("UPDATE accounts SET plan = 'paid' WHERE id = 1")
+
+        def delete(plan: str) -> list[str]:
+            body = server.sql_answer("DELETE FROM accounts WHERE plan = ? CASCADE", params=[plan])[2]
+            return [one["code"] for one in json.loads(body).get("warning_codes", []) if one["class"] == "doubt"]
+
+        assert delete("closed") == []
+        assert server.sql("SELECT n FROM mails ORDER BY n") == [[1], [2], [3]]
+        assert delete("trial") == []  # It erases the history's proof that ann had a trial.
+        assert server.sql("SELECT n FROM plans ORDER BY n") == [[1], [2], [3]]
+        assert delete("trial") == ["unknown_partner"]
+        assert server.sql("SELECT n FROM mails ORDER BY n") == [[1], [2], [3]]
+
+
 def test_cascade_says_that_a_flow_without_the_key_keeps_earlier_values() -> None:
     with Server() as server:
         server.sql("CREATE TABLE accounts (id INTEGER PRIMARY KEY, email TEXT)")

@@ -90,6 +90,60 @@ Result<bool> DeleteSearch::is_exact_without_key(const record::Stream& target, Pa
                                  with_parameter_numbers(deletion_.condition), ") IS NOT TRUE)")));
 }
 
+// A table's history can lose the proof that a remaining row once matched: it expires, and the same DELETE erases it.
+// That matters if the condition reads a column whose values many rows share, such as a plan. The flow may then still
+// have the proof, in a column that tells rows apart, such as an address. Without such a column, this adds a doubt.
+Result<bool> DeleteSearch::matches_remaining_partner(const record::Stream& target, const record::Stream& flow,
+                                                     const ColumnOrigins& origins) {
+    if (!target.is_table() || target.view) return false;
+    const std::string name = sql::quoted_name(target.name);
+    const std::string changes = sql::quoted_name(concat(target.name, apply::changes_suffix));
+    std::vector<std::string> copies, tests;
+    for (const record::Column& own : flow.schema.columns) {
+        if (origins.of(own.name).empty()) continue;
+        const std::string column = sql::quoted_name(origins.of(own.name));
+        copies.push_back(own.name);
+        tests.push_back(concat("count(DISTINCT ", column, ") * 10 >= count(", column, ") * 9"));
+    }
+    if (copies.empty() || !TRY(has_match(target.id, name, " IS NOT TRUE"))) return false;
+    std::vector<std::string> identifying;  // nine in ten of their values are distinct
+    bool reads_shared = false;
+    TRY(look(concat("SELECT ", join_with(tests, ", "), " FROM ", name), [&](const auto& row) {
+        for (std::size_t c = 0; c < copies.size(); ++c) {
+            if (row[c].integer != 0) identifying.push_back(copies[c]);
+            reads_shared |= row[c].integer == 0 && names_.contains(origins.of(copies[c]));
+        }
+    }));
+    if (!reads_shared) return false;
+
+    const std::string condition = concat('(', with_parameter_numbers(deletion_.condition), ')');
+    for (const std::string& copy : identifying) {
+        const std::string value = qualified_list(deletion_.qualifier(), {origins.of(copy)});
+        const auto is_in = [&](const std::string& table, std::string_view test) {
+            return concat('(', qualified_list(deletion_.qualifier(), {copy}), " IN (SELECT ", value, from(table),
+                          condition, test, "))");
+        };
+        if (TRY(has_match(flow.id, sql::quoted_name(flow.name),
+                          concat(" AND ", is_in(name, " IS NOT TRUE"), " AND ", is_in(name, ""), " IS NOT TRUE AND ",
+                                 is_in(changes, ""), " IS NOT TRUE"))))
+            return true;
+    }
+    if (!identifying.empty()) return false;
+
+    bool is_whole = false;
+    TRY(look(concat("SELECT min(is_whole) FROM (SELECT count(*) > max(_offset) AS is_whole FROM ", changes,
+                    " GROUP BY _partition)"),
+             [&is_whole](const auto& row) { is_whole = row[0].integer != 0; }));
+    if (!is_whole && TRY(has_match(flow.id, sql::quoted_name(flow.name))))
+        add_once(
+            warnings_ ? *warnings_ : warnings_.emplace(),
+            {WarningCode::unknown_partner,
+             concat("CASCADE deletes all that matches in ", flow.name, ", even if it was joined with a row of ",
+                    target.name, " that has other values by now. ", flow.name, " lacks the key, and the history of ",
+                    target.name, " is incomplete. To avoid that, select the key in ", flow.name)});
+    return false;
+}
+
 // Whether a row that the condition matches has an earlier version that it does not match.
 Result<bool> DeleteSearch::had_other_values(const record::Stream& target) {
     if (!target.is_table() || target.view) return false;
@@ -118,7 +172,8 @@ Result<std::string> DeleteSearch::follow_join(const record::Stream& target, cons
     // A flow that only filters by the target has nothing of it to erase.
     if (!meaning && !(keeps_key && copies_values)) return meaning.error();
     if (!keeps_key) {
-        if (TRY(is_exact_without_key(target, origins.passage)))
+        if (TRY(is_exact_without_key(target, origins.passage)) &&
+            !TRY(matches_remaining_partner(target, flow, origins)))
             return std::string(TRY(had_other_values(target))
                                    ? concat("not reached: the values that a deleted row had earlier, which do not "
                                             "match the condition. DELETE them FROM ",

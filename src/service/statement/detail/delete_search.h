@@ -141,6 +141,8 @@ class DeleteSearch {
     Result<bool> has_match(ObjectId relation, const std::string& table, const std::string& after = {});
     Result<bool> names_values(const record::Stream& target);
     Result<bool> is_exact_without_key(const record::Stream& target, Passage passage);
+    Result<bool> matches_remaining_partner(const record::Stream& target, const record::Stream& flow,
+                                           const ColumnOrigins& origins);
     Result<bool> had_other_values(const record::Stream& target);
     Status select_offsets(const std::string& before, const std::string& after, Doomed& doomed);
     Status find_offsets(const std::string& columns, Doomed& doomed);
