@@ -155,7 +155,7 @@ def test_lossless_sink_does_not_wait_for_its_interval_near_its_limit():
         has_written(server, "cold", 1)
         send(server, range(3))  # too few for a file
         shows(server, "SELECT lag FROM sys.sinks", [[3]])
-        assert "gives up 3 events of s that sink cold has not written" in warnings(server, "DROP STREAM s")
+        assert "gives up at most 3 events of s that sink cold has not written" in warnings(server, "DROP STREAM s")
 
 
 def test_lossless_statements_say_how_many_events_they_give_up():

@@ -360,8 +360,8 @@ Warnings unwritten_events_warnings(const Run& run, const std::string& name) {
         const bool is_named = !sink.empty() && !run.caller.streams.is_limited() && !run.caller.groups.is_limited();
         warnings.emplace_back(
             WarningCode::lost_rows,
-            concat("this gives up ", count > 0 ? people_count_of(count, "event") : "any events", " of ", stream->name,
-                   " that ", is_named ? concat("sink ", sink) : "a lossless sink", " has not written"));
+            concat("this gives up ", count > 0 ? "at most " + people_count_of(count, "event") : "any events", " of ",
+                   stream->name, " that ", is_named ? concat("sink ", sink) : "a lossless sink", " has not written"));
     };
     EachRow rows([&warn](const auto& row) { warn(row.at(0).text, row.at(1).integer); });
     const std::string text =
