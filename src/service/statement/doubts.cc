@@ -14,7 +14,7 @@ namespace {
 // The doubts that refuse a statement even if its caller is not careful, because its result would be wrong.
 struct GraveDoubt {
     WarningCode code;
-    SqlUse refused_from;  // and in the later uses
+    SqlUse refused_from;  // also in the uses that SqlUse lists after this one
     Reason reason;
 };
 constexpr auto grave_doubts = std::to_array<GraveDoubt>({
@@ -25,34 +25,45 @@ constexpr auto grave_doubts = std::to_array<GraveDoubt>({
     {WarningCode::almost_now, SqlUse::change, Reason::invalid_value},
 });
 
-Error refusal_of_doubt(const Warning& doubt, SqlUse use, Reason reason, std::string_view why = {}) {
-    return with_reason(reason,
-                       make_error(Errc::invalid_argument, doubt.text, doubt.text.ends_with('?') ? "" : ".",
-                                  use == SqlUse::token ? " The query was refused" : " Nothing was changed", why));
+constexpr std::string_view nothing_changed = "Nothing was changed";
+
+Error refusal_of_doubt(const Warning& doubt, Reason reason, std::string_view effect, std::string_view why = {}) {
+    return with_reason(
+        reason, make_error(Errc::invalid_argument, doubt.text, doubt.text.ends_with('?') ? " " : ". ", effect, why));
+}
+
+// `effect` is the sentence that ends the error.
+Status refuse_doubts(const Context& context, const auth::Caller& caller, SqlUse use, const Warnings& warnings,
+                     std::string_view effect) {
+    for (const GraveDoubt& grave : grave_doubts)
+        if (const auto found = std::ranges::find(warnings, grave.code, &Warning::code);
+            found != warnings.end() && use >= grave.refused_from)
+            return refusal_of_doubt(*found, grave.reason, effect);
+    if (use == SqlUse::query || !is_careful(context, caller)) return {};
+    for (const Warning& warning : warnings) {
+        // Any sender can add a member to a stream. If that refused the query, one event could break every token.
+        const bool came_later = use == SqlUse::token && warning.code == WarningCode::hidden_member;
+        if (class_of(warning.code) == WarningClass::doubt && !came_later)
+            return refusal_of_doubt(warning, Reason::none, effect, ", because careful is on");
+    }
+    return {};
 }
 
 }  // namespace
 
 Status check_doubts(const Context& context, const auth::Caller& caller, SqlUse use, const Warnings& warnings) {
-    for (const GraveDoubt& grave : grave_doubts)
-        if (const auto found = std::ranges::find(warnings, grave.code, &Warning::code);
-            found != warnings.end() && use >= grave.refused_from)
-            return refusal_of_doubt(*found, use, grave.reason);
-    if (use == SqlUse::query || !is_careful(context, caller)) return {};
-    for (const Warning& warning : warnings) {
-        // Otherwise one visitor's event could break every token.
-        const bool came_later = use == SqlUse::token && warning.code == WarningCode::hidden_member;
-        if (class_of(warning.code) == WarningClass::doubt && !came_later)
-            return refusal_of_doubt(warning, use, Reason::none, ", because careful is on");
-    }
-    return {};
+    return refuse_doubts(context, caller, use, warnings,
+                         use == SqlUse::token ? "The query was refused" : nothing_changed);
 }
 
-Status check_change(const Context& context, const auth::Caller& caller, const Request& request, Warnings& warnings) {
-    Status checked = check_doubts(context, caller, SqlUse::change, warnings);
+Status check_change(const Context& context, const auth::Caller& caller, const Request& request, Warnings& warnings,
+                    bool has_stored_rows) {
+    const std::string_view effect =
+        has_stored_rows ? "This may also affect the stored rows. The other rows were refused" : nothing_changed;
+    Status checked = refuse_doubts(context, caller, SqlUse::change, warnings, effect);
     const auto failed = std::ranges::find(warnings, WarningCode::unreadable_value, &Warning::code);
     if (checked && request.refuses_failed_casts && failed != warnings.end())
-        checked = refusal_of_doubt(*failed, SqlUse::change, Reason::invalid_value);
+        checked = refusal_of_doubt(*failed, Reason::invalid_value, effect);
     return explain_refusal(request, checked, warnings);
 }
 

@@ -1,6 +1,6 @@
-// Decides what follows from a statement's doubts, which are its warnings of the class `doubt`. Nothing else does.
+// The one place that decides whether a statement's doubts refuse it. A doubt is a warning of the class `doubt`.
 //
-// Thread-safe. All but check_doubts() run queries, so they block.
+// Thread-safe. name_doubts() and save_checked_sql() run queries, so they block.
 #pragma once
 
 #include "auth/authenticator.h"
@@ -31,12 +31,14 @@ inline bool is_careful(const Context& context, const auth::Caller& caller) {
 
 // Errors: invalid_argument, for the first doubt that refuses the statement.
 Status check_doubts(const Context& context, const auth::Caller& caller, SqlUse use, const Warnings& warnings);
-// The same for a change. For EXPLAIN it adds the refusal to the warnings instead.
-Status check_change(const Context& context, const auth::Caller& caller, const Request& request, Warnings& warnings);
+// The same for a change. For EXPLAIN it adds the refusal to the warnings instead. An INSERT that has already stored a
+// batch sets `has_stored_rows`, so that the error does not claim that nothing was changed.
+Status check_change(const Context& context, const auth::Caller& caller, const Request& request, Warnings& warnings,
+                    bool has_stored_rows = false);
 
-// Returns the doubts that `find_names` gives for the tables that the caller sees, without those about members that no
-// event has. It asks all events for a change, and before it lets a definition be refused. Otherwise it asks the sample.
-// Errors: those of queries.
+// Calls `find_names` with the tables that the caller sees, and returns its doubts, except those about members that no
+// event has. For a change, and for a doubt that would refuse a definition, it searches all events for the member.
+// Otherwise it uses the sample behind sys.fields. Errors: those of queries.
 using FindNames = std::function<sql::DoubtfulNames(const sql::FindShape&)>;
 Result<Warnings> name_doubts(const Context& context, const auth::Caller& caller, const Request& request, SqlUse use,
                              const FindNames& find_names);

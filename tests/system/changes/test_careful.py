@@ -57,6 +57,27 @@ def test_changes_with_a_wrong_literal_are_refused_without_careful():
         assert users(server) == UNCHANGED and server.sql("SELECT * FROM numbers") == []
 
 
+def test_a_failed_insert_says_what_it_has_stored():
+    with PostgresServer() as server, connect(server.postgres) as session:
+        fill(server)
+        said = failure(session, "INSERT INTO numbers SELECT (CASE WHEN v = 10500 THEN 'x' ELSE '1' END)::int "
+                                "FROM generate_series(1, 11000) AS g(v)")
+        assert "10000 were stored" in said and "DELETE the stored rows" in said and "With careful on" in said, said
+        assert "Nothing was changed" not in said, said
+        said = refusal(server, "INSERT INTO numbers VALUES (1) RETURNING abs(-9223372036854775807 - n)", 400)
+        assert "overflow" in said and "stored" not in said, said
+        assert server.sql("SELECT count(*) FROM numbers") == [[10000]]
+
+
+def test_a_change_may_read_an_outer_column_with_a_quote_in_its_name():
+    with PostgresServer() as server:
+        server.sql('CREATE TABLE parts (id INTEGER PRIMARY KEY, "size""" TEXT)')
+        server.sql("INSERT INTO parts VALUES (1, 'a'), (2, 'b')")
+        server.post("sold", '{"size":"a"}')
+        server.sql('DELETE FROM parts WHERE EXISTS (SELECT 1 FROM sold s WHERE s.size = "size""")')
+        assert server.sql("SELECT id FROM parts") == [[2]]
+
+
 def test_changes_refuse_only_literals_that_no_numeric_column_reads():
     with PostgresServer() as server:
         server.sql("CREATE TABLE prices (id INTEGER PRIMARY KEY, r REAL, d DECIMAL(9, 2))")

@@ -185,13 +185,14 @@ class Inserter {
     }
 
   private:
-    // The rows of a query are stored while it runs, so its doubts must be known before. Some show only in its values.
+    // A query's rows are stored while it runs, so this checks its doubts first. Some doubts, such as a failed cast,
+    // appear only when the values are computed. So for a careful caller, the whole query first runs without storing.
     Status check_meaning() {
         const bool has_values = sql::same_word(sql::first_word(insert_.query), "VALUES");
         if (!has_values || action_ == sql::ConflictAction::merge ||
             lower_ascii(insert_.query).find("select") != std::string::npos)
             doubts_ = TRY(change_doubts(run_));
-        TRY(check_change(run_.context, run_.caller, run_.request, doubts_));
+        TRY(check_warnings(doubts_));
         if (has_values) return {};
         if (!is_careful(run_.context, run_.caller) || can_copy_from(insert_.source)) {
             RowTaker none = taker([](const std::vector<Value>&) { return Status(); });
@@ -201,6 +202,10 @@ class Inserter {
         summary_.warnings.clear();
         has_query_warnings_ = false;
         return {};
+    }
+
+    Status check_warnings(Warnings& warnings) const {
+        return check_change(run_.context, run_.caller, run_.request, warnings, /*has_stored_rows=*/done() > 0);
     }
 
     Outcome merge() {
@@ -217,11 +222,12 @@ class Inserter {
         const bool has_changed = !is_dry_run_ && done() > duplicates_;
         if (!status) {
             Error error = status.error();
-            if (done() > 0) {
+            if (done() > 0 && !is_dry_run_) {
                 // A client would repeat a request that is merely refused, and store these events twice.
                 if (error.code != Errc::timed_out && error.code != Errc::cancelled) error.code = Errc::conflict;
-                error.detail = concat("INSERT stopped after ", people_count_of(done(), "row"), ", of which ",
-                                      summary_.rows, " were stored and stay: ", error.detail);
+                error.detail =
+                    concat("INSERT stopped after ", people_count_of(done(), "row"), ", of which ", summary_.rows,
+                           " were stored and stay: ", error.detail, ". ", advice_after_stored_rows());
             }
             return {std::move(error), listed_.is_cancelled() ? Cause::cancel_query : Cause::statement, has_changed};
         }
@@ -239,6 +245,16 @@ class Inserter {
             return {with_reason(first_reason_, {Errc::invalid_argument, text}), Cause::statement, has_changed};
         summary_.warnings.emplace_back(WarningCode::rejected_rows, text);
         return {std::move(summary_), Cause::statement, has_changed};
+    }
+
+    std::string advice_after_stored_rows() const {
+        const bool can_repeat = stream_->is_table() || is_of_undo(insert_) || summary_.rows == 0;
+        std::string advice = can_repeat ? "Correct the cause, and send the INSERT again"
+                                        : "Before you send the INSERT again, DELETE the stored rows or leave them out. "
+                                          "Without a DEDUP KEY, they would be stored twice";
+        if (!is_careful(run_.context, run_.caller) && !can_copy_from(insert_.source))
+            advice += ". With careful on, an INSERT computes all its rows before it stores any";
+        return advice;
     }
 
     bool are_kept() const { return stream_->schema.on_error != record::OnError::reject; }  // the rejected rows
@@ -267,7 +283,7 @@ class Inserter {
         return owner != nullptr && owner->type == apply::NameType::stream;
     }
 
-    // A look has nothing of the user's text. A description only finds the doubts of its query.
+    // A `look` is a query that contains none of the user's SQL. A `description` reads no rows, and only finds doubts.
     enum class Purpose : std::uint8_t { own_query, page, look, description };
     Status read(std::string text, RowTaker& rows, Purpose purpose) {
         const bool is_page = purpose == Purpose::page || purpose == Purpose::look;
@@ -295,8 +311,7 @@ class Inserter {
         auto result = read_rows({run_.context, run_.caller, request, rows}, pool, std::move(text), rows);
         TRY(Status(rows.status));
         if (result && result.value().truncated) return Error{Errc::too_large, "the query has too many rows"};
-        if (result && purpose != Purpose::look)
-            TRY(check_change(run_.context, run_.caller, run_.request, result.value().warnings));
+        if (result && purpose != Purpose::look) TRY(check_warnings(result.value().warnings));
         if (purpose == Purpose::description) return {};  // the query itself reports any error
         if (result && purpose != Purpose::look && !has_query_warnings_) {
             has_query_warnings_ = !result.value().warnings.empty();  // each page of a copy would repeat them
@@ -333,7 +348,7 @@ class Inserter {
     }
 
     // Stores full batches, unless the rows must stay together. Returns the events that it has not stored.
-    // A rehearsal stores nothing.
+    // With `is_rehearsal`, it only runs the query and checks its doubts.
     Result<std::string> read_lines(bool is_rehearsal = false) {
         RowEvents events = TRY(RowEvents::make(*stream_, insert_.columns, run_.request.time_zone));
         events.find_days(run_.context, insert_.query);
@@ -368,7 +383,7 @@ class Inserter {
         warn_of_positions(rows.described);
         add_all(summary_.warnings, events.doubts(rows.described));
         add_all(summary_.warnings, doubts_);
-        TRY(check_change(run_.context, run_.caller, run_.request, summary_.warnings));
+        TRY(check_warnings(summary_.warnings));
         if (is_rehearsal) return lines;
         // RETURNING and ON CONFLICT must see the times that will be stored.
         if (is_one_batch && record::has_now_defaults(stream_->schema))
@@ -536,7 +551,7 @@ class Inserter {
     std::string first_rejection_;
     Reason first_reason_ = Reason::invalid_value;  // of that rejection
     bool is_dry_run_ = false;                      // the counts are those of one
-    Warnings doubts_;                              // of its names
+    Warnings doubts_;                              // from change_doubts()
     bool has_query_warnings_ = false;
 };
 

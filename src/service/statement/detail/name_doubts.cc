@@ -1,4 +1,5 @@
-// Gives binder/names.h the tables that a caller sees, and asks their events for the members that its doubts depend on.
+// Finds the doubtful names of a statement (binder/names.h). Some of those doubts hold only if an event has a member
+// of that name, so this also searches the events.
 #include "base/ascii.h"
 #include "base/number_text.h"
 #include "base/text.h"
@@ -50,7 +51,7 @@ class NameChecker {
         Warnings doubts;
         for (const sql::DoubtfulName& name : names)
             if (name.relation.empty() || asked_for(name).contains(name.member)) doubts.push_back(name.warning);
-        // The gravest must not be cut off.
+        // The list is limited, so the doubts that can refuse the statement go first.
         std::stable_partition(doubts.begin(), doubts.end(), [](const Warning& doubt) {
             return doubt.code != WarningCode::hidden_member && doubt.code != WarningCode::outer_name;
         });
@@ -98,7 +99,10 @@ class NameChecker {
     // Each scan ends at the first event that has one of the members that were not found yet.
     Result<Members> members_of_events(const std::string& relation, const Members& wanted) const {
         Members found;
-        for (std::vector<std::string> left(wanted.begin(), wanted.end()); !left.empty();) {
+        std::vector<std::string> left(wanted.begin(), wanted.end());
+        // A JSON path cannot contain a double quote, so a name with one can never read a member.
+        std::erase_if(left, [](const std::string& member) { return member.find('"') != member.npos; });
+        while (!left.empty()) {
             const std::size_t count = std::min(left.size(), members_in_one_scan_max), known = found.size();
             std::vector<std::string> tests;
             for (std::size_t m = 0; m < count; ++m)
@@ -136,11 +140,11 @@ class NameChecker {
     const auth::Caller& caller_;
     const Request request_;
     std::shared_ptr<const catalog::CatalogSnapshot> visible_;
-    std::map<std::string, sql::TableShape> shapes_;  // without columns: unknown
+    std::map<std::string, sql::TableShape> shapes_;  // a shape without columns is an unknown table
     Status described_;                               // the last failure to describe a table that exists
 };
 
-// In `seen < now() - 30`, nobody means 30 milliseconds.
+// Adds a doubt for `now() - 30`. It subtracts 30 milliseconds, but its author probably meant days or seconds.
 void add_almost_now(const syntax::Tree& tree, Warnings& doubts) {
     for (const syntax::Expr& expr : tree.exprs) {
         if (!expr.is(syntax::Op::subtract)) continue;
