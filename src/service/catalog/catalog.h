@@ -25,7 +25,7 @@ namespace weir::log {
 struct Mark;
 }  // namespace weir::log
 
-// Only declared, so that a new clause does not rebuild all who use the catalog.
+// These are only declared, so that a new clause does not recompile every file that uses the catalog.
 namespace weir::sql {
 struct AlterStream;
 struct AlterView;

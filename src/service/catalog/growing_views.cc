@@ -10,7 +10,7 @@
 namespace weir::catalog {
 namespace {
 
-// Whether the rows of a view without KEEP leave by the clock. A statement that cannot be planned keeps them.
+// Whether a condition on now() removes old rows from the view. Returns false if the view cannot be planned.
 bool rows_leave_by_clock(const apply::Definitions& present, const apply::ViewDefinition& view) {
     const Result<sql::CreateView> stored = sql::stored_view(view.statement);
     if (!stored || !stored.value().is_row_view) return false;

@@ -93,7 +93,7 @@ class Registry {
     Status set(const std::string& name, RegistrySetting which, const std::optional<std::string>& value);
 
   private:
-    // One that this server cannot compile is still imported and served, because records of another cluster have its id.
+    // A schema that this server cannot compile can still be imported, because records from another cluster use its id.
     struct Candidate {
         apply::StoredSchema stored;
         std::shared_ptr<const schemas::Schema> compiled;  // null, unless it is usable

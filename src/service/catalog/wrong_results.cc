@@ -16,7 +16,7 @@ std::vector<std::string> wrong_results(const apply::Definitions& present, std::s
     const auto* const read = present.views.find(relation);
     if (read == nullptr) return found;
     std::set<ObjectId> upstream{read->value->id};
-    // A refreshed view's last run has brought those of its inputs along.
+    // The search stops at a refreshed view, because its last run has copied the warnings of its inputs.
     for (std::size_t known = 0; std::exchange(known, upstream.size()) != upstream.size();)  // until none is added
         for (const auto& [name, flow] : present.views)
             if (upstream.contains(flow->id) && !flow->is_refreshed)

@@ -10,7 +10,7 @@
 namespace weir::catalog {
 
 bool has_wrong_results(const apply::Definitions& present);  // of any flow
-// Returns those of the relation, and of the flows that it is computed from.
+// Returns one sentence for each reason, of the relation itself and of the flows that it is computed from.
 std::vector<std::string> wrong_results(const apply::Definitions& present, std::string_view relation);
 
 }  // namespace weir::catalog

@@ -41,7 +41,7 @@ struct HeldRows {
     std::string seen = {};
     LogIndex read_at = {};
     std::uint32_t version = 0;  // of the table's definition
-    std::string deletion = {};  // the last DELETE among the statements, without its values
+    std::string deletion = {};  // for the archive: the last DELETE, or else the last UPDATE, without its values
 };
 
 struct Request {
@@ -54,7 +54,7 @@ struct Request {
     std::int64_t series_rows_max = 0;
     bool has_exact_parameters = false;  // both as in query::QueryRequest
     std::uint64_t amount_parameters = 0;
-    bool searches_added_digits = false;  // as there
+    bool searches_added_digits = false;  // as in query::QueryRequest
     // The numbers of parameters whose conditions are tested before all that can fail (detail/token_conditions.h).
     std::vector<std::uint32_t> first_parameters = {};
     std::int64_t arrived_us = 0;  // monotonic; the timeout runs from here

@@ -18,7 +18,7 @@ namespace weir::statement {
 namespace {
 
 constexpr std::chrono::seconds change_patience{40};  // longer than the catalog's own
-// Of a caller. The last two need format 8, and an older node takes them for the first.
+// The flags of a caller. The last two need format 8, because an older node takes any set bit for the first.
 constexpr int only_reads_bit = 1, careful_bit = 2, careless_bit = 4;
 
 class NoRows final : public query::ResultSink {

@@ -25,7 +25,7 @@ namespace {
 constexpr std::chrono::milliseconds refresher_step{100}, refresher_idle_step{500};
 constexpr std::int64_t refresh_grace_ms_min = 2'000;  // before a run is late; otherwise it has one interval
 constexpr std::int64_t failed_run_rest = 10;          // times its duration, so that a hopeless query costs little
-constexpr int erasing_tries = 3;                      // its failure stops flows, and may be a worker's alone
+constexpr int erasing_tries = 3;                      // for a run after CASCADE, because its failure stops flows
 constexpr std::int64_t not_due_ms = INT64_MAX;
 
 // The apply thread writes it.
@@ -249,7 +249,7 @@ class Refresher::Schedule {
                std::ranges::any_of(view.upstream, goes_first) || std::ranges::any_of(view.upstream, awaits_result);
     }
 
-    // Returns why the view cannot run, or else "". Its result would pass the lack of rows on to its readers.
+    // Returns why the view cannot run, or else "". If it read a view without a result, its own would lack rows.
     std::string missing_input(const ScheduledView& view) const {
         for (const ObjectId input : view.upstream)
             if (const auto other = views_.find(input); other != views_.end() && !other->second.state.has_result())

@@ -102,7 +102,7 @@ Result<catalog::Changed> save_sql(const Context& context, const apply::CatalogKi
             table.replaced.clear();
             table.undeclared.clear();
         }
-        // A plain view and an alert get theirs from the trial of their query.
+        // A plain view and an alert get their doubts about types when their query is tried.
         for (const Warning& doubt : next.has_tokens() ? type_doubts(check, text.bound) : Warnings())
             warnings.emplace_back(doubt.code, concat(where, ": ", doubt.text));
     }

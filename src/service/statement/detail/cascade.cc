@@ -15,7 +15,7 @@
 namespace weir::statement {
 namespace {
 
-// Gives each ? its number, so that a query can have the condition more than once.
+// Replaces each ? by ?N, so that a query can contain the condition more than once.
 std::string with_parameter_numbers(std::string condition) {
     const std::string written = condition;
     const auto parsed = syntax::read_expression(written, syntax::Grammar::weir);
@@ -29,7 +29,8 @@ std::string with_parameter_numbers(std::string condition) {
     return condition;
 }
 
-// Whether it holds only for values that it spells out or looks up. Recurses as deep as the parser allows.
+// Whether the condition selects particular values, as =, IN and LIKE do, and not a range or the opposite of a test.
+// Recurses as deep as the parser allows.
 bool picks_values(const syntax::Expr& written) {
     using syntax::Kind, syntax::Op;
     const syntax::Expr& test = written.bare();
@@ -66,6 +67,7 @@ Result<bool> DeleteSearch::has_match(ObjectId relation, const std::string& table
     return is_found;
 }
 
+// Whether the condition selects particular values, and does not match the NULLs that a LEFT JOIN adds.
 Result<bool> DeleteSearch::names_values(const record::Stream& target) {
     const auto parsed = syntax::read_expression(deletion_.where.text, syntax::Grammar::weir);
     if (!parsed || !picks_values(*parsed.value().root)) return false;
@@ -79,7 +81,8 @@ Result<bool> DeleteSearch::names_values(const record::Stream& target) {
 // Whether the condition matches only partners of deleted rows, as far as the target's history tells.
 Result<bool> DeleteSearch::is_exact_without_key(const record::Stream& target, Passage passage) {
     const std::string name = sql::quoted_name(target.name);
-    if (passage == Passage::joined) {  // events never change, and a table that loses all rows has no others
+    if (passage == Passage::joined) {
+        // Events never change. If a table loses all its rows, every partner was a deleted row.
         if (!target.is_table() || !TRY(has_match(target.id, name, " IS NOT TRUE"))) return true;
     }
     if (!TRY(names_values(target))) return false;

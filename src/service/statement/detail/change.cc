@@ -115,7 +115,7 @@ void warn_of_doubts(const Run& run, const sql::Statement& definition, Outcome& o
     const sql::FlowDoubts doubts = sql::flow_doubts(definition, apply::query_shapes(*present, shape));
     Warnings& warnings = outcome.summary.value().warnings;
     add_all(warnings, doubts.warnings);
-    for (const sql::Member& text : doubts.ordered_texts) {  // only a worker can look at its values
+    for (const sql::Member& text : doubts.ordered_texts) {  // a query warns if the text holds only numbers
         EachRow none;
         const auto ran = read_rows(run, run.context.own_queries,
                                    concat("SELECT 1 FROM ", sql::quoted_name(text.stream), " ORDER BY ",
@@ -635,7 +635,7 @@ Outcome perform(const Run& run, const sql::ChangeAlert& change) {
     if (!result && result.error().code == Errc::forbidden) return {result.error(), Cause::access};
     Outcome outcome = changed(run, result);
     if (!outcome.summary || change.verb != sql::ChangeAlert::Verb::create) return outcome;
-    // Nobody reads the warnings of its checks, so its author gets those that the text alone gives.
+    // The alert's query cannot be tried while a view that it reads is being built. These warnings need only its text.
     if (const auto query = sql::rewrite_query(change.query, [](std::string_view) { return nullptr; }))
         add_all(outcome.summary.value().warnings, query.value().warnings);
     return outcome;

@@ -178,8 +178,8 @@ class ColumnChangeCheck {
         }
     }
 
-    // A conversion can make two customers' ids one, such as '0042' and '42'. The server does not know which parameters
-    // its tokens fix, so this names all queries that compare the column with one.
+    // A conversion can make two customers' ids equal, such as '0042' and '42'. The server does not know which
+    // parameters its tokens fix, so this names all queries that compare the column with one.
     void warn_of_tokens() {
         for (const record::Column& column : next_.columns) {
             const int c = stream_.schema.numbered(column.number);

@@ -21,7 +21,7 @@ namespace {
 struct DefiningSql {
     std::string text;
     sql::RunBy run_by = sql::RunBy::query;
-    bool is_new = true;     // false: it is stored already, so a member that has arrived since then only warns
+    bool is_new = true;     // false: the text is already stored, so its doubts only warn
     std::string part = {};  // of a dashboard
 };
 
@@ -42,7 +42,8 @@ DefiningSql saved_sql(const Context& context, const std::string& kind, const std
     return {text.sql, sql::RunBy::query, !stored || stored->version_like(text).first == nullptr};
 }
 
-// Nothing: the statement defines nothing, at least not now.
+// Returns the SQL whose names must be checked, which may be none. Returns nullopt if the statement is no definition, or
+// if IF NOT EXISTS makes it do nothing.
 std::optional<std::vector<DefiningSql>> defining_sql(const Context& context, const sql::Statement& statement) {
     const auto present = context.catalog.snapshot();
     std::vector<DefiningSql> all;
@@ -78,7 +79,8 @@ std::optional<std::vector<DefiningSql>> defining_sql(const Context& context, con
     return all;
 }
 
-// A trial has no events, so this asks the running server about misspelt members. A stream without events cannot tell.
+// Returns the warnings of misspelt members. A trial has no events, so this queries the running server. It skips a
+// stream without events, because every member would look misspelt there.
 Warnings unknown_members(const Run& run, const std::string& query, bool is_flow) {
     const auto parsed = syntax::read_query(query, syntax::Grammar::weir);
     if (!parsed) return {};

@@ -118,7 +118,8 @@ class Deletion {
 
     // ---- Searching
 
-    // Returns the target, if it is a table whose rows go by their keys, and nothing else is to be rewritten.
+    // Returns the target if it is a table and the DELETE has no CASCADE. Its rows are then deleted by their keys, which
+    // rewrites no file and so also works on a full disk. Otherwise returns null.
     record::StreamPtr table_with_keys() const {
         const record::StreamPtr table = visible_->stream(statement_.name);
         const bool is_alone = all_->format >= Format::v7 && !statement_.cascade;
@@ -137,8 +138,8 @@ class Deletion {
         return is_current;
     }
 
-    // With no free byte, queries see no new entry, such as the alert about that disk, until one frees space. So a
-    // DELETE of dead letters begins with one of its last entries, which names no data.
+    // On a completely full disk, new entries become visible only with an entry that frees space, so the node may never
+    // catch up. A DELETE of dead letters then logs an Erase entry that deletes nothing, and tries again.
     Status catch_up() {
         if (TRY(try_to_catch_up())) return {};
         if (!statement_.is_explained && home_.disk_full()) {
@@ -244,7 +245,8 @@ class Deletion {
         if (hidden > 0) add_note("", "flow", concat("not reached: ", hidden, " that this key does not see"));
     }
 
-    // Refuses a statement whose doubts say so. EXPLAIN reports that instead, and counts.
+    // Collects the warnings, and fails if a doubt or a misspelt member refuses the DELETE. EXPLAIN reports such a
+    // refusal as a warning, and also gets its notice with the counts here.
     Status check_meaning() {
         add_all(warnings_, TRY(change_doubts(run_)));
         Warnings all = search_.warnings();
@@ -493,8 +495,8 @@ class Deletion {
                      "all its dead letters. It passes the deletions on, except to files");
     }
 
-    // Returns the names of the flows that join each event once with these rows, also through views. It has an empty one
-    // for each flow that the key does not see.
+    // Returns the names of the flows that join their events with this relation on arrival, directly or through views.
+    // The name is empty for a flow that the caller's key does not see.
     std::vector<std::string> joiners_of(ObjectId relation) const {
         std::vector<ObjectId> rows{relation};
         std::vector<std::string> names;
@@ -515,6 +517,7 @@ class Deletion {
         return join_with(names, ", ");
     }
 
+    // If its refresh fails, CASCADE empties a refreshed view and stops the flows that join it. That needs format 8.
     Status check_refreshed() {
         for (const ObjectId view : refreshed_) {
             const std::vector<std::string> joiners = joiners_of(view);
@@ -844,8 +847,7 @@ class Deletion {
     }
 
     query::QuerySummary answer(LogIndex index) const {
-        query::QuerySummary summary{.applied_index = index, .warnings = search_.warnings()};
-        add_all(summary.warnings, warnings_);
+        query::QuerySummary summary{.applied_index = index, .warnings = warnings_};
         if (has_changed_ && listed_.is_cancelled())
             summary.warnings.emplace_back(WarningCode::outcome,
                                           "CANCEL QUERY came after the search, when the DELETE could not be stopped");
@@ -880,13 +882,13 @@ class Deletion {
     std::vector<log::ObjectPut> faults_;  // logged first, because a second try may find no events
     std::vector<Part> parts_;             // the target's is the first
     std::vector<ObjectId> reached_;       // the target, and the flows below it
-    std::vector<ObjectId> refreshed_;     // the views among those that run again
+    std::vector<ObjectId> refreshed_;     // the refreshed views among those, which CASCADE runs again
     std::set<ObjectId> scanned_;          // the flows whose rows and state apply goes through
     std::optional<log::Trim> trim_;       // frees whole files of dead letters, where a rewrite may have no room
     std::vector<std::string> streams_;    // that lose events or dead letters
     std::string mark_;                    // for the next entry
     Warnings warnings_;
-    Warnings refusals_;                               // of EXPLAIN, from before the search
+    Warnings refusals_;                               // what EXPLAIN has found before the search
     std::string notice_;                              // of EXPLAIN
     std::size_t row_keys_max_ = erased_row_keys_max;  // in one entry
     bool has_changed_ = false;
@@ -917,7 +919,8 @@ Result<sql::DeleteRows> with_written_searches(const Run& run, sql::DeleteRows de
                               "remove that term");
     }
     deletion.condition = written.value().text.sql.substr(head.size());
-    // Under a NOT, skipping added digits matches more than earlier versions did. So both readings must match.
+    // A search skips the digits that the server has added to an event (record/added_digits.h). Under a NOT, that would
+    // delete more than earlier versions did. So an event must match both with and without those digits.
     const std::string with_digits =
         TRY(sql::write_searches({whole}, find, false, sql::AddedDigits::searched)).text.sql.substr(head.size());
     if (with_digits != deletion.condition) {
@@ -957,8 +960,9 @@ Result<std::unordered_set<std::size_t>> matched_rows(const Run& run, const Compo
     return hashes;
 }
 
-// The searches of plain views and of an edit are not written out, so one reading applies to all of them. A query skips
-// added digits. Returns whether that matches only a part of the rows, in which case the DELETE skips them too.
+// with_written_searches() does not reach the searches in plain views, or those of a DELETE that keeps the history. They
+// either all skip the added digits, as a query does, or all read them. Returns whether skipping them matches a proper
+// subset of the rows, because only then may the DELETE skip them.
 bool is_narrower_without_digits(const Run& run, const sql::DeleteRows& statement, const sql::DeleteRows& written,
                                 const sql::FindShape& find) {
     const std::string target = sql::quoted_name(statement.name), alias = sql::quoted_name(statement.qualifier());

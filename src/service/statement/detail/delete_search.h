@@ -35,11 +35,11 @@ struct Doomed {
     std::optional<std::map<record::Fingerprint, std::string>> row_keys = {};
 };
 
-// How the root's rows get into a flow. If they do in several ways, the first of these counts.
+// How the rows of the DELETE's target get into a flow. If they do in several ways, the first in this list counts.
 enum class Passage : std::uint8_t {
-    direct,  // each of its rows comes from one of them
-    joined,  // they were its partners when it joined
-    padded,  // the same, and a row without a partner has NULLs in their place
+    direct,  // each row of the flow is made from a row of the target
+    joined,  // the flow has joined its rows with rows of the target
+    padded,  // the same with an outer join, so a row without a partner has NULLs in the target's columns
     none,
 };
 
@@ -107,8 +107,9 @@ class DeleteSearch {
     Result<std::int64_t> count(const std::string& name);
     // Unfit, unless each column of the flow that the condition reads repeats the target's column of that name.
     Status check_meaning(const record::Stream& flow, const ColumnOrigins& origins);
-    // After that check, whose result is `meaning`: narrows the flow's condition to the partners of what the target
-    // loses. Returns a note on the matches that stay, or "". Unfit, if the flow cannot tell them apart (cascade.cc).
+    // Narrows the flow's condition to the rows that were joined with a deleted row (cascade.cc). `meaning` is the
+    // result of check_meaning(). Returns a note on the matches that stay, or "". Unfit, if the flow's columns do not
+    // show which rows those are.
     Result<std::string> follow_join(const record::Stream& target, const record::Stream& flow,
                                     const ColumnOrigins& origins, Status meaning);
     // The numbers of those that the condition names, as events or rows of `relation`.

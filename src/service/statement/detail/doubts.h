@@ -16,8 +16,8 @@ namespace weir::statement {
 
 // doubts.cc
 
-bool is_explained(const Request& request);  // of a change: it only counts
-// Returns `checked`. For EXPLAIN it adds a refusal to the warnings instead.
+bool is_explained(const Request& request);  // whether it is an EXPLAIN UPDATE or EXPLAIN DELETE
+// Returns `checked`. If that refuses an explained change, it adds the refusal to the warnings and succeeds.
 Status explain_refusal(const Request& request, const Status& checked, Warnings& warnings);
 // What EXPLAIN says of a change: "this removes 3 of 5 rows of users". Errors: those of queries.
 Result<std::string> explained_count(const Run& run, std::string_view verb, std::int64_t count, const std::string& name);

@@ -8,7 +8,7 @@
 
 namespace weir::statement {
 
-// Of any node of this shard.
+// Whether any node of this shard has a full disk.
 bool is_any_disk_full(const Context& context);
 
 // Returns how many rows of the table one entry may delete, whichever they are, so that apply finds room for that on a

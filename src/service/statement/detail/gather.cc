@@ -162,7 +162,7 @@ class Gatherer {
     Freshness& freshness_;
 };
 
-// No worker can run EXPLAIN EVENTS, so this makes it a query of the statement's rows.
+// A worker cannot run EXPLAIN EVENTS. So this computes its rows here, and replaces the query by a SELECT of those rows.
 Status run_if_explain_events(const Context& context, Request request, query::QueryRequest& query) {
     const Result<sql::Statement> parsed = sql::parse(query.sql);
     const auto* explain = parsed ? std::get_if<sql::ExplainEvents>(&parsed.value()) : nullptr;

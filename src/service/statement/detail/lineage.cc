@@ -22,7 +22,7 @@ ColumnOrigins origins_in(const KnownOrigins& known, const record::StreamPtr& rel
     return found == known.end() ? ColumnOrigins() : found->second;
 }
 
-// Of what a join takes from its other side.
+// Returns the passage of rows that a flow gets from the joined side. `pads`: it is an outer join.
 Passage through_join(Passage before, bool pads) {
     return std::max(before, pads ? Passage::padded : Passage::joined);
 }
@@ -141,7 +141,8 @@ OriginList step_origins(const sql::RowStep& step, const std::vector<OriginList>&
     return step.kind == Kind::source || step.kind == Kind::map || step.kind == Kind::group ? out : in;
 }
 
-// A row view joins again when a row changes, so only its NULLs can mislead a condition.
+// A row view joins again when a row changes, so it has no outdated values. Only the NULLs of its outer joins can make
+// the condition match a row that was not joined with a deleted one.
 Passage step_passage(const sql::RowStep& step, const std::vector<Passage>& earlier, const KnownOrigins& known) {
     if (step.kind == sql::RowStep::Kind::source) return origins_in(known, step.source).passage;
     Passage passage = Passage::none;

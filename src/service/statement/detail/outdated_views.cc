@@ -18,6 +18,7 @@ namespace {
 
 constexpr std::int64_t commit_ms_max = 10'000;  // from an event's append time until a run can see it
 
+// Whether the query's result decides what an INSERT, UPDATE or DELETE does. ALLOW STALE exempts a DELETE.
 bool decides_a_change(const Request& request) {
     if (request.deletion != nullptr) return !request.deletion->allows_stale;
     if (sql::same_word(sql::first_word(request.text), "SELECT")) return false;
@@ -44,7 +45,8 @@ bool has_later_entries(const catalog::CatalogSnapshot& present, const std::set<O
            });
 }
 
-// The journal has the exact order, but also ticks. So the time of the last event must fit too.
+// Whether an input has got events since the run. A journal's last index gives the exact order, but ticks also move it.
+// So an input counts only if its last event is also recent enough.
 Result<bool> has_later_events(const Context& context, const std::set<ObjectId>& inputs,
                               const apply::RefreshState& state) {
     const auto view_db = TRY(store::Reader::open(context.catalog.home().data_dir() + "/view.db",

@@ -98,9 +98,10 @@ Result<RefreshInputs> unchanged_inputs(const Run& run, const sql::CreateView& vi
     return inputs;
 }
 
-// The doubts travel as a fault whose health is `current`, or behind the cause of a real one.
+// Appends the run's doubts to the text of the fault that is logged with its result, so that readers of the view get
+// them. If no input has a fault, its health is `current`.
 void note_doubts(const Warnings& warnings, log::Refresh::Fault& fault) {
-    // Any sender's event can cause a near miss, and a doubt can refuse the queries of tokens.
+    // A near miss is left out, because any sender's event can cause one, and a doubt can refuse the queries of tokens.
     for (const Warning& warning : warnings)
         if (class_of(warning.code) == WarningClass::doubt && warning.code != WarningCode::near_miss)
             append_all(fault.why, fault.why.empty() ? "" : ". Also, ", warning.text);

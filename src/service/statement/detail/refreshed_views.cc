@@ -22,7 +22,8 @@
 namespace weir::statement {
 namespace {
 
-// Its query runs by the newest rules, so a later number would only keep older versions from reading the definition.
+// The SEMANTICS that a refreshed view is stored with. Its query always runs by the newest rules, so a higher number
+// would only keep older versions from reading the definition.
 constexpr int refreshed_semantics = 8;
 
 // Makes the stored definition of a view as it was sent.

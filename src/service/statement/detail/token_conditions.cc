@@ -20,9 +20,9 @@ class TokenConditions {
     TokenConditions(std::string_view text, const syntax::Tree& tree, std::span<const std::uint32_t> fixed)
         : text_(text), tree_(tree), fixed_(fixed) {}
 
-    // Nothing: it would be too long.
+    // Returns nullopt if the new text would be too long.
     std::optional<std::string> rewritten() {
-        // A SELECT comes after those that it reads.
+        // The tree lists a SELECT after those that it reads, so the reverse order passes filters from the outside in.
         for (auto select = tree_.selects.rbegin(); select != tree_.selects.rend(); ++select)
             pass_filters_down(*select);
         for (const syntax::Select& select : tree_.selects) {
@@ -53,7 +53,8 @@ class TokenConditions {
         });
     }
 
-    // Comparisons and logic never fail, and what reads no column fails for everybody.
+    // Whether a value in some row can make the condition fail. Comparisons and logic never fail. An expression that
+    // reads no column fails for all rows or for none, so it needs no guard.
     static bool can_fail(const Expr& condition) {
         using Op = syntax::Op;
         return contains(condition, [](const Expr& part) {
@@ -90,7 +91,7 @@ class TokenConditions {
 
     // ---- Filters on the columns of subqueries
 
-    // A list is a subquery of json_each().
+    // Whether it only reads a list parameter, which is written as SELECT value FROM json_each(?1).
     static bool is_constant_query(const syntax::Query& query) {
         const syntax::Select& select = *query.selects[0];
         return query.selects.size() == 1 && select.where == nullptr && select.from.size() == 1 &&
@@ -136,7 +137,7 @@ class TokenConditions {
         return readers == 1 && definitions == 1 ? found : nullptr;
     }
 
-    // Whether each row of the query stays as it is, if the rows with other values in one of its columns go.
+    // Whether a filter on one of the query's columns can move inside it without changing the rows that pass.
     static bool can_be_filtered(const syntax::Query& query) {
         const syntax::Select& select = *query.selects[0];
         const auto has_window = [](const Expr* part) { return contains(*part, &Expr::over); };
@@ -164,8 +165,8 @@ class TokenConditions {
         return is_same_value(key, value->bare());
     }
 
-    // Whether a filter on this value, or else on the column `name`, takes whole groups or leaves them whole. Beside
-    // min() or max(), a column that is no key comes from the row that they choose among all rows of the group.
+    // Whether a filter on this value, or else on the column `name`, keeps or drops each group as a whole. With min() or
+    // max(), SQLite takes an ungrouped column from the row that they choose, and a filter could change that choice.
     bool keeps_groups(const syntax::Select& select, const Expr* value, const std::string& name) const {
         const auto chooses_a_row = [](const Expr* part) {
             return contains(*part, [](const Expr& one) {
@@ -240,13 +241,14 @@ class TokenConditions {
         if (added_bytes_ <= limits::sql_bytes_max) edits_.push_back({order, at, at, std::move(text)});
     }
 
-    // With the guards that it has got so far.
+    // Returns the expression's text, including the guards that have been added inside it.
     std::string text_of(const Expr& expr) {
         std::vector<sql::Edit> inside = edits_;
         return concat('(', sql::apply_edits(text_, tree_.begin(expr.span), tree_.end(expr.span), inside).sql, ')');
     }
 
-    // Guards those of `guarded` that can fail. They only matter for rows that pass all of `known` and `tests`.
+    // Plans a CASE around each condition of `guarded` that can fail. The CASE first checks `tests`, and those of
+    // `known` that select the token's rows. A row that fails one of these is dropped anyway.
     void guard(const Conditions& guarded, const Conditions& known, std::vector<std::string> tests) {
         Conditions own, own_that_can_fail, joining;
         for (const Expr* one : known) {
@@ -255,7 +257,7 @@ class TokenConditions {
             else if (one->is(syntax::Op::equal) && is_column(*one->args[0]) && is_column(*one->args[1]))
                 joining.push_back(one);
         }
-        // In a correlated subquery, an equality with an outer column is all that tells the token's rows.
+        // In a correlated subquery, only an equality with an outer column selects the token's rows.
         for (const Conditions* list : {&own, &joining})
             for (const Expr* one : *list)
                 tests.push_back(text_of(*one));
@@ -290,8 +292,8 @@ class TokenConditions {
             if (!are_all_inner && !table->is_asof) guard(on, on, {});
         }
         guard(all, all, passed);
-        // From `shop = ?1`, SQLite would conclude that the guard is true. It does not look into likely() for that, but
-        // still uses an index.
+        // SQLite would conclude from `shop = ?1` that the guard is always true, and remove it. likely() prevents that,
+        // and still lets SQLite use an index.
         Conditions fixing = all;
         std::erase_if(fixing, [this](const Expr* one) {
             return !has_fixed(*one) || can_fail(*one) || (!one->is(syntax::Op::equal) && one->kind != Kind::in_list);

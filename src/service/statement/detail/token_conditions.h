@@ -3,7 +3,7 @@
 //   WHERE extra ->> 'tier' = 'gold' AND shop = ?1
 //   WHERE CASE WHEN (shop = ?1) THEN (extra ->> 'tier' = 'gold') END AND likely(shop = ?1)
 //
-// Another order of the conditions would not do, because SQLite and the scans choose their own. A condition on a column
+// Reordering the conditions is not enough, because SQLite and the scans choose their own. A condition on a column
 // of a subquery or a plain view is repeated inside of that. The new text has the same rows, but a scan or a join cannot
 // use a condition in CASE. So it is only for a query that has failed as it was written.
 #pragma once
@@ -15,7 +15,7 @@
 namespace weir::statement {
 
 // `fixed`: the numbers of the parameters that the token fixes. All parameters of `text` are written with their numbers.
-// Returns a text that does not parse, or that would get too long, as it is.
+// Returns the text unchanged if it does not parse, or if it would get too long.
 std::string with_token_conditions_first(const std::string& text, std::span<const std::uint32_t> fixed);
 
 }  // namespace weir::statement

@@ -10,7 +10,7 @@
 namespace weir::statement {
 namespace {
 
-// Returns the names in a query that an equality or IN compares with a parameter, as their last bytes.
+// Returns the position in the text where each name ends that an equality or IN compares with a parameter.
 std::vector<std::size_t> ends_of_compared_names(const std::string& text) {
     using syntax::Expr, syntax::Kind;
     std::vector<std::size_t> ends;

@@ -60,7 +60,8 @@ Status check_can_edit(const Run& run, const record::Stream& table) {
     return check_rate_limit(run);
 }
 
-// Returns the statement for the archive's mark, or "" if it gets none. An undo must not pass a DELETE or an UPDATE.
+// Returns the statement's text for its mark in the archive, or "" if it gets no mark. DELETE and UPDATE are marked, so
+// that an undo does not skip them to reach an older removal.
 std::string marked_statement(const Run& run, const TableEdit& edit) {
     const auto present = run.context.catalog.snapshot();
     const bool is_update = !edit.assignments.empty();  // also ON CONFLICT DO UPDATE
@@ -69,7 +70,7 @@ std::string marked_statement(const Run& run, const TableEdit& edit) {
         return {};
     const Request& request = run.request;
     std::string text = sql::without_literals(request.logged_text.empty() ? request.text : request.logged_text);
-    if (is_update && !text.starts_with("UPDATE ")) {  // the archive tells an update by that beginning
+    if (is_update && !text.starts_with("UPDATE ")) {  // the archive recognises an update by this prefix
         constexpr std::size_t verb_bytes = 6;
         text = same_text(text.substr(0, verb_bytes + 1), "UPDATE ")
                    ? "UPDATE" + text.substr(verb_bytes)
@@ -84,7 +85,7 @@ void mark_empty_edit(const Run& run, const record::Stream& table, const std::str
     if (statement.empty() || run.context.catalog.snapshot()->format < Format::v8 || home.disk_full()) return;
     const auto promise = std::make_shared<std::promise<void>>();
     const std::future<void> applied = promise->get_future();
-    // Apply does not answer a mark, so the tick of no stream follows it.
+    // Apply calls no completion for an entry that has only a mark, so this adds an empty tick.
     if (home.propose({log::encode_section(log::Mark{log::Mark::Kind::rows, statement, table.id}) +
                           log::encode_section(log::Tick{}),
                       [promise](LogIndex, const Status&) { promise->set_value(); }}))
