@@ -28,7 +28,7 @@ class Function:
 
     def shows_spelling(self):
         """Whether its result may tell "4" from 4, or one spelling of a time from another."""
-        return self.result in (TEXT, None)
+        return self.result in (TEXT, None) or self.name == "mode"
 
     def takes(self, column):
         if self.shows_spelling() and column.is_quoted:
