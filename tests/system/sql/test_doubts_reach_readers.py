@@ -116,6 +116,16 @@ def test_doubts_are_shown_by_apply_and_test() -> None:
         assert "one.sql:1: a minus sign does not take a DATE" in done.stderr, done
 
 
+def test_doubts_of_a_saved_query_are_shown_by_a_plan() -> None:
+    with harness.Server() as server, tempfile.TemporaryDirectory() as folder:
+        pipeline = Path(folder, "pipeline.sql")
+        pipeline.write_text("CREATE TABLE t (id INTEGER PRIMARY KEY); CREATE TABLE u (n INTEGER PRIMARY KEY);\n"
+                            "CREATE QUERY q AS SELECT (SELECT id FROM u) AS x FROM t;\n")
+        for options in ["--dry-run"], []:
+            done = server.cli("apply", *options, str(pipeline))
+            assert done.returncode == 0 and f"{done.stdout}{done.stderr}".count("a subquery selects id") == 1, done
+
+
 def test_doubts_parameters_that_are_amounts_compare_as_numbers() -> None:
     with Keyed() as server:
         run(server, "CREATE STREAM offers (page INTEGER, text TEXT FROM '$.price', payload JSON FROM '$');"

@@ -121,7 +121,8 @@ Result<PlanStep> step_of_saved(const Context& running, const Context& trial, con
         step.action = "alter";
         step.statement = sql::as_replacement(object.text);
     }
-    if (!step.statement.empty()) TRY(check_saved_names(trial, caller, listed));
+    if (!step.statement.empty()) step.doubts = TRY(check_saved_names(trial, caller, listed));
+    step.notes = texts_of(step.doubts);
     if (std::string failure = failure_of_saved(trial, caller, change.query); !failure.empty())
         step.notes.push_back(std::move(failure));
     return step;
