@@ -42,6 +42,8 @@ bool is_certain_use(const NameUse& use, const Scope& inner, const Scope& owner, 
     if (found.source != nullptr && found.source->only_filters) return false;
     for (const Scope* scope = &inner; scope != (use.source ? &owner : owner.parent); scope = scope->parent)
         if (!std::ranges::all_of(scope->sources, &Source::is_known)) return false;
+    // In the EXISTS of a SEMI or ANTI JOIN, that join's table is nearer than the others.
+    if (owner.partner != nullptr && found.source == owner.partner && found.names_column) return true;
     const auto has_it = [&use](const Source& source) { return !source.only_filters && source.find(use.name); };
     return std::ranges::count_if(owner.sources, has_it) <= 1;
 }
