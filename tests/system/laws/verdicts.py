@@ -3,6 +3,7 @@ import collections
 import dataclasses
 import datetime
 import json
+import math
 import re
 
 AGREED, EXCUSED, BROKEN = "agreed", "excused", "broken"
@@ -17,9 +18,10 @@ EXPIRED_EVENTS = "flows.md", "| events that `RETAIN` removes | still count | no 
 OWN_HASHES = "streams.md", "Its key is a random 64-bit secret of the cluster"
 SILENT_NULLS = "windows.md", "An expression that fails for an event is NULL"
 SINGLE_VALUES = "sql.md", "except those about single values"
+NO_INFINITY = "flows.md", "an infinite number becomes NULL"
 LAST_RUN = "sql.md", "get the doubts of its last run, with the code `doubtful_input`"
 EXCEPTIONS = (AS_SENT, TELLS_APART, STORED_TYPES, ROUNDED_SUMS, JOINS_ON_ARRIVAL, EXPIRED_EVENTS, OWN_HASHES,
-              SILENT_NULLS, SINGLE_VALUES, LAST_RUN)
+              SILENT_NULLS, SINGLE_VALUES, NO_INFINITY, LAST_RUN)
 
 
 def exactly(cell):
@@ -27,7 +29,9 @@ def exactly(cell):
 
 
 def by_value(cell):
-    """See STORED_TYPES and ROUNDED_SUMS."""
+    """See STORED_TYPES, ROUNDED_SUMS and NO_INFINITY."""
+    if cell in (math.inf, -math.inf):
+        return None
     if isinstance(cell, str) and cell[:1] in ("[", "{"):
         try:
             cell = json.loads(cell)
