@@ -351,6 +351,9 @@ class Binder {
         }
     }
 
+    // A query moves the table of a SEMI or ANTI JOIN into an EXISTS. The search for doubts must bind names likewise.
+    bool runs_in_exists(const Table& table) const { return table.keeps != syntax::Keeps::pairs && uses_ && !is_view_; }
+
     // Gives an entry of FROM the columns that it has once the query is restructured.
     void name_columns(const Table& table, Source& source) {
         if (table.form == Table::Form::function && !source.is_known) {
@@ -370,7 +373,7 @@ class Binder {
             rename_by_position(table.span.first, table.columns, source);
         if (!meanings_ && !uses_) return;
         source.only_filters = table.keeps != syntax::Keeps::pairs;
-        source.runs_in_exists = source.only_filters && uses_ && !is_view_;
+        source.runs_in_exists = runs_in_exists(table);
         assign_columns_to("");
     }
 
@@ -1149,7 +1152,8 @@ class Binder {
             found = is_view_ && is_window(table) ? window_source(table, owner) : function_source(table, scope, owner);
         if (table.form == Table::Form::query) {
             Outputs outputs;
-            owner.holes.push_back({tree_.text(table.query->span), query(*table.query, scope.parent, outputs)});
+            const Scope* outer = runs_in_exists(table) ? &scope : scope.parent;
+            owner.holes.push_back({tree_.text(table.query->span), query(*table.query, outer, outputs)});
             found = source_from(outputs, "");
         }
         const bool is_series = table.form == Table::Form::function && same_word(table.name, "generate_series");

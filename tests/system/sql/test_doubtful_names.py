@@ -52,6 +52,8 @@ def test_the_table_of_a_semi_join_does_not_hide_a_doubt_in_a_later_join():
         assert codes_of(server, first + "ANTI JOIN shop s ON id = s.id") == ["self_comparison"]
         assert codes_of(server, "SELECT 1 FROM logins l ANTI JOIN copies c ON l.user_id = id "
                                 "JOIN users u ON u.id = l.id") == ["hidden_member"]
+        assert codes_of(server, "SELECT 1 FROM users ANTI JOIN (SELECT email AS bad FROM bounces) b "
+                                "ON bad = 'x'") == ["hidden_member"]
 
 
 def test_doubtful_names_warn_in_queries_and_refuse_changes_and_definitions():
