@@ -121,9 +121,9 @@ def test_doubts_of_a_saved_query_are_shown_by_a_plan() -> None:
         pipeline = Path(folder, "pipeline.sql")
         pipeline.write_text("CREATE TABLE t (id INTEGER PRIMARY KEY); CREATE TABLE u (n INTEGER PRIMARY KEY);\n"
                             "CREATE QUERY q AS SELECT (SELECT id FROM u) AS x FROM t;\n")
-        for options in ["--dry-run"], []:
+        for options, code in (["--dry-run"], 7), ([], 0):
             done = server.cli("apply", *options, str(pipeline))
-            assert done.returncode == 0 and f"{done.stdout}{done.stderr}".count("a subquery selects id") == 1, done
+            assert done.returncode == code and str(done.stderr).count("a subquery selects id") == 1, done
 
 
 def test_doubts_parameters_that_are_amounts_compare_as_numbers() -> None:
