@@ -237,9 +237,9 @@ def test_clickhouse_reads_the_kafka_port():
             broker = kafka_address(log.read())
         ask(f"CREATE TABLE orders_in (id Int64, price Float64) ENGINE = Kafka('{broker}', 'orders', "
             "'clickhouse', 'JSONEachRow')")
-        ask("CREATE TABLE orders (id Int64, price Float64) ENGINE = MergeTree ORDER BY id")
-        ask("CREATE MATERIALIZED VIEW orders_copy TO orders AS SELECT * FROM orders_in")
-        harness.wait_for(lambda: ask("SELECT * FROM orders") == "1,0.1", "the event in ClickHouse", 120)
+        # The embedded ClickHouse 26.12 never starts the consumer of a materialized view, so this reads directly.
+        read = "SELECT * FROM orders_in SETTINGS stream_like_engine_allow_direct_select = 1"
+        harness.wait_for(lambda: ask(read) == "1,0.1", "the event in ClickHouse", 120)
         ask("DROP TABLE orders_in SYNC")
 
 
