@@ -16,6 +16,8 @@ from support.statements import DEAF
 
 # Stops the server's apply thread where it looks at the disk's free space: it opens the FIFO that WEIR_TEST_GATE names,
 # which blocks until somebody opens it for writing. Without the FIFO it goes on.
+# The disk also seems 1 TiB larger. While nothing is applied, the server accepts only a backlog that would fit if its
+# views multiplied it, so a test of the queues would otherwise need 30 GB of free space.
 GATE_SOURCE = r"""
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -35,14 +37,17 @@ static void pass(const char* path) {
     const int fd = open(gate, O_RDONLY | O_CLOEXEC);
     if (fd >= 0) close(fd);
 }
-int statvfs(const char* path, struct statvfs* out) {
-    pass(path);
-    return ((int (*)(const char*, struct statvfs*))dlsym(RTLD_NEXT, "statvfs"))(path, out);
-}
-int statvfs64(const char* path, struct statvfs64* out) {
-    pass(path);
-    return ((int (*)(const char*, struct statvfs64*))dlsym(RTLD_NEXT, "statvfs64"))(path, out);
-}
+#define GATED(name)                                                                      \
+    int name(const char* path, struct name* out) {                                       \
+        pass(path);                                                                      \
+        if (((int (*)(const char*, struct name*))dlsym(RTLD_NEXT, #name))(path, out))    \
+            return -1;                                                                   \
+        const unsigned long long more = (1ull << 40) / out->f_frsize;                    \
+        out->f_blocks += more, out->f_bfree += more, out->f_bavail += more;              \
+        return 0;                                                                        \
+    }
+GATED(statvfs)
+GATED(statvfs64)
 """
 
 
