@@ -93,7 +93,7 @@ test("a search becomes an alert that fires, and a second alert gets a name of it
     await visit(page, "/s/auth?q=failure+user%3Droot&as=search");
     await button("Alert on this").click();
     await page.getByText(`named ${name}`, { exact: true }).waitFor();
-    await page.getByLabel("Within").selectOption("1 hour");
+    await page.getByLabel("Within", { exact: true }).selectOption("1 hour");
     await button("Create the alert").click();
     await page.getByRole("row").filter({ has: page.getByText(name, { exact: true }) }).getByText("events=20").waitFor();
   }
