@@ -351,7 +351,8 @@ class Binder {
         }
     }
 
-    // A query moves the table of a SEMI or ANTI JOIN into an EXISTS. The search for doubts must bind names likewise.
+    // A query runs the table of a SEMI or ANTI JOIN inside an EXISTS, so only that join's ON can read its columns.
+    // The search for doubts has to follow the same rule, or it would check names that the query does not use.
     bool runs_in_exists(const Table& table) const { return table.keeps != syntax::Keeps::pairs && uses_ && !is_view_; }
 
     // Gives an entry of FROM the columns that it has once the query is restructured.
