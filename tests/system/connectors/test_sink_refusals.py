@@ -1,14 +1,17 @@
 """Rows that a sink's target refuses, and targets that are not as the sink would have made them."""
 import hashlib
 import json
+import subprocess
 import tempfile
 import time
 
+from support import harness
 from support.connectors import state_of, stops
 from support.harness import Server, problem, wait_for
 from support.kafka import TOPIC, batch, produce
 from support.kafka_port import KafkaServer, kcat
 from support.released import WITH_FLOWS, unpack
+from support.services import Service
 from support.targets import STREAM, Folder, PostgresTarget, Receiver, Redis, becomes, events, settings
 from support.three_nodes import Cluster
 
@@ -235,6 +238,20 @@ def test_sink_refusals_of_a_webhook_and_who_sees_them():
         hook.mood = lambda body: None
         assert resend(server, "k")[0] == 0 and hook.numbers() == [0, 1, 2, 3]
         becomes(lambda: server.sql(firing), [], "the alert resolves")
+
+
+def test_sink_refusals_resend_ignores_counts_that_were_read_while_the_sink_finished():
+    kept_and_waiting = iter([(2, 0), (2, 2), (2, 0)])  # before the ALTER, during the resend, and across its end
+
+    def answer(request):
+        if request.body.startswith(b"ALTER"):
+            return {"columns": [], "rows": []}
+        return {"columns": [{"name": name, "type": "ANY"} for name in ("kept", "waiting", "state", "error", "refusal")],
+                "rows": [[*next(kept_and_waiting, (0, 0)), "running", None, None]]}
+    with Service(answer) as stand_in:
+        done = subprocess.run([harness.WEIR, "sink", "resend", "k", "-o", "json", "--server", stand_in.url],
+                              capture_output=True, timeout=harness.PATIENCE)
+    assert (done.returncode, json.loads(done.stdout)) == (0, {"written": 2, "refused": 0, "waiting": 0}), done
 
 
 def test_sink_refusals_of_files_come_after_the_rows_before_them():

@@ -93,16 +93,20 @@ Exit run_sink_resend(const Asking& ask, const std::string& name) {
     ConnectorCommand sink(ask, "sink", name);
     const std::optional<SinkLetters> before = sink.letters();
     if (!before || !sink.alter("RESEND DEAD LETTERS")) return sink.failure;
-    SinkLetters now = *before;
+    std::int64_t waiting = before->waiting;
     for (std::int64_t moved_us = ask.console.clock->monotonic_us(); true; ::poll(nullptr, 0, letters_poll_ms)) {
         const std::optional<SinkLetters> next = sink.letters();
         if (!next) return sink.failure;
-        if (next->waiting != now.waiting) moved_us = ask.console.clock->monotonic_us();
-        now = *next;
-        if (now.waiting == 0 || is_halted(now.state) ||
+        if (std::exchange(waiting, next->waiting) != next->waiting) moved_us = ask.console.clock->monotonic_us();
+        if (waiting == 0 || is_halted(next->state) ||
             ask.console.clock->monotonic_us() - moved_us > letters_patience_us)
             break;
     }
+    // The two counts come from two system tables, which a query reads one after the other. If the sink finished in
+    // between, the last poll has counted written rows as kept. So the result comes from one more poll.
+    const std::optional<SinkLetters> after = sink.letters();
+    if (!after) return sink.failure;
+    const SinkLetters& now = *after;
     const std::int64_t written = std::max<std::int64_t>(before->kept - now.kept, 0);
     print_object(ask.console,
                  json_object({{"written", written}, {"refused", now.kept - now.waiting}, {"waiting", now.waiting}}),
