@@ -410,8 +410,7 @@ void Watcher::note_delivery(Tracked& alert, const Sending& sending, const Delive
     alert.is_dirty = true;
 }
 
-// Finds the recipient who has waited longest, and returns that recipient's next message with the time at which it was
-// due. The message also goes to every other recipient for whom it is the next one.
+// Returns the message that has been due longest, and its due time. It goes to all recipients who need it next.
 std::optional<std::pair<std::int64_t, Watcher::Sending>> Watcher::due_sending(const std::string& name, Tracked& alert) {
     State& state = alert.state;
     std::vector<std::string> recipients = recipients_of(reloadable_.connections->find(state.connection));
