@@ -51,6 +51,7 @@ measure() { # BYTES or "events", options of `weir bench kafka`. Batches have abo
     "$weir" bench kafka --json "${values[@]}" --batch $((250000 / size)) --events $((mb * 1000000 / size)) "${@:2}"
 }
 measure_program() { # PROGRAM, then as for measure. An earlier program may lack options, so it is only the server.
+    : > serve.log
     "$1" serve --data data --http 127.0.0.1:0 --kafka "127.0.0.1:$own_port" > serve.log 2>&1 &
     server=$!
     until grep -q "ready in" serve.log; do kill -0 "$server"; sleep 0.1; done
