@@ -1,7 +1,7 @@
 // The tables, rows and changes of a database that a source reads, in terms that hold for any database.
 //
-// Cells are text. Bytes are \x and hexadecimal digits, and a time before the year 1 ends in " BC". An LSN is a position
-// in the database's log, and rises with its commits. Pure functions.
+// Cells are text. Binary values are written as \x and hexadecimal digits, and a time before the year 1 ends in " BC".
+// An LSN is a position in the database's log, and increases with each commit. Pure functions.
 #pragma once
 
 #include <cstddef>
@@ -14,14 +14,14 @@
 
 namespace weir::adapters {
 
-// What a column becomes here. The default is text.
+// A column's type in a mirror, and how its cells are converted to JSON. Without `to_json`, they become JSON strings.
 struct MirrorForm {
     std::string type = {};  // such as "DECIMAL(12, 2)"
     std::function<void(std::string& out, std::string_view cell)> to_json = {};
-    bool is_array = false, is_json = false;    // an array may have JSON
-    bool is_time = false, is_decimal = false;  // and no array
-    bool is_padded = false;                    // with spaces
-    bool has_zero_dates = false;               // days that no calendar has, such as 0000-00-00
+    bool is_array = false, is_json = false;    // both are true for an array of JSON values
+    bool is_time = false, is_decimal = false;  // both are false for an array
+    bool is_padded = false;                    // values are padded with spaces
+    bool has_zero_dates = false;               // values may be invalid dates, such as 0000-00-00
 
     void append_json(std::string& out, std::string_view cell) const;  // on one line
 };
@@ -30,7 +30,7 @@ struct DatabaseColumn {
     std::string name;
     std::uint32_t type_id = 0;
     std::int32_t modifier = -1;  // of the type, such as the digits of a decimal
-    // Of these, messages have only is_key, which is then true for each column by which the log identifies a row:
+    // Of the fields below, a LogMessage sets only is_key. There it marks the columns by which the log identifies a row.
     std::string type_name = {};  // only the database's own code reads it
     bool is_key = false;
     std::int32_t number = 0;                  // a column that is dropped and added again gets another
@@ -50,38 +50,39 @@ struct TablePattern {
 TablePattern table_pattern(std::string_view target);
 std::string table_target(std::string_view schema, std::string_view name);  // the reverse, with quotes where needed
 
-// What is cheap to read of all tables, every second.
+// The facts about a table that are cheap enough to poll for all tables every second.
 struct ListedTable {
     std::uint32_t id = 0;
     std::string schema, name;
     bool is_visible = false;  // in the search path
     bool is_whole = false;    // it is a table, and no partition
     std::string version;      // changes with each migration that may concern it
-    std::string published;    // changes when the log may have missed it; empty: the log lacks some of its changes
+    // Changes whenever the log may have missed changes to the table. Empty: not all of the table's changes are logged.
+    std::string published;
     std::string publication_fault;
     std::int64_t rows = 0, bytes = 0;  // estimates
-    std::string column_list = {};      // of those that are published: numbers, as in {1,3}; empty: all
+    std::string column_list = {};      // the numbers of the published columns, as in {1,3}; empty: all columns
     bool is_ahead = false;             // the log's reader has not reached this version, so the table waits for a copy
 
     std::string target() const { return table_target(schema, name); }
     bool matches(const TablePattern& pattern) const;
 };
 
-// Each database derives a struct from it, with what only its own code reads.
+// The description of a table. Each database's adapter derives a struct from this one and adds its own fields.
 struct DatabaseTable {
     std::uint32_t id = 0;
     std::string name;     // for SQL
     std::string version;  // as in ListedTable
     std::string fault;    // why its changes cannot be read safely. The rest may then be incomplete
-    std::string denial;   // why the user may not begin to read it
+    std::string denial;   // why the database user lacks the rights to start reading the table
     std::string caveat;   // a warning for a new mirror
-    std::string warning;  // for as long as it is read
+    std::string warning;  // a warning that applies for as long as the table is read
     std::vector<DatabaseColumn> columns;
     std::vector<std::size_t> key;        // indexes of `columns`, in the order of the key's index
     std::vector<std::string> generated;  // the names of the other columns, which a source leaves out
     bool is_partitioned = false;
     std::string partition_files;  // changes when a partition is added, removed, truncated or rewritten
-    std::string database;         // identifies the one in which `id` and the numbers of the columns have a meaning
+    std::string database;         // identifies the database in which `id` and the column numbers are valid
 };
 
 struct DatabaseCell {
@@ -101,9 +102,10 @@ struct TablePiece {
     std::string lines;  // for parse_copy_line(); each ends in a line feed
     std::size_t rows = 0;
     bool is_last = false;
-    std::uint64_t lsn = 0;  // the end of the log when they had been read
+    std::uint64_t lsn = 0;  // the end of the log just after the rows were read
 };
-// A line has tabs between its cells, \N for NULL, and escapes with a backslash. The cells point into it or `scratch`.
+// Splits a line in the text format of COPY: tabs separate the cells, \N is NULL, and a backslash starts an escape. The
+// cells point into `line` or `scratch`.
 void parse_copy_line(std::string_view line, DatabaseRow& row, std::string& scratch);
 
 struct LogMessage {

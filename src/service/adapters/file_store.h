@@ -64,7 +64,8 @@ inline std::unique_ptr<FileStore> file_store(const connection::Connection& conne
     return connection.kind == connection::Kind::s3 ? s3_store(connection, on_retry) : folder_store(connection);
 }
 
-// Where the connection's files are, with a slash at the end. Two connections to the same place give the same text.
+// Returns the location of the connection's files, with a trailing slash. Two connections to the same place return the
+// same text.
 std::string s3_location(const connection::Connection& connection);
 std::string location_of(const connection::Connection& connection);
 

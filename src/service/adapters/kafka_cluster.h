@@ -27,8 +27,9 @@ struct PartitionOffset {
     std::string metadata = {};  // of a group's commit
 };
 
-// Returns texts that identify a cluster: the addresses of its brokers, and its id with each of their hosts. Two
-// connections lead to the same cluster if they share one. The id alone would not do, because images come with one.
+// Returns strings that identify a cluster: each broker's address, and each broker's host paired with the cluster id.
+// Two connections lead to the same cluster if they share any of these strings. The cluster id alone is not enough,
+// because container images ship with a fixed id.
 Result<std::vector<std::string>> identify_brokers(const connection::Connection& connection);
 
 class KafkaCluster {

@@ -69,7 +69,7 @@ struct CurlOptions {
     }
 };
 
-// Checks each address that libcurl is about to connect to, for a connection that a request has made.
+// For a connection created through the API, checks that each address is allowed before libcurl connects to it.
 struct MailAddressCheck {
     const connection::Connection& to;
     os::HostPort server = {};
@@ -275,7 +275,7 @@ Status MailSender::perform(Exchange& exchange) {
     set_mail_security(options, connection_, exchange.token);
     options.set(CURLOPT_NOSIGNAL, 1L);
     for (const CURLoption limit : {CURLOPT_TIMEOUT, CURLOPT_SERVER_RESPONSE_TIMEOUT})
-        options.set(limit, mail_attempt_s + mail_final_reply_s);  // on_wait() has the shorter ones
+        options.set(limit, mail_attempt_s + mail_final_reply_s);  // on_wait() enforces the shorter timeouts
     options.set(CURLOPT_ERRORBUFFER, detail.data());
     options.set(CURLOPT_DEBUGFUNCTION, &Exchange::on_trace);
     options.set(CURLOPT_XFERINFOFUNCTION, &Exchange::on_wait);
@@ -285,12 +285,13 @@ Status MailSender::perform(Exchange& exchange) {
     options.set(CURLOPT_VERBOSE, 1L);
     options.set(CURLOPT_NOPROGRESS, 0L);
     const auto transfer = [&](bool is_last) {
-        options.set(CURLOPT_FORBID_REUSE, is_last ? 1L : 0L);  // QUIT is then part of it, so on_wait() can end that
+        // Without reuse, QUIT is part of the last transfer, so on_wait() can stop waiting for its reply.
+        options.set(CURLOPT_FORBID_REUSE, is_last ? 1L : 0L);
         return options.outcome == CURLE_OK ? CLIENT(curl_easy_perform)(handle.get()) : options.outcome;
     };
     const std::string from = connection_.parts.option("from");
     CURLcode code = CURLE_OK;
-    if (exchange.unsent.empty()) {  // libcurl would go on to DATA, so each command is a transfer of the same session
+    if (exchange.unsent.empty()) {  // A test must stop before DATA, so each command is its own transfer in one session.
         std::vector<std::string> commands{concat("MAIL FROM:<", from, '>')};
         for (const std::string& address : exchange.to)
             commands.push_back(concat("RCPT TO:<", address, '>'));

@@ -43,10 +43,11 @@ class MailSender {
   public:
     explicit MailSender(const connection::Connection& connection);  // of Kind::smtp
 
-    // One attempt, which ends after 30 s of silence, or after 2 minutes. Once the server has the whole mail, it gets
-    // 10 minutes to answer, or it would get copies (RFC 5321, 4.5.3.2.6). A refused recipient does not stop the others.
+    // One attempt, which ends after 30 s of silence, or after 2 minutes. Once the server has the whole mail, it gets 10
+    // minutes to answer, because an earlier retry could deliver duplicates (RFC 5321, 4.5.3.2.6). A refused recipient
+    // does not stop the others.
     MailOutcome send(const Mail& mail, const std::vector<std::string>& to);
-    // Logs in, names the sender and the recipients, and resets. Returns a sentence that describes the result. Errors:
+    // Logs in and sends MAIL FROM, RCPT TO and RSET, but no mail. Returns a sentence that describes the result. Errors:
     // io.
     Result<std::string> check();
     void cancel();  // takes up to a second; any thread

@@ -1,5 +1,6 @@
-// libmosquitto has no option for a late PUBACK, and queues it before it shows the message. But after
-// mosquitto_threaded_set(), only mosquitto_loop_write() sends what is queued, and only State::flush() calls that.
+// libmosquitto cannot defer a PUBACK: it queues the PUBACK before it delivers the message. But after
+// mosquitto_threaded_set(), only mosquitto_loop_write() sends queued packets, and only State::flush() calls that
+// function. So a PUBACK is held back until the next flush().
 #include "adapters/mqtt_reader.h"
 
 #include "adapters/detail/client_library.h"
@@ -28,15 +29,16 @@ namespace {
 
 constexpr int mqtt_keepalive_s = 20;
 constexpr std::int64_t mqtt_answer_us_max = 20'000'000;
-constexpr int mqtt_in_flight_max = 65'535;  // the most that MQTT allows; a broker drops what fits in no queue
-// A batch ends after this silence. Without it, a steady flow would get an entry for every few messages. From this age
-// on, it takes only what is already waiting, so that a backlog gets full batches also on a busy machine.
+constexpr int mqtt_in_flight_max = 65'535;  // MQTT's maximum, because a broker drops messages when its queue is full
+// A batch ends after mqtt_gap_ms without a message. Without that wait, a steady flow would produce a log entry for
+// every few messages. Once a batch is mqtt_batch_us_max old, it takes only messages that have already arrived, so a
+// backlog still gives full batches on a busy machine.
 constexpr int mqtt_gap_ms = 1;
 constexpr std::int64_t mqtt_batch_us_max = 50'000;
 constexpr int mqtt_first_failure_code = 0x80;
 constexpr const char* mqtt_drops_topic = "$SYS/broker/publish/messages/dropped";
 
-// After a read or a write has failed with `code`.
+// Returns whether a read or write that has just failed with `code` found the connection closed.
 bool is_mqtt_closed(int code) {
     return code == MOSQ_ERR_CONN_LOST || code == MOSQ_ERR_NO_CONN ||
            (code == MOSQ_ERR_ERRNO && (errno == EPROTO || errno == EPIPE));
@@ -74,7 +76,7 @@ struct MqttReader::State {
 
     std::int64_t subscribed_until_us = INT64_MAX;  // when the SUBACK is overdue
     bool has_unacknowledged = false;               // read() has returned messages
-    std::optional<Error> loss;                     // of the connection, after those messages
+    std::optional<Error> loss;  // the connection broke after those messages; acknowledge() reports it
 
     ~State() { close(); }
     void close() {
@@ -221,8 +223,8 @@ struct MqttReader::State {
         return {};
     }
 
-    // Handles what has arrived, and waits for it at most so long. Returns the library's code, or nothing after silence.
-    // TLS may hold packets that poll() does not show, so it reads before it waits.
+    // Handles packets that have arrived, or else waits up to `timeout_ms` for data. Returns the library's code, or
+    // nullopt on a timeout. It reads before it waits, because TLS may have buffered packets that poll() does not show.
     std::optional<int> receive(int timeout_ms) {
         const std::uint64_t before = packets;
         const int code = socket() < 0 ? MOSQ_ERR_NO_CONN : CLIENT(mosquitto_loop_read)(client, 1);
@@ -236,7 +238,8 @@ struct MqttReader::State {
             if (clock.monotonic_us() > until_us) return failure("the broker has not answered within 20 s");
             TRY(flush());
             const int code = receive(10).value_or(MOSQ_ERR_SUCCESS);
-            // To the library, the refusal of a broker with only MQTT 3.1.1 is too short for a CONNACK.
+            // A broker that supports only MQTT 3.1.1 refuses with a short CONNACK, which the library reports as
+            // malformed.
             if (!login_code && session.is_version_5 && (code == MOSQ_ERR_PROTOCOL || code == MOSQ_ERR_MALFORMED_PACKET))
                 login_code = MQTT_RC_UNSUPPORTED_PROTOCOL_VERSION;
             if (login_code) break;
@@ -275,7 +278,7 @@ Result<MqttSession> MqttReader::log_in() {
         TRY(state.await_login());
     }
     const int code = state.login_code.value();
-    CLIENT(mosquitto_log_callback_set)(state.client, nullptr);  // or it would format two lines for each message
+    CLIENT(mosquitto_log_callback_set)(state.client, nullptr);  // avoids formatting two log lines per message
     if (code == 0) return state.session;
     return state.failure(concat("the broker has refused the login: ", code >= mqtt_first_failure_code
                                                                           ? CLIENT(mosquitto_reason_string)(code)
@@ -296,7 +299,7 @@ bool MqttReader::is_subscribed() const {
 
 Result<std::vector<MqttMessage>> MqttReader::read(int timeout_ms, std::size_t count_max, std::size_t bytes_max) {
     State& state = *state_;
-    if (state.messages.empty()) TRY(state.flush());  // over TLS, some can come with the CONNACK
+    if (state.messages.empty()) TRY(state.flush());  // over TLS, messages can arrive with the CONNACK
     const std::optional<int> code_before = state.subscription_code;
     const std::optional<std::int64_t> drops_before = state.drops;
     std::int64_t until_us = state.clock.monotonic_us() + std::int64_t{timeout_ms} * 1000;
@@ -311,7 +314,8 @@ Result<std::vector<MqttMessage>> MqttReader::read(int timeout_ms, std::size_t co
         const std::optional<int> code = state.receive(is_due ? 0 : wait_ms);
         if (!code) break;
         if (*code == MOSQ_ERR_SUCCESS) continue;
-        // A packet that the library cannot parse comes again after each login, and so would the messages before it.
+        // After a parse error, the batch is discarded. The broker resends the bad packet and the messages before it
+        // after each login, so returning those messages would store them again each time.
         if (state.messages.empty() || !is_mqtt_closed(*code)) return state.failure(*code);
         state.loss = state.failure(*code);
         break;
@@ -335,7 +339,7 @@ Status MqttReader::acknowledge() {
     return state.check(CLIENT(mosquitto_loop_misc)(state.client));
 }
 
-// Each SUBSCRIBE brings the retained count.
+// The count is a retained message, so the broker sends it again for each SUBSCRIBE.
 Status MqttReader::ask_for_drops() {
     return state_->check(CLIENT(mosquitto_subscribe)(state_->client, nullptr, mqtt_drops_topic, 0));
 }
@@ -355,7 +359,8 @@ Status end_mqtt_session(const connection::Connection& broker, const std::string&
     return state.flush();
 }
 
-// A broker may use the user's name as the client id, and then a clean login would end the session of a source.
+// The test logs in without a clean session. A broker may use the user name as the client id, and a clean login would
+// then end the session of a source.
 Result<std::string> test_mqtt(const connection::Connection& broker) {
     const std::string client_id = "weir" + to_hex(bytes_of(le64(os::random_u64())));
     const MqttSession session = TRY(TRY(MqttReader::open(broker, client_id))->log_in());

@@ -21,20 +21,22 @@
 
 namespace weir::adapters {
 
-inline constexpr std::uint32_t mqtt_session_s = 30 * 86'400;  // for which a broker is asked to keep a session
+inline constexpr std::uint32_t mqtt_session_s = 30 * 86'400;  // how long a broker is asked to keep a session
 
 struct MqttMessage {
     std::string topic, payload;
     std::vector<std::pair<std::string, std::string>> properties = {};  // the user properties of MQTT 5
     bool is_retained = false;                                          // it was sent because of a new subscription
     bool is_qos_0 = false;                                             // the broker keeps no such message for a session
-    std::size_t bytes = 0;  // of all three. Above limits::message_bytes_max, only the topic is kept
+    // The total size of the topic, payload and properties. Above limits::message_bytes_max, the payload is dropped and
+    // the properties may be incomplete.
+    std::size_t bytes = 0;
 };
 
 struct MqttSession {
     bool existed = false;
     bool is_version_5 = true;                   // or 3.1.1
-    std::uint32_t kept_for_s = mqtt_session_s;  // as the broker has answered
+    std::uint32_t kept_for_s = mqtt_session_s;  // the session expiry that the broker has granted
 };
 
 class MqttReader {
@@ -45,16 +47,18 @@ class MqttReader {
 
     // Creates the session, or takes it over. It uses MQTT 3.1.1 if the URL says so, or if the broker refuses MQTT 5.
     Result<MqttSession> log_in();
-    // At QoS 1. It does not wait: a later read() brings the broker's answer, and fails if that is a refusal.
+    // Subscribes at QoS 1 without waiting. A later read() receives the broker's answer, and fails if the broker
+    // refuses.
     Status subscribe(const std::string& filter);
     bool is_subscribed() const;
     // Waits for a message, and takes those that follow at once, until it has `count_max` or `bytes_max`. If the
     // connection breaks after some have arrived, it returns them, and acknowledge() fails.
     Result<std::vector<MqttMessage>> read(int timeout_ms, std::size_t count_max, std::size_t bytes_max);
-    Status acknowledge();  // all that was read. It also keeps the connection alive, so it follows each read()
+    // Acknowledges all messages read so far. It also keeps the connection alive, so call it after every read().
+    Status acknowledge();
 
     // Asks how many messages the broker has dropped for all its clients since it started. Only Mosquitto answers, and
-    // some brokers close the connection instead. The answer comes with a later read(), and is none of its messages.
+    // some brokers close the connection instead. A later read() receives the answer, which drops() then returns.
     Status ask_for_drops();
     std::optional<std::int64_t> drops() const;  // the last answer
 

@@ -84,14 +84,14 @@ bool has_bit(std::string_view bits, std::size_t at) {
     return (bits[at / 8] >> (at % 8) & 1) != 0;
 }
 
-// The lowest bits of the first byte count the further bytes.
+// Reads a variable-length integer. The number of trailing 1 bits in the first byte is the number of bytes that follow.
 std::uint64_t serialized_number(ByteReader& in) {
     const std::uint8_t first = in.u8();
     const auto more = static_cast<unsigned>(std::countr_one(first));
     return more == 8 ? in.u64() : (in.little(more) << 8 | first) >> (more + 1);
 }
 
-// Its fields have numbers: 0 flags, 1 UUID, 2 number, 3 tag.
+// The event's fields are numbered: 0 flags, 1 UUID, 2 number, 3 tag.
 bool read_tagged_gtid(ByteReader& in, Gtid& gtid) {
     for (int skipped = 0; skipped < 5; skipped++)  // version, size, last field that is needed; field 0
         serialized_number(in);
@@ -283,14 +283,15 @@ void read_column_sizes(ByteReader& in, LoggedColumn& column) {
         column.size = in.u8() > 0 ? 1 : 0;
         column.size += in.u8();
     } else if (type == fixed) {
-        // The first byte is the real type, and lends two inverted bits to the size.
+        // The first byte is the real type. Its bits 4 and 5 also hold the two high bits of the size, inverted.
         const std::uint8_t first = in.u8();
         column.size = in.u8() | ((first & 0x30U) ^ 0x30U) << 4;
         if (const auto own = static_cast<ColumnType>(first); own == label || own == set) column.type = own;
     }
 }
 
-// The columns that the fields of a map's optional metadata count.
+// The columns grouped by type. Most fields of a table map's optional metadata have entries for only one of these
+// groups.
 struct CountedColumns {
     std::vector<LoggedColumn*> numbers, texts, enums, sets, labelled;
 
@@ -307,7 +308,7 @@ struct CountedColumns {
     }
 };
 
-// Either one for each column, or a default and then the exceptions.
+// The field has either one collation for each column, or a default collation followed by the exceptions.
 bool read_collations(ByteReader& in, const std::vector<LoggedColumn*>& columns, bool has_default) {
     const std::uint64_t usual = has_default ? in.packed() : 0;
     for (LoggedColumn* column : columns)

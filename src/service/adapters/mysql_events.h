@@ -1,8 +1,7 @@
-// The events of MySQL's and MariaDB's binlog. Rows are decoded by their table map alone, so there is no history of
-// schemas.
+// The events of MySQL's and MariaDB's binlog. Rows are decoded from their table map alone, so no schema history is
+// needed.
 //
-//   seconds u32 | type u8 | server u32 | size u32 | end in its file u32 | flags u16 | body | CRC-32, if the file has
-//   them
+//   seconds u32 | type u8 | server u32 | size u32 | end in its file u32 | flags u16 | body | optional CRC-32
 //
 // Pure functions. Errors: invalid_argument (the bytes are no such event), io (a wrong checksum).
 #pragma once
@@ -18,16 +17,17 @@
 
 namespace weir::adapters::mysql {
 
-inline constexpr std::size_t inflated_bytes_max = 128 * limits::mib;  // of an event; above: unreadable
+inline constexpr std::size_t inflated_bytes_max = 128 * limits::mib;  // a larger compressed event counts as unreadable
 inline constexpr std::size_t columns_max = 4096;
 
-// Its views point into the bytes that it was read from, or into `inflated`.
+// A decoded event. Its string views point into the bytes that it was read from, or into `inflated`. A field marked "of
+// KIND" applies only to events of that kind.
 struct Event {
     enum class Kind : std::uint8_t {
         ignored,
         position,   // a heartbeat, or the start of another file
         gtid,       // begins a transaction
-        anonymous,  // begins one without a GTID
+        anonymous,  // begins a transaction without a GTID
         statement,
         table_map,
         insert,
@@ -38,21 +38,21 @@ struct Event {
         prepare,     // ends the first part of an XA transaction
         payload,     // the events of one transaction, without checksums
         unreadable,  // anything may have changed, in the rest of this transaction
-        text_write,  // LOAD DATA
+        text_write,  // a write logged as a statement: LOAD DATA, or a statement that cannot be decompressed
         unknown,
     };
     Kind kind = Kind::ignored;
     std::uint8_t type = 0;
     std::int64_t time_ms = 0;  // in whole seconds
-    std::uint32_t end = 0;     // 0: it is not known
-    std::uint32_t file = 0;    // of position: the number in its name
+    std::uint32_t end = 0;     // the offset in the binlog file at which the event ends; 0: unknown
+    std::uint32_t file = 0;    // of position: the number in the binlog file's name
     bool is_heartbeat = false;
 
     Gtid gtid;
     bool has_begun = false, is_xa = false;  // of gtid: no BEGIN or XA START will follow
     bool is_committed = false;              // of prepare: with ONE PHASE
 
-    std::string_view schema;         // of statement: the default one; of table_map
+    std::string_view schema;         // of statement: the default schema; of table_map: the table's schema
     std::string_view table;          // of table_map
     std::uint64_t sql_mode = 0;      // of statement
     std::uint32_t duration_s = 0;    // of statement
@@ -73,14 +73,14 @@ class EventDecoder {
 
   private:
     bool is_mariadb_;
-    bool has_checksums_;  // each file says so in its first event
+    bool has_checksums_;  // updated from the first event of each binlog file
 };
 
 // Takes the next event off the body of a payload.
 std::string_view take_event(std::string_view& events);
-std::uint32_t file_number(std::string_view name);  // "binlog.000012"
+std::uint32_t file_number(std::string_view name);  // 12 for "binlog.000012"
 
-// `body`: of a table_map. The columns have no names unless the server logs full metadata.
+// Decodes the `body` of a table_map event. The columns have no names unless the server logs full metadata.
 Result<std::vector<LoggedColumn>> logged_columns(std::string_view body, bool is_mariadb);
 
 // One image of a row that has all columns.

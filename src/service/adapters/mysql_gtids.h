@@ -16,7 +16,7 @@
 namespace weir::adapters::mysql {
 
 struct Gtid {
-    std::string uuid = {}, tag = {};  // 16 bytes; empty: it is MariaDB's
+    std::string uuid = {}, tag = {};  // `uuid` has 16 bytes, or is empty in a MariaDB GTID
     std::uint32_t domain = 0, server = 0;
     std::uint64_t number = 0;
 };
@@ -25,16 +25,16 @@ std::string uuid_text(std::string_view bytes);
 
 class GtidSet {
   public:
-    // It also takes MariaDB's gtid_binlog_state, which has several servers in a domain.
+    // Also accepts MariaDB's gtid_binlog_state, which can list several servers for one domain.
     static std::optional<GtidSet> parse(std::string_view text);
     std::string text() const;
-    std::string encoded() const;  // as COM_BINLOG_DUMP_GTID has it
+    std::string encoded() const;  // in the binary format of COM_BINLOG_DUMP_GTID
 
     void add(const Gtid& gtid);
     bool contains(const GtidSet& other) const;
 
   private:
-    using Ranges = std::map<std::uint64_t, std::uint64_t>;  // from the first to the last; no two touch
+    using Ranges = std::map<std::uint64_t, std::uint64_t>;  // first number -> last number; adjacent ranges are merged
     static void add_range(Ranges& ranges, std::uint64_t first, std::uint64_t last);
     bool parse_ranges(std::string_view text);
 

@@ -139,7 +139,7 @@ Result<ServerSettings> Reader::check_all() {
                    status.value()[2].empty() ? "binlog_ignore_db" : "binlog_do_db",
                    " is set, so a TRUNCATE or a migration is not logged if it runs after USE of a database that is "
                    "left out. Remove that setting, or run `weir source verify` regularly");
-    // The server checks the grant first, so other errors say nothing here.
+    // The server checks the replication grant first, so other errors do not point to a missing grant and are ignored.
     TRY(begin_changes(TRY(present_position())));
     if (const auto first = next_event(-1); !first && first.error().code == Errc::unsupported)
         found.faults.push_back(first.error().detail);
@@ -152,7 +152,7 @@ Result<ServerSettings> Reader::check_all() {
     return found;
 }
 
-// File, offset, the only schemas that are logged, and those that are not. All are empty without a binlog.
+// Returns the binlog's file, its offset, binlog_do_db and binlog_ignore_db. All are empty if the binlog is off.
 Result<std::vector<std::string>> Reader::log_status() {
     constexpr int first_without_master = 80200;
     Result<Client::Rows> rows =
@@ -194,7 +194,8 @@ Result<std::uint64_t> Reader::truncate_count() {
     return rows.empty() ? std::uint64_t{0} : leading_number<std::uint64_t>(rows[0][1]);
 }
 
-// MariaDB's GTIDs include a commit that still waits for a replica.
+// MariaDB's GTIDs include a commit that still waits for a replica and is not visible yet, so a snapshot's position is
+// used instead.
 Result<bool> Reader::is_visible(const GtidSet& gtids, std::uint64_t lsn) {
     if (!is_mariadb_) return has_transactions(gtids);
     TRY(sql_->run("START TRANSACTION WITH CONSISTENT SNAPSHOT"));
@@ -215,7 +216,7 @@ Status Reader::begin_changes(const GtidSet& after) {
         "SET @master_binlog_checksum = 'CRC32', @source_binlog_checksum = 'CRC32', @master_heartbeat_period = "
         "100000000, @source_heartbeat_period = 100000000, @mariadb_slave_capability = 4"));
     if (is_mariadb_) TRY(binlog_->run("SET @slave_connect_state = " + quoted_text(after.text())));
-    // The server ends an earlier reader with the same id.
+    // The id is random, because the server disconnects an earlier reader that has the same id.
     const std::uint32_t own_id = static_cast<std::uint32_t>(os::random_u64()) | 1U << 30;
     std::string command;
     WireWriter out(command);
@@ -249,7 +250,8 @@ Result<Reader::Charset*> Reader::charset_of(std::uint32_t collation) {
     return &(charsets_[collation] = {rows[0][0], rows[0][1] == "1"});
 }
 
-// The server converts the text, so that it is the same as in a copy. For single bytes, it is asked only once.
+// The server converts the text, so that the result matches what SELECT returns during a copy. For a single-byte
+// character set, one query fetches the conversions of all 256 bytes.
 Status Reader::to_utf8(std::uint32_t collation, std::string_view text, std::string& out) {
     Charset& charset = *TRY(charset_of(collation));
     const std::string& name = charset.name;

@@ -1,7 +1,8 @@
-// What a source asks of MySQL or MariaDB: its settings, its binlog, and its tables with their rows. It takes no locks.
+// Reads the settings, binlog, tables and rows of a MySQL or MariaDB server for a source. It takes no locks.
 //
-// An LSN is the number of a binlog's file in the upper 32 bits, and an offset in it. It only counts on one server.
-// Calls block. Errors: those of detail/mysql_client.h, and unsupported (somebody has to act). Owner: one thread.
+// An LSN has the number of a binlog file in its upper 32 bits, and an offset in that file in its lower 32 bits. It is
+// valid only on one server. Calls block. Errors: those of detail/mysql_client.h, and unsupported (an operator must fix
+// the server's version, settings or grants). Owner: one thread.
 #pragma once
 
 #include "adapters/database_rows.h"
@@ -31,14 +32,15 @@ struct Table : DatabaseTable {
     std::vector<Form> forms;     // of the columns
     std::int64_t created_s = 0;  // as in Reader::creation_times()
     std::vector<ForeignKey> foreign_keys;
-    std::string hides_cascades;             // why those that begin at it or pass through it cannot be followed
-    std::vector<std::string> without_case;  // the columns whose collation ignores it
-    // An ENUM or SET sorts by its number. These are the numbers of the labels at which pieces have ended, by column.
+    std::string hides_cascades;             // why cascades from or through this table cannot be followed
+    std::vector<std::string> without_case;  // the columns with a case-insensitive collation
+    // An ENUM or SET sorts by its number, so a piece must resume after a number, not a label. This maps the column
+    // index and label of each key value at which a piece has ended to that number.
     mutable std::map<std::pair<std::size_t, std::string>, std::string> label_numbers;
 };
 
 struct ServerSettings {
-    std::vector<std::string> faults;  // each with the statement that mends it
+    std::vector<std::string> faults;  // each says how to fix the problem
     bool loses_changes = false;       // it has no binlog, or is a replica that does not log what it applies
     std::int64_t retention_ms = 0;    // 0: it keeps its binlog for ever
     std::string warning;
@@ -54,33 +56,34 @@ class Reader {
 
     bool is_mariadb() const { return is_mariadb_; }
     const std::string& identity() const { return identity_; }  // of the server
-    bool ignores_case() const { return ignores_case_; }        // of the names of tables
+    bool ignores_case() const { return ignores_case_; }        // in table names
     const std::string& default_schema() const { return default_schema_; }
     Result<ServerSettings> settings();
-    Result<ServerSettings> check_all();  // also the grants, for which it begins to read the binlog
+    Result<ServerSettings> check_all();  // as settings(), and also checks the grants by starting to read the binlog
 
     Result<std::uint64_t> log_end();
     Result<GtidSet> present_position();
     Result<bool> has_transactions(const GtidSet& gtids);
-    Result<GtidSet> purged_transactions();   // that are not in the binlog. MariaDB does not tell them
+    Result<GtidSet> purged_transactions();   // those missing from the binlog; always empty for MariaDB
     Result<std::uint64_t> truncate_count();  // of all sessions since the server's start, logged or not
-    // Whether SELECT sees those transactions, the last of which ends at `lsn`.
+    // Returns whether a SELECT already sees the transactions in `gtids`, the last of which ends at `lsn`.
     Result<bool> is_visible(const GtidSet& gtids, std::uint64_t lsn);
 
     Status begin_changes(const GtidSet& after);
-    // Returns an event, which is valid until the next call, or "". With -1, it waits for one. The server sends ten
-    // heartbeats a second, which also bound how long an event can wait in the library's buffer.
+    // Returns an event, which is valid until the next call, or "" if none arrives in time. A `wait_ms` of -1 waits for
+    // an event. The server sends ten heartbeats a second, which also bound how long an event can wait in the library's
+    // buffer.
     Result<std::string_view> next_event(int wait_ms);
     Status to_utf8(std::uint32_t collation, std::string_view text, std::string& out);
 
-    // The tables have a `publication_fault` if the binlog does not have their changes as they are.
+    // A table gets a `publication_fault` if its changes cannot be mirrored exactly from the binlog.
     Result<std::vector<ListedTable>> list(const std::string& schema);
-    // Of all tables of the schema, or of one, by name. They are in seconds; 0: it is not known. Rebuilding a table or
-    // changing its indexes can move its time, but TRUNCATE does not.
+    // Returns the creation time of each table in `schema`, or only of the table `name`, in Unix seconds (0: unknown).
+    // Rebuilding a table or changing its indexes can change this time, but TRUNCATE does not.
     Result<std::map<std::string, std::int64_t>> creation_times(const std::string& schema, const std::string& name = "");
     Result<Table> describe(const ListedTable& listed);
     Result<TablePiece> read_piece(const Table& table, const PieceRequest& request);
-    // All columns of the rows with these keys. The piece is the last one if they fit into `bytes_max`.
+    // Reads all columns of the rows with these keys. The piece's `is_last` is false if `bytes_max` cut off any rows.
     Result<TablePiece> read_rows(const Table& table, const std::vector<std::vector<std::string>>& keys,
                                  std::size_t bytes_max);
 
@@ -88,7 +91,7 @@ class Reader {
     struct Charset {
         std::string name;
         bool has_single_bytes = false;
-        std::vector<std::string> letters = {};  // of those bytes, once they were needed
+        std::vector<std::string> letters = {};  // the UTF-8 text for each byte value, loaded on first use
     };
 
     explicit Reader(connection::Connection to);
@@ -104,7 +107,7 @@ class Reader {
     const connection::Connection to_;
     std::unique_ptr<Client> sql_, binlog_;
     bool is_mariadb_ = false, ignores_case_ = false;
-    int version_ = 0;  // 80402
+    int version_ = 0;  // 80402 for version 8.4.2
     std::string identity_, default_schema_, account_;
     std::map<std::uint32_t, Charset> charsets_;  // by collation
 };

@@ -92,7 +92,7 @@ class SqlCursor {
         return rest_.size();
     }
 
-    // The server runs what stands in a comment that begins with /*! or /*M!.
+    // The server executes the contents of a comment that begins with /*! or /*M!.
     void skip_blanks() {
         const auto skip_to = [this](std::size_t at) { rest_.remove_prefix(std::min(at, rest_.size())); };
         while (!rest_.empty()) {
@@ -161,7 +161,7 @@ LoggedStatement classify_alter_table(SqlCursor& in) {
             depth += in.is({"("}) ? 1 : in.is({")"}) ? -1 : 0;
             statement.may_change_foreign_keys |= in.is({"FOREIGN", "CONSTRAINT", "REFERENCES", "ENGINE"});
             if (in.is({"PARTITION", "PARTITIONING"})) statement.kind = StatementKind::definition;
-            if (in.accept({"TABLE"}))  // which is exchanged with a partition
+            if (in.accept({"TABLE"}))  // the table that is exchanged with a partition
                 statement.tables.push_back(in.table());
             else
                 in.advance();
@@ -174,7 +174,8 @@ LoggedStatement classify_create_table(SqlCursor& in, bool replaces) {
     const bool is_optional = in.accept_condition();
     LoggedStatement statement{is_optional ? StatementKind::listing : StatementKind::definition, {in.table()}};
     if (replaces) statement.renames.emplace_back(statement.tables[0], TableName());
-    // With rows in the binlog, the server logs the columns in the place of the query. A query may call a function.
+    // With row-based logging, CREATE TABLE ... SELECT is logged without its query. A query that does appear may call a
+    // function that changes any table, so the statement counts as unknown.
     for (; !in.at_end(); in.advance())
         if (in.is({"SELECT"})) return {};
     return statement;
@@ -188,7 +189,7 @@ LoggedStatement classify_definition(SqlCursor& in) {
     while (in.accept({"ONLINE", "OFFLINE", "IGNORE"})) {
     }
     if (in.is({"USER", "ROLE"})) return {StatementKind::listing};
-    // Only stored programs and views begin with the last three.
+    // ALGORITHM, DEFINER and SQL begin only the definitions of stored programs and views.
     if (in.is({"TEMPORARY", "VIEW", "TRIGGER", "PROCEDURE", "FUNCTION", "AGGREGATE", "EVENT", "PACKAGE", "SERVER",
                "ALGORITHM", "DEFINER", "SQL"}))
         return {StatementKind::harmless};
@@ -231,8 +232,8 @@ LoggedStatement classify_rename(SqlCursor& in) {
     return statement;
 }
 
-// Managed servers write to their own tables as text. The default schema proves nothing, because a trigger or a view may
-// stand behind a name.
+// Managed servers log writes to their own tables in the schema `mysql` as statements. Such a write is harmless only if
+// it names that schema. The default schema proves nothing, because a trigger or a view may write to other tables.
 LoggedStatement classify_write(SqlCursor& in) {
     const bool inserts = in.is({"INSERT", "REPLACE"});
     in.advance();

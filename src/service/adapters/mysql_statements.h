@@ -1,5 +1,6 @@
-// What the statements in a binlog mean for mirrors, and the foreign keys in the text of SHOW CREATE TABLE. Neither is
-// parsed completely: a statement is harmless only if it has a form that is listed here. Pure functions.
+// Classifies the statements in a binlog by their effect on mirrors, and finds the foreign keys in the output of SHOW
+// CREATE TABLE. Neither is parsed completely, so a statement counts as harmless only if it has a known form. Pure
+// functions.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +19,7 @@ struct TableName {
 struct LoggedStatement {
     enum class Kind : std::uint8_t {
         harmless,
-        listing,  // the user may see more tables or fewer, and the others stay as they are
+        listing,  // may change which tables the user sees, but alters no existing table
         begin,
         commit,
         rollback,
@@ -28,22 +29,24 @@ struct LoggedStatement {
         xa_commit,
         xa_rollback,
         truncate,
-        definition,  // of `tables`
-        write,       // of any rows
+        definition,  // changes the definitions of `tables`
+        write,       // may change rows of any table
         unknown,
     };
     Kind kind = Kind::unknown;
-    // Without a name: all of that schema. A harmless statement has those that it may rebuild with the same rows.
+    // The affected tables. An empty name stands for all tables of its schema. A harmless statement lists the tables
+    // that it may rebuild without changing their rows.
     std::vector<TableName> tables = {};
-    // In their order. A table that is dropped gets no name.
+    // Pairs of old and new name, in the order of the statement. The new name of a dropped table is empty.
     std::vector<std::pair<TableName, TableName>> renames = {};
-    std::vector<std::pair<std::string, std::string>> renamed_columns = {};  // of the first table, all at once
+    // The old and new names of columns of tables[0]. These renames apply simultaneously, not one after another.
+    std::vector<std::pair<std::string, std::string>> renamed_columns = {};
     bool may_change_foreign_keys = false;
     std::string xid = {};
 };
 LoggedStatement classify_statement(std::string_view text, std::string_view default_schema, std::uint64_t sql_mode);
 
-// Only one that changes rows of its table.
+// A foreign key with an action that changes rows of the child table. Other foreign keys are ignored.
 struct ForeignKey {
     enum class Action : std::uint8_t { none, cascade, set_null };
     std::vector<std::string> columns, parent_columns;

@@ -36,7 +36,7 @@ bool has_empty_member(std::string_view type) {
     return false;
 }
 
-// SELECT rounds a FLOAT, and pads a number that has ZEROFILL.
+// Returns the expression that selects column `c`. A plain SELECT would round a FLOAT, and pad a ZEROFILL number.
 std::string selected(const Table& table, std::size_t c) {
     const DatabaseColumn& column = table.columns[c];
     const std::string name = quoted_name(column.name);
@@ -125,8 +125,8 @@ Result<Table> Reader::describe(const ListedTable& listed) {
     Table table;
     table.name = concat(quoted_name(listed.schema), '.', quoted_name(listed.name));
     table.fault = listed.publication_fault;
-    // It comes first, because it waits for a migration that is being committed. MariaDB's information_schema hides the
-    // rules of foreign keys from a user who only reads.
+    // SHOW CREATE TABLE runs first, because it waits for a migration that is being committed. It also supplies the
+    // foreign keys, whose rules MariaDB's information_schema hides from a read-only user.
     const Result<Client::Rows> created = sql_->run("SHOW CREATE TABLE " + table.name);
     const Result<Client::Rows> tried = created ? sql_->run(concat("SELECT * FROM ", table.name, " LIMIT 0")) : created;
     if (!created && (created.error().code == Errc::io || created.error().code == Errc::overloaded))
@@ -185,7 +185,7 @@ Result<Table> Reader::describe(const ListedTable& listed) {
 
 Result<TablePiece> Reader::select(const Table& table, const PieceRequest& request, const std::string& condition) {
     std::vector<std::string> list, order;
-    std::vector<std::size_t> labelled;  // of the key's columns, which are selected twice more
+    std::vector<std::size_t> labelled;  // the key's ENUM and SET columns, also selected as label and as number
     for (const std::size_t c : request.columns)
         list.push_back(selected(table, c));
     for (const std::size_t c : table.key) {
@@ -222,7 +222,8 @@ Result<TablePiece> Reader::select(const Table& table, const PieceRequest& reques
     return piece;
 }
 
-// With (a, b) > (1, 2), the server would read the table from its beginning.
+// The condition is written as a > 1 OR a = 1 AND b > 2. With (a, b) > (1, 2), the server would scan the table from its
+// beginning.
 Result<TablePiece> Reader::read_piece(const Table& table, const PieceRequest& request) {
     std::vector<std::string> terms;
     for (std::size_t columns = 1; columns <= request.after.size(); columns++)

@@ -138,7 +138,7 @@ void append_inet4(std::string& out, std::string_view bytes) {
         append_digits(out += at > 0 ? "." : "", static_cast<std::uint8_t>(bytes[at]), 1);
 }
 
-// Unlike inet_ntop(), MariaDB also shortens a single zero.
+// Unlike inet_ntop(), MariaDB also shortens a single zero group to "::".
 void append_inet6(std::string& out, std::string_view bytes) {
     std::array<std::uint64_t, 8> words{};
     ByteReader in(bytes);
@@ -502,7 +502,8 @@ std::optional<DeclaredType> declared_type(std::string_view text, bool is_mariadb
     const std::string_view name = text.substr(0, text.find_first_of("( "));
     const std::string_view options = text.substr(text.rfind(')') + 1);
     const auto known = std::ranges::find(type_names, name, &TypeName::name);
-    // A comment marks MariaDB's compressed columns and its times in the format of version 5.3.
+    // MariaDB adds an SQL comment to the type of a compressed column, and of a time in the format of version 5.3.
+    // Neither can be decoded.
     if (known == type_names.end() || options.find("/*") != std::string_view::npos) return std::nullopt;
     const int size = leading_number<int>(text.substr(std::min(name.size() + 1, text.size())));
     DeclaredType type{known->logged, known->form, {.type = "TEXT"}};

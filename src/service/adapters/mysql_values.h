@@ -17,7 +17,7 @@
 
 namespace weir::adapters::mysql {
 
-// With the numbers of the binlog.
+// The values are the binlog's type codes.
 enum class ColumnType : std::uint8_t {
     tiny = 1,
     small = 2,
@@ -45,22 +45,24 @@ enum class ColumnType : std::uint8_t {
     geometry = 255,
 };
 
-// How a column is selected, and how its text stands in a statement. The binlog has the last three as BINARY.
+// Determines how a column is selected, and how its values are written as SQL literals. `counted` is for BIT and YEAR,
+// and `label` for ENUM and SET. The binlog describes uuid, inet4 and inet6 columns as BINARY.
 enum class Form : std::uint8_t { number, counted, real, time, text, label, json, bytes, uuid, inet4, inet6 };
 
 inline constexpr std::uint32_t binary_collation = 63;
 
-// As a table map describes it.
+// A column as a table map event describes it.
 struct LoggedColumn {
     std::string name;
     ColumnType type = ColumnType::tiny;
-    // The most bytes of a string or BIT, the bytes of a blob's length or of a label's number, or a DECIMAL's digits.
+    // Depends on the type: the maximum bytes of a string or BIT, the bytes of a blob's length prefix, the bytes of an
+    // ENUM or SET value, or a DECIMAL's precision.
     std::uint32_t size = 0;
     std::uint32_t scale = 0;  // digits behind the point
     bool is_unsigned = false;
     std::uint32_t collation = binary_collation;
     std::vector<std::string> labels = {};
-    // The map does not have these two.
+    // The caller sets these two fields, because the table map does not have them.
     Form form = Form::text;
     bool is_wanted = true;  // otherwise its text may stay empty
 };

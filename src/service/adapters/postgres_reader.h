@@ -27,8 +27,8 @@ struct PostgresPublication {
     std::string version;  // changes with its options
 };
 
-// Without a key, its REPLICA IDENTITY is FULL. `database` has the system's identifier and the database's OID, after
-// connect_replication().
+// A table without a key has REPLICA IDENTITY FULL. After connect_replication(), `database` holds the system identifier
+// and the database's OID.
 struct PostgresTable : DatabaseTable {
     bool may_read = false;              // all of its rows
     bool may_publish = false;           // the user owns it

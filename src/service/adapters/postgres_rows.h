@@ -15,7 +15,7 @@ namespace weir::adapters {
 
 // The type that holds the column's values here, such as "DECIMAL(12, 2)". A key that it would round is TEXT.
 std::string mirrored_type(const DatabaseColumn& column);
-MirrorForm mirror_form_of(const DatabaseColumn& column);  // by its type_name, as PostgresType::named() takes it
+MirrorForm mirror_form_of(const DatabaseColumn& column);  // `type_name` must be a name for PostgresType::named()
 // Appends a value on one line. What JSON has no form for, such as NaN, becomes a string.
 void append_postgres_json(std::string& out, PostgresType type, std::string_view text);
 

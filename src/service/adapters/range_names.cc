@@ -61,7 +61,7 @@ std::string RangeGap::offsets_text() const {
 std::vector<RangeGap> find_gaps(std::vector<RangeFile> files) {
     std::ranges::sort(files, {},
                       [](const RangeFile& one) { return std::tie(one.range.from, one.range.epoch, one.path); });
-    std::map<std::string, std::map<std::int64_t, bool>> ends;  // by epoch; true: of a name with a token
+    std::map<std::string, std::map<std::int64_t, bool>> ends;  // by epoch and UNTIL: whether the name has a token
     std::map<std::string, CoverageByEpoch> coverage;           // by origin
     std::set<std::int64_t> all_ends;
     for (const auto& [path, range] : files) {
@@ -72,7 +72,7 @@ std::vector<RangeGap> find_gaps(std::vector<RangeFile> files) {
         covered.back().second = std::max(covered.back().second, range.until);
     }
     std::vector<RangeGap> gaps;
-    std::int64_t reach = 0;  // of the files before this one
+    std::int64_t reach = 0;  // the highest UNTIL of the files before this one
     for (std::size_t at = 0; at < files.size(); reach = std::max(reach, files[at++].range.until)) {
         const RangeName& range = files[at].range;
         const std::map<std::int64_t, bool>& own = ends[range.epoch];

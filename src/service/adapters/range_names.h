@@ -1,10 +1,10 @@
-// The names that sinks give their files, and what a listing of such names shows to be missing. Pure functions.
+// Builds and parses the names of sinks' files, and finds missing files in a listing of such names. Pure functions.
 //
 //   [POSITION-]STREAM-LOG-EPOCH-FROM-UNTIL[-TOKEN].EXTENSION
 //
-// FROM and UNTIL count the offsets of all partitions together. A lossless sink adds a random TOKEN from format 9 on.
-// It begins with s in the first range of an epoch, and with t in the others. The FROM of those others is the UNTIL of
-// the last range that got a file, so a range of deleted events leaves no gap.
+// FROM and UNTIL are sums of the offsets of all partitions. From format 9 on, a lossless sink adds a random TOKEN. The
+// token begins with 's' in the first range of an epoch, and with 't' in later ranges. The FROM of a later range is the
+// UNTIL of the last range that got a file, so a range of deleted events leaves no gap.
 #pragma once
 
 #include <cstdint>
@@ -38,7 +38,7 @@ struct RangeGap {
     enum class Kind : std::uint8_t {
         lost,            // a file had these offsets
         maybe_deleted,   // between names without tokens, where a range of deleted events also left a gap
-        between_epochs,  // before the first file of an epoch, so they may have been given up
+        between_epochs,  // before the first file of an epoch, so the offsets may have been skipped on purpose
     };
     Kind kind = Kind::lost;
     std::int64_t from = 0, until = 0;
@@ -47,9 +47,9 @@ struct RangeGap {
     std::string offsets_text() const;  // "offsets 100 to 199"
 };
 
-// Returns the gaps after the oldest of the files of one target, in their order. Each file must follow one of its own
-// epoch, because after a restore another file can have other events at the same offsets. A gap that another epoch has
-// written again from the same log does not count.
+// Returns the gaps between the files of one target, in order. Offsets before the oldest file are not a gap. Each file
+// must follow a file of its own epoch, because after a restore another epoch can have different events at the same
+// offsets. A gap does not count if another epoch has written its offsets again from the same log.
 std::vector<RangeGap> find_gaps(std::vector<RangeFile> files);
 
 }  // namespace weir::adapters

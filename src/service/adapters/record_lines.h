@@ -24,7 +24,7 @@ Status append_record_line(std::string& out, const Row& event);
 // Appends the JSON array that a line has as its member `headers`. Errors: corrupt.
 Status append_record_headers(std::string& out, std::string_view headers);
 
-// Reads only the beginning of a line, as append_record_line() writes it.
+// Returns the partition and offset of a line that append_record_line() wrote. Parses only the start of the line.
 std::optional<EventPlace> place_in_line(std::string_view line);
 
 // The columns that LOSSLESS adds in Parquet and Iceberg: the value and the key as bytes, and that array of headers.

@@ -207,7 +207,8 @@ class Target {
     virtual Status commit(const std::string& /*id*/, const Position& /*after*/) { return {}; }
     virtual Status maintain() { return {}; }            // called about once a second
     virtual std::string warning() const { return {}; }  // what of the rows will not arrive, or of maintain()
-    // Of a lossless sink: the values since the last call that did not fit their columns, and became NULL.
+    // Returns how many values a lossless sink has replaced with NULL since the last call, because they did not fit
+    // their columns.
     virtual CountsByColumn take_misfits() { return {}; }
 
     // With Traits::replaces_files. Returns the ranges of the files, in order, with those that wait for commit().

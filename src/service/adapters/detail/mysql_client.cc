@@ -14,10 +14,12 @@ namespace {
 
 constexpr unsigned connect_timeout_s = 10, silence_timeout_s = 60, default_port = 3306;
 
-// A server may ask for the password in clear text, which only a verified one gets.
+// The login methods that any server may use. Only a server with a verified certificate may also ask for the password in
+// clear text.
 constexpr const char* hashing_logins = "mysql_native_password,caching_sha2_password,sha256_password,client_ed25519";
 
-// The server's own settings must not change what SELECT returns. A migration's lock delays one table, not all.
+// The server's own settings must not change what SELECT returns. The short lock timeout keeps a migration of one table
+// from delaying the other tables.
 constexpr const char* session_settings =
     "SET SESSION time_zone = '+00:00', sql_mode = '', autocommit = 1, sql_quote_show_create = 1, "
     "sql_select_limit = 18446744073709551615, lock_wait_timeout = 2, net_write_timeout = 3600, wait_timeout = 28800";

@@ -1,8 +1,8 @@
 // A connection to MySQL or MariaDB, whose session is in UTC and utf8mb4. Connector/C logs in and frames the packets.
 //
-// Calls block, for at most a minute of silence. Errors: overloaded (the server has refused the statement), forbidden
-// (for lack of a grant), not_found (a table, or a position in the binlog), io (the connection is lost). Owner: one
-// thread.
+// Calls block, and time out after a minute of silence. Errors: overloaded (the server has refused the statement),
+// forbidden (a grant is missing), not_found (a database, a table or a binlog position), io (the connection is lost).
+// Owner: one thread.
 #pragma once
 
 #include "adapters/database_rows.h"
@@ -37,7 +37,7 @@ class Client {
     Result<Rows> run(const std::string& text);
 
     Status send_command(std::uint8_t command, const std::string& bytes);
-    // Whether the socket has bytes. It does not know of those that the library has read ahead.
+    // Returns whether the socket became readable in time. Bytes that the library has already buffered do not count.
     bool wait_for_bytes(int timeout_ms) const;
     Result<std::string_view> receive_event();  // valid until the next call
 

@@ -61,8 +61,9 @@ class ConnectOptions {
   private:
     void add(std::initializer_list<Option> options) { options_.insert(options_.end(), options); }
 
-    // libpq never sees the URL of a request, so it cannot read it differently from the checks. It must not find the
-    // password file or the certificate of the server's user either.
+    // For a connection created through the API, libpq gets the parsed parts instead of the URL, so it cannot interpret
+    // the URL differently from our checks. It also must not use the password file or client certificate of the OS user
+    // that runs this server.
     void add_requested(const connection::Url& url) {
         const char* const no_file = "/dev/null/none";
         add({{"user", url.user},
@@ -79,7 +80,8 @@ class ConnectOptions {
     std::vector<Option> options_;
 };
 
-// Lists with an item for each address. With `hostaddr`, libpq looks up no name, and uses `host` only for TLS.
+// Parallel lists with one item for each allowed address. Given `hostaddr`, libpq does no DNS lookup, and uses `host`
+// only for TLS.
 struct CheckedHosts {
     std::vector<std::string> hosts, addresses, ports;
 };

@@ -13,7 +13,7 @@ struct pg_conn;
 namespace weir::adapters {
 
 // The caller checks the status of the result, and frees it. libpq must be loaded.
-// Errors: io, if a request has made the connection and it has no address that is allowed.
+// Errors: io, if the connection was created through the API (is_requested()) and none of its addresses is allowed.
 Result<pg_conn*> connect_to_postgres(const connection::Connection& to, bool replicates);
 
 // Returns false if the server of `silent` cannot be reached, or no session there is working on `statement`. Returns

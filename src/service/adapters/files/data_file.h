@@ -45,8 +45,8 @@ class DataFiles {
     // `sink` outlives this object.
     DataFiles(const Sink& sink, std::vector<parquet::Field> fields, std::optional<PartitionSpec> spec = {});
 
-    // All rows or none. Errors: invalid_argument (a value does not fit its column's type). A lossless sink has the
-    // whole event in another column, so it writes NULL instead wherever the table allows that.
+    // All rows or none. Errors: invalid_argument (a value does not fit its column's type). A lossless sink keeps the
+    // whole event in other columns, so it writes NULL for such a value unless the column is required.
     Status add(std::span<const Row> rows);
     CountsByColumn take_misfits() { return std::exchange(misfits_, {}); }
     // For Parquet: a row as parquet::read_rows() gives it, with a value for each field. It goes to its own day.

@@ -557,7 +557,8 @@ Status IcebergTable::describe(std::span<const Row> rows, MeaningCheck& check, co
         agrees = true;
         for (std::size_t c = 0; c < columns.size(); c++) {
             if (fields_[c].id == left_out_id) continue;
-            if (sink_.is_lossless && !values[c] && row->values[c].type != store::ValueType::null) continue;  // a misfit
+            // The value did not fit its column, so the lossless sink wrote NULL.
+            if (sink_.is_lossless && !values[c] && row->values[c].type != store::ValueType::null) continue;
             const auto read = values[c] ? std::optional(read_value(fields_[c], *values[c])) : std::nullopt;
             agrees = check.agrees(columns[c], row->values[c], meanings[c], read) && agrees;
         }

@@ -29,7 +29,8 @@ namespace {
 // Of a listing's page, or a file that is read into memory. An object of the archive can have the largest entry.
 constexpr std::size_t s3_read_bytes_max = limits::entry_bytes_max + 16 * limits::mib;
 
-// A download leaves room for the log, but less than the tenth of a disk that RETAIN ... MIN keeps free.
+// A download must leave room for the log: 5% of the disk, but between 160 MiB and 1 GiB. The share is below the 10%
+// that RETAIN ... MIN keeps free, so that this free space can hold downloads.
 Status check_room_for_download(const StoredFile& file, const std::string& scratch_dir) {
     struct statvfs disk {};
     if (::statvfs(scratch_dir.c_str(), &disk) != 0) return {};
@@ -87,7 +88,7 @@ Errc s3_error_code(const connection::HttpResponse& response, bool is_if_absent, 
     return status == 400 || status == 403 ? refused : Errc::io;
 }
 
-// A proxy that does not know the site can answer any request with 200. So each request says what proves its success.
+// A misconfigured proxy can answer any request with 200. So each request has a check that the response came from S3.
 using S3Proof = std::function<bool(const connection::HttpResponse&)>;
 
 std::string etag_of(const connection::HttpResponse& response) {
@@ -95,7 +96,8 @@ std::string etag_of(const connection::HttpResponse& response) {
     return tag == response.headers.end() ? "" : tag->second;
 }
 
-// An ETag need not be an MD5, so it is not compared. A web server's own page has one too, but also a body.
+// An ETag need not be an MD5, so its value is not checked. A web server's default page also has an ETag, but its body
+// is neither empty nor XML.
 bool proves_put(const connection::HttpResponse& response) {
     return !etag_of(response).empty() && (trimmed(response.body).empty() || response.body.starts_with("<?xml"));
 }
@@ -296,7 +298,7 @@ std::unique_ptr<FileStore> s3_store_with_keys(const connection::Connection& conn
 
 std::string s3_location(const connection::Connection& connection) {
     const std::string endpoint = lower_ascii(AwsSettings(connection).s3_endpoint());
-    const bool is_amazon = endpoint.empty() || endpoint.ends_with(".amazonaws.com");  // its buckets have unique names
+    const bool is_amazon = endpoint.empty() || endpoint.ends_with(".amazonaws.com");  // AWS bucket names are global
     const std::string path = percent_decoded(connection.parts.path);
     return concat(is_amazon ? "" : endpoint.substr(endpoint.find('/') + 1), '/', connection.parts.hosts, path,
                   path.ends_with('/') ? "" : "/");

@@ -49,7 +49,7 @@ std::unique_ptr<Target> webhook_target(const Sink& sink) {
 Result<std::string> test_webhook(const connection::Connection& connection) {
     const std::string id = concat("test-", os::random_u64());
     const Status sent = connection::WebhookSender(connection).send({id, "[]"});
-    // A request often adds a chat, which takes only messages.
+    // A connection created through the API is often a chat webhook, which rejects an empty batch.
     if (!sent && sent.error().code == Errc::invalid_argument && (!connection.batches || connection.is_requested()))
         return "the receiver answers, but takes no empty batch (" + sent.error().detail + ')';
     TRY(Status(sent));
