@@ -13,7 +13,8 @@
 
 namespace weir::server {
 
-// Durably and atomically, into a folder directly below `data_dir`. Only the owner can read either. Errors: io.
+// Writes the file durably and atomically. `path` must be in a folder directly below `data_dir`. Only the owner of the
+// data directory can read the file and its folder. Errors: io.
 Status write_private_file(const std::string& data_dir, const std::string& path, const std::string& text);
 
 Status check_connection_name(const std::string& name);  // errors: invalid_argument

@@ -243,8 +243,9 @@ Status ClusterMember::enter(const Starting& starting) {
     if (is_full) shard::DiskReserve(disk_, settings_.data_dir, limits::disk_reserve_bytes / 3, 0).give();
     const std::int64_t began_us = agreed_clock().monotonic_us();
     for (;;) {  // until the process is asked to stop
-        // The others may need its vote, and its intact files for their own damage. After a DROP, a sender may still be
-        // waiting for its own space.
+        // Give up on the copy and serve, because the other nodes may need this node's vote, and its intact files to
+        // repair their own. A full node keeps trying for longer: after a DROP, the sender may still be waiting for its
+        // own disk space.
         const std::int64_t now_us = agreed_clock().monotonic_us();
         if (can_serve && !has_removed_files_ &&
             ((!failed_sender.empty() && !is_full) || now_us - began_us > (is_full ? 3 : 1) * sender_patience_us)) {

@@ -33,7 +33,8 @@ namespace weir::server {
 // Why a node of a cluster cannot go on with the data that it has.
 struct Interruption {
     // removed: no copy helps. healing: it can serve with its damage, and does so again if it gets no copy.
-    // full: the same for a node whose disk cannot take the entries before one that frees space.
+    // full: its disk has no room for the entries that precede an entry that frees space. It also serves again if it
+    // gets no copy, unless it has removed files to make room for the copy.
     enum class Kind : std::uint8_t { behind, damaged, removed, healing, full };
     Kind kind = Kind::behind;
     std::string why;
@@ -102,8 +103,9 @@ class ClusterMember {
     std::atomic<consensus::NodeId> own_id_{0};
     os::Snapshot<Interruption> interruption_{nullptr};
     log::History history_before_;     // of the node that ran before in this process, while it waits for a copy
-    bool has_removed_files_ = false;  // of its shard, to make room for a copy
-    // A copy for that entry has failed, and is not tried again before that time. Set before the shard runs.
+    bool has_removed_files_ = false;  // the shard's files were removed to make room for a copy
+    // After a failed copy, a full node does not try again for entries up to `put_off_drop_` until `put_off_until_us_`.
+    // Both are set before the shard runs.
     LogIndex put_off_drop_;
     std::int64_t put_off_until_us_ = 0;
     std::unique_ptr<cluster::Peers> peers_;

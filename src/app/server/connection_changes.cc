@@ -1,4 +1,4 @@
-// What the node does that gets PUT or DELETE /v1/connections/NAME.
+// Handles PUT and DELETE /v1/connections/NAME on the node that receives the request.
 #include "base/message.h"
 #include "base/reason.h"
 #include "base/text.h"
@@ -123,7 +123,7 @@ Status RequestedConnections::log_record(Step step, const ConnectionRecord& recor
     return {};
 }
 
-// Logs the record, audits it, and waits until the nodes have followed.
+// Logs the record, audits the change, and waits until the nodes have applied it.
 Status RequestedConnections::commit(const auth::Caller& by, Step step, const ConnectionRecord& record,
                                     const std::string& detail, std::vector<std::string>& warnings) {
     const char* const action = step == Step::put ? "set_connection" : "remove_connection";
@@ -131,7 +131,7 @@ Status RequestedConnections::commit(const auth::Caller& by, Step step, const Con
     if (!logged) {
         if (logged.error().code == Errc::timed_out)
             parts_.activity.note_change(by, action, record.name, "outcome unknown: " + detail);
-        // After other errors the record may still appear, so the files stay for their hour.
+        // After other errors the record may still be committed, so the files stay until they expire after an hour.
         if (logged.error().code == Errc::too_large) ask_nodes(Step::discard, record.version, list_patience);
         return logged;
     }
@@ -153,7 +153,7 @@ Result<http::ConnectionOutcome> RequestedConnections::set(const auth::Caller& by
     const std::vector<os::HostPort> servers = TRY(connection::servers_of(made));
     const connection::Outbound outbound{parts_.settings.now()->settings.outbound_allow, *nodes_.get()};
     for (const os::HostPort& server : servers) {
-        // An unknown name is left to the test, and to each later attempt to connect.
+        // A host name that does not resolve is accepted here. The test and each later connect check it again.
         const auto checked = connection::checked_addresses(outbound, server);
         if (checked || checked.error().code != Errc::forbidden) continue;
         refusals_.add();
@@ -181,7 +181,8 @@ Result<http::ConnectionOutcome> RequestedConnections::remove(const auth::Caller&
     Uses uses = uses_of(name);
     if (!old && !uses.in_settings_of.empty()) return is_in_settings(name, uses.in_settings_of);
     if (!old) return make_error(Errc::not_found, "there is no connection named ", name);
-    if (!uses.is_in_all_settings) {  // or else nothing uses this one
+    // If every node's settings have this name, they take precedence, so nothing uses the connection being removed.
+    if (!uses.is_in_all_settings) {
         TRY(std::move(uses.is_complete));
         if (!uses.users.empty()) return is_in_use(name, uses.users, "it cannot be removed");
     }

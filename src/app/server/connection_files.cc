@@ -74,7 +74,7 @@ std::string ConnectionFiles::path_of(std::string_view file) const {
 }
 
 Result<std::string> ConnectionFiles::read(const std::string& id) const {
-    // The owner may rename the file meanwhile, but only in this direction.
+    // The owning thread may rename VERSION.new to VERSION at any time, but never back, so try them in this order.
     for (const std::string_view suffix : {unlogged_suffix, std::string_view()}) {
         std::ifstream file(path_of(concat(is_version_id(id) ? id : "none", suffix)), std::ios::binary);
         if (!file) continue;
@@ -91,7 +91,8 @@ Result<connection::Connection> ConnectionFiles::open(const ConnectionVersion& ve
     made.version = version.id;
     if (version.request.ca.empty()) return made;
     made.ca_file = path_of(concat(version.id, ca_suffix));
-    if (tls::Context::client(made.ca_file)) return made;  // a start needs no room on the disk
+    // Reuse a valid file, so that the server can start on a full disk.
+    if (tls::Context::client(made.ca_file)) return made;
     TRY(write_private_file(data_dir_, made.ca_file, version.request.ca));
     if (tls::Context::client(made.ca_file)) return made;
     remove_ca(version.id);
@@ -134,7 +135,7 @@ std::set<std::string> ConnectionFiles::compare(const std::set<std::string>& logg
         if (!logged.contains(id)) {
             if (since == unlogged_.end() || now_us - since->second >= unlogged_us_max) obsolete.insert(id);
         } else if (since != unlogged_.end()) {
-            // If this fails, or is lost in a crash, the file is only deleted later.
+            // If the rename fails or is lost in a crash, the only effect is that an obsolete file is deleted later.
             (void)std::rename(path_of(concat(id, unlogged_suffix)).c_str(), path_of(id).c_str());
             unlogged_.erase(since);
         }

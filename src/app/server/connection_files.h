@@ -1,11 +1,11 @@
-// The files in which a node keeps the connections that requests have made. Only the server's user can read them, and
-// no backup or archive has them. A version is a random id, and its file never changes.
+// The files in which a node stores the connections that were added through the HTTP API. Only the server's user can
+// read them, and they are in no backup or archive. A version is a random id, and its file never changes.
 //
 //   <data>/secrets/VERSION       SHA-256 of the rest | version | name | url | secret | headers | ca  (base/message.h)
 //   <data>/secrets/VERSION.new   the same, until this node has seen the version in the catalog
 //   <data>/secrets/VERSION.pem   its `ca`, because the client libraries want a file
 //
-// Owner: one thread at a time. The const methods are for any thread.
+// Owner: one thread at a time. Any thread may call the const methods.
 #pragma once
 
 #include "base/result.h"
@@ -35,15 +35,15 @@ class ConnectionFiles {
     static constexpr std::int64_t unlogged_us_max = 3'600'000'000;
     using Held = std::map<std::string, connection::Connection>;  // by version
 
-    // Reads the folder. It deletes what is damaged or half written, so that another node's copy takes its place.
+    // Reads the folder. Deletes damaged and half-written files, so that they are fetched again from another node.
     ConnectionFiles(std::string data_dir, std::int64_t now_us);
 
     std::shared_ptr<const Held> held() { return held_; }
-    // Durably. Errors: corrupt, invalid_argument, overloaded, io.
+    // Durably stores an encoded ConnectionVersion. Errors: corrupt, invalid_argument, overloaded, io.
     Status store(std::string_view bytes, std::int64_t now_us);
-    void discard(const std::string& id);  // unless it was logged
-    // Notes which versions the catalog has, and returns those that it has made obsolete. An outdated catalog may lack
-    // a version that is in use, so remove() them only if it is current.
+    void discard(const std::string& id);  // removes the version, unless it has been seen in the catalog
+    // Marks the versions in `logged` as seen in the catalog, and returns the stored versions that are obsolete. An
+    // outdated catalog may lack a version that is in use, so call remove() on them only if the catalog is current.
     std::set<std::string> compare(const std::set<std::string>& logged, std::int64_t now_us);
     void remove(const std::string& id);
 
@@ -58,7 +58,8 @@ class ConnectionFiles {
 
     const std::string data_dir_;
     std::shared_ptr<const Held> held_ = std::make_shared<const Held>();
-    std::map<std::string, std::int64_t> unlogged_;  // since when this process has had them
+    // The versions not yet seen in the catalog, each with the time at which this process stored or loaded it.
+    std::map<std::string, std::int64_t> unlogged_;
 };
 
 }  // namespace weir::server

@@ -320,7 +320,7 @@ bool is_archive_in_data_dir(const Settings& settings) {
 
 Status check_alert_connection(const Settings& settings) {
     if (settings.alerts.to.empty()) return {};
-    // A request may add it. Until then, sys.connection_missing reports it.
+    // The connection may be added later through the API. Until then, the alert sys.connection_missing reports it.
     if (!settings.outbound_allow.empty() && settings.connections->find(settings.alerts.to) == nullptr) return {};
     TRY(connection::alert_receiver(*settings.connections, settings.alerts.to));
     return {};

@@ -1,9 +1,10 @@
-// What follows the Step of a call, and its answer. Lists and records are written by base/message.h.
+// A call between nodes is a Step byte and a payload. The table shows each payload and, after ->, the answer. Lists and
+// records are encoded by base/message.h.
 //
 //   list                 -> all records                  store     a version's file -> why the node cannot use it
 //   put, drop  a record                                  discard   a version
 //   uses       a name    -> is it in the settings | is the catalog current | its users
-//   fetch      versions  -> the files of some of them    look      (it answers when it has followed the records)
+//   fetch      versions  -> the files of some of them    look      (answers once the node has applied the records)
 #include "server/requested_connections.h"
 
 #include "alert/alerts.h"
@@ -25,7 +26,7 @@ using connection::ConnectionState;
 
 constexpr std::chrono::milliseconds follow_catalog_every{250}, follow_first_shard_every{1'000};
 constexpr std::int64_t fetch_versions_every_us = 1'000'000;
-constexpr std::size_t fetched_versions_bytes_max = 32 * limits::kib;  // and one more file
+constexpr std::size_t fetched_versions_bytes_max = 32 * limits::kib;  // an answer may exceed this by one file
 
 Status check_hosts_of(const connection::Connection& made, const connection::Outbound& outbound) {
     for (const os::HostPort& server : TRY(connection::servers_of(made)))
@@ -37,7 +38,7 @@ void add_node_address(std::vector<os::HostPort>& all, const std::string& text) {
     if (const Result<os::HostPort> address = os::parse_host_port(text)) all.push_back(address.value());
 }
 
-// The ports that nodes do not tell each other.
+// Returns this node's listeners whose addresses are not reported to the other nodes.
 std::vector<os::HostPort> untold_listeners(const Settings& settings) {
     std::vector<os::HostPort> all;
     if (settings.postgres.address) all.push_back(*settings.postgres.address);
@@ -301,7 +302,7 @@ Result<std::string> RequestedConnections::carry_out(std::string_view call) {
     return allowed ? std::string() : allowed.error().detail;
 }
 
-// After an error, what was known last stays in force.
+// Brings this node's files in line with the records. After an error, the last known records stay in force.
 Status RequestedConnections::follow(bool is_asked) {
     const auto versions_of = [](const Records& all) {
         std::set<std::string> versions;
@@ -336,13 +337,14 @@ void RequestedConnections::fetch(const std::vector<std::string>& versions) {
     out(versions);
     for (const NodeAnswer& node : ask_nodes(Step::fetch, call, list_patience)) {
         if (!node.answer) continue;
-        // What cannot be stored stays missing, which sys.connection_unusable reports.
+        // A version that cannot be stored stays missing, which the alert sys.connection_unusable reports.
         for (MessageReader in(node.answer.value()); !in.at_end();)
             (void)files_.store(in.bytes(), now_us);
     }
 }
 
-// Sorted, because each change restarts the connectors that use such a connection.
+// Returns the addresses of the cluster's own listeners. The list is sorted, because any change to it restarts the
+// connectors that use a connection added through the API.
 std::vector<os::HostPort> RequestedConnections::node_addresses() {
     const auto loaded = parts_.settings.now();
     const Settings& settings = loaded->settings;

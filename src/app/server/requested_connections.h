@@ -1,13 +1,13 @@
-// The connections that requests have made, on all nodes. Their secrets never enter the log.
+// Gives all nodes the connections that were added through the HTTP API. Their secrets never enter the log.
 //
 //   1. The node that gets the request checks and tests the connection, and gives it a random version.
-//   2. It hands the version to all nodes, which store it (connection_files.h). A majority of shard 0's voters must.
+//   2. It sends the version to all nodes (connection_files.h). A majority of shard 0's voters must store it.
 //   3. It logs a record in shard 0: the name, the kind, the address, the hosts, the version and the author.
 //   4. The thread weir-secrets of each node follows the records. It fetches a version that it lacks from the other
-//      nodes, and deletes those that were replaced. A node of another shard asks shard 0 for them every second.
+//      nodes, and deletes replaced versions. A node of another shard asks shard 0 for the records every second.
 //
 // A node uses only the version that the record names. connection_changes.cc has the first three steps.
-// Thread-safe. The changes block.
+// Thread-safe. set() and remove() block.
 #pragma once
 
 #include "auth/activity.h"
@@ -41,14 +41,15 @@ void record_fields(auto& wire, auto& record) {
     wire(record.name, record.kind, record.address, record.hosts, record.version, record.author);
 }
 
-// The connections of the settings, and those of `logged` that this node can use. The others are listed as unusable.
+// Returns the connections from the settings, plus the connections in `logged` that this node can use. The rest of
+// `logged` is listed as unusable.
 connection::Connections merged_connections(const connection::Connections& of_settings,
                                            const std::vector<ConnectionRecord>& logged,
                                            const ConnectionFiles::Held& held, const connection::Outbound& outbound);
 
 class RequestedConnections {
   public:
-    // All of them outlive this object.
+    // Everything that these members refer to must outlive this object.
     struct Parts {
         const CurrentSettings& settings;
         catalog::Catalog& catalog;
@@ -66,9 +67,9 @@ class RequestedConnections {
     void start(cluster::CallThreads& threads, std::vector<os::HostPort> listening);
     void stop();
 
-    // With those of the settings. It waits neither for the disk nor for another node.
+    // Returns all connections, including those from the settings. Never waits for the disk or for another node.
     std::shared_ptr<const connection::Connections> now() const;
-    std::vector<std::string> names() const;  // also of the unusable ones
+    std::vector<std::string> names() const;  // includes the unusable connections
 
     // Errors: invalid_argument; forbidden (connection/outbound.h); conflict (the name is in a node's settings, it is in
     // use as another kind, or the test has failed); not_leader; those of Catalog::put_object().
@@ -79,7 +80,7 @@ class RequestedConnections {
 
   private:
     using Records = std::vector<ConnectionRecord>;
-    // The first byte of a call. Those from `store` on go to weir-secrets, as ShardCall::connection_files.
+    // The first byte of a call. `store` and later steps run on weir-secrets, and travel as ShardCall::connection_files.
     enum class Step : std::uint8_t { list, put, drop, uses, fetch, store, discard, look };
     struct Wish {
         std::string call;
@@ -100,21 +101,21 @@ class RequestedConnections {
     };
     struct Uses {
         std::vector<std::string> users = {};
-        std::vector<std::string> in_settings_of = {};  // nodes
+        std::vector<std::string> in_settings_of = {};  // the nodes whose settings have this name
         bool is_in_all_settings = true;
-        Status is_complete = {};  // every shard has named its users
+        Status is_complete = {};  // an error unless every shard has reported its users
     };
     static constexpr std::chrono::milliseconds catch_up_patience{1'500}, list_patience{3'000}, node_patience{10'000};
 
     bool is_in_first_shard() const { return parts_.shards == nullptr || parts_.shards->own() == cluster::first_shard; }
     Records records() const;
-    Result<Records> current_records() const;  // as of now in all of the cluster
+    Result<Records> current_records() const;  // like records(), but up to date with shard 0
     Result<std::string> answer(std::string_view call) const;
     Result<std::string> answer_uses(const std::string& name) const;
-    // Asks all nodes at once. One that is away gets no call, and has an error as its answer.
+    // Asks all nodes at once. A node that is away is not called, and its answer is an error.
     std::vector<NodeAnswer> ask_nodes(Step step, const std::string& bytes, std::chrono::milliseconds patience);
 
-    // Of weir-secrets.
+    // These methods run on the thread weir-secrets.
     void run();
     Result<std::string> carry_out(std::string_view call);
     Status follow(bool is_asked);
@@ -134,17 +135,17 @@ class RequestedConnections {
     const Parts parts_;
     const std::string node_;
     const obs::Counter refusals_;
-    ConnectionFiles files_;  // of weir-secrets
+    ConnectionFiles files_;  // owned by weir-secrets
     os::Snapshot<ConnectionFiles::Held> held_;
-    os::Snapshot<Records> fetched_{std::make_shared<const Records>()};  // outside of shard 0
+    os::Snapshot<Records> fetched_{std::make_shared<const Records>()};  // the records, on nodes outside shard 0
     os::Snapshot<std::vector<os::HostPort>> nodes_{nullptr};
     mutable os::Snapshot<Merged> merged_{nullptr};
-    // Of weir-secrets.
+    // After start(), only the thread weir-secrets uses the next four members.
     std::vector<os::HostPort> listening_;
-    std::map<std::string, std::vector<os::HostPort>> addresses_;  // by node; kept while it is away
+    std::map<std::string, std::vector<os::HostPort>> addresses_;  // by node; kept while the node is away
     std::int64_t next_fetch_us_ = 0;
     bool has_listed_ = false;
-    os::Inbox<Wish> wishes_{0};  // at most one for each thread of the cluster that waits
+    os::Inbox<Wish> wishes_{0};  // holds at most one call for each waiting thread in the cluster
     std::jthread thread_;
 };
 

@@ -32,7 +32,7 @@ FileInput input_of(const ConfigFile& file, const FileEntry& entry, const Setting
 // Keys and sections that no setting has, each as such an error.
 std::vector<Error> unknown_names(const ConfigFile& file);
 
-// connection_settings.cc: the tables [connections.NAME], and the variable that says the same.
+// connection_settings.cc: outbound.allow, the tables [connections.NAME], and the variable that says the same.
 // The secrets are not read yet, and no error repeats a URL.
 Status apply_outbound_allow(const SettingInput& input, Settings& settings);
 Status check_outbound_allow(const std::vector<std::string>& allow, bool is_insecure);

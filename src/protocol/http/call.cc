@@ -29,7 +29,7 @@ bool changes_nothing(const Call& call, const Parameters& parameters, const Answe
         case RouteId::unpack:
         case RouteId::test_connection:
         case RouteId::iceberg:
-        case RouteId::set_connection:  // these two are audited with their hosts, where those are known
+        case RouteId::set_connection:  // these two write their own audit rows, which include the hosts
         case RouteId::remove_connection:
         case RouteId::first_key:  // these three know their caller only in the handler
         case RouteId::sso:

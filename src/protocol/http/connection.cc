@@ -539,7 +539,8 @@ void Loop::submit_events(Connection& c) {
     std::string body = c.parser->take_body();
     if (c.foreign && !c.plan.translate) return answer(c, c.foreign->handshake(body));
     count_body(c, body.size());
-    // The senders of hooks and browsers do not try again, and agents give up early.
+    // Requests from webhooks and browsers are never held, because those senders do not retry. Agents that use a foreign
+    // protocol time out early, so they get the short hold.
     if (c.plan.request_fields.empty()) c.plan.hold_ms = c.foreign ? replica::short_hold_ms : replica::long_hold_ms;
     c.ticket = intake_.submit(c.id.value, std::move(c.plan), std::move(body), c.body.take());
 }

@@ -63,8 +63,8 @@ struct ConnectionWish {
 struct ConnectionOutcome {
     std::string kind, address;
     bool existed = false;
-    std::vector<std::string> users = {};  // sinks, sources and alerts
-    std::string found = {};               // by the test
+    std::vector<std::string> users = {};  // the sinks, sources and alerts that use the connection
+    std::string found = {};               // what the connection test found
     std::vector<std::string> warnings = {};
 };
 
@@ -94,7 +94,7 @@ struct ServerOptions {
         {};
     // Returns what it found out, on a thread of the pool; empty: this server has no connectors.
     std::function<Result<std::string>(const std::string& name)> test_connection = {};
-    // The same (server/requested_connections.h).
+    // These two also run on a thread of the pool, and may be empty. See server/requested_connections.h.
     std::function<Result<ConnectionOutcome>(const auth::Caller&, const std::string& name, const ConnectionWish&)>
         set_connection = {};
     std::function<Result<ConnectionOutcome>(const auth::Caller&, const std::string& name)> remove_connection = {};

@@ -487,13 +487,14 @@ Checked<Session::HeldReads> Session::include_held_rows(const Command& command,
     if (savepoints_.empty() || held_.count() == 0 || query::mentions_table(translation.sql, pgsql::activity_table))
         return HeldReads();
     const Job job = TRY(begin_job());
-    // The rows do not travel with a change to another shard.
+    // Held rows are not sent along with a change that runs in another shard.
     const statement::Context& context = engine_->context();
     const auto present = context.catalog.snapshot();
     if (command.is_translated && present->source(present->declared_name(command.change.table)) == nullptr)
         return HeldReads();
     HeldReads reads{.stored = std::vector<std::string>()};
-    bool is_target = command.is_for_update();  // the first FROM of a SELECT FOR UPDATE, which is edited
+    // The first FROM of a SELECT FOR UPDATE is the table that is edited, so it is not substituted.
+    bool is_target = command.is_for_update();
     std::size_t row_count = 0, column_count = 0, view_count = 0;
     const auto with_held = [&](const HeldRows& rows, std::span<const std::string> columns) {
         const auto part =
@@ -506,7 +507,8 @@ Checked<Session::HeldReads> Session::include_held_rows(const Command& command,
         }
         return source;
     };
-    // Within a plain view, only tables get their held rows. The view may read more of an event than its columns.
+    // Inside a plain view, only tables get their held rows. Streams do not, because the view may read parts of an event
+    // that are not columns.
     std::function<std::optional<std::string>(const std::string&)> within_view;
     within_view = [&](const std::string& name) {
         const auto may_show = [&](const HeldRows& rows) { return statement::may_show_held(context, name, rows); };
@@ -561,7 +563,8 @@ bool Session::misses_held_rows(const Engine& engine, const HeldReads& reads) con
     });
 }
 
-// A change that decides by outdated rows can remove or overwrite the wrong ones.
+// Warns of or refuses a change that may not see its transaction's held rows, because it could remove or overwrite the
+// wrong rows.
 Checked<> Session::check_sees_held_rows(const Engine& engine, const Job& job, const Portal& portal) {
     const Command& command = portal.prepared->command;
     const bool is_constant = command.is_insert() && !portal.translation.error && !portal.translation.reads_streams;

@@ -86,7 +86,8 @@ class Session {
     };
     struct HeldReads {
         std::vector<std::string> streams = {};  // whose held rows the translation reads (statement/held_query.h)
-        std::optional<std::vector<std::string>> stored = {};  // what it reads without held rows. Nothing: not known
+        // The relations that the translation reads without held rows; nullopt: unknown.
+        std::optional<std::vector<std::string>> stored = {};
     };
     struct Portal {
         std::shared_ptr<const Prepared> prepared;

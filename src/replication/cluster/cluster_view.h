@@ -85,8 +85,8 @@ struct ClusterView {
     LogIndex archived() const;        // the archive needs no entry up to this index
     LogIndex others_applied() const;  // see replica::AdmissionBoard
     std::vector<apply::VoterDisk> voters_disks() const;
-    // An entry after `checkpointed` that would give this node its disk space back, and that a healthy node has applied.
-    // 0: there is none, or this node is not a full follower.
+    // Returns the index of an entry after `checkpointed` that would free disk space on this node, and that a healthy
+    // node has applied. Returns 0 if there is none, or if this node is not a follower with a full disk.
     LogIndex drop_ahead(LogIndex checkpointed) const;
     std::vector<ObjectId> views_to_go_live() const;  // built on every voter that keeps up
     // Why the format cannot be raised to the newest now; "": it can. Absent nodes and learners count, because they

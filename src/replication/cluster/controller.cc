@@ -198,8 +198,8 @@ void Controller::follow_scrubs(const ClusterView& cluster_view) {
     }
 }
 
-// The reserve takes a node to a DROP that is near. But the others go on while it is full, and the entries between may
-// not fit at all.
+// The disk reserve lets a full node reach a DROP that is only a few entries ahead. But the other nodes keep writing
+// while it is full, so the entries before the DROP may not fit at all. This function reports a node that is stuck.
 void Controller::watch_full_disk(const ClusterView& cluster_view) {
     constexpr std::int64_t stuck_us = 5 * second_us;
     const LogIndex drop = cluster_view.drop_ahead(shard_.load()->checkpointed());

@@ -61,7 +61,8 @@ struct ControllerOptions {
     std::function<std::vector<Member>()> all_nodes = nullptr;
     std::function<void(const Roster&)> ticked = nullptr;
     ReadShards shards = nullptr;
-    // The disk is too full for this node to reach that entry, which would free space. Repeated while that lasts.
+    // Called with the index of an entry that would free space, when this node's disk is too full to reach that entry.
+    // The call is repeated on every tick while the node is stuck.
     std::function<void(LogIndex)> cannot_reach_drop = nullptr;
 };
 
@@ -148,7 +149,7 @@ class Controller {
     std::int64_t keep_until_us_ = 0, next_second_us_ = 0, next_hand_over_us_ = 0, next_raise_us_ = 0;
     std::string cut_off_from_;  // ClusterView::cut_off_from(), once that has lasted
     std::int64_t links_fine_at_us_ = 0;
-    LogIndex progress_index_;  // the visible one
+    LogIndex progress_index_;  // report_.applied, as watch_full_disk() last saw it
     std::int64_t progressed_us_ = 0;
     bool waits_for_voters_ = false, is_leaving_ = false;
     std::deque<std::pair<LogIndex, std::int64_t>> commits_;  // when each index was first known to be committed

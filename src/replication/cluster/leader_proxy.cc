@@ -41,7 +41,7 @@ struct Open {
     std::function<void(replica::IngestOutcome&&)> answered;  // of events; else:
     log::ControlDone applied;
     bool gives_id = false;
-    std::int64_t hold_until_us = 0;  // however many leaders get it; 0: none may hold it
+    std::int64_t hold_until_us = 0;  // one deadline for all leaders that get the request; 0: it may not be held
     LogIndex seen;                   // committed here when it came: the stream that it names is defined by then
     std::int64_t until_us = 0, not_before_us = 0;
     Term sent_in;              // 0: nobody has it

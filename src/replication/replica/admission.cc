@@ -72,7 +72,8 @@ std::size_t entry_bytes_of(const IngestRequest& request) {
     return sum_of_requests(request, own_entry_bytes_of);
 }
 
-// Those that flows will read. The records of an open transaction count when it releases them.
+// Returns how many of the request's events flows will read. The records of an open transaction count only when the
+// transaction releases them.
 std::uint64_t flow_events_of(const IngestRequest& request) {
     if (!request.batch) return request.events ? request.events->raw.size() : 0;
     return request.batch->transaction && !is_released(request) ? 0 : static_cast<std::uint64_t>(request.batch->count);
@@ -575,7 +576,7 @@ bool Admission::waits_for_disk(const IngestRequest& request, std::int64_t now_us
 }
 
 bool Admission::has_next_request(std::int64_t now_us) {
-    // Each turn holds one request.
+    // Each iteration moves one request from the front of requests_ to held_.
     for (; requests_.empty() || requests_.front().hold_ms > 0; requests_.pop_front()) {
         if (std::optional<IngestRequest> due = held_.take_due(next_index_, now_us)) {
             requests_.push_front(std::move(*due));
@@ -583,7 +584,7 @@ bool Admission::has_next_request(std::int64_t now_us) {
         }
         if (requests_.empty()) return false;
         IngestRequest& next = requests_.front();
-        // With a short backlog, an estimate is not worth its time.
+        // With a short backlog nothing is held, so skip the work of estimating the request's load.
         const bool knows_cost = throttle_.knows_cost(next.stream->id);
         if (knows_cost && held_.count() == 0 && throttle_.backlog_us() == 0) break;
         const Throttle::Load load{next_index_, next.stream->id, entry_bytes_of(next), disk_cost_of(next).bytes + 1,
@@ -596,7 +597,7 @@ bool Admission::has_next_request(std::int64_t now_us) {
     return true;
 }
 
-// The held requests get the same answer as the others, which came later.
+// Moves all held requests back to the front of requests_, so that they are refused like the requests that came later.
 void Admission::end_holding() {
     for (std::ptrdiff_t at = 0; std::optional<IngestRequest> held = held_.take_due(next_index_, INT64_MAX); at++)
         requests_.insert(requests_.begin() + at, std::move(*held));

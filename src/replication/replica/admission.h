@@ -269,7 +269,8 @@ class Admission {
     bool needs_new_entry(const IngestRequest& request);
     Status check_streams(const IngestRequest& request);
     void admit(IngestRequest&& request);
-    bool has_next_request(std::int64_t now_us);  // at the front of requests_, once it has held those that must wait
+    // Holds the requests that must wait. Returns whether a request is ready at the front of requests_.
+    bool has_next_request(std::int64_t now_us);
     void end_holding();
     void throttle(const IngestRequest& request, const Throttle::Load& load, const std::vector<Throttle::Load>& others,
                   Waiter& waiter);

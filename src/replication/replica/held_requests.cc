@@ -38,7 +38,8 @@ std::optional<IngestRequest> HeldRequests::take_due(LogIndex next_entry, std::in
     if (oldest == nullptr) return std::nullopt;
     Held due = std::move(oldest->front());
     oldest->pop_front();
-    // Many flows work once for each entry. So when one request must go on, those that soon would share its entry.
+    // Many flows have a fixed cost per entry. So when a request reaches its deadline, the stream's requests that are
+    // close to their own deadlines are released with it, and share its entry.
     for (auto next = oldest->begin(); now_us >= due.until_us && next != oldest->end() && next->until_us > now_us;
          ++next) {
         if (next->until_us - now_us > (next->until_us - next->request.arrived_us) / 4) break;

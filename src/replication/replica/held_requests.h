@@ -1,8 +1,9 @@
 // The requests that wait before they enter the log, because their streams cause a long backlog, or might (throttle.h).
 //
-// Holding refuses nothing. A request goes on when the backlog has room for it, when it has waited for as long as its
-// door allows, or when too many wait. The requests of one stream keep their order. One that may not be held at all
-// passes them: it is another sender's, and if it took them along, one hook a second would end the backpressure.
+// Holding refuses nothing. A request is released when the backlog has room for it, when it has waited for as long as
+// its door allows, or when too many requests wait. The held requests of one stream keep their order. A request that may
+// not be held at all overtakes them, because it comes from another sender. If it released them instead, one webhook per
+// second would end the backpressure.
 //
 // Owner: the admission thread.
 #pragma once
@@ -25,8 +26,8 @@ class HeldRequests {
 
     // Takes the request if it has to wait. `load.index` is the entry that it would join now.
     bool hold(IngestRequest& request, const Throttle::Load& load);
-    // Returns a request that may go on, and will not be held again. Add it to the throttle before the next call.
-    // With the time INT64_MAX, every request may.
+    // Returns a request that may enter the log now, and that will not be held again. Add it to the throttle before the
+    // next call. If `now_us` is INT64_MAX, every request is due.
     std::optional<IngestRequest> take_due(LogIndex next_entry, std::int64_t now_us);
     void on_backlog_changed() { next_look_us_ = INT64_MIN; }
 
@@ -39,11 +40,11 @@ class HeldRequests {
     struct Held {
         IngestRequest request;
         Throttle::Load load;
-        std::int64_t until_us = 0;  // never later than that of the stream's next request
+        std::int64_t until_us = 0;  // the deadline; never later than the deadline of the stream's next request
     };
 
     const Throttle& throttle_;
-    std::unordered_map<ObjectId, std::deque<Held>> by_stream_;  // none is empty
+    std::unordered_map<ObjectId, std::deque<Held>> by_stream_;  // no queue is empty
     std::size_t count_ = 0;
     std::uint64_t bytes_ = 0;
     std::int64_t next_look_us_ = INT64_MAX;

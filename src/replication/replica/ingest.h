@@ -186,8 +186,9 @@ struct RowsRead {
     std::string deletion = {};    // a DELETE or UPDATE for the archive. The intake copies it into IngestRequest::mark
 };
 
-// For IngestRequest::hold_ms. The doors wait for 30 s, and a node that relays a request for 25 s. The short time is for
-// senders that may give up after ten seconds, and is no longer than an answer may be delayed anyway.
+// Values for IngestRequest::hold_ms. Both are below the timeouts of the doors (30 s) and of a node that relays a
+// request (25 s). The short hold is for senders that may give up after ten seconds. It is no longer than the throttle
+// may delay an answer anyway.
 constexpr std::uint16_t long_hold_ms = 20'000, short_hold_ms = 5'000;
 
 struct IngestRequest {

@@ -30,7 +30,7 @@
 namespace weir::replica {
 
 std::string encode_request(const IngestRequest& request);
-// Changes an encoded request. It must have been encoded with a `hold_ms` above 0.
+// Overwrites `hold_ms` in an encoded request, which must have been encoded with a `hold_ms` above 0.
 void set_hold_ms(std::string& request, std::uint16_t hold_ms);
 // `stream_named`: null where there is none. `done`, `relay` and the key's `answer` are the caller's to set.
 // Errors: corrupt; not_found (the stream is not known here, or only by an older definition); recovering (the

@@ -10,7 +10,7 @@ namespace weir::replica {
 namespace {
 
 constexpr double rate_window_us = 4'000'000;     // longer than the pause between two row commits
-constexpr std::uint64_t large_part_divisor = 4;  // of the largest part
+constexpr std::uint64_t large_part_divisor = 4;  // a part is large if it has at least 1/4 of the largest part's work
 
 }  // namespace
 
@@ -29,7 +29,7 @@ Throttle::Totals Throttle::count(Totals before, const Load& load, Part& part) co
     if (std::exchange(part.last_entry, load.index) != load.index) part.last_entry_events = 0;
     double ns = 0;
     if (const auto found = costs_->find(load.stream); found != costs_->end()) {
-        // Nobody knows which of the two costs a flow has, so an entry counts with the higher one.
+        // It is not known whether a flow's cost is per event or per entry, so an entry counts with the higher cost.
         const auto entry_ns = [&cost = found->second](std::uint64_t events) {
             return events == 0 ? 0 : std::max(cost.entry_ns, cost.event_ns * static_cast<double>(events));
         };
@@ -129,7 +129,7 @@ bool Throttle::is_small(Totals through) const {
            through.measured_ns - applied_.measured_ns <= backlog_measured_ns_min;
 }
 
-// Work takes at least its CPU time, whatever the rate was for other work.
+// The result is at least the measured CPU time, because the recent rate may come from cheaper work.
 std::int64_t Throttle::backlog_us_through(Totals through) const {
     if (is_small(through)) return 0;
     const double cpu_us = static_cast<double>(through.measured_ns - applied_.measured_ns) / 1000;

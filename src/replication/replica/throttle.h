@@ -1,16 +1,16 @@
 // Bounds apply's backlog by time, and slows only the streams that cause it.
 //
-//   above two seconds     their answers are delayed. The events are stored as soon as any others
+//   above two seconds     their answers are delayed, but their events are stored without delay
 //   above three seconds   their requests are held before they enter the log (held_requests.h), because many connections
-//                         defeat a delay
+//                         can keep the backlog growing despite delayed answers
 //
 // A request's work is an estimate from its size, plus what apply has measured of the flows that read its stream. The
 // backlog's time is its work at apply's recent rate. So a stall of apply slows nobody until that much work has piled
 // up.
 //
-// The first events that a new flow reads have no known cost, and a moment is enough to admit minutes of work. So until
-// the cost is sure, a stream's requests are held while its backlog has more events than were measured. That number
-// doubles with each row commit.
+// The cost of a new flow is unknown at first, and minutes of work can be admitted in a moment. So until enough events
+// have been measured, a stream's requests are held while its backlog has more events than were measured. The number of
+// measured events doubles with each row commit.
 //
 // Owner: the admission thread.
 #pragma once
@@ -33,10 +33,10 @@ class Throttle {
   public:
     static constexpr std::int64_t backlog_us_max = 2'000'000, admitted_backlog_us_max = 3'000'000;
     static constexpr std::int64_t delay_us_max = 5'000'000;  // from a request's arrival; the doors wait for 30 s
-    // Apply may put off so little on purpose, and its time says nothing about apply's rate.
+    // Apply may defer a backlog this small on purpose, so the time that it takes says nothing about apply's rate.
     static constexpr std::uint64_t backlog_bytes_min = 256 * limits::kib, backlog_measured_ns_min = 100'000'000;
     // A door keeps a request's memory until it has the answer, and refuses others when that is used up.
-    static constexpr std::uint64_t delayed_bytes_max = 32 * limits::mib;  // with the requests that are held
+    static constexpr std::uint64_t delayed_bytes_max = 32 * limits::mib;  // includes the held requests
     static constexpr std::size_t delayed_max = 4096;
 
     using Done = std::function<void(IngestOutcome&&)>;
@@ -57,8 +57,8 @@ class Throttle {
     // Whether the request should wait before it is added. It never should if its stream has no backlog.
     bool should_hold(const Load& load) const;
     bool knows_cost(ObjectId stream) const { return measured_events(stream) >= log::EventCost::sure_events; }
-    // The entry defines a view over the stream. Apply may take long for it, and only then says that the cost is
-    // unknown.
+    // Notes that `entry` defines a view over the stream. The stream's cost counts as unknown from now on, because apply
+    // may take long to process the entry, and reports the unknown cost only afterwards.
     void expect_view(ObjectId stream, LogIndex entry) { expected_views_[stream] = entry; }
     // Returns whether the request feeds too long a backlog.
     bool add(const Load& load);
@@ -66,7 +66,8 @@ class Throttle {
     // that has come and the delay has ended, on the thread of the later one.
     Done delay(Done done, std::int64_t arrived_us);
 
-    // The new costs also count for the backlog, so its cause is known as soon as one of its requests is applied.
+    // Recomputes the backlog with the new costs. So the stream that causes a backlog is known as soon as one of its
+    // requests has been applied.
     void set_costs(std::shared_ptr<const log::EventCosts> costs);
     void on_work_begins(std::int64_t now_us) { measured_us_ = now_us; }  // apply had nothing to do until now
     void on_applied(LogIndex index, std::int64_t now_us);
@@ -84,7 +85,7 @@ class Throttle {
     };
     struct Counted {
         Load load;
-        Totals through = {};  // with this load
+        Totals through = {};  // the totals up to and including this load
     };
     // A stream's part of the backlog.
     struct Part {
@@ -96,13 +97,14 @@ class Throttle {
     struct Answer;
     struct Delayed {
         std::shared_ptr<Answer> answer;
-        std::uint64_t load_number = 0;  // counts all loads, from 0
+        std::uint64_t load_number = 0;  // the position of the request's load among all loads, from 0
         std::uint64_t bytes = 0;
         std::int64_t until_us = 0;
     };
 
     Totals added() const { return loads_.empty() ? applied_ : loads_.back().through; }
-    Totals count(Totals before, const Load& load, Part& part) const;  // adds the load to both
+    // Adds the load to `part`, and returns `before` plus the load.
+    Totals count(Totals before, const Load& load, Part& part) const;
     std::uint64_t measured_events(ObjectId stream) const;
     bool is_large(const Part& part) const;
     void find_largest();
@@ -111,11 +113,11 @@ class Throttle {
     void release_first();
 
     std::shared_ptr<const log::EventCosts> costs_ = std::make_shared<log::EventCosts>();
-    std::unordered_map<ObjectId, LogIndex> expected_views_;  // in entries that are not applied
-    std::deque<Counted> loads_;                              // that are not applied
+    std::unordered_map<ObjectId, LogIndex> expected_views_;  // by stream: the unapplied entry that defines a view
+    std::deque<Counted> loads_;                              // the loads that are not applied yet
     std::uint64_t applied_loads_ = 0;
     std::unordered_map<ObjectId, Part> parts_;
-    std::uint64_t largest_work_ = 0;  // of those
+    std::uint64_t largest_work_ = 0;  // the largest `work` in parts_
     Totals applied_;
     double recent_work_ = 0, recent_us_ = 0;  // apply's rate
     std::int64_t measured_us_ = 0;

@@ -15,7 +15,7 @@ namespace {
 constexpr std::string_view copy_magic = "weircopy";
 constexpr std::size_t manifest_bytes_max = 64 * limits::mib;
 constexpr std::size_t copy_name_bytes_max = 128;
-constexpr std::uint64_t install_bytes = 32 * limits::mib;  // beside the copy: for the log, and for the start
+constexpr std::uint64_t install_bytes = 32 * limits::mib;  // space beyond the copy, for the log and for startup
 
 Status remove_if_present(os::Disk& disk, const std::string& path) {
     Status removed = disk.remove(path);
@@ -83,7 +83,8 @@ class Downloader {
         }
     }
 
-    // On a full node, most of the space may be taken by what the others have dropped.
+    // Removes this node's event and column files that the copy does not list, if the copy fits only then. On a full
+    // node, most of the space may be taken by data that the other nodes have already dropped.
     Status make_room(const std::set<std::string>& listed) {
         std::uint64_t needed = install_bytes, unlisted_bytes = 0;
         for (const CopyManifest::File& file : manifest_.files) {

@@ -81,8 +81,9 @@ struct Download {
     std::function<bool(std::uint64_t bytes, std::uint64_t total)> progress;
     std::string member = {};  // the receiver's address, which the copy's membership must have; "": it is a backup
     std::function<Status(Format)> before_format = {};  // gets the copy's format before any file is written
-    // If it is set and the copy fits in no other way, the events and column files in `own_files` that the copy does not
-    // have are removed. It is called first: the node cannot serve with its own data afterwards.
+    // If this callback is set and the copy fits in no other way, the event and column files in `own_files` that the
+    // copy does not have are removed. The callback runs before the removal, after which the node cannot serve its own
+    // data.
     std::function<void()> before_removing = {};
 };
 // Fetches all files and syncs them. Files that an interrupted download left are kept if their checksums match.

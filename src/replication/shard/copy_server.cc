@@ -69,7 +69,8 @@ Result<std::string> CopyServer::open(Copies::iterator copy, const CopyRequest& r
             return make_error(Errc::overloaded, "the server is sending ", copies_max, " copies already");
         remove(oldest);
     }
-    // Only the databases are copied. A node that lives on the cuts of MIN may never have twice its reserve free.
+    // Preparing a copy needs space only for the databases. Twice the reserve is not always required, because a node
+    // that gets its space by cutting streams with MIN may never have that much free.
     const std::string own = shard_dir(options_.data_dir, options_.shard);
     std::uint64_t copied_bytes = 8 * limits::mib;  // for the small files, and for growth
     for (const char* name : {"/view.db", "/view.db-wal", "/state/data.mdb"})

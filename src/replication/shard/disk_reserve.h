@@ -17,7 +17,7 @@ namespace weir::shard {
 
 // Whether applying the entry can remove files, or make retention do so.
 bool frees_disk_space(const log::Entry& entry);
-// The same without retention, which comes every few seconds.
+// Like frees_disk_space(), but ignores retention, which is logged every few seconds.
 bool is_drop_by_user(const log::Entry& entry);
 
 class DiskReserve {

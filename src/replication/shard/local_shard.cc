@@ -282,7 +282,7 @@ class Shard final : public LocalShard {
     DiskWatch disk_watch_{clock_};
     std::atomic<std::uint64_t> frees_at_{0};  // the last entry that frees disk space
     std::atomic<std::uint64_t> last_drop_{0};
-    // The free space that would let in the last request that did not fit, and until when that counts.
+    // The free space that the last request that did not fit would have needed, and the time at which that need expires.
     std::atomic<std::uint64_t> free_bytes_wanted_{0};
     std::atomic<std::int64_t> free_bytes_wanted_until_us_{0};
     std::atomic<std::int64_t> reads_until_us_{0};
@@ -1029,8 +1029,9 @@ void Shard::note_room_wanted(const replica::IngestRequest& request, std::span<co
     free_bytes_wanted_until_us_ = clock_.monotonic_us() + refusal_counts_us;
 }
 
-// For a sender whose request does not fit, ingest has stopped. Only the leader's disk decides that, so its need counts
-// for every voter. No request causes cuts beyond DiskLevels::enough.
+// Adds the space that a refused request needs to the voters' shortfalls, because ingest has stopped for its sender.
+// Only the leader's disk decides whether a request fits, so the leader's need counts for every voter. A request never
+// causes cuts beyond DiskLevels::enough.
 void Shard::add_refused_need(apply::DiskShortfall own, VoterDisks& voters) {
     const std::uint64_t enough = apply::DiskLevels(disk_.capacity_bytes(dir_), options_.disk_reserve_bytes).enough;
     const std::uint64_t wanted = free_bytes_wanted_;

@@ -127,7 +127,8 @@ class LocalShard : public shard::Handle {
     // In a cluster, the leader cuts streams with MIN by the shortfalls that all voters report. Any thread.
     virtual apply::DiskShortfall disk_shortfall() const = 0;
     virtual void set_voters_disks(std::vector<apply::VoterDisk> voters) = 0;
-    virtual LogIndex last_drop() const = 0;  // the last entry of its log that is_drop_by_user(); since the start
+    // Returns the last entry for which is_drop_by_user() is true, among those written since the start; 0 if none.
+    virtual LogIndex last_drop() const = 0;
 };
 
 }  // namespace weir::shard

@@ -67,7 +67,8 @@ WhyTarget why_target(const WhyOptions& options, const Json& stream) {
         WhyTarget target{{position}};
         const record::Column* id = key.size() == 1 ? &schema.columns[static_cast<std::size_t>(key[0])] : nullptr;
         if (id == nullptr || id->type != record::ColumnType::text) return target;
-        // A text such as 12:7 can also be an id. That comes first, because --where can name the position.
+        // A text such as 12:7 can also be an id. The id is tried first, because the user can still select the position
+        // with --where.
         target.conditions = id_conditions(schema, *id, text);
         target.conditions.push_back(position);
         return target;

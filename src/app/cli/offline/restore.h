@@ -42,7 +42,7 @@ Result<shard::CopyManifest> fetch_copy(const Console& console, os::Disk& disk, c
 // The names of the keys, logins and dashboard links that a copy has, and of the connections that it needs.
 struct BackupAccess {
     std::set<std::string> keys, logins, links;
-    std::set<std::string> requested;                                         // connections that requests have made
+    std::set<std::string> requested;                                         // connections added through the API
     std::map<std::pair<std::string, std::string>, std::string> connections;  // by the kind and name of their user
     std::int64_t last_append_ms = 0;
 

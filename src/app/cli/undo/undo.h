@@ -67,7 +67,8 @@ Status undo_drop(Undoing& undo, const record::Stream& object);
 Status undo_delete(Undoing& undo, const record::Stream& object, const catalog::LiveShard::Object& live);
 // Whether the removal has only deleted rows that the table did not have, or has not moved a stream's start.
 Result<bool> has_removed_nothing(Undoing& undo, const record::Stream& table);
-// Returns how many writes since the moment have replaced a row. `erased` rows have gone since then, and no others.
+// Returns how many writes since the moment have replaced an existing row. `erased` must be the total number of rows
+// that were removed since the moment.
 Result<std::int64_t> count_replacements(Undoing& undo, const record::Stream& table, std::int64_t erased);
 // Adds a line for each reader of the missing events, and a risk for those that may get a wrong value.
 Status describe_readers(Undoing& undo, const catalog::LiveShard::Object& source, const record::Schema& schema);

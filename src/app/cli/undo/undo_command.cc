@@ -37,7 +37,8 @@ struct FetchedMoment {
     std::optional<std::set<ObjectId>> reached = std::nullopt;
     std::vector<archive::Mark> marks = {};  // of the whole history, without those of rows
     std::optional<archive::Mark> removal = std::nullopt;
-    std::optional<std::int64_t> erased = std::nullopt;  // by that, if it is an erasing DELETE whose count is known
+    // The number of rows that `removal` erased, if it is an erasing DELETE whose count is known.
+    std::optional<std::int64_t> erased = std::nullopt;
 };
 
 // Also removes the folders of killed commands, which hold a whole shard's data. A running command locks its folder.
@@ -204,7 +205,8 @@ class UndoCommand {
             append_all(refusal.detail, ". To get the replaced rows, add --to TIME ", advice);
             return refusal;
         }
-        // Without a later removal no row is missing, except in a format that does not list all of them.
+        // If no removal follows the moment, no row is missing. Some formats do not list every removal, so the table's
+        // changes are also checked for deleted rows.
         if (!undo.has_chosen_moment || undo.removal || TRY(count_replacements(undo, object, 0)) <= 0 ||
             TRY(has_deleted_rows(undo, object)))
             return {};

@@ -359,7 +359,8 @@ Status undo_delete(Undoing& undo, const record::Stream& object, const LiveShard:
     return DeleteUndo(undo, object, live, TRY(live_definition(live))).run();
 }
 
-// Each write has either added a row or replaced one. One query counts both, because the senders go on.
+// Each write has either added a row or replaced one. A single query counts the writes and the rows, so that the two
+// counts agree while senders keep writing.
 Result<std::int64_t> count_replacements(Undoing& undo, const record::Stream& table, std::int64_t erased) {
     const LiveShard::Object* const live = undo.live.find(table.id);
     if (live == nullptr || !table.is_table() || table.is_derived || !undo.options.as.empty()) return 0;

@@ -24,7 +24,7 @@ struct Problem {
     std::int64_t position = -1;           // byte in the statement, -1: none
     std::int64_t line = -1, column = -1;  // of that byte, both from 1
     std::string resume_from = {};         // the cursor of a log_changed() error
-    std::string outbound_allow = {};      // the entry that the setting lacks
+    std::string outbound_allow = {};      // the entry to add to outbound.allow, if a host was refused
 };
 
 // The error for a cursor whose events were lost in a restore, and the members that it adds to an error's JSON object:

@@ -345,7 +345,7 @@ inline constexpr auto routes = std::to_array<Route>({
     open_route(RouteId::shell, "shell", "/find"),
     open_route(RouteId::shell, "shell", "/traces"),
     open_route(RouteId::shell, "shell", "/traces/*"),
-    open_route(RouteId::shell, "shell", "/series"),  // the screen Metrics; /metrics is for Prometheus
+    open_route(RouteId::shell, "shell", "/series"),  // the page's Metrics screen; /metrics is for Prometheus
     open_route(RouteId::shell, "shell", "/views"),
     open_route(RouteId::shell, "shell", "/v/*"),
     open_route(RouteId::shell, "shell", "/dead-letters"),

@@ -27,7 +27,7 @@ struct SqlRequest {
     std::optional<bool> careful;         // as in auth::Caller
     std::string time_zone;               // empty: UTC
     std::string binding;                 // as in a statement::Request
-    std::vector<std::string> customers;  // it is a preview of what they get; empty: it is none
+    std::vector<std::string> customers;  // preview the rows that these customers get; empty: no preview
 };
 
 // Returns a key's scope as it is, or narrowed to `customers` if there are any. Errors: invalid_argument.

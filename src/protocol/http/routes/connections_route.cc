@@ -1,4 +1,5 @@
-// PUT and DELETE /v1/connections/{name}. Nothing of a body is ever sent back. sys.connections lists them.
+// PUT and DELETE /v1/connections/{name}. No response repeats a secret from the request body. The table sys.connections
+// lists the connections.
 #include "base/json_text.h"
 #include "base/text.h"
 #include "http/detail/call.h"

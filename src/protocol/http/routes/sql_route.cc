@@ -198,7 +198,8 @@ Result<Answer> handle_sql(const RouteContext& context, const Call& call, const P
         .min_index = std::move(asked.min_index),
         .timeout_ms = asked.timeout_ms,
         .rows_max = asked.rows_max,
-        // A change may have waited for its thread behind delayed INSERTs, and backpressure must refuse nothing.
+        // A change's timeout starts now. It may have waited for its thread behind delayed INSERTs, and backpressure
+        // must not make it fail.
         .arrived_us = call.is_query() ? call.arrived_us : context.parts.clock.monotonic_us(),
         .committed = call.committed,
         .on_read = [&sink](const statement::Freshness& freshness,

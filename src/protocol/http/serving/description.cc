@@ -36,7 +36,7 @@ OrderedJson described_parameter(const apply::DeclaredParameter& parameter) {
     OrderedJson schema = schema_of_sql_type(enum_name(parameter.type));
     // A DECIMAL can also be a string, because the client's number type may lose digits.
     if (parameter.type == apply::ParameterType::decimal) schema["type"] = OrderedJson::array({"number", "string"});
-    if (parameter.type == apply::ParameterType::interval) schema["type"] = "string";  // with its unit
+    if (parameter.type == apply::ParameterType::interval) schema["type"] = "string";  // includes the unit
     if (parameter.is_list) schema = {{"type", "array"}, {"items", schema}, {"maxItems", apply::list_values_max}};
     // The default of a time need not be a date-time.
     if (parameter.default_text && parameter.type != apply::ParameterType::timestamp)

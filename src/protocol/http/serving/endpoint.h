@@ -42,9 +42,10 @@ struct BoundQuery {
     std::string time_zone = {};
     bool is_for_page = false;  // which shows that a result was cut, and needs the time buckets of its columns
     bool requires_current = false;
-    std::int64_t timeout_ms = 0;              // instead of the endpoint's; 0: the caller has not asked
-    std::int64_t rows_max = 0;                // the result is cut there; 0: a long result fails
-    std::vector<std::string> customers = {};  // of a key's preview. Those of a token are in its caller's scope
+    std::int64_t timeout_ms = 0;  // instead of the endpoint's; 0: the caller has not asked
+    std::int64_t rows_max = 0;    // the result is cut there; 0: a long result fails
+    // The customers whose rows an API key previews. A token's customers are in its caller's scope instead.
+    std::vector<std::string> customers = {};
 };
 
 // Takes each value from the token, or else from the URL, or else from its default. `grant` may be null.
@@ -92,12 +93,12 @@ TaggedAnswer tagged(Answer answer);
 Json dashboard_list(const apply::CatalogObject& dashboard, std::size_t member);  // its tiles or its variables
 
 struct HoldersQuery {
-    std::string part;  // begins a message about it: "tile \"Views\": ". Empty for a saved query
+    std::string part;  // prefix for error messages: "tile \"Views\": ". Empty for a saved query
     Endpoint endpoint;
 };
 // Returns each query that a holder could run. Errors: invalid_argument.
 Result<std::vector<HoldersQuery>> dashboard_queries(const auth::Grant& grant, const apply::CatalogObject& dashboard);
-// Whether it uses all that `grant` fixes. Errors: invalid_argument.
+// Checks that the endpoint uses every parameter that `grant` fixes. Errors: invalid_argument.
 Status check_endpoint_for(const auth::Grant& grant, const Endpoint& endpoint);
 
 }  // namespace weir::http

@@ -222,7 +222,7 @@ Answer run_bound(const RouteContext& context, const Call& call, const BoundQuery
              .detail = "the query was refused because of a warning, which a caller with an API key can see"});
     ResultEnd end{outcome.summary.value().truncated, {}, 0, !read.is_current(), outcome.summary.value().warnings};
     if (!read.faults.empty()) end.health = enum_name(read.faults.front().health);
-    // These come from a sample of everybody's events.
+    // These warnings come from a sample of all customers' events, so one customer must not see them.
     if (is_holder && caller.streams.has_customers())
         std::erase_if(end.warnings, [](const Warning& warning) {
             return warning.code == WarningCode::unknown_member || warning.code == WarningCode::hidden_member;

@@ -78,7 +78,9 @@ class SharedRuns {
     std::unordered_map<std::string_view, std::list<Kept>::iterator> kept_by_run_;
     std::size_t kept_bytes_ = 0;
     std::uint64_t unshared_ = 0;
-    std::uint64_t access_changes_ = 0;  // of what customers can read. No result for a customer outlasts one
+    // Counts the changes to what customers can read. It is part of the name of a customer's run, so no result from
+    // before a change is reused after it.
+    std::uint64_t access_changes_ = 0;
     const AnswerPtr busy_;
     obs::Counter ran_, joined_, reused_;
 };

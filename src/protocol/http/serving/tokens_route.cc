@@ -63,7 +63,8 @@ Result<std::vector<auth::Grant::Fixed>> fixed_parameters(const Json& value) {
     return all;
 }
 
-// As with parameters, no value of a backend that has lost the id may give a token without customers.
+// A backend that has lost its customer's id may send [], null or "". As in fixed_parameters(), such values are refused,
+// because a token without customers would not be limited to any customer's rows.
 Result<std::vector<std::string>> customers_of_member(const Json& value) {
     std::vector<std::string> all;
     for (const Json& one : value.is_array() ? value : Json::array())

@@ -12,7 +12,8 @@ namespace {
 
 constexpr std::size_t overlapping_max = 16;
 constexpr std::int64_t slowed_after_us = 500'000;
-constexpr std::size_t slowed_bytes_max = 256 * limits::kib, slowed_batches_max = 4096;  // of a connection, and of all
+// The byte limit is for one connection. The batch limit is for all connections together.
+constexpr std::size_t slowed_bytes_max = 256 * limits::kib, slowed_batches_max = 4096;
 constexpr std::size_t unsent_bytes_max = 64 * limits::kib;
 constexpr std::size_t first_frame_bytes = 2 * limits::mib;  // reserved at once; the rest when these have arrived
 constexpr std::int64_t warn_every_us = 10'000'000;
@@ -248,8 +249,9 @@ bool Connections::may_begin(const Peer& peer) const {
                                     key_of_frame(peer.waiting.front()) == Key::produce);
 }
 
-// A slowed request waits for a time from its arrival at the shard. If those behind it stayed in the socket, the waits
-// would add up until the client timed out. So small ones go on too, and wait at the same time.
+// Backpressure delays a request for a time that counts from its arrival at the shard. If the requests behind it stayed
+// in the socket, their delays would add up until the client timed out. So once the oldest request is slow, more small
+// requests may begin, and their delays overlap.
 bool Connections::may_overlap(const Peer& peer) const {
     if (peer.running.size() < overlapping_max) return true;
     return parts_.clock.monotonic_us() - peer.running.front().began_us >= slowed_after_us &&

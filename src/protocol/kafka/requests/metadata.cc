@@ -192,7 +192,7 @@ Coordinated coordinator_of(const Call& call, std::string_view key, bool is_group
 }
 
 // librdkafka repeats its request twice a second while it waits. On a node that is behind, those waits would add up, and
-// hold up all else on the connection. So the requests that have queued behind a long wait do not wait again.
+// block everything else on the connection. So requests that have queued behind a long wait do not wait again.
 void catch_up_for_metadata(const CallPtr& call, const std::function<void(Freshness)>& then) {
     constexpr std::int64_t long_wait_us = 1'000'000, queued_within_us = 100'000;
     const std::int64_t began_us = call->broker.parts.clock.monotonic_us();
