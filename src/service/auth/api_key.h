@@ -36,7 +36,7 @@ struct ApiKey {
     std::string scram = {};       // its verifier (scram.h); "": it cannot log in with SCRAM
     bool is_strict = false;       // its PostgreSQL sessions begin with weir.strict on
     bool is_careful = false;      // every doubt is an error for it (statement/doubts.h)
-    bool needs_customer = false;  // it makes no token without customers
+    bool needs_customer = false;  // each token that it creates must name customers
     bool operator==(const ApiKey&) const = default;
 };
 

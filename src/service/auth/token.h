@@ -45,7 +45,8 @@ struct Grant {
 
     const Target* target(bool is_dashboard, std::string_view name) const;  // null: it does not open that
     const std::string* fixed_value(std::string_view name) const;           // null: the holder may choose it
-    // The same for all tokens of one key with the same customers, fixed values and rate. No key has such a name.
+    // Returns a name that all tokens of one key share if they have the same customers, fixed values and rate. No API
+    // key can have such a name.
     std::string customer() const;
 
     std::string encode() const;

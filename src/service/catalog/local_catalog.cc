@@ -64,7 +64,8 @@ constexpr std::chrono::seconds statement_wait{30};
 // How long CREATE waits for its view to be live: short builds are over when it answers, long ones say `building`.
 constexpr std::chrono::seconds build_wait{2};
 constexpr std::chrono::seconds catch_up_wait{3};
-constexpr std::chrono::seconds backlog_wait{12};  // more, for the backlog of a heavy flow that a DROP is to end
+// An additional wait, because a DROP may be meant to remove the heavy flow that causes the backlog.
+constexpr std::chrono::seconds backlog_wait{12};
 constexpr std::int64_t day_ms = 86'400'000;
 
 using Loose = apply::Definitions::Loose;
@@ -450,7 +451,7 @@ Status LocalCatalog::may_change() const {
     if (!index && index.error().code == Errc::not_leader) return index.error();
     if (!index) return Error{Errc::not_leader, "the nodes have no leader; nothing was changed: send it again"};
     if (shard_->wait_visible(index.value(), catch_up_wait) || shard_->disk_full())
-        return {};  // a DROP is how room is made
+        return {};  // a DROP must work on a full disk, because it frees space
     if (shard_->wait_visible(index.value(), backlog_wait)) return {};
     return Error{Errc::recovering,
                  "this node is behind the leader; nothing was changed: send it again, or to another node"};
@@ -772,7 +773,7 @@ Result<Changed> LocalCatalog::replace(const record::Stream& stream, const sql::C
     TRY(check_checks(statement));
     sql::CreateStream next = statement;
     next.is_protected = next.is_protected || present.is_protected;
-    // A flow's new SELECT must earn its access again, so it takes over only a clause that closes it.
+    // A flow's new SELECT inherits the old customer clause only if that clause does not open it to customers.
     if (!next.customers.is_said() && (!present.query || !present.customers.opens())) next.customers = present.customers;
     if (!present.query && present.customers.is_said() && !sql::is_same_clause(present.customers, next.customers))
         return make_error(Errc::conflict, "OR REPLACE keeps the customers of ", stream.name, ", but ",
@@ -855,7 +856,7 @@ Result<Changed> LocalCatalog::create(const sql::CreateView& sent) {
     TRY(sql::check_new_name(as_written.name, snapshot()->format));
     if (sent.is_protected) TRY(require_format(snapshot()->format, Format::v7, "PROTECTED"));
     TRY(sql::require_format_of(sent.customers, snapshot()->format));
-    // OR REPLACE never removes the guard, and needs no build to add it, or to change who may read the view.
+    // OR REPLACE never removes a view's protection. Adding protection or changing who may read the view needs no build.
     if (const ViewPtr old = snapshot()->flow(snapshot()->declared_name(sent.name));
         sent.or_replace && old && old->as_table) {
         as_written.is_protected = old->as_table->is_protected;
@@ -866,7 +867,7 @@ Result<Changed> LocalCatalog::create(const sql::CreateView& sent) {
             return set_clauses(*old, as_written.is_protected || sent.is_protected,
                                has_new_clause ? sent.customers : before, sent.sent);
         as_written.is_protected = as_written.is_protected || sent.is_protected;
-        // A new query must earn its access again, so it takes over only a clause that closes it.
+        // A new query inherits the old customer clause only if that clause does not open the view to customers.
         if (has_new_clause || (!keeps_query && before.opens())) as_written.customers = sent.customers;
     }
     sql::CreateView statement = as_written;

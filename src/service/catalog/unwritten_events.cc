@@ -60,7 +60,7 @@ void report_unwritten_events(Catalog& catalog, const std::string& stream, const 
                   {"why", concat(stream, " was dropped with ", one.count_text(), " that the sink had not written")}});
         const std::string name = unwritten_state_name(one.sink_id);
         const std::int64_t revision = find_object(*catalog.snapshot()->objects, connector_state_kind, name).revision;
-        // The DROP has succeeded, so it must not fail for this.
+        // The DROP has already succeeded, so a failure to store the count is ignored.
         (void)put_revised(catalog, connector_state_kind, name,
                           {revision + 1, one.sink_id, one.epoch + one.count_text()});
     }

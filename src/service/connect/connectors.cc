@@ -42,7 +42,7 @@ class Connectors::Supervisor {
         if (thread_.joinable()) thread_.join();
     }
 
-    // Has a process carry out one order. Errors: cancelled (at `until_us`), io.
+    // Runs one order in a new worker process. Errors: cancelled (at `until_us`), io.
     Result<message::End> ask_worker(const connection::Connection& to, const message::Order& order,
                                     std::int64_t until_us) const {
         const os::Child child = TRY(start_worker(to));
@@ -135,7 +135,7 @@ class Connectors::Supervisor {
         if (!catalog::states_with_prefix(*objects_, TopicCopyEnd::prefix).empty())
             for (const auto& stream : present->streams)
                 streams.insert(stream.value->id.packed());
-        // These come first, because they need the progress of their source.
+        // Each TopicCopyEnd is logged before state is discarded, because it needs the progress of its source.
         for (const auto& [name, mark] : catalog::states_with_prefix(*objects_, catalog::topic_mark_prefix)) {
             if (discarded.contains(mark->body[1])) continue;
             const std::string topic = name.second.substr(catalog::topic_mark_prefix.size());

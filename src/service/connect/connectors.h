@@ -74,7 +74,8 @@ class Connectors {
     // Catalog::put_object(). With `trial`, it changes only that catalog.
     Result<catalog::Changed> change(const sql::ChangeConnector& statement, catalog::Catalog* trial = nullptr);
     // Pauses all sinks and sources of a held shard, and gives each source the name of a slot or MQTT session that does
-    // not exist. So nothing that is done to them later reaches the original's slot, publication or session. Blocks.
+    // not exist. Later statements on these sources then cannot affect the original server's slot, publication or
+    // session. Blocks.
     Status detach_all();
     // Tries a connection from this node; blocks for up to 45 s. Returns what answered.
     // Errors: not_found (no such connection), conflict (it does not work, and why).

@@ -34,7 +34,7 @@ struct SourceView {
     const Progress& progress;
     std::int64_t lagging_since_ms;  // 0: its lag is within the limit
     bool is_held;
-    bool is_restored;  // its stored lag is that of the backup
+    bool is_restored;  // its stored lag dates from the backup, and is outdated
 
     std::string name() const { return sql::quoted_if_needed(definition.said.name); }
     bool is_copying(const SourceTable& table) const {

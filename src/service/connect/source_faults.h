@@ -19,7 +19,7 @@ class SourceFaults {
   public:
     // A source that lags by more than `lag_ms_max` is behind. A running source changes the catalog with each batch, and
     // short reads wait for this call, so it decodes only the objects that have changed since the last one.
-    // `log`: the shard's current one (base/logs.h).
+    // `log` is the shard's current log (base/logs.h).
     catalog::Findings find(const catalog::CatalogSnapshot& present, std::int64_t lag_ms_max, std::uint32_t log);
 
   private:

@@ -391,7 +391,8 @@ std::string clickhouse_origin(const Url& url) {
 
 bool has_bucket_in_host(const Url& url, const std::string& endpoint) {
     if (const std::string style = url.option("addressing_style"); !style.empty()) return style == "virtual";
-    return endpoint.empty() && url.hosts.find('.') == std::string::npos;  // a dot would not fit the certificate
+    // A bucket name with a dot would not match Amazon's wildcard certificate.
+    return endpoint.empty() && url.hosts.find('.') == std::string::npos;
 }
 
 std::string s3_origin(const Url& url, const std::string& endpoint, const std::string& region) {

@@ -62,9 +62,9 @@ struct Connection {
     std::string url;
     Url parts;
     bool is_added = false;  // by `weir connection add`, and not in the settings file
-    // Only if a request has made it. Its client must then check each address that it connects to.
+    // Set only if a request created the connection. Its client must then check each address that it connects to.
     std::optional<Outbound> outbound;
-    std::string version, author;  // of such a one
+    std::string version, author;  // set only if a request created the connection
     std::string secret_file;
     std::string secret;               // the content of that file; "": none
     std::string ca_file;              // certificates to trust; "": the system's
@@ -109,7 +109,7 @@ Result<Connection> make_connection(std::string name, std::string url);
 // The same, but the password of "scheme://user:password@host" becomes its secret.
 Result<Connection> make_connection_with_password(std::string name, std::string url);
 
-// These return "https://host:port". `endpoint` "": Amazon's.
+// The next two return "https://host:port". An empty `endpoint` means Amazon S3.
 std::string clickhouse_origin(const Url& url);
 std::string s3_origin(const Url& url, const std::string& endpoint, const std::string& region);
 bool has_bucket_in_host(const Url& url, const std::string& endpoint);
@@ -126,12 +126,12 @@ constexpr auto enum_names(ConnectionState /*unused*/) {
 struct Unusable {
     std::string name, kind, address, author;
     ConnectionState state = ConnectionState::missing;
-    std::string why;  // and what to do
+    std::string why;  // the reason, and what to do about it
 };
 
 struct Connections {
     std::vector<Connection> all;
-    std::vector<Unusable> unusable = {};  // only a clash also has its name in `all`
+    std::vector<Unusable> unusable = {};  // a name is also in `all` only if two connections have that name
 
     const Connection* find(std::string_view name) const {  // null: there is none
         const auto at = std::ranges::find(all, name, &Connection::name);

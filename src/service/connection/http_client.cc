@@ -121,9 +121,9 @@ class HttpClient::State {
     }
 
     // The tunnels of cpp-httplib 0.11 deadlock if the proxy refuses and closes, and pass the proxy's password on to the
-    // server. It also cannot check the addresses that it has looked up. So our socket takes the place of each new one.
-    // The library's connect() then only learns the outcome of our non-blocking one, and ignores its address, which is
-    // set to keep the name from being looked up.
+    // server. The library also cannot check the addresses that it resolves. So we replace each socket that it creates
+    // with our own. Its connect() then only gets the result of our non-blocking connect, and ignores the address. The
+    // dummy address only keeps the library from resolving the name.
     Status use_own_sockets(std::function<Result<os::Descriptor>()> open_socket) {
         no_socket_ = os::Descriptor(::open("/dev/null", O_RDONLY | O_CLOEXEC));
         if (no_socket_.descriptor() < 0) return Error{Errc::io, "this process cannot open another file"};
@@ -219,7 +219,7 @@ class HttpClient::State {
     Origin server_;
     std::optional<Proxy> proxy_;
     std::unique_ptr<httplib::ClientImpl> client_;
-    os::Descriptor no_socket_;  // connect() fails on it
+    os::Descriptor no_socket_;  // replaces the library's socket if ours cannot be opened, so that connect() fails
     Status usable_;
     std::optional<Error> socket_failure_;  // of this attempt
     std::int64_t used_ms_ = 0;

@@ -63,7 +63,7 @@ struct HttpOptions {
     bool uses_proxy = false;  // the one that the environment names (proxy.h)
     OnRetry on_retry = {};
     int connect_s = 10, transfer_s = 30;              // how long it waits for a connection, and for each read or write
-    std::optional<Outbound> outbound = std::nullopt;  // of a connection that a request has made; not with a proxy
+    std::optional<Outbound> outbound = std::nullopt;  // set if a request created the connection; not with a proxy
 };
 
 // Reads Retry-After, which has seconds or a date (RFC 9110, 10.2.3).

@@ -132,7 +132,7 @@ Status check_listed_address(const Outbound& outbound, const os::HostPort& to, co
         to, is_loopback && to.host != "localhost" ? os::HostPort{os::source_text(address), to.port} : to);
 }
 
-// If the addresses cannot be listed, any may be one of them.
+// Also returns true if this machine's addresses cannot be listed, because any address could be one of them.
 bool is_address_of_machine(const os::SocketAddress& address) {
     ifaddrs* first = nullptr;
     if (is_loopback_address(address) || ::getifaddrs(&first) != 0) return true;
@@ -192,7 +192,7 @@ bool allows_every_host(std::string_view entry) {
 
 Status check_host(const Outbound& outbound, const os::HostPort& to) {
     if (os::SocketAddress address; os::parse_literal(to, address)) return check_listed_address(outbound, to, address);
-    // A name that cannot pass is not even looked up, because a look-up also reaches other hosts.
+    // A name that no entry can allow is not resolved, because a DNS query also sends data to other hosts.
     for (const AllowEntry& entry : entries_for_port(outbound, to.port))
         if (entry.network || entry.is_loopback || covers_name(entry, to.host)) return {};
     return not_in_allow_list(to, to);

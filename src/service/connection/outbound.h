@@ -1,5 +1,6 @@
-// Where a connection that a request has made may lead: the setting outbound.allow, and the addresses that no entry of
-// it can allow. Every client asks here before it connects, and then connects to an address that was checked.
+// Limits the addresses that a connection may reach if a request created it. The setting outbound.allow lists the
+// allowed ones, and some addresses can never be allowed. Every client checks here first, and then connects only to a
+// checked address.
 //
 //   *                    any host          hooks.slack.com      this name       *.db.internal   the names below it
 //   10.0.3.0/24          these addresses, under any name                        [fd00::/8]      the same for IPv6
@@ -31,10 +32,11 @@ struct Outbound {
 Status check_allow_entry(std::string_view entry);
 bool allows_every_host(std::string_view entry);
 
-// The errors of these three: forbidden. If an entry would help, it is the subject of Reason::host_not_allowed.
-// What can be said without a look-up. A name passes if one of its addresses could.
+// The next three functions fail with forbidden. If a new entry in outbound.allow would help, the error has
+// Reason::host_not_allowed and that entry as its subject.
+// Checks `to` without a DNS lookup. A name passes if it could resolve to an allowed address.
 Status check_host(const Outbound& outbound, const os::HostPort& to);
-// For one address of `to`. It may look up the names of nodes, so it can block.
+// Checks one address of `to`. It may resolve the names of nodes, so it can block.
 Status check_address(const Outbound& outbound, const os::HostPort& to, const os::SocketAddress& address);
 // Looks `to` up, and checks all its addresses unless `outbound` is nullopt. Errors: also not_found (unknown name).
 Result<std::vector<os::SocketAddress>> checked_addresses(const std::optional<Outbound>& outbound,

@@ -23,7 +23,7 @@ bool has_control_character(std::string_view text) {
     return std::ranges::any_of(text, [](unsigned char c) { return c < ' ' || c == 127; });
 }
 
-// Libraries differ in what they make of other characters, such as % or a backslash.
+// Accepts only IP addresses and plain host names, because libraries disagree on characters such as % or a backslash.
 Result<os::HostPort> parse_server(std::string_view text, int default_port) {
     Result<os::HostPort> server = os::parse_host_port(text);
     if (!server) server = os::parse_host_port(concat(text, ':', default_port));
@@ -97,7 +97,7 @@ Status check_requested_texts(const Connection& made, const Request& request) {
 Result<std::vector<os::HostPort>> servers_of(const Connection& connection) {
     const Url& url = connection.parts;
     const Kind kind = connection.kind;
-    // No switch: a new kind is refused until its client checks the addresses that it connects to.
+    // This is deliberately not a switch: a new kind is refused until its client checks the addresses it connects to.
     if (kind == Kind::postgresql) return postgres_servers(url.hosts);
     if (kind == Kind::webhook) return std::vector{TRY(server_of_origin(connection.address()))};
     if (kind == Kind::clickhouse) return std::vector{TRY(server_of_origin(clickhouse_origin(url)))};

@@ -1,5 +1,5 @@
-// What a request may say about a connection. It names no file and no program, has no free options, and borrows no
-// identity of the server. Pure functions.
+// What a request may specify for a connection. It cannot name a file or a program, pass arbitrary options, or use the
+// server's own credentials. Pure functions.
 #pragma once
 
 #include "base/result.h"
@@ -23,7 +23,7 @@ struct Request {
 // and sets `ca_file`. Errors: invalid_argument, which quotes nothing of the request.
 Result<Connection> requested_connection(std::string name, const Request& request);
 
-// All that a connection connects to. Only PostgreSQL can have several.
+// Returns all servers that a connection connects to. Only PostgreSQL can have several.
 // Errors: invalid_argument, also for each kind that a request cannot make.
 Result<std::vector<os::HostPort>> servers_of(const Connection& connection);
 

@@ -205,7 +205,7 @@ class Intake::State {
         }
     }
 
-    // Admission cannot hold a part of a group, so costly events go one by one.
+    // Admission control cannot delay only a part of a group, so events that are expensive to apply are not grouped.
     bool is_cheap(const record::Stream& stream, std::size_t events) const {
         constexpr double group_ns_max = 100e6;
         const log::EventCost cost = parts_.catalog.shard_of(stream).event_cost(stream.id);

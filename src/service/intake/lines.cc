@@ -106,8 +106,8 @@ void make_repeatable(replica::IngestRequest& request, const record::FingerprintK
     };
 }
 
-// Admission never holds these requests. Each blocks one of the few threads for statements, so a delayed answer is
-// enough to slow their senders, and the statements that wait for those threads would run out of time.
+// Admission control never holds these requests back. Each one blocks one of the few statement threads, so a delayed
+// answer already slows its sender. Holding it would make the statements that wait for those threads time out.
 Status insert_into(const Parts& parts, const record::StreamPtr& stream, std::string body,
                    std::span<const PartitionNo> partitions, const InsertMode& mode, replica::IngestOutcome& all) {
     constexpr std::chrono::seconds patience{30};

@@ -55,8 +55,8 @@ struct Plan {
     bool dry_run = false;           // only report what would become of the events
     // Set if the body is only part of one event. Gets the decompressed body, on any thread.
     std::function<MadeEvent(std::string_view body)> make_event;
-    // Set if the body is a Kafka record batch for this partition. Only `stream`, `hold_ms` and the next two count
-    // beside it.
+    // Set if the body is a Kafka record batch for this partition. The only other fields that apply then are `stream`,
+    // `hold_ms`, `follows_unstored` and `transaction`.
     std::optional<std::int32_t> partition = std::nullopt;
     bool follows_unstored = false;                              // see replica::ClientBatch
     std::shared_ptr<const log::TransactionPart> transaction{};  // the same. Only a transactional batch is staged

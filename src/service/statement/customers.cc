@@ -14,9 +14,9 @@ namespace {
 
 using apply::CustomerAccess;
 
-constexpr std::size_t named_flows_max = 20;  // in one warning, and with their reasons
+constexpr std::size_t named_flows_max = 20;  // the most flows that one warning lists, or that get their own warning
 
-// A UUID is unique without the customer.
+// Warns if the relation's key lacks the customer `column`. A key with a UUID is unique anyway, and gets no warning.
 void warn_of_shared_key(const record::Stream& stream, const std::string& column, Warnings& warnings) {
     const std::vector<int>& key = stream.is_table() ? stream.primary_key : stream.schema.dedup_key;
     const auto keeps_apart = [&](int part) {

@@ -10,15 +10,16 @@
 
 namespace weir::statement {
 
-// Whether it says ALLOW MIXING, or adds a column to a view that does.
+// Whether the statement says ALLOW MIXING, or adds a column to a view that has ALLOW MIXING.
 bool uses_allow_mixing(const apply::Definitions& present, const sql::Statement& statement);
 
-// Says which flows a change of definitions has opened or closed, and which keys of a relation that it has opened let
-// one customer's events hit another's. It names only what is in `visible`, which is a part of `after`.
+// Returns warnings about the flows that a change of definitions has opened or closed to customers. Also warns if an
+// opened relation has a PRIMARY or DEDUP KEY on which the events of two customers can collide. The warnings name only
+// relations in `visible`, which is a subset of `after`.
 Warnings customer_warnings(const apply::Definitions& before, const apply::Definitions& after,
                            const apply::Definitions& visible);
 
-// Returns the relations of this shard with the rows of single customers that a query reads, also through plain views.
+// Returns this shard's relations that the query reads, also through plain views, and that have per-customer access.
 std::vector<std::string> per_customer_tables(const apply::Definitions& present, const std::string& query);
 
 }  // namespace weir::statement

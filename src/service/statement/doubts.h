@@ -31,8 +31,9 @@ inline bool is_careful(const Context& context, const auth::Caller& caller) {
 
 // Errors: invalid_argument, for the first doubt that refuses the statement.
 Status check_doubts(const Context& context, const auth::Caller& caller, SqlUse use, const Warnings& warnings);
-// The same for a run of a token's query. It was judged when the token was made, so only a changed definition can refuse
-// it now. Values never do, because anybody's event would end the tokens of all.
+// The same for a run of a token's query. The query was checked when the token was created, so only a doubt about a
+// changed definition refuses it now. Doubts about values never do, because any sender's event could then break all
+// tokens.
 Status check_token_run(const Context& context, const auth::Caller& caller, Warnings warnings);
 // The same for a change. For EXPLAIN it adds the refusal to the warnings instead. An INSERT that has already stored a
 // batch sets `has_stored_rows`, so that the error does not claim that nothing was changed.

@@ -36,8 +36,8 @@ struct HeldRows {
     std::int64_t count = 0;
     // For RETURNING, the results of each row that is neither rejected nor a duplicate (packed_values.h).
     std::string returned = {};
-    // The stored rows that some of the events replace, which must be the same at COMMIT (writing/table_rows.h). If
-    // there are any, the next two say when the first was read.
+    // The stored rows that some of the events replace. They must be unchanged at COMMIT (writing/table_rows.h). If
+    // there are any, `read_at` and `version` say when the first of them was read.
     std::string seen = {};
     LogIndex read_at = {};
     std::uint32_t version = 0;  // of the table's definition
@@ -55,7 +55,8 @@ struct Request {
     bool has_exact_parameters = false;  // both as in query::QueryRequest
     std::uint64_t amount_parameters = 0;
     bool searches_added_digits = false;  // as in query::QueryRequest
-    // The numbers of parameters whose conditions are tested before all that can fail (tokens/token_conditions.h).
+    // The numbers of the parameters whose conditions are tested before any condition that can fail
+    // (tokens/token_conditions.h).
     std::vector<std::uint32_t> first_parameters = {};
     std::int64_t arrived_us = 0;  // monotonic; the timeout runs from here
     LogIndex committed = {};      // of the home shard, at arrival
@@ -81,7 +82,7 @@ struct Request {
     // An edit (writing/table_edit.h) holds its rows only with this flag. Otherwise `held` gets only what it returns.
     bool holds_edits = false;
     const HeldRows* earlier = nullptr;        // what the transaction holds for the same table; an edit sees these rows
-    const query::TableRows* table = nullptr;  // its queries may read it besides the others
+    const query::TableRows* table = nullptr;  // an extra table that the statement's queries may read
     // A query fails if what it reads has a worse health, and warns if that is not current. Nothing: it does neither.
     std::optional<catalog::Health> worst_health = catalog::Health::stopped;
     bool hides_causes = false;                  // it is told only the health and its time, as a limited key is

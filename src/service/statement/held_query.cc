@@ -19,7 +19,7 @@
 namespace weir::statement {
 namespace {
 
-// An edit brings its own rows beside these (writing/table_rows.h).
+// An edit passes its own rows in another table (writing/table_rows.h).
 constexpr const char* transaction_table = "sys.transaction_rows";
 
 record::StreamPtr stream_of_held(const Context& context, const HeldRows& rows) {
@@ -77,7 +77,7 @@ std::optional<std::string> view_with_sources(
     const std::function<std::optional<std::string>(const std::string& name)>& source_of) {
     const auto present = context.catalog.snapshot();
     const std::optional<apply::PlainView> found = apply::find_plain_view(*present->objects, view);
-    // A view takes its zone only by name.
+    // A view's time zone must be a name, not an offset.
     if (!found || zone.starts_with('+') || zone.starts_with('-')) return std::nullopt;
     const auto parsed = syntax::read_query(found->sql, syntax::Grammar::weir);
     if (!parsed) return std::nullopt;
@@ -97,7 +97,7 @@ std::optional<std::string> view_with_sources(
                 named.push_back(table);
             else if (present->source(present->declared_name(table->name)) != nullptr ||
                      apply::find_plain_view(*present->objects, table->name))
-                return std::nullopt;  // the name has two meanings
+                return std::nullopt;  // the name means both a WITH query and a relation
         }
     }
     std::vector<sql::Edit> edits;
@@ -108,7 +108,7 @@ std::optional<std::string> view_with_sources(
     const std::string zone_table = zone == "UTC" ? ""
                                                  : concat(", ", sql::quoted_name(sql::zone_of_views_table),
                                                           " AS (SELECT ", sql::quote_string(zone), ")");
-    // It still names the view, so that the checks of the view's names and of the caller's access apply.
+    // The subquery still names the view, so that the view's names and the caller's access are checked.
     return concat("(WITH weir_held_view", found->columns, " AS (",
                   sql::apply_edits(found->sql, 0, found->sql.size(), edits).sql, "\n)", zone_table,
                   " SELECT * FROM weir_held_view WHERE NOT EXISTS (SELECT 1 FROM ", sql::quoted_name(found->name),
@@ -131,7 +131,7 @@ bool may_show_held(const Context& context, const std::string& relation, const He
             for (std::string& table : table_names(view->sql))
                 if (seen.insert(table).second) left.push_back(std::move(table));
         } else if (!name.starts_with("sys.")) {
-            // It is a table's changes, or the like, or only another shard knows what it reads.
+            // The name may be a companion of the held table, such as its changes, or a relation of another shard.
             if (name.starts_with(rows.stream) || cluster::is_sharded(context.shards)) return true;
         }
     }

@@ -477,7 +477,7 @@ class Planner {
                             concat("ALTER MATERIALIZED VIEW ", sql::quoted_if_needed(view.name), ' ',
                                    sql::set_customers_text(wanted.customers)),
                             sql::customer_loss(customers, wanted.customers)};
-            // Otherwise the new query brings its clause.
+            // Otherwise the clause changes together with the new query.
             if (is_same || (!clause.loss.empty() && !may_lose(view.name))) return std::vector{std::move(clause)};
         }
         // Apply would refuse this, but not in a trial, which has no events.

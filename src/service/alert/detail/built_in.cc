@@ -367,7 +367,7 @@ Findings check_query_lag(const Health& health, const State&) {
                              health.heavy_flow ? concat(' ', health.heavy_flow->advice(), '.') : "")}};
 }
 
-// A flow may take any share of the time, as long as nobody waits for it.
+// A heavy flow raises an alert only if it slows requests or causes query lag.
 Findings check_heavy_flow(const Health& health, const State&) {
     const bool slows = health.slowed_requests.rise(health.node, rate_checks) > 0;
     if (!health.heavy_flow || (!slows && health.query_lag_ms < heavy_flow_lag_ms)) return Found();

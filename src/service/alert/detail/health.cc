@@ -109,7 +109,7 @@ std::vector<catalog::Fault> incomplete_relations(const catalog::HealthReport& re
         add(name);
     for (const auto& [name, flow] : report.definitions()->views)
         if (flow->kind == apply::FlowKind::view && !flow->traits().is_recomputed)
-            add(name);  // a first refresh may take long
+            add(name);  // refreshed views are left out, because a first refresh may take long
     return faults;
 }
 
@@ -183,7 +183,7 @@ Status add_groups(const Parts& parts, store::Reader& reader, std::int64_t now_ms
     return {};
 }
 
-// Returns for how long the stream's oldest event has been stored. The first partitions stand for all.
+// Returns for how long the stream's oldest event has been stored. Only the first 8 partitions are sampled.
 Result<std::int64_t> oldest_age_ms(const Parts& parts, store::Reader& reader, const record::Stream& stream,
                                    std::int64_t now_ms) {
     std::vector<query::GroupPosition> starts(static_cast<std::size_t>(std::min(stream.schema.partitions, 8)));
@@ -199,8 +199,8 @@ Result<std::int64_t> oldest_age_ms(const Parts& parts, store::Reader& reader, co
     return age_ms;
 }
 
-// A stream with MIN keeps only what the disk can hold. Cuts begin when the streams with MIN, which are assumed to grow
-// as they have so far, have taken the space above DiskLevels::low.
+// Raises each consumer's `retain_used` if the disk cannot hold the whole RETAIN of its stream. Streams with MIN are
+// shortened once free space falls to DiskLevels::low. The estimate assumes that they keep growing at their past rate.
 Status measure_against_disk(const Parts& parts, store::Reader& reader, const std::vector<query::StorageUse>& largest,
                             Health& health) {
     const auto present = parts.statements.catalog.snapshot();
@@ -215,7 +215,7 @@ Status measure_against_disk(const Parts& parts, store::Reader& reader, const std
     std::map<std::string, std::int64_t> ages_ms;
     for (Consumer& one : health.consumers) {
         const record::StreamPtr stream = present->stream(one.relation);
-        // It is 0 for a source and for a lossless sink.
+        // `retain_used` is 0 for a source and for a lossless sink.
         if (stream == nullptr || stream->retain_min_ms < 0 || one.retain_used == 0) continue;
         if (const auto cut = health.shortened.find(one.relation); cut != health.shortened.end())
             one.retain_used = std::max(one.retain_used, share_of(one.lag_ms, cut->second.kept_ms));

@@ -71,7 +71,7 @@ struct Consumer {
     std::int64_t errors = 0;                      // of a source: the skipped files and records that nobody has accepted
     std::int64_t held_bytes = 0, held_limit = 0;  // of a lossless sink
     bool is_paused = false;
-    std::int64_t missed = 0;  // of a group
+    std::int64_t missed = 0;  // of a group: the records that were removed before it committed them
 };
 
 inline constexpr std::int64_t old_transaction_ms = 15 * 60'000;
@@ -124,12 +124,14 @@ struct Health {
         std::int64_t kept_ms = 0, retain_ms = 0, min_ms = 0;
     };
     std::map<std::string, Shortened> shortened;
-    double server_bytes = 0, others_bytes = 0;             // on this node's disk, if a stream is shortened
-    std::map<std::string, std::string> exposed_streams;    // what a visitor can do through a public key, by stream
-    std::map<std::string, std::string> closed_relations;   // why, of those whose clause would open them to customers
-    std::vector<catalog::Fault> incomplete;                // without the relations that only read one of them
-    std::map<std::string, std::string> used_connections;   // with one user each, such as "sink out"
-    std::map<std::string, std::int64_t> old_transactions;  // their age, by transactional id
+    // The disk space that the server and other files use on this node. Measured only while a stream is shortened.
+    double server_bytes = 0, others_bytes = 0;
+    std::map<std::string, std::string> exposed_streams;  // what a visitor can do through a public key, by stream
+    // Why a relation is closed to customers although its definition opens it, by relation.
+    std::map<std::string, std::string> closed_relations;
+    std::vector<catalog::Fault> incomplete;                        // without the relations that only read one of them
+    std::map<std::string, std::string> used_connections;           // with one user each, such as "sink out"
+    std::map<std::string, std::int64_t> old_transactions;          // their age, by transactional id
     std::optional<std::map<std::string, std::string>> sql_faults;  // of the last statement::SqlReview
 
     void add(Counts next);

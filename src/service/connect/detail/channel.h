@@ -45,7 +45,7 @@ void with_fields(T& value, const auto& use) {
 }
 // clang-format on
 
-// Makes `value` an empty one of the kind that comes next.
+// Reads a variant's index, and sets `value` to an empty alternative with that index.
 template <class... Kinds>
 void read_kind(MessageReader& in, std::variant<Kinds...>& value) {
     const std::size_t kind = in.u8();
@@ -71,7 +71,7 @@ void carry(Wire& wire, T& value) {
     }
 }
 
-// A message may have many megabytes, which must not be copied while its buffer grows.
+// Measures a message first, so that its buffer is allocated once. A message may have many megabytes.
 struct MessageSize {
     std::size_t bytes = 0;
     void operator()(const std::string& text) { bytes += sizeof(le32) + text.size(); }
@@ -83,7 +83,7 @@ struct MessageSize {
     }
 };
 
-// Returns the length and the parts.
+// Returns the encoded parts, preceded by their total length.
 std::string encode_message(const auto&... parts) {
     MessageSize size;
     (carry(size, parts), ...);
@@ -95,7 +95,7 @@ std::string encode_message(const auto&... parts) {
     return bytes;
 }
 
-// `bytes` follow the length. Errors: io.
+// `bytes` is a message without its length prefix. Errors: io.
 template <class T>
 Result<T> decode_message(std::string_view bytes) {
     MessageReader in(bytes);
@@ -124,7 +124,7 @@ class Channel {
 
     Status send(std::string_view encoded) const;
     template <class Variant, class T>
-    Status send_as(const T& one) const {  // without copying it into that variant
+    Status send_as(const T& one) const {  // encodes `one` as a Variant, without copying it into one
         return send(encode_message(kind_among<T>(static_cast<const Variant*>(nullptr)), one));
     }
     template <class T>

@@ -45,7 +45,7 @@ Addresses logged_brokers(const apply::ObjectMap& objects, const std::string& con
     return decode_progress(find_state(objects, connector_id, progress_part).text).brokers;
 }
 
-// Two URLs can name different brokers of one cluster, so this adds what the cluster has told the connector.
+// Two URLs can name different brokers of one cluster, so this includes the brokers that the cluster has reported.
 Addresses brokers_of(const apply::ObjectMap& objects, const CircleEnd& end) {
     Addresses all = logged_brokers(objects, end.definition.id);
     for (std::string& address : addresses_in_url(end.connection, "9092"))
@@ -69,7 +69,7 @@ bool reads_sink_files(const CircleEnd& source, const CircleEnd& sink, std::int64
     return matches_pattern(pattern, (folder + file).substr(root.size()));
 }
 
-// A promoted topic is no longer read. One that ALTER SOURCE has dropped is read until its mark goes.
+// A promoted topic is no longer read. A topic that ALTER SOURCE has dropped is read until its mark is removed.
 bool mirrors_topic(const catalog::CatalogSnapshot& present, const Definition& source, const std::string& topic) {
     const std::optional<catalog::TopicMark> mark = catalog::find_topic_mark(present, topic);
     return mark ? mark->source_id == source.id && mark->is_closed : wants_topic(source.said, topic);
@@ -198,7 +198,7 @@ std::vector<std::string> warnings_of_circles(const catalog::CatalogSnapshot& pre
 }
 
 bool drops_returning_events(const record::Stream& stream, const Definition& sink) {
-    // The second half of the time is for the source.
+    // The sink may use half of the DEDUP window. The other half is left for the source to read the event back.
     return !stream.schema.dedup_key.empty() && stream.schema.dedup_within_ms / 2 >= sink.said.every_ms;
 }
 

@@ -20,7 +20,7 @@ namespace weir::connect {
 
 struct Circle {
     enum class Remedy : std::uint8_t {
-        none,               // it goes through a flow, or a key or a pause ends it, so it may be meant
+        none,               // it may be intended: it goes through a flow, or a key or a pause ends it
         sink_waits,         // until the source is paused or dropped
         sink_waits_to_end,  // until the topic is promoted
         source_stops,       // at the sink's new files (worker/sources/own_files.h), because a lossless sink never waits
@@ -30,7 +30,7 @@ struct Circle {
     std::string filled;  // the relation that the source fills
     std::string target;  // of the sink
 
-    std::string text() const;  // what it is, what happens, and what to do
+    std::string text() const;  // describes the circle, its effect, and what the user should do
 };
 
 // `now_ms` is wall time.
@@ -41,25 +41,26 @@ std::vector<std::string> warnings_of_circles(const catalog::CatalogSnapshot& pre
                                              const connection::Connections& connections, const Definition& connector,
                                              std::int64_t now_ms);
 
-// Whether the stream's DEDUP KEY still knows an event when it comes back from this sink's target.
+// Whether the stream's DEDUP KEY drops an event that comes back from this sink's target.
 bool drops_returning_events(const record::Stream& stream, const Definition& sink);
-// Whether a stream's sink with such a connection must ask before it writes.
+// Whether this sink could have to wait because of a circle. If so, it sends CheckCircle before it writes.
 bool may_wait_in_circle(const Definition& sink, connection::Kind to);
-// `sources` has at least all sources that could fill the sink's stream.
+// Answers a sink's CheckCircle. `sources` must include all sources that could fill the sink's stream.
 message::CircleState state_in_circle(const catalog::CatalogSnapshot& present,
                                      const connection::Connections& connections, const Definition& sink,
                                      std::span<const Definition> sources);
 
 struct TopicCopyEnd {
-    static constexpr std::string_view prefix = "copied.";  // of its name, before the packed id of the stream
+    static constexpr std::string_view prefix = "copied.";  // `name` is this prefix and the stream's packed id
     std::string name;
     Revised object;
 
-    // Returns nothing unless the topic is still closed to writers. `committed` includes all that its mirror has stored.
+    // Returns nothing unless the topic is still closed to writers. `committed` must be at or after the last entry that
+    // the topic's mirror has stored.
     static std::optional<TopicCopyEnd> of(const catalog::CatalogSnapshot& present, const std::string& topic,
                                           LogIndex committed);
 };
-// Returns a warning if this is a sink that moves past mirrored records.
+// Returns a warning if the sink will skip records because they were mirrored from its own target.
 std::vector<std::string> warnings_of_copy_end(const catalog::CatalogSnapshot& present,
                                               const connection::Connections& connections, const Definition& sink);
 

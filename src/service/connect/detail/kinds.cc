@@ -44,7 +44,7 @@ SourceTraits traits_of(SourceKind kind) {
     return {};
 }
 
-// A reload may give the connection another kind, so what the definition has noted of it comes first.
+// A reload may change the connection's kind, so the kind that the definition has recorded takes precedence.
 SourceKind Definition::source_kind(connection::Kind from) const {
     using enum connection::Kind;
     if (has_session()) return SourceKind::mqtt;

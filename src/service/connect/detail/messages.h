@@ -1,7 +1,8 @@
 // The messages between a server and a connector's process. Both are the same program, so these have no versions.
 //
-// The server sends an Endpoint and an Order. The process of a Run then asks Questions, and each gets its `Answer`, or
-// an empty one if it names none. The process of the archive gets ArchiveOrders. Every process ends with an End.
+// The server sends an Endpoint and an Order. For a Run, the process then sends Questions. The reply to a question has
+// the type of its member `Answer`, and is empty if there is no such member. The archive's process gets ArchiveOrders.
+// The last message of every process is an End.
 // Definitions, progress and the states of tables and topics travel as the texts that the log keeps (model.h).
 #pragma once
 
@@ -20,7 +21,7 @@ namespace weir::connect::message {
 struct Endpoint { std::string url, secret, options; };  // of the connection
 // `text` is the result, or the detail of the error.
 struct End { bool has_failed{}; std::string text{}; Errc code{}; Reason reason{}; std::string subject{}; };
-// End is the first kind of all that a process sends, so it has the same bytes for each reader.
+// End is the first alternative of every variant that a process sends, so any of them can decode it.
 using Outcome = std::variant<End>;
 
 struct TestConnection {};
@@ -30,11 +31,11 @@ struct DescribeTopics { std::string definition; };
 struct DropSlot { std::string slot; std::uint32_t log = 0; };
 struct EndSession { std::string client_id; };
 struct Run {
-    std::vector<std::string> definitions;  // one, or all of a slot
+    std::vector<std::string> definitions;  // one connector, or all sources that share a slot
     std::string shard_dir;
     std::uint64_t number = 0;
     Format format = {};
-    std::int64_t delay_ms = 0;  // these two are as in Job
+    std::int64_t delay_ms = 0;  // this field and the next are as in Job
     std::uint64_t mask_secret = 0;
 };
 struct WriteArchive { std::string history; };
@@ -42,11 +43,11 @@ using Order =
     std::variant<TestConnection, LoadIcebergTable, DescribeTables, DescribeTopics, DropSlot, Run, WriteArchive,
                  EndSession>;
 
-// What any run asks. An answer comes once the change is in the log.
+// Questions of any run. The server answers a question that changes state once the change is in the log.
 struct Load { std::string id, part; using Answer = std::string; };
 struct Save { std::string id, part, text; };
 struct Settle {};  // waits until view.db has all that the run has stored
-struct Hold { std::uint64_t bytes = 0; using Answer = std::uint64_t; };  // answer: how many it may hold
+struct Hold { std::uint64_t bytes = 0; using Answer = std::uint64_t; };  // answer: the bytes that the process may hold
 struct News { bool has_gap = false; std::vector<std::string> keys = {}; };  // of changed rows
 struct Wait { std::int64_t timeout_ms = 0; using Answer = News; };
 struct Store {
@@ -60,19 +61,19 @@ struct Letter { std::int64_t number = 0; std::string text; };
 struct ListLetters { using Answer = std::vector<Letter>; };
 struct KeepLetter { Letter letter; bool is_new = false; using Answer = std::string; };  // answer: why not, or ""
 struct ForgetLetters { std::vector<std::int64_t> numbers; };
-struct LastPass { using Answer = std::string; };  // as the last run has noted it
+struct LastPass { using Answer = std::string; };  // answer: the pass that the last run noted
 struct NotePass {
     std::string pass;
     enum class Written : std::uint8_t { unknown, some, all } written = Written::unknown;  // of the changed keys
     std::string first_unwritten = {};
 };
-// circles.h. The records up to the entry `copied_through` came from the sink's own target.
+// See circles.h. The records up to the entry `copied_through` came from the sink's own target.
 struct CircleState { std::string why_wait = {}; std::uint64_t copied_through = 0; };
 struct CheckCircle { using Answer = CircleState; };
 struct CallBatch { std::int64_t partition = 0; std::string records; };  // a Kafka record batch
 struct StoreAnswers { std::string progress; std::vector<std::int64_t> ended_letters; std::vector<CallBatch> batches; };
 
-// What sources of files ask: the sinks that write their own stream to files.
+// A source of files asks which sinks write the stream that it fills to files.
 struct OwnSink { std::string name, epoch; };
 struct ListOwnSinks { using Answer = std::vector<OwnSink>; };
 
@@ -88,8 +89,8 @@ struct StoreTables {
 struct MirrorChange { std::string refusal = {}; bool may_pass = false; std::uint64_t opened_id = 0; };
 struct OpenMirror { std::string source_id, relation, columns, target; using Answer = MirrorChange; };
 struct AlterMirror { std::string sql; std::vector<std::string> key; bool is_dry_run{}; using Answer = MirrorChange; };
-struct ReadColumns { std::string mirror; using Answer = std::vector<std::string>; };  // which flows read
-struct AnyReader { std::string mirror; using Answer = std::string; };  // answer: its name, or ""
+struct ReadColumns { std::string mirror; using Answer = std::vector<std::string>; };  // answer: those that flows read
+struct AnyReader { std::string mirror; using Answer = std::string; };  // answer: a reader's name, or ""
 struct MayEmpty { std::string mirror, removal; using Answer = std::string; };  // answer: why not, or ""
 struct KeepsMember { std::string stream, member; using Answer = bool; };
 struct NoteStreamCopy { bool is_running = false; };
@@ -117,7 +118,7 @@ struct ImportSchema {
 struct ImportLevel { std::string subject, compatibility; };
 struct CommitGroup { std::string section; using Answer = bool; };  // a log::GroupCommit; answer: it was stored
 struct Request { std::string name, text; };
-struct ListRequests { std::string prefix; using Answer = std::vector<Request>; };  // answer: the open ones
+struct ListRequests { std::string prefix; using Answer = std::vector<Request>; };  // answer: open requests
 struct EndRequest { std::string name, failure; };
 
 using Question =

@@ -110,7 +110,7 @@ struct Definition {
     std::uint64_t index = 0;        // the last entry that was committed then
     // Of a sink that has kept its epoch through a restore: the last entry that `log` shares with each earlier log.
     std::map<std::uint32_t, std::uint64_t> log_ends;
-    // Of a sink that has gone on after an undo: the Position at which this epoch begins, and its stream's earlier ids.
+    // For a sink that was resumed after an undo: the Position at which this epoch begins, and its stream's earlier ids.
     std::string resumed_at;
     std::vector<std::uint64_t> former_ids;
     // A sink's runs have this plus their index as their number. So after a restore, its passes and dead letters still
@@ -126,15 +126,17 @@ struct Definition {
 
     SourceKind source_kind(connection::Kind from) const;
     SinkKind sink_kind(connection::Kind to) const;
-    // These need no connection, which only tells files from Kafka's records. They are false for a sink.
+    // These pass a dummy connection kind, because the real one only distinguishes files from Kafka records, which agree
+    // in these three traits. They return false for a sink.
     bool has_tables() const { return traits_of(source_kind(connection::Kind::folder)).has_tables; }
     bool has_topics() const { return traits_of(source_kind(connection::Kind::folder)).has_topics; }
     bool has_slot() const { return traits_of(source_kind(connection::Kind::folder)).has_slot; }
     const char* database_name() const { return traits_of(source_kind(connection::Kind::folder)).system; }  // of tables
 
-    // The other system keeps its backlog, so it has no position, and cannot know its lag (mqtt_statements.h).
+    // Whether this is an MQTT source. The broker keeps the backlog, so the source has no position and cannot know its
+    // lag (mqtt_statements.h).
     bool has_session() const { return !client_id.empty(); }
-    // Version 0.3 can run it, and keeps no state of its table.
+    // Whether this is a PostgreSQL source that version 0.3 can run. Such a source stores no state for its table.
     bool has_only_slot_state() const { return has_slot() && !shares_slot; }
     bool holds_events() const { return said.is_lossless && !is_detached; }
     std::string noun() const { return said.is_source ? "source" : "sink"; }
@@ -155,16 +157,16 @@ std::vector<Definition> definitions_in(const apply::ObjectMap& objects);  // by 
 // How far a source has read a binlog. The sets of GTIDs are in the server's notation.
 struct BinlogPosition {
     std::string gtids;                // of the transactions that are stored
-    std::string earlier_gtids;        // the same without the last one
+    std::string earlier_gtids;        // `gtids` without the last transaction
     std::uint32_t last_checksum = 0;  // of that transaction's events; 0: none was read
-    // The tables that each prepared XA transaction has written, by its id. Each has its schema and a dot in front.
+    // The tables that each prepared XA transaction has written, as "schema.table", by the transaction's id.
     std::map<std::string, std::vector<std::string>> prepared;
     std::int64_t read_until_ms = 0;  // wall time of the position, roughly
     std::int64_t retention_ms = 0;   // of the server's binlog; 0: it has no limit
     bool operator==(const BinlogPosition&) const = default;
 };
 
-// Of a source with tables.
+// The position of a source with tables.
 struct SlotPosition {
     std::string system;          // the server's identifier
     std::uint32_t timeline = 0;  // that `lsn` is on; 0: it is not known
@@ -176,8 +178,8 @@ struct SlotPosition {
     std::int64_t lag_ms = 0;
     std::string gap = {};        // why changes are missing. The source then holds no WAL, and waits for FROM BEGINNING
     BinlogPosition binlog = {};  // of a MySQL source, whose `lsn` only counts within one run
-    std::uint32_t log = 0;       // the last one (base/logs.h) whose restore the runner has noted here
-    bool is_restored = false;    // since then, the source has not reached the end of the database's log
+    std::uint32_t log = 0;       // the last log (base/logs.h) whose restore the runner has noted here
+    bool is_restored = false;    // the source has not caught up with the database since that restore
     bool operator==(const SlotPosition&) const = default;
 };
 
@@ -196,7 +198,7 @@ struct MirroredColumn {
     std::uint32_t own_number = 0;  // of that column, from format 5 on
     bool is_dropped = false;       // and the mirror's column keeps its values
     std::int64_t dropped_ms = 0;   // when the source noticed that; 0: unknown
-    // Its earlier names there, the oldest first, each with the time at which the source noticed the rename.
+    // The column's earlier names in the database, oldest first, each with the time when the source noticed the rename.
     using FormerNames = std::vector<std::pair<std::string, std::int64_t>>;
     FormerNames former_names = {};
     std::string logged_name = {};  // as SourceTable::logged_target
@@ -215,8 +217,8 @@ struct SourceTable {
     std::int64_t revision = 0;  // of the definition under which it was last inspected
     MirrorState state = MirrorState::copying;
     std::string error = {}, warning = {};
-    std::string waits_for = {};  // the transactions of the database that hold its copy up
-    // If it has stopped for a reason in the database: the table's version then. Another version resumes it.
+    std::string waits_for = {};  // the database's transactions that its copy is waiting for
+    // The table's version when a problem in the database stopped it. The table resumes when its version changes.
     std::string stopped_version = {};
     std::int64_t fault_ms = 0;  // as in Progress
     bool is_filled = false;     // a copy has ended, in any epoch
@@ -235,9 +237,11 @@ struct SourceTable {
     std::vector<std::string> later_targets = {};  // the names that the database has given it since `target`
     // For a database without ids: the name that its log has given the table since the last inspection, if any.
     std::string logged_target = {};
-    bool has_unread_rows = false;  // they have changed without a message. If the run ends now, the next one copies
-    // By MySQL's clock: the table's creation time, and the end of the last logged statement that may have moved that
-    // time without changing a row. 0: it is not known.
+    // Rows have changed without an event in the database's log, and the source has not read them yet. If the run ends
+    // now, the next run copies the table.
+    bool has_unread_rows = false;
+    // The table's creation time, and the end of the last logged statement that may have changed the creation time
+    // without changing a row. Both are by MySQL's clock. 0: unknown.
     std::int64_t created_s = 0, rebuilt_s = 0;
 
     const std::string& current_target() const { return later_targets.empty() ? target : later_targets.back(); }
@@ -341,16 +345,17 @@ struct Progress {
     std::int64_t other_rows = INT64_MIN;           // the table's rows less position.written, if they were counted
     bool has_missing = false;
     std::int64_t missing_revision = 0;  // of the last such statement that it has carried out
-    // Of a lossless sink (adapters/range_names.h): the token of the range up to `until`, the offsets that it has passed
-    // since its last file, and the values that became NULL.
+    // For a lossless sink (adapters/range_names.h): the token of the range up to `until`, the number of offsets that
+    // the sink has passed since its last file, and the counts of values that became NULL.
     std::string range_token;
     std::int64_t unfiled = 0;
     adapters::CountsByColumn misfits;
     std::int64_t repeated = 0;  // records that a source had loaded before, or that a sink's target had sent
     // For circles.h.
-    std::vector<std::string> brokers;              // as adapters::identify_brokers() gives them
-    std::int64_t began_at = -1;                    // of a source of files: the offsets that its stream had at its start
-    std::map<std::string, std::string> own_sinks;  // the names of that stream's sinks of files, by their epochs
+    std::vector<std::string> brokers;  // as adapters::identify_brokers() gives them
+    // For a source of files: the sum of its stream's end offsets when the source started. -1: not noted yet.
+    std::int64_t began_at = -1;
+    std::map<std::string, std::string> own_sinks;  // the sinks that write that stream to files, by epoch
 
     std::int64_t filed_until() const { return position.passed - unfiled; }
     // The wall time since which it has been failing or silent, or has had work and has finished none; 0: it has not.

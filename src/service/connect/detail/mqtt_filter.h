@@ -19,16 +19,16 @@ struct MqttFilter {
         std::string name;
         std::size_t index = 0;
     };
-    std::string for_broker;  // with + for each name
+    std::string for_broker;  // the filter with + in place of each {name}
     std::vector<NamedLevel> named;
 
-    // Returns the CREATE STREAM for its messages.
+    // Returns the CREATE STREAM statement for a stream that stores this filter's messages.
     std::string stream_statement(const std::string& stream) const;
 };
 
 // Errors: invalid_argument.
 Result<MqttFilter> parse_mqtt_filter(std::string_view text);
-// Returns a part of `topic`. Its data() is null if the topic has fewer levels.
+// Returns the level of `topic` at `index`. The result's data() is null if the topic has fewer levels.
 std::string_view topic_level(std::string_view topic, std::size_t index);
 
 }  // namespace weir::connect

@@ -24,7 +24,8 @@ std::string MqttNotes::encode() const {
 std::int64_t MqttNotes::note_drops(std::int64_t count, std::int64_t now_ms) {
     if (count < 0) return 0;
     const std::int64_t before = std::exchange(broker_drops, count);
-    const std::int64_t more = before < 0 ? 0 : count < before ? count : count - before;  // a restart resets it
+    // A restart of the broker resets its count.
+    const std::int64_t more = before < 0 ? 0 : count < before ? count : count - before;
     if (more > 0) dropped_ms = now_ms;
     return more;
 }

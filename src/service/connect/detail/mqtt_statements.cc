@@ -61,7 +61,7 @@ Status check_mqtt_clauses(const sql::ChangeConnector& said) {
     return {};
 }
 
-// Every broker must accept up to 23 letters and digits (MQTT 5.0, 3.1.3.1).
+// Every broker must accept a client id of up to 23 letters and digits (MQTT 5.0, 3.1.3.1).
 std::string new_mqtt_client_id() {
     return "weir" + catalog::random_id();
 }

@@ -19,10 +19,10 @@ std::uint64_t run_base_after_restore(const Parts& parts);
 // Errors: those of require_format().
 Result<std::vector<std::string>> continue_after_restore(const Parts& parts, connection::Kind kind, Definition& sink);
 
-// If an undo has brought the sink's dropped stream back with its offsets, returns the last entry that it has restored.
+// Returns the last restored entry if an undo has brought back the sink's dropped stream with its offsets.
 std::optional<LogIndex> undone_until(const catalog::CatalogSnapshot& present, const Definition& sink);
-// Lets the new epoch of `sink` begin where `before` was, or where the restored events end if that is earlier. The
-// stream uses the later offsets again, so the old position alone could skip new events.
+// Starts the new epoch of `sink` at the position of `before`, or at the end of the restored events if that is earlier.
+// The stream reuses the later offsets, so the old position alone could skip new events.
 void continue_after_undo(const apply::ObjectMap& objects, const Definition& before, LogIndex restored,
                          Definition& sink);
 

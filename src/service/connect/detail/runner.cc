@@ -67,7 +67,7 @@ struct Runner::News {
     bool is_new_run = false;             // so it has not been given `unwritten` yet
 };
 
-// Client libraries take passwords and keys from the environment, and those are not for hosts that a request names.
+// Client libraries take passwords and keys from the environment. These must not reach a host that a request has named.
 Result<os::Child> start_worker(const connection::Connection& to) {
     return os::Child::spawn({.program = "/proc/self/exe",
                              .arguments = {"weir", "connector-worker"},
@@ -188,7 +188,8 @@ Error Runner::run_once() {
     stalled_.clear();
     if (!connection_) {
         const auto now = parts_.connections()->named(definition_.said.connection);
-        return now ? runner_stopped() : now.error();  // if it has just come, another runner takes over
+        // If the connection has appeared since this runner started, a new runner takes over.
+        return now ? runner_stopped() : now.error();
     }
     TRY(check_not_archive(parts_, definition_.said.connection));
     if (definition_.has_session() && definition_.log != current_log(shard_.logs()))
@@ -307,7 +308,8 @@ Error Runner::serve(News& news) {
         if (!std::holds_alternative<message::End>(question)) TRY(end_stall(save));
         replaced_.clear();
         const std::string reply = TRY(std::visit([&](auto& one) { return encoded_answer(one, news); }, question));
-        if (save == nullptr) worked_at_ms_ = parts_.clock.wall_ms();  // a failing run saves too
+        // A Save does not count as work, because a failing run also saves.
+        if (save == nullptr) worked_at_ms_ = parts_.clock.wall_ms();
         if (parts_.clock.monotonic_us() - renewed_us >= stalled_after_us) {
             renewed_us = parts_.clock.monotonic_us();
             TRY(renew_waits());
@@ -351,7 +353,8 @@ Status Runner::end_stall(const message::Save* question) {
 }
 
 Result<std::string> Runner::answer(message::Load& question) {
-    if (question.part == request_part) state_.erase(state_name(question.id, request_part));  // a statement writes it
+    // Statements write this part, so the cached copy may be outdated.
+    if (question.part == request_part) state_.erase(state_name(question.id, request_part));
     return part(question.id, question.part).text;
 }
 

@@ -37,7 +37,7 @@ Result<os::Child> start_worker(const connection::Connection& to);
 Status send_order(const Channel& channel, const connection::Connection& to, const message::Order& order);
 // Errors: invalid_argument, if `connection` is the archive's. A source could read all data there, and a sink spoil it.
 Status check_not_archive(const Parts& parts, const std::string& connection);
-// What an End says, without secrets.
+// Returns the result or the error in `end`, without the connection's secrets.
 Result<std::string> outcome_of(const message::End& end, const connection::Connection& connection);
 
 class Runner {
@@ -67,7 +67,7 @@ class Runner {
     Error serve(News& news);
     Status note_stall();
     Status renew_waits();
-    Status end_stall(const message::Save* question);  // null: it is of another kind
+    Status end_stall(const message::Save* question);  // null: the process has asked something other than Save
     bool may_hold_rows();
     Status settle();
     Revised& part(const std::string& id, const std::string& name);
@@ -79,7 +79,7 @@ class Runner {
     Result<replica::IngestOutcome> submit(replica::IngestRequest request, replica::SourcePosition position);
     void record_failure(const Definition& connector, const Error& failure);
 
-    // One for each message::Question. An error ends the run.
+    // There is an answer() for each message::Question. An error ends the run.
     template <class Asked>
     Result<std::string> encoded_answer(Asked& question, News& news);
     Result<message::News> answer(message::Wait& question, News& news);
@@ -142,8 +142,8 @@ class Runner {
     std::map<std::string, Revised> replaced_;  // what the present question has replaced of those
     std::int64_t worked_at_ms_ = 0;            // wall time of the process's last question, other than a save
     std::vector<const Definition*> stalled_;   // those that note_stall() has marked
-    std::vector<Definition> neighbours_;       // the connectors that may share its stream
-    std::string neighbours_as_of_;             // the ids and revisions of all definitions
+    std::vector<Definition> neighbours_;       // a sink's possible sources, or a source's sinks, of the same stream
+    std::string neighbours_as_of_;             // the ids and revisions of all definitions when neighbours_ was filled
     std::int64_t pause_ms_ = 0;
     std::int64_t delay_ms_ = 0;   // the part of that pause that the next process takes
     std::size_t held_bytes_ = 0;  // of the memory budget, by the process

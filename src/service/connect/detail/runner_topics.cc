@@ -26,7 +26,7 @@ Result<bool> has_undecoded_value(const record::Schema& schema, const record::Bat
 
 }  // namespace
 
-// Errors: unsupported (its id or version means something else here).
+// Errors: unsupported (the schema's id or version already belongs to another schema here).
 Result<std::string> Runner::answer(message::ImportSchema& question) {
     catalog::SentSchema sent{question.type, question.text,      {}, question.id, question.version,
                              true,          question.is_deleted};
@@ -95,7 +95,7 @@ Result<std::vector<message::Request>> Runner::answer(message::ListRequests& ques
 }
 
 Status Runner::answer(message::EndRequest& question) {
-    // It fails if the caller has given up.
+    // The commit fails if the statement that made the request has stopped waiting.
     (void)commit(log::encode_section(
         log::ObjectPut{state_kind, question.name, Revised{2, definition_.id, question.failure}.body()}));
     return {};

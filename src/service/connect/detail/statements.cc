@@ -228,7 +228,7 @@ Status check_view_sink(apply::FlowType type, Kind kind, const Definition& sink) 
     return {};
 }
 
-// After check_endpoint(). An older node would take a kind that it does not know for a source of files.
+// Call this after check_endpoint(). An older node would mistake an unknown kind of source for a source of files.
 Status check_format_of_source(const Change& said, Kind kind, Format in_force) {
     switch (source_kind_of(said, kind).value()) {
         case SourceKind::followed_files:
@@ -369,7 +369,7 @@ Result<Definition> new_definition(const Parts& parts, const AskWorker& ask, cons
     Definition definition;
     definition.said = said;
     definition.mirrors_mysql = kind == Kind::mysql;
-    // Tools for online schema changes swap tables.
+    // Tools for online schema changes swap tables, so a MySQL source copies a replaced table by default.
     if (definition.mirrors_mysql) definition.said.copies_replaced = said.copies_replaced.value_or(true);
     definition.said.held_bytes_max = std::max<std::int64_t>(said.held_bytes_max, 0);
     TRY(check_lossless_clauses(definition, has_files(kind)));
@@ -735,7 +735,7 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskWorker& a
         mark_created_mirrors(parts, definition, nullptr);
         catalog::Changed dropped =
             TRY(parts.catalog.drop_object(*apply::find_catalog_kind(definition_kind), statement.name));
-        // The slot or session of a restored copy's source may still be production's.
+        // In a restored copy, the source's slot or session may still belong to the production server.
         if (definition.has_slot() && !is_held && !parts.is_trial) TRY(release_slot(parts, ask, definition));
         if (definition.has_session() && !is_held)
             add_all(dropped.warnings, WarningCode::affects_connector,

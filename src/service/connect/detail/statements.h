@@ -11,7 +11,7 @@
 
 namespace weir::connect {
 
-// Has a process carry out an order. Returns the text of its End.
+// Runs an order in a worker process. Returns the text of the process's End.
 using AskWorker = std::function<Result<std::string>(const std::string& connection, const message::Order& order)>;
 
 // As Connectors::change().

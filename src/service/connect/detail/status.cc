@@ -213,7 +213,8 @@ void add_source_errors(const apply::ObjectMap& objects, ConnectorStatus& status)
                    sql::quoted_if_needed(source.said.name), " ACCEPT ERRORS");
 }
 
-// A source of files knows its lag only after its first listing. Version 0.7 did not note that one.
+// A source of files knows its lag only after its first listing. Version 0.7 did not set `has_begun` for that listing,
+// so stored events also count.
 bool has_lag(const Parts& parts, const ConnectorStatus& source) {
     const auto connections = parts.connections();
     const connection::Connection* const from = connections->find(source.definition.said.connection);

@@ -28,10 +28,11 @@ std::string warning_of_gone_groups(const std::string& topic, const std::vector<s
 // These name the groups that have moved, and will repeat records.
 std::string warning_of_group(const MovingGroup& group);
 std::vector<std::string> warnings_of_groups(const apply::ObjectMap& objects, const Definition& source);
-// For DROP SOURCE, or for an ALTER SOURCE that leaves the lists of `altered`.
+// Warns of topics and groups that have not finished moving. Call it for DROP SOURCE, or for ALTER SOURCE with the
+// source's new lists of topics in `altered`.
 std::vector<std::string> warnings_of_unfinished_move(const apply::ObjectMap& objects, const Definition& source,
                                                      const sql::ChangeConnector& altered = {});
-// Before a topic is opened for writes: logs its TopicCopyEnd. Errors: those of the catalog that may pass.
+// Logs a topic's TopicCopyEnd. Call it before the topic is opened for writes. Errors: the catalog's transient ones.
 Status note_copy_end(const Parts& parts, const Definition& source, const std::string& topic);
 
 // Gives the topic its stream, with its partitions, its configs and its mark. A lasting obstacle becomes the topic's

@@ -20,7 +20,7 @@ std::string fixed_prefix(const std::string& pattern);
 // `**/` stands for any number of folders. Unfinished files never match: those with a name or folder that begins with a
 // dot, and those below _temporary (Spark, Hadoop) unless the pattern names it.
 bool matches_pattern(const std::string& pattern, const std::string& path);
-// Returns the day in a matching path that the pattern's range of days stands for, or "".
+// Returns the part of a matching `path` that matches the pattern's range of days, or "".
 std::string day_in(const std::string& pattern, const std::string& path);
 // Whether a file below `folder` could match.
 bool may_match_below(const std::string& pattern, const std::string& folder);

@@ -83,7 +83,8 @@ Status DeleteSearch::look(const std::string& text, const EachRow::OnRow& on_row)
     return {};
 }
 
-// With USING, the searches have the statement's WHERE in a subquery, where each literal that is no number is grave.
+// With USING, the searches have the statement's WHERE in a subquery. There, every literal that is not a number gives
+// not_a_number, which refuses a change. So these warnings are taken from check_join() instead.
 Warnings DeleteSearch::warnings() const {
     Warnings all = warnings_.value_or(Warnings());
     if (deletion_.from.text.empty()) return all;

@@ -23,7 +23,7 @@ std::vector<ObjectId> event_sources(const apply::Definitions& all, const apply::
     return ids;
 }
 
-// Returns the steps of a row view that take events, which never change.
+// Returns the kinds of a row view's steps whose input only grows, as events do. Leaves out `map` and `each`.
 std::vector<sql::RowStep::Kind> steps_over_events(const apply::Definitions& all, const apply::ViewDefinition& flow) {
     std::vector<sql::RowStep::Kind> kinds;
     const sql::RowPlan plan = steps_of(all, flow);

@@ -1,4 +1,4 @@
-// What a DELETE means for a flow: its target, or one that reads the target. These functions read only definitions.
+// How a DELETE affects a flow that is its target or reads its target. These functions read only definitions.
 #pragma once
 
 #include "base/result.h"
@@ -12,29 +12,32 @@
 
 namespace weir::statement {
 
-// What a flow still has of rows and events that are deleted from its sources.
+// What a flow keeps of the rows and events that are deleted from its sources.
 enum class KeptData : std::uint8_t {
     none,         // its rows follow from the present rows of tables and views
-    results,      // it keeps what it has made of them, so CASCADE searches it
-    last_result,  // it keeps them until its next refresh, so CASCADE asks for one
+    results,      // it keeps the results that it computed from them, so CASCADE searches it
+    last_result,  // it keeps them until its next refresh, so CASCADE requests a refresh
 };
 KeptData kept_data(const apply::Definitions& all, const apply::ViewDefinition& flow);
 
-// Errors: conflict, if the flow's rows would come back or cannot go by themselves.
+// Errors: conflict, if a refresh would bring the rows back, or if they can only be deleted in the flow's sources.
 Status check_can_delete_from(const apply::Definitions& all, const apply::ViewDefinition& flow);
 
-// Has no steps unless the flow is a row view that can be planned.
+// Returns an empty plan unless the flow is a row view that can be planned.
 sql::RowPlan steps_of(const apply::Definitions& all, const apply::ViewDefinition& flow);
 
-// Whether the flow loses its rows by itself, because the DELETE has `reached` only tables and views among its sources.
+// Whether the flow's rows disappear without a search. That requires that the flow follows the rows of its sources, has
+// no KEEP, and reads none of the streams that the DELETE has `reached`.
 bool follows_deleted_rows(const apply::Definitions& all, const apply::ViewDefinition& flow,
                           std::span<const ObjectId> reached);
-// Whether all its events pass the clock, so that it loses those that are deleted from their stream.
+// Whether the flow is a row view that keeps events only in clock steps (sql::RowStep::Kind::clock). Such a view loses
+// the events that are deleted from their stream.
 bool follows_events(const apply::Definitions& all, const apply::ViewDefinition& flow);
-// Whether it remembers only the first of a stream's events, so that no other can take the place of a deleted one.
+// Whether the flow keeps only the top-ranked events of a stream, so that no other event can replace a deleted one.
 bool keeps_first_events(const apply::Definitions& all, const apply::ViewDefinition& flow);
 
-// These two are about a flow that the DELETE does not reach, if the deleted events are sent again.
+// For a flow that the DELETE does not reach: whether it counts the deleted events twice if they are sent again, and the
+// sentence that tells the user what the flow keeps.
 bool counts_resent_events(const apply::Definitions& all, const apply::ViewDefinition& flow);
 std::string repeat_note(const apply::ViewDefinition& flow);
 

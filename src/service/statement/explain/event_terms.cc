@@ -81,8 +81,8 @@ class EventTerms {
         return terms.size() == source_.relation->primary_key.size() + 1 ? join_with(terms, " AND ") : "";
     }
 
-    // Returns the term as it can be tested outside of its SELECT, with the values of aliases written out. Nothing: it
-    // depends on other rows or on chance, or reads a column that `is_known` rejects.
+    // Returns the term with its aliases expanded, so that it can be tested outside of its SELECT. Returns nothing if
+    // the term depends on other rows or on chance, or reads a column that `is_known` rejects.
     std::optional<std::string> testable(const Expr& term, const syntax::Select& select, const IsKnown& is_known) const {
         const auto read_of = [this](const Expr& name) {
             return std::ranges::find_if(reads_.columns, [&](const sql::ColumnRead& read) {
@@ -182,7 +182,8 @@ class EventTerms {
         });
     }
 
-    // Follows the event's row from a subquery or a WITH query into all that read it. `rows` gives that row's source.
+    // Follows the event's row from a subquery or a WITH query into each SELECT that reads that query. `rows` is the
+    // FROM and WHERE that select the row's source.
     // NOLINTNEXTLINE(misc-no-recursion): at most outer_queries_max deep
     Result<std::optional<Step>> drop_outside(const syntax::Select& inner, const std::string& rows,
                                              const IsKnown& is_known, std::size_t depth) {
@@ -199,7 +200,7 @@ class EventTerms {
         const bool is_read = std::ranges::any_of(tree_.selects, [&](const syntax::Select& select) {
             return std::ranges::any_of(select.from, [&](const Table& table) { return reads_query(table, query); });
         });
-        // Only an aggregate gives a row for none.
+        // A query that returns a row for empty input is an aggregate, which cannot be followed.
         if (!is_read || TRY(inquiry_.first_row(concat("SELECT 1 FROM (", own_row, " AND false)")))) return first;
         for (const syntax::Select& select : tree_.selects) {
             for (const Table* table : syntax::tables_of(select.from)) {

@@ -1,4 +1,5 @@
-// Tests an event against the query of a row view or a refreshed view, whose other steps are not followed.
+// Tests an event against the conditions in the query of a row view or a refreshed view. EXPLAIN EVENTS does not trace
+// the event through the rest of such a query.
 #pragma once
 
 #include "sql/view_statements.h"
@@ -8,8 +9,9 @@
 
 namespace weir::statement::explaining {
 
-// Returns a step if the query drops the event wherever it reads its relation: by a condition that reads only the
-// event, also in an outer query, or because an inner join with tables has no partner that passes WHERE.
+// Returns a step if the query drops the event at every place where it reads the event's relation. The cause is either a
+// condition that reads only the event, possibly in an outer query, or an inner join with tables in which no partner
+// passes WHERE.
 // Errors: only those for which is_fatal() holds.
 Result<std::optional<Step>> dropped_by_query(Inquiry& inquiry, const sql::CreateView& view, const Trace& source);
 

@@ -291,7 +291,7 @@ class Explanation {
         return lines;
     }
 
-    // `unknown`: the trace in the flow, if the event's place there cannot be found.
+    // `unknown` is the trace to use if the event's place in the flow cannot be found.
     Result<std::vector<Step>> steps_in(const apply::ViewDefinition& flow, const Trace& source, const Trace& unknown) {
         switch (flow.type) {
             case apply::FlowType::refreshed_view:

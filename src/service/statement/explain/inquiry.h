@@ -124,7 +124,7 @@ class Inquiry {
     const Request& request() const { return request_; }
 
     Result<LastChanges> last_changes(const record::Stream& relation);
-    // Says that a DELETE may have removed the record of the event's lateness in this flow. Empty: none has.
+    // Returns a caveat if a DELETE may have removed the event from this flow's late events, and otherwise "".
     Result<std::string> doubt_of_late_rows(const record::Stream& flow, const query::LoggedEvent& event);
     // The lowest watermark that a flow has of one of its streams. INT64_MIN: a partition has none yet.
     Result<std::int64_t> lowest_watermark(const std::string& flow, const std::string& stream);

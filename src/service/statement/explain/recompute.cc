@@ -85,7 +85,7 @@ class Recomputation {
 
   private:
     // The terms that read only the event are tested first, because their result does not depend on a table's past.
-    // An event of the joined stream meets WHERE only together with a partner.
+    // For an event of the joined stream, WHERE is tested only after the join.
     Status run_steps() {
         TRY(check_paths());
         std::vector<std::string> own, joined;

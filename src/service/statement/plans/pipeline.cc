@@ -214,7 +214,8 @@ sql::CreateView as_stored(const catalog::CatalogSnapshot& present, const sql::Cr
                           sql::CreateView wanted) {
     if (wanted.is_refreshed()) return wanted;
     if (wanted.is_row_view && !stored.is_row_view) wanted = without_parentheses(std::move(wanted));
-    (void)sql::write_searches(wanted, sources_in(present), stored.semantics);  // creating it reports the error
+    // An error is ignored here, because creating the view reports it.
+    (void)sql::write_searches(wanted, sources_in(present), stored.semantics);
     const record::StreamPtr source = present.source(wanted.stream);
     wanted.is_row_view = wanted.is_row_view || (source != nullptr && source->is_table());
     if (source == nullptr || wanted.is_row_view || (stored.is_row_view && wanted.joins.empty()) ||

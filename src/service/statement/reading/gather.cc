@@ -93,7 +93,8 @@ class Gatherer {
         if (format < Format::v8) asked.amount_parameters = 0;
         if (format < Format::v8) asked.searches_added_digits = asked.wants_near_misses = false;
         for (query::OwnedValue& value : asked.parameters)
-            if (format < Format::v9 && value.type == store::ValueType::integer) value.text.clear();  // true or false
+            // Before format 9, a boolean parameter is sent as an integer, without its text "true" or "false".
+            if (format < Format::v9 && value.type == store::ValueType::integer) value.text.clear();
         asked.wants_identities = !is_system && format >= Format::v7;
         rows_call_fields(out, is_system, wants_faults, run_.request.min_index);
         out.raw(query::encode_query(asked));

@@ -53,7 +53,8 @@ class TokenConditions {
         });
     }
 
-    // Whether it cannot be a time. A comparison with a time converts the other side, and fails on any other text.
+    // Whether the expression is a constant that cannot be a time. A comparison with a time converts the other side, and
+    // fails on text that is not a time.
     static bool is_plain_constant(const Expr* written) {
         const Expr& value = written->bare();
         if (value.kind == Kind::cast) return value.type->word != "date" && !value.type->word.starts_with("time");
@@ -61,7 +62,7 @@ class TokenConditions {
                value.kind == Kind::parameter;
     }
 
-    // An equality of two columns counts as safe, because a join cannot use one that has a guard.
+    // An equality of two columns counts as safe, because a join cannot use an equality that is inside a guard.
     static bool is_safe_comparison(const Expr& part) {
         using Op = syntax::Op;
         constexpr std::array operators{Op::equal,      Op::not_equal, Op::is,           Op::less,

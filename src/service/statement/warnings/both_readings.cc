@@ -30,8 +30,9 @@ std::string with_parameter_numbers(const sql::RowChange& change, const sql::Writ
     return numbered.text();
 }
 
-// `query` counts the matches, and ends its FROM with the target. Returns the same as a condition of the statement.
-// Without `is_direct`, the readings also differ outside of WHERE, so the condition brings its own views and joins.
+// Turns `query`, which counts the matches and has the target last in its FROM, into a condition for the statement. If
+// `is_direct` is false, the readings also differ outside of WHERE, so the condition includes the query's views and
+// joins.
 Result<std::string> condition_of_matches(const std::string& query, bool is_direct) {
     const auto parsed = TRY(syntax::read_query(query, syntax::Grammar::weir));
     const syntax::Select& select = *parsed.root->selects[0];

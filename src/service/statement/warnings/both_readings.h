@@ -1,6 +1,7 @@
-// Before version 0.8, a year or a month in a search came before each of its days. It now means its whole period. A
-// DELETE or UPDATE takes only the rows that its condition matches in both readings, so it changes no more rows than it
-// did before, and no more than a SELECT shows. SET has the present reading, and a doubt if that changes a value.
+// A year or a month in a search has two readings. In the present reading it means its whole period. In the earlier
+// reading, of versions before 0.8, it compares as less than each of its days. A DELETE or UPDATE changes only the rows
+// that match in both readings: no more than an older version would change, and no more than a SELECT shows. SET uses
+// the present reading, and raises a doubt if the earlier one would give another value.
 #pragma once
 
 #include "base/warning.h"
@@ -16,7 +17,7 @@ struct NarrowedChange {
     Warnings doubts;   // if the two readings match other rows, or give other values
 };
 
-// Nothing: the statement is no such change, or both readings are the same condition. It runs queries.
+// Returns nothing if the statement is not a DELETE or UPDATE, or if its two readings do not differ. Runs queries.
 // Errors: those of queries, and of check_change() for the doubts.
 Result<std::optional<NarrowedChange>> with_both_readings(const Run& run, const sql::Statement& statement);
 

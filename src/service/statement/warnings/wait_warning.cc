@@ -35,7 +35,7 @@ std::set<std::string> visited_relations(const catalog::CatalogSnapshot& after, c
     if (const auto* stream = std::get_if<sql::CreateStream>(&statement)) name = stream->name;
     const apply::ViewPtr flow = name.empty() ? nullptr : after.flow(after.declared_name(name));
     if (flow == nullptr || flow->sources.empty()) return {};
-    const bool reads_tables = flow->traits().follows_rows;  // any other flow only looks rows up
+    const bool reads_tables = flow->traits().follows_rows;  // other flows use tables only for lookups
     std::set<std::string> names;
     for (const auto& source : after.views) {
         const apply::FlowKind kind = source.value->kind;
