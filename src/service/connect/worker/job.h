@@ -33,7 +33,8 @@ class Job {
     Job(const Channel& channel, connection::Connection to, const message::Run& order, std::string_view own_definition);
     Status begin(const Job* first = nullptr);  // the sources of a slot share the `tables` of the first
 
-    // Calls `while_waiting`, unless it is null, while the server works on it. That must not ask anything.
+    // Calls `while_waiting`, unless it is null, while the server works on the question. The callback must not ask
+    // another question.
     template <class Asked>
     Result<message::AnswerTo<Asked>> ask(const Asked& question, const std::function<void()>& while_waiting = {}) const {
         TRY(await_topics());
@@ -52,8 +53,8 @@ class Job {
     // Makes `after` the progress. If there are batches or `ended_letters`, stores all three in one entry.
     Status store_answers(Progress after, std::vector<std::int64_t> ended_letters,
                          std::vector<message::CallBatch> batches);
-    // Stores them and `progress` in one entry. It does not wait, so the caller can read on. The next
-    // question waits for that entry, and the server ends the run if it fails.
+    // Stores the batches and `progress` in one entry. It does not wait, so the caller can read on. The next question
+    // waits for that entry, and the server ends the run if it fails.
     Status store_topics(std::vector<message::TopicBatch> batches);
     Status await_topics() const;
     // Says how much memory this run holds for rows, and returns how much it may hold (memory_budget.h).
@@ -61,8 +62,10 @@ class Job {
     // Until the sink's relation changes, at most so long. Returns the keys of changed rows, or a gap.
     Result<message::News> wait(std::int64_t timeout_ms) const { return ask(message::Wait{timeout_ms}); }
 
-    Status note_brokers();  // of a connection to Kafka, for circles.h
-    void mark_healthy();    // the other system has answered well
+    // Saves which brokers a Kafka connection reaches, for the loop detection in circles.h. Does nothing for other
+    // connections.
+    Status note_brokers();
+    void mark_healthy();  // the other system has answered well
     // Does not end the run. Unless `why` is empty, the state becomes `retrying`.
     Status pause(const std::string& why, std::int64_t pause_ms);
     bool pause_request(const connection::Retry& retry);  // a connection::OnRetry; a short pause keeps the state
@@ -116,7 +119,8 @@ class Job {
     std::int64_t next_report_us_ = 0, next_refusals_us_ = 0;
 };
 
-// Reads a file of NDJSON, which may be compressed, and closes it. Each line has its newline. Any thread.
+// Reads an NDJSON file, which may be compressed, and closes `descriptor`. Each line includes its newline. Any thread
+// may call this function.
 // Errors: corrupt, io, and those of `on_line`.
 Status for_each_line(const FileReaders& readers, int descriptor, const std::string& path,
                      const std::function<Status(std::string_view line)>& on_line);

@@ -24,7 +24,7 @@ std::vector<std::string> key_names_among(const std::vector<const adapters::Datab
     std::vector<std::string> names;
     for (const DatabaseColumn* column : sent)
         if (column->is_key) names.push_back(column->name);
-    // The log may identify rows by all their columns, and those of a partition otherwise than its table says.
+    // The log may mark all columns as the key, and a partition may have a different key in the log than its table.
     if (!names.empty() && names.size() < sent.size() && !table.is_partitioned) return names;
     names.clear();
     for (std::size_t c = 0; c < sent.size(); c++) {

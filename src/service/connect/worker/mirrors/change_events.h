@@ -20,7 +20,8 @@ namespace weir::connect {
 // A view of a table that has the commits before `lsn`, and no others.
 struct TableSnapshot {
     std::uint64_t lsn = 0;
-    std::int64_t time_ms = 0;  // by the database's clock, and earlier than each commit that it does not see
+    // By the database's clock. It is earlier than every commit that the snapshot does not see.
+    std::int64_t time_ms = 0;
     std::function<Status()> begin_copy;
     std::function<Result<bool>(adapters::DatabaseRow& row)> next_row;  // false: the copy has ended
 };

@@ -1,5 +1,6 @@
-// What mirrors need of the database that they follow. Each database implements it in a folder of its own. That folder
-// also has the loop that reads the database's log, and gives each adapters::LogMessage to a SlotSource.
+// The interface between mirrors and the database that they follow. Each kind of database implements it in its own
+// folder. That folder also has the loop that reads the database's log and passes each adapters::LogMessage to a
+// SlotSource.
 //
 // Calls block. Errors: unsupported (somebody has to act); overloaded (one statement has failed, and can be tried
 // again); any other ends the run. Owner: the process's main thread.
@@ -22,11 +23,12 @@ using Cells = std::vector<int>;
 struct MirrorInspection {
     bool has_new_columns = false;
     bool is_first_of_run = false;
-    bool has_old_partitions = false;  // it has their rows, or is copying them
+    // The mirror has the rows of the partitions that it knew before, or is copying them.
+    bool has_old_partitions = false;
 };
 struct SilentChanges {
-    bool needs_copy = false;                          // of all rows
-    std::vector<std::string> filled_partitions = {};  // otherwise, only these new ones need one
+    bool needs_copy = false;                          // the whole table must be copied again
+    std::vector<std::string> filled_partitions = {};  // otherwise, only these new partitions must be copied
 };
 
 class Database {
@@ -41,24 +43,26 @@ class Database {
                                                             const std::vector<std::uint32_t>& ids) = 0;
     virtual Result<std::shared_ptr<const Table>> describe(const adapters::ListedTable& listed) = 0;
 
-    // Returns an LSN that the log's reader will reach soon, and that is behind each commit that a read has seen.
+    // Returns an LSN that the log's reader will reach soon, and that comes after every commit that a read has seen.
     virtual Result<std::uint64_t> mark_log_end() = 0;
-    virtual Status prepare_copy() = 0;  // before a copy marks the log
+    virtual Status prepare_copy() = 0;  // a copy calls this before mark_log_end()
     // Returns the open transactions that have written the table, as numbers with commas; empty: there are none.
     virtual Result<std::string> writers_of(const Table& table) = 0;
-    virtual Result<bool> have_ended(const std::string& writers) = 0;  // so that reads see their changes
+    virtual Result<bool> have_ended(const std::string& writers) = 0;  // true: reads now see their changes
     virtual Result<adapters::TablePiece> read_piece(const Table& table, const adapters::PieceRequest& request) = 0;
     // Returns the line of the row with `key`, or "", as of a time after `transaction`.
     virtual Result<std::string> read_row(const Table& table, const std::vector<std::size_t>& columns,
                                          const std::vector<std::string>& key, std::uint32_t transaction) = 0;
 
-    // Makes the log have all changes of a table whose ListedTable::published is empty, and returns the new one.
+    // Makes the database log all changes of a table whose ListedTable::published is empty. Returns the new value of
+    // that field.
     virtual Result<std::string> publish(const SlotTable& table, const adapters::ListedTable& listed) = 0;
     // Returns a text that changes when the log may have missed a mirror's changes. `entry`: ListedTable::published.
     virtual std::string published_for_mirror(const std::string& entry) const = 0;
 
-    // These two decide what has changed without a message, and note in `table.state` what they have seen. The first
-    // comes before the mirror is altered, and says whether new columns may have values that were never sent.
+    // These two functions detect changes for which the log has no message, and record what they have seen in
+    // `table.state`. has_unsent_values() is called before the mirror is altered. It says whether new columns may have
+    // values that were never sent.
     virtual Result<bool> has_unsent_values(SlotTable& table, const Table& now, bool is_published) = 0;
     virtual Result<SilentChanges> notice_silent_changes(SlotTable& table, const MirrorInspection& inspection) = 0;
 

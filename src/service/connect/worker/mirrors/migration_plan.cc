@@ -379,7 +379,8 @@ class MirrorPlanner {
         });
     }
 
-    // PER CUSTOMER follows a renamed column too. Once another column has its name, the old one may have stale owners.
+    // PER CUSTOMER follows its column through a rename. Once another column takes the former name, the renamed column
+    // may hold stale owners, so the clause is suspended.
     void write_suspension() {
         if (!sql::may_have_customer_clause(mirror_.statement)) return;
         const auto create = sql::parse_as<sql::CreateStream>(mirror_.statement);

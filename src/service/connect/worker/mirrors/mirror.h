@@ -28,10 +28,11 @@ class Mirror {
     // After a change of either side. `is_published`: the database has published the table since the source's position.
     Status inspect(std::shared_ptr<const adapters::DatabaseTable> now, bool is_published);
     void need_copy();
-    // The same, but a running copy ends first, and the next one waits four times as long as the last one took.
+    // Like need_copy(), but lets a running copy finish first. The next copy starts after a pause four times as long as
+    // the last copy took.
     void queue_copy();
     bool is_current() const { return is_bound_ && table_.state.state == MirrorState::running; }
-    const MirrorRows& rows() const { return rows_; }  // while it is current
+    const MirrorRows& rows() const { return rows_; }  // valid only while is_current()
 
     // `logged`: the columns of the table's last relation message.
     bool has_columns(const std::vector<adapters::DatabaseColumn>& logged) const;
@@ -69,9 +70,10 @@ class Mirror {
     bool is_bound_ = false;       // rows_ has the columns of the last inspection
     bool has_inspected_ = false;  // in this run
     std::unique_ptr<MirrorCopy> copy_;
-    std::vector<std::string> new_partitions_;                         // if the next copy needs only those
-    bool has_queued_copy_ = false;                                    // behind the running one
-    std::int64_t copy_began_us_ = 0, rested_us_ = 0, starts_us_ = 0;  // the last two: when a queued copy may, and does
+    std::vector<std::string> new_partitions_;  // if the next copy needs only those
+    bool has_queued_copy_ = false;             // another copy follows the running one
+    // `rested_us_` is when the pause after the last copy ends. step() does nothing before `starts_us_`.
+    std::int64_t copy_began_us_ = 0, rested_us_ = 0, starts_us_ = 0;
     bool is_verifying_ = false;
     Verification verification_;
     // Of the changes that arrive. `cells_` is empty if they cannot be written.

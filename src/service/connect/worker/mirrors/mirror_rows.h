@@ -46,7 +46,7 @@ class MirrorRows {
 
     void read(const adapters::DatabaseRow& row, const Cells& cells, Members& members, bool skips_nulls = false) const;
     Members members_of(const Values& values) const;
-    // Whether cell_of() gives the values of that column of the database exactly.
+    // Whether cell_of() can reproduce the database's exact values of `column` from the mirror's rows.
     bool has_cells_of(std::size_t column) const;
     std::optional<std::string> cell_of(const Values& values, std::size_t column) const;  // nullopt: NULL
     std::string key_of(const Members& members) const;                                    // a JSON object
@@ -66,8 +66,7 @@ class MirrorRows {
     Status report(const std::string& key, const Fitted& row);
     void write(std::string_view line) { store_.write(table_, line); }
 
-    // These are equal for a row that fit() has just taken and a stored one, if the database's columns are equal in
-    // them.
+    // The row that fit() has just taken and a stored row have equal checksums if they agree in the database's columns.
     std::size_t fitted_checksum();
     std::size_t checksum_of(const Values& values) const;
 

@@ -60,8 +60,9 @@ class SlotSource {
     void add_sought_tables(SoughtTables& sought) const;
     void add_published_tables(std::vector<std::uint32_t>& ids) const;  // those that it needs in the publication
     std::vector<SlotTable*> tables() const;
-    Mirror* mirror_of(const SlotTable& table) const;  // null: it is idle, or waits for an inspection
-    // The log has changed its definition. It gets no changes until the next inspection, and is then copied.
+    Mirror* mirror_of(const SlotTable& table) const;  // null: the table is idle, or waits for an inspection
+    // Call this when the table's definition has changed. The table gets no changes until the next inspection, and is
+    // then copied.
     void await_inspection(const SlotTable& changed);
 
     void stop(const std::string& why);

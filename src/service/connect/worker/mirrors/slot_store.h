@@ -37,7 +37,7 @@ struct SlotTable {
     std::shared_ptr<const adapters::DatabaseTable> source = {};  // as of the last inspection; null before it
     std::vector<StagedColumn> staged = {};
     std::set<std::string> json_nulls = {};  // paths of the columns in which this run has read a JSON null
-    std::set<std::string> zero_dates = {};  // the same for MirrorForm::has_zero_dates
+    std::set<std::string> zero_dates = {};  // paths of the columns in which this run has read a date like 0000-00-00
 
     const char* database_name() const { return job.definition.database_name(); }
     Error misshapen_row() const {

@@ -70,11 +70,11 @@ class FileCheck {
         std::int64_t lowest_read = 0;                // in the files so far
         std::vector<bool> are_equal, are_different;  // from `first` on
         std::optional<query::PartitionRecords> records = {};
-        std::int64_t asked = 0;  // of `records`, the last time
+        std::int64_t asked = 0;  // the offset that `records` has reached
     };
     struct ListedFile {
         adapters::StoredFile stored;
-        std::optional<adapters::RangeName> range;  // nullopt: it has dead letters that were sent again
+        std::optional<adapters::RangeName> range;  // nullopt: the file holds resent dead letters
         std::int64_t until() const { return range ? range->until : INT64_MAX; }
     };
 
@@ -118,7 +118,7 @@ class FileCheck {
         CHECK(plan_.progress.start.has_value());
         if (end > plan_.progress.start->passed) {
             if (names.empty()) out_.notes.emplace_back("the target has none of the files that the sink has written");
-            // The file that the sink will write next shows whether its last one is there.
+            // Adding the name of the sink's next file reveals a gap if its last file is missing.
             names.push_back(
                 {"the sink's next file",
                  {plan_.sink.origin(), plan_.sink.epoch, end, end + 1, adapters::RangeName::new_token(false, 0)}});
@@ -141,7 +141,8 @@ class FileCheck {
         }
     }
 
-    // From the newest on. Partitions expire unevenly, so this goes on for as long as it finds events of the stream.
+    // Reads the files, newest first. Partitions expire unevenly, so reading continues as long as the files have events
+    // that the stream still has.
     Status read_files() {
         const auto is_unfinished = [](const Partition& one) { return one.lowest_read > one.first; };
         std::size_t at = 0;
@@ -178,7 +179,7 @@ class FileCheck {
             out_.notes.push_back(concat(file.path, " was not read: ", opened.error().detail));
             return {};
         }
-        std::optional<Error> failure;  // of the stream, which is not the file's fault
+        std::optional<Error> failure;  // an error in reading the stream, which is not the file's fault
         const auto on_record = [&](adapters::EventPlace place, std::string_view content) {
             Status compared = compare(place, content, file.path);
             if (!compared) failure = compared.error();
@@ -246,7 +247,7 @@ class FileCheck {
         return {};
     }
 
-    // Looks at the events that no file has unchanged.
+    // Counts the partition's events, and reports those that are missing from the files or differ there.
     Status report_partition(std::int32_t p) {
         const auto number = static_cast<std::size_t>(p);
         const Partition& partition = partitions_[number];
@@ -293,7 +294,7 @@ class FileCheck {
     std::unique_ptr<store::Reader> tables_;
     query::LogSnapshot log_;
     std::vector<Partition> partitions_;
-    std::int64_t expired_ = 0;       // offsets of all partitions
+    std::int64_t expired_ = 0;       // expired offsets, summed over all partitions
     std::int64_t compared_ = 0;      // records of files whose offsets the stream has
     std::vector<ListedFile> files_;  // the newest first
     std::map<adapters::EventPlace, std::string> differing_files_;

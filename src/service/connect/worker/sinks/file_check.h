@@ -1,5 +1,5 @@
-// Verifies the files of a lossless sink with FORMAT RECORDS or PARQUET. Their names show whether one is missing
-// (adapters/range_names.h). Those with events that the stream still has are downloaded, and compared with it.
+// Verifies the files of a lossless sink with FORMAT RECORDS or PARQUET. The file names show whether a file is missing
+// (adapters/range_names.h). Files with events that the stream still has are downloaded and compared with the stream.
 //
 // An event is right if any file has it unchanged, because files from before a restore can have other events at the
 // same offsets. The check shares nothing with the sink's run, so it can have a thread of its own. It needs two bits
@@ -21,8 +21,8 @@ namespace weir::connect {
 struct FileCheckPlan {
     connection::Connection connection;
     Definition sink;
-    Progress progress;                        // all of its position is in files
-    std::vector<std::int64_t> first_offsets;  // of the sink's epoch
+    Progress progress;                        // everything up to its position is already in files
+    std::vector<std::int64_t> first_offsets;  // by partition: where the sink's epoch began
     std::string shard_dir;
     FileReaders readers;
 };

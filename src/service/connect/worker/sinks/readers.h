@@ -60,7 +60,7 @@ class RowReader {
     virtual Result<std::vector<std::int64_t>> offsets_at(const adapters::Position& /*position*/) {
         return std::vector<std::int64_t>();
     }
-    // Of a stream: the position behind the events of an entry, unless `position` is there already.
+    // For a stream, returns the position after the events of a log entry, or `position` if that is already past them.
     virtual Result<adapters::Position> past_entry(const adapters::Position& position, LogIndex /*entry*/) {
         return position;
     }

@@ -308,7 +308,8 @@ class SinkRun {
     }
 
     // Waits while a source would bring the rows back, and moves past those that came from the target (circles.h).
-    // Returns whether it has done either. A new source can fill the stream at any time, so this follows each read.
+    // Returns whether it has done either. A new source can fill the stream at any time, so this is called after each
+    // read.
     Result<bool> leave_circle() {
         if (!may_wait_in_circle(job_.definition, job_.connection.kind)) return false;
         message::CircleState circle = TRY(job_.ask(message::CheckCircle{}));
@@ -318,8 +319,8 @@ class SinkRun {
         if (circle.copied_through == 0 || circle.copied_through == refills_through_) return has_waited;
         const Position later = TRY(reader_->past_entry(position_, LogIndex(circle.copied_through)));
         if (later == position_) return has_waited;
-        // A mirror keeps the offsets, so a topic with fewer was created again, and lacks the mirrored records. What an
-        // earlier run has sent to fill it does not count.
+        // A mirror preserves offsets. So a topic with fewer offsets than were mirrored has been recreated, and lacks
+        // the mirrored records. Records that an earlier run has sent to refill the topic are not counted.
         if (TRY(count_topic_offsets()) - (has_waited ? 0 : position_.written) < later.passed) {
             refills_through_ = circle.copied_through;
             return has_waited;
@@ -380,7 +381,8 @@ class SinkRun {
     }
 
     Status commit() {
-        // A repeat must replace its own files. A sink that was put back to an earlier state must not replace others.
+        // A repeated range keeps its token, so that it overwrites its own files. Any other range gets a new token, so
+        // that a sink that was reset to an earlier state does not overwrite existing files.
         if (has_whole_files() && !is_repeating() && job_.format >= Format::v9)
             progress_.range_token =
                 adapters::RangeName::new_token(progress_.filed_until() <= progress_.start->passed, os::random_u64());
@@ -967,7 +969,7 @@ class SinkRun {
     Position position_;                           // after the rows that the target was given
     std::int64_t began_ms_ = 0, arrived_ms_ = 0;  // of the first row that waits for a commit: when read, when stored
     std::uint64_t collected_bytes_ = 0;           // of all events that wait for it
-    std::int64_t range_day_ = 0;                  // on which they arrived; see cut_at_midnight()
+    std::int64_t range_day_ = 0;                  // the day on which those events arrived; see cut_at_midnight()
     std::uint64_t refills_through_ = 0;           // the last mirrored entry, if the topic lacks those records
     Pass pass_;
     bool is_reading_pass_ = false;  // rows_ are the next ones of the pass

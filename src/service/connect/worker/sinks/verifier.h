@@ -17,7 +17,7 @@ class Verifier {
     explicit Verifier(Job& job) : job_(job) {}  // which outlives it
     ~Verifier() { is_cancelled_ = true; }
 
-    Result<bool> is_asked();                      // also saves the outcome of a check of files that has ended
+    Result<bool> is_asked();                      // also saves the outcome of a finished file check
     Status begin_file_check(FileCheckPlan plan);  // after is_asked()
     bool is_checking_files() const { return thread_.joinable(); }
     // After is_asked(). The target has everything up to `position`, and every change of a view that the run was told
@@ -31,9 +31,9 @@ class Verifier {
 
     Job& job_;
     std::int64_t asked_ = 0, answered_ = 0;  // numbers of requests
-    Verification begun_;                     // the check of files
+    Verification begun_;                     // the file check, as saved when it began
     std::atomic<bool> is_cancelled_{false}, has_checked_{false};
-    // Owner: the thread, until has_checked_.
+    // `thread_` owns `found_` and `checked_` until it sets `has_checked_`.
     Verification found_;
     Status checked_;
     std::jthread thread_;

@@ -376,7 +376,7 @@ class FileSource {
     const std::unique_ptr<adapters::FileStore> store_;
     os::Sha256 sha256_;
     std::optional<RecordFiles> records_;                       // with FORMAT RECORDS
-    std::optional<Error> circle_;                              // if the last listing had a file that would begin one
+    std::optional<Error> circle_;                              // set if a file of the last listing would start a loop
     std::map<int, std::map<std::string, std::string>> lists_;  // hashes of names and versions
     std::map<std::string, StoredFile> waiting_;                // by path
     std::map<std::string, Unread> unread_;                     // by path

@@ -43,7 +43,8 @@ class MqttSource {
         for (std::int64_t next_look_us = 0;;) {
             if (notes_.is_subscribed && job_.clock.monotonic_us() >= next_look_us) {
                 TRY(count_partitions());
-                // A full queue also drops the broker's answer, so one question is not enough.
+                // A full queue also drops the broker's answer, so the source keeps asking a broker that has answered
+                // before.
                 if (std::exchange(may_ask_once_, false) || notes_.broker_drops >= 0) TRY(reader_->ask_for_drops());
                 next_look_us = job_.clock.monotonic_us() + mqtt_look_every_us;
             }
@@ -62,7 +63,8 @@ class MqttSource {
         return {};
     }
 
-    // Only the newest run can save, so one that was replaced does not take the session away from it.
+    // Saves before it logs in. Only the newest run can save, so a replaced run fails before it can take the session
+    // away from the newest run.
     Status log_in() {
         reader_ = TRY(adapters::MqttReader::open(job_.connection, job_.definition.client_id));
         const bool was_subscribed = std::exchange(notes_.is_subscribed, false);
@@ -130,7 +132,8 @@ class MqttSource {
         return has_just_subscribed || has_first_count ? job_.save_progress() : job_.report();
     }
 
-    // A column reads the last header of its name, so a device cannot replace ours with a user property.
+    // A column reads the last header of its name. The source's own headers come last, so a device cannot override them
+    // with a user property.
     std::string batch_of(Messages messages) const {
         record::BatchBuilder batch;
         std::vector<record::Header> headers;
@@ -172,7 +175,8 @@ class MqttSource {
     MqttNotes notes_;
     adapters::MqttSession session_;
     std::unique_ptr<adapters::MqttReader> reader_;
-    // For its drops, of a broker that has never told them. That question may be why it closed the last connection.
+    // Whether to ask for the drop count of a broker that has never reported it. A run that follows an error does not
+    // ask, because the question may be why the broker closed the connection.
     bool may_ask_once_ = job_.progress.error.empty();
     std::uint32_t partitions_ = 1;  // of the stream
 };

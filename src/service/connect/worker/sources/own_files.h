@@ -1,6 +1,6 @@
-// Recognises the files that would lead a source into a circle (detail/circles.h): those that a sink of its own stream
-// has written, with events that arrived after the source began. A name has the sink's random epoch, so this works
-// whichever way the file has taken. Owner: the process's main thread.
+// Recognises the files that would put a source into a loop (detail/circles.h). These are files that a sink of the
+// source's own stream has written, with events that arrived after the source began. A file's name contains the sink's
+// random epoch, so the file is recognised even if it was moved or copied. Owner: the process's main thread.
 #pragma once
 
 #include "adapters/range_names.h"
@@ -12,7 +12,8 @@
 
 namespace weir::connect {
 
-// Learns of new sinks, and returns whether there were any. Call it after each listing.
+// Records the stream's new file sinks in `job.progress`, and returns whether there were any. Call it after each
+// listing.
 inline Result<bool> notice_own_sinks(Job& job) {
     constexpr std::size_t own_sinks_max = 1000;
     Progress& progress = job.progress;
@@ -28,14 +29,14 @@ inline Result<bool> notice_own_sinks(Job& job) {
     for (const message::OwnSink& sink : TRY(job.ask(message::ListOwnSinks{}))) {
         if (progress.own_sinks.contains(sink.epoch)) continue;
         if (progress.own_sinks.size() >= own_sinks_max)
-            progress.own_sinks.clear();  // the next call finds those that run
+            progress.own_sinks.clear();  // the next call finds the existing sinks again
         progress.own_sinks[sink.epoch] = sink.name;
         has_new = true;
     }
     return has_new;
 }
 
-// Returns the error that stops the source, if this is such a file.
+// Returns the error that stops the source if loading the file at `path` would start a loop.
 inline std::optional<Error> circle_at(const Job& job, const std::string& path) {
     for (const auto& [epoch, sink] : job.progress.own_sinks) {
         if (path.find(epoch) == std::string::npos) continue;

@@ -48,7 +48,7 @@ std::vector<std::pair<std::string, std::string>> days_without_files(const std::s
     return ranges;
 }
 
-// Version 0.7 has only listed its errors.
+// Version 0.7 did not store `flawed_part`, so the files in the list of errors are also marked as flawed.
 Status RecordFiles::begin() {
     flawed_ = TRY(job_.load(flawed_part));
     for (const Refusal& refusal : decode_refusals(TRY(job_.load(errors_part))))
@@ -157,7 +157,7 @@ Status RecordFiles::read_lines(Known& known, const std::function<void(const reco
     return {};
 }
 
-// Marks those of `lines` that `other` has. Returns why it cannot, or "".
+// Sets `are_repeated` for each of `lines` that `other` also has. Returns why that cannot be determined, or "".
 Result<std::string> RecordFiles::mark_repeated(const Known& own, Known& other,
                                                const std::vector<record::Fingerprint>& lines,
                                                std::vector<bool>& are_repeated) {

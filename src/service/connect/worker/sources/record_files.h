@@ -1,4 +1,5 @@
-// What a source of RECORDS concludes from its files together: which records it has loaded already, and what is missing.
+// Compares the files of a source with FORMAT RECORDS, to find records that are already loaded and files that are
+// missing.
 //
 // A restore, an undo or a new sink can write a record twice, and a restored stream uses offsets again. So two records
 // are the same only if their lines are equal. Both then have the same day of arrival, so they are in the same folder.
@@ -25,21 +26,23 @@ namespace weir::connect {
 
 class RecordFiles {
   public:
-    enum class State : std::uint8_t { unread, loaded, forgotten };  // the last: by REMEMBER, so it may be loaded
+    // `forgotten`: the file is older than REMEMBER, so the source no longer knows whether it has loaded the file.
+    enum class State : std::uint8_t { unread, loaded, forgotten };
 
-    // All three outlive it.
+    // All arguments must outlive this object.
     RecordFiles(Job& job, adapters::FileStore& store, const FileReaders& readers)
         : job_(job), store_(store), readers_(readers) {}
     Status begin();
 
     void list(const adapters::StoredFile& file, State state);
-    Status end_listing();  // warns of what is missing
+    Status end_listing();  // warns of missing files and days
     void note_loaded(const std::string& path);
     Status note_error(const std::string& path);  // some of its records may not be loaded
 
-    // Before a file is loaded: finds its records that other files have brought, and warns where it cannot tell.
+    // Call this before loading `file`. Finds its records that were already loaded from other files, and warns where
+    // that cannot be determined.
     Status compare(const adapters::StoredFile& file);
-    bool is_repeated(std::string_view line) const;  // of that file
+    bool is_repeated(std::string_view line) const;  // for a line of the file last passed to compare()
 
   private:
     using Extents = std::map<std::int32_t, std::pair<std::int64_t, std::int64_t>>;  // the first and last offsets
@@ -60,15 +63,15 @@ class RecordFiles {
     adapters::FileStore& store_;
     const FileReaders& readers_;
     std::map<std::string, Known> files_;  // by path. A loaded file stays when it leaves the listing
-    std::set<std::string> days_;          // that have a file, if the pattern has a range of days
+    std::set<std::string> days_;          // the days that have a file, if the pattern has a range of days
     std::string flawed_;                  // the hashes of the paths that had errors
     std::set<std::string> warned_;
     bool has_changed_ = true, is_overfull_ = false;
     std::vector<record::Fingerprint> repeated_;  // sorted
 };
 
-// Returns the days from `first` to `last` that are before `today` and not in `present`, as ranges. Without any, that is
-// the whole range.
+// Returns the days from `first` to `last` that are before `today` and not in `present`, as ranges. If `present` is
+// empty, returns the whole range.
 std::vector<std::pair<std::string, std::string>> days_without_files(const std::string& first, const std::string& last,
                                                                     const std::set<std::string>& present,
                                                                     const std::string& today);

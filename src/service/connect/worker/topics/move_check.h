@@ -18,8 +18,9 @@ struct MoveFindings {
     std::int64_t missing = 0;              // offsets that Kafka has before or after those of the copy
     std::vector<std::string> losses = {};  // why a client would skip or misread records. PROMOTE refuses these
     std::vector<std::string> others = {};
-    // By topic: some of the groups that have only a copied position, which Kafka no longer has. A deleted group looks
-    // like one whose offsets have expired, so they keep that position, but cannot block a promotion.
+    // By topic: up to ten groups whose only position here was copied from Kafka, and for which Kafka no longer has a
+    // position. A deleted group looks the same as a group whose offsets have expired. So these groups keep the copied
+    // position, but cannot block a promotion.
     std::map<std::string, std::vector<std::string>> gone_groups = {};
 };
 

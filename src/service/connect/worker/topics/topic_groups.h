@@ -33,7 +33,7 @@ class TopicGroups {
 
     const std::map<std::string, MovingGroup>& listed() const { return groups_; }
     const std::map<std::string, std::string>& failures() const { return failures_; }  // by group: why it is not copied
-    // After copy_all(): whether Kafka has no position of this group in a mirrored topic.
+    // Whether `topic` is mirrored and Kafka has no position of `group` in it. Valid after copy_all().
     bool is_gone(const std::string& group, const std::string& topic) const;
 
   private:
@@ -51,7 +51,7 @@ class TopicGroups {
     const TopicCopies& copies_;
     std::map<std::string, MovingGroup> groups_;
     std::map<std::string, std::string> failures_;
-    // By group: the topics in which Kafka has its position; nullopt: they could not be read.
+    // By group: the mirrored topics in which Kafka has a position for it. nullopt: its positions could not be read.
     std::map<std::string, std::optional<std::set<std::string>>> topics_;
     std::map<std::string, bool> due_;  // the rest of this round, as KafkaCluster::groups() has them
     std::string saved_;

@@ -13,12 +13,13 @@ namespace {
 using CascadeAction = adapters::mysql::ForeignKey::Action;
 using CellText = std::optional<std::string>;  // nullopt: NULL
 
-// Above these, a copy is the cheaper way.
+// Above these limits, copying the table is cheaper than reading single rows.
 constexpr std::size_t lost_values_max = 100'000, children_max = 100'000, read_bytes_max = 64 * limits::mib;
 constexpr std::size_t children_per_read = 500;
-constexpr std::int64_t quick_round_us = 200'000;  // after a slower one, the binlog gets as much time
+// After a round that took longer than this, the next round waits equally long, so that the binlog is still read.
+constexpr std::int64_t quick_round_us = 200'000;
 
-// Returns the places of these columns. Empty: one is missing.
+// Returns the indexes of `names` in `columns`, or an empty vector if any name is missing.
 std::vector<std::size_t> places_of(const std::vector<std::string>& names, const Database::Columns& columns) {
     std::vector<std::size_t> places;
     for (const std::string& name : names) {
@@ -30,8 +31,8 @@ std::vector<std::size_t> places_of(const std::vector<std::string>& names, const 
     return places;
 }
 
-// Returns a text that is the same for values that the server takes as equal, and rarely for others. It is empty if one
-// of them is NULL, and nullopt for text that only its collation can compare.
+// Returns a comparison key for the cells at `places`. Values that the server treats as equal get the same key, and
+// other values rarely do. The key is empty if a cell is NULL, and nullopt for text that only its collation can compare.
 template <class CellAt>
 std::optional<std::string> reference_of(const std::vector<std::size_t>& places, const CellAt& cell_at) {
     std::string reference;
@@ -78,11 +79,11 @@ std::size_t count_shared(const std::vector<std::string>& names, const std::vecto
 
 }  // namespace
 
-// As its mirror has it.
+// A child row, with the values that its mirror holds.
 struct Cascades::Child {
     std::vector<std::string> key;
-    std::vector<CellText> references;  // by which its own children refer to it, for each link
-    std::vector<CellText> parents;     // to which it refers, for each of its foreign keys
+    std::vector<CellText> references;  // for each link to this table: the value that children refer to
+    std::vector<CellText> parents;     // for each of the row's foreign keys: the value that it refers to
 };
 
 struct Cascades::Round {
@@ -134,7 +135,8 @@ bool Cascades::moves_keys(const CascadeLink& link) const {
 
 void Cascades::take(const std::string& label, const Database::Columns& logged, const adapters::LogMessage& change) {
     const bool is_deleted = change.after.empty(), is_new = change.before.empty();
-    // A new row may take the place of one that a cascade has deleted, and the mirror then forgets that one.
+    // A new row may reuse the key of a row that a cascade has deleted. It then overwrites the deleted row in the
+    // mirror, so that row's children must be searched now.
     const SlotTable* const table = !is_deleted && doubts(label) ? database_.table_with(label) : nullptr;
     const std::vector<std::string> key =
         table && table->source ? key_names(*table->source) : std::vector<std::string>();
@@ -195,7 +197,7 @@ std::int64_t Cascades::waiting_ms() const {
     return is_waiting() ? (source_.job().clock.monotonic_us() - waiting_since_us_) / 1000 : 0;
 }
 
-// Returns false if the mirror cannot tell.
+// Returns false if the mirror cannot identify the child rows, or if there are too many.
 Result<bool> Cascades::find_children(const Search& search, Round& round, std::vector<Child>& children) {
     const std::string& label = search.link.child;
     const SlotTable& table = *database_.table_with(label);
@@ -274,7 +276,7 @@ Result<bool> Cascades::read_again(const Search& search, std::span<const Child> c
     change.kind = adapters::LogMessage::Kind::remove;
     change.after.clear();
     for (const Child& child : children) {
-        // A key may be spelled differently here. That row is removed first, and then written again.
+        // The mirror may spell a key differently than the database. Such a row is removed and then written again.
         const auto now = present.find(child.key);
         const bool is_gone = now == present.end();
         const bool differs =
@@ -310,7 +312,7 @@ Result<bool> Cascades::read_children() {
         return false;
     Round round;
     if (is_due) round.open = std::exchange(searches_, {});
-    // Ends: only a row that was not visited adds a search.
+    // The loop terminates because only a row that has not been visited yet adds a search.
     while (!round.open.empty()) {
         const Search search = std::move(round.open.extract(round.open.begin()).mapped());
         const auto is_current = [&] {

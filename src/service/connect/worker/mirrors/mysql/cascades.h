@@ -1,11 +1,12 @@
-// The rows that foreign keys change without an event in the binlog.
+// Updates the mirrored rows that foreign key cascades change without an event in the binlog.
 //
-// When a parent loses a row or changes its key, the children that referred to it are looked for in their mirror, and
-// read again by their keys. So are their own children, down all levels. Where a mirror cannot tell which rows those
-// are, the tables below it are copied. SourceTable::has_unread_rows makes the next run copy what this one has not read.
+// When a parent row is deleted or its key changes, this class finds the child rows in their mirror and reads them again
+// from the database by key. It repeats this for their children, down all levels. If a mirror cannot identify the
+// affected rows, its table and the tables below it are copied. If the run ends before the rows are read,
+// SourceTable::has_unread_rows makes the next run copy those tables.
 //
-// A row that is read may be newer than the position. Its children are then looked for once more, when the reader has
-// reached that moment. Errors: those that end the run. Owner: the process's main thread.
+// A row read from the database may be newer than the binlog position. Its children are then searched again once the
+// reader has caught up with that read. Errors: those that end the run. Owner: the process's main thread.
 #pragma once
 
 #include "connect/worker/mirrors/mysql/database.h"
@@ -27,12 +28,14 @@ class Cascades {
 
     // Whether rows of that table may have changed without an event, and have not been read yet.
     bool doubts(const std::string& label) const { return doubted_.contains(label); }
-    // For each row of a parent. Either image may be empty. check() must follow.
+    // Call this for each changed row of a parent table, and then call check(). The before or after image may be empty.
     void take(const std::string& label, const Database::Columns& logged, const adapters::LogMessage& change);
     void check();
-    // Between transactions. Returns whether it has given the mirrors rows with other columns than the binlog's.
+    // Call this between transactions. Returns true if it may have given the mirrors rows whose columns differ from the
+    // binlog's. The caller must then discard its cached table maps.
     Result<bool> read_children();
-    bool is_waiting() const { return waiting_since_us_ != 0; }  // while mirrors that are current lack changes
+    // Whether a current mirror still lacks changes that a cascade has made.
+    bool is_waiting() const { return waiting_since_us_ != 0; }
     std::int64_t waiting_ms() const;
 
     void copy_with_descendants(const std::string& label);
@@ -61,7 +64,7 @@ class Cascades {
     MysqlDatabase& database_;
     SlotSource& source_;
     SlotStore& store_;
-    Searches searches_;  // those of a mirror that is being copied wait until it is current
+    Searches searches_;  // a search in a mirror that is being copied waits until the mirror is current
     std::set<std::string> doubted_;
     std::uint64_t due_lsn_ = 0;
     std::int64_t due_us_ = 0, waiting_since_us_ = 0;

@@ -18,7 +18,8 @@ constexpr const char* dropped_name = "\t";  // as a logged name: no table or col
 constexpr std::size_t ancestors_max = 4 * slot_tables_max;
 constexpr std::int64_t missing_table_grace_us = 5'000'000;
 
-// Another run gives a new table the same id, unless the source has got further tables.
+// The id is derived from the name, so another run gives a new table the same id unless the source has gained more
+// tables.
 std::uint32_t take_table_id(const std::string& target, std::set<std::uint32_t>& taken) {
     std::uint32_t id = crc32c(0, target) | 1;
     while (!taken.insert(id).second)
@@ -30,7 +31,7 @@ const std::string& logged_name_of(const MirroredColumn& column) {
     return column.logged_name.empty() ? column.name : column.logged_name;
 }
 
-// A column that takes a name shows that its earlier owner is gone.
+// If a column is renamed to a name that another column had, that other column was dropped or renamed.
 void rename_mirrored_columns(SourceTable& state, const std::vector<std::pair<std::string, std::string>>& renames) {
     for (MirroredColumn& column : state.columns) {
         const std::string name = logged_name_of(column);
@@ -124,7 +125,8 @@ void MysqlDatabase::outdate(const std::string& label) {
         outdated_.contains(label) || links_.contains(label) || schemas_.contains(adapters::table_pattern(label).schema);
 }
 
-// A table that takes the name of another mirror's table replaces that one, and leaves its own mirror behind.
+// A table that is renamed to the name of another mirrored table replaces that table. For its own mirror, it counts as
+// dropped.
 void MysqlDatabase::rename(const std::string& from, std::string to) {
     SlotTable* const table = table_with(from);
     if (table == nullptr) return;
@@ -202,7 +204,7 @@ Status MysqlDatabase::describe_with_ancestors(std::vector<ListedTable> wanted,
             parent.schema = key.parent.schema;
             parent.name = key.parent.name;
             parent.publication_fault = "it is only read for its foreign keys";
-            wanted.insert(wanted.begin(), std::move(parent));  // behind those that the source reads
+            wanted.insert(wanted.begin(), std::move(parent));  // described after the tables that the source reads
         }
     }
     return {};
@@ -245,8 +247,9 @@ Status MysqlDatabase::refresh(const SoughtTables& sought) {
     for (const auto& [label, table] : described_)
         for (const std::string& child : table.hides_cascades.empty() ? std::set<std::string>() : descendants_of(label))
             missed_cascades_[child] = concat("it may miss cascades from ", label, ". ", table.hides_cascades);
+    // The suffix disappears once the cause is fixed, and that change makes the mirror copy the table.
     for (const auto& [label, warning] : missed_cascades_)
-        if (listed_.contains(label)) listed_[label].published += " without cascades";  // so that the cure copies it
+        if (listed_.contains(label)) listed_[label].published += " without cascades";
     outdated_.clear();
     unreadable_.clear();
     is_stale_ = has_listed_settled_ = false;
@@ -307,14 +310,14 @@ Result<std::shared_ptr<const Database::Table>> MysqlDatabase::describe(const Lis
     if (missed_cascades_.contains(label)) table->warning = missed_cascades_.at(label);
     if (const SlotTable* const known = table_with(label)) {
         number_columns(known->state, *table);
-        // A change of the mirror does not restart a copy, whose next piece needs them.
+        // Altering the mirror does not restart a copy, and the copy's next piece needs `label_numbers`.
         if (known->source && known->source->version == table->version)
             table->label_numbers = mysql_table(*known->source).label_numbers;
     }
     return std::shared_ptr<const Table>(std::move(table));
 }
 
-// The log has only commits, but one that waits for a replica arrives before SELECT sees it.
+// The binlog has only committed transactions, but a commit that waits for a replica arrives before SELECT sees it.
 Result<std::string> MysqlDatabase::writers_of(const Table& /*table*/) {
     if (TRY(is_visible())) return std::string();
     return reader_.is_mariadb() ? concat(commit_lsn) : gtids.text();
@@ -328,7 +331,7 @@ Result<bool> MysqlDatabase::have_ended(const std::string& writers) {
 
 Result<adapters::TablePiece> MysqlDatabase::read_piece(const Table& table, const adapters::PieceRequest& request) {
     Result<adapters::TablePiece> piece = reader_.read_piece(mysql_table(table), request);
-    // It may have been altered with sql_log_bin = 0.
+    // If the read failed, the table may have been altered with sql_log_bin = 0.
     for (const SlotTable* own : tables_)
         if (!piece && own->source.get() == &table) unreadable_.insert(label_of(*own));
     is_stale_ |= !piece;

@@ -1,9 +1,10 @@
 // MySQL and MariaDB as mirrors see them.
 //
-// The server shows its tables as they are now, and the binlog may be read much later. So a description is only used
-// once the reader has reached the moment at which it was taken, without a statement that names the table. Until then
-// the table is listed as ahead, unless it is still the one that its mirror knows. The reader has then seen each rename,
-// which is all that tables and columns have in the place of ids. Owner: the process's main thread.
+// The server describes its tables as they are now, but the binlog reader may be far behind. So a description is used
+// only once the reader has reached the position at which it was taken, and has met no statement that names the table.
+// Until then the table is listed with `is_ahead`, unless it still has the version that its mirror knows. By that
+// position the reader has seen every rename. This matters because tables and columns have no stable ids, so only their
+// renames show which is which. Owner: the process's main thread.
 #pragma once
 
 #include "adapters/mysql_reader.h"
@@ -17,7 +18,9 @@
 
 namespace weir::connect {
 
-inline constexpr const char* binlog_database = "binlog";  // for DatabaseTable: our ids hold on each replica too
+// The value of DatabaseTable::database. It is a constant because the source assigns the table ids itself, so they are
+// also valid on every replica.
+inline constexpr const char* binlog_database = "binlog";
 
 inline const adapters::mysql::Table& mysql_table(const adapters::DatabaseTable& described) {
     return static_cast<const adapters::mysql::Table&>(described);
@@ -28,14 +31,14 @@ struct CascadeLink : adapters::mysql::ForeignKey {
     std::string child;
 };
 
-// It knows a table by its *label*: the schema and the name, in lower case if the server ignores that.
+// Identifies a table by its *label*: the schema and the name, in lower case if the server ignores case in names.
 class MysqlDatabase final : public Database {
   public:
     // Both outlive it.
     MysqlDatabase(adapters::mysql::Reader& reader, Job& job) : reader_(reader), job_(job) {}
 
     std::string label_of(std::string_view schema, std::string_view name) const;
-    void set_tables(std::vector<SlotTable*> tables);  // the source's, after each inspection
+    void set_tables(std::vector<SlotTable*> tables);  // the source's tables, set after each inspection
     const std::vector<SlotTable*>& tables() const { return tables_; }
     std::string label_of(const SlotTable& table) const;  // as of the reader's position
     SlotTable* table_with(const std::string& label) const;
@@ -49,13 +52,15 @@ class MysqlDatabase final : public Database {
     const std::set<std::string>& schemas() const { return schemas_; }
     bool needs_inspection() const { return is_settled() && (is_stale_ || !has_listed_settled_); }
     bool is_settled() const { return job_.progress.slot.lsn >= described_lsn_; }
-    // Reads the descriptions that are missing or outdated, unless the reader has not reached the last ones.
+    // Reads the descriptions that are missing or outdated. Does nothing until the reader has reached the position at
+    // which the previous descriptions were taken.
     Status refresh(const SoughtTables& sought);
 
     // The reader's position. It is in job.progress too, as text.
     adapters::mysql::GtidSet gtids;
-    std::uint64_t commit_lsn = 0;      // where the last of them ends
-    const char* copy_cause = nullptr;  // the last one other than a migration or a cascade, while mirrors are copied
+    std::uint64_t commit_lsn = 0;  // where the last transaction of `gtids` ends
+    // While mirrors are being copied: the latest reason for a copy, not counting migrations and cascades.
+    const char* copy_cause = nullptr;
     Result<bool> is_visible() { return reader_.is_visible(gtids, commit_lsn); }
 
     const std::string& identity() const override { return identity_; }
@@ -97,11 +102,12 @@ class MysqlDatabase final : public Database {
     std::map<std::string, adapters::ListedTable> listed_;
     std::map<std::string, adapters::mysql::Table> described_;
     std::map<std::string, std::vector<CascadeLink>> links_;  // by the parent
-    std::map<std::string, std::string> missed_cascades_;     // a warning, by the descendant
-    std::set<std::string> schemas_;                          // that were listed
+    std::map<std::string, std::string> missed_cascades_;     // a warning for each affected descendant
+    std::set<std::string> schemas_;                          // the schemas that were listed
     std::uint64_t described_lsn_ = 0;
-    std::set<std::string> outdated_;    // of those tables and of the source's
-    std::set<std::string> unreadable_;  // they are described again, but count as they were until then
+    std::set<std::string> outdated_;  // labels of listed, described or mirrored tables that have changed
+    // Tables that a copy failed to read. They will be described again, and their old descriptions apply until then.
+    std::set<std::string> unreadable_;
     std::map<std::size_t, std::int64_t> missing_since_us_;  // by SlotTable::index
     bool is_stale_ = true, has_listed_settled_ = true;
 };

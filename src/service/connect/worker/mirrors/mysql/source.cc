@@ -1,7 +1,8 @@
-// Reads the binlog of MySQL or MariaDB for one source. Whatever it cannot apply exactly causes a copy.
+// Reads the binlog of MySQL or MariaDB for one source. A change that cannot be applied exactly causes a table copy.
 //
-// The position is the set of GTIDs whose transactions are whole in the mirrors. A run that ends within a large one
-// repeats it. Between two transactions, the loop inspects the tables and takes a step of each copy.
+// The position is the set of GTIDs whose transactions are completely in the mirrors. If a run ends within a large
+// transaction, the next run repeats it. Between two transactions, the loop inspects the tables and takes a step of each
+// copy.
 #include "adapters/mysql_events.h"
 #include "base/ascii.h"
 #include "base/check.h"
@@ -51,7 +52,7 @@ class BinlogReader {
     static constexpr std::size_t turns_max = 8, prepared_max = 100, written_tables_max = 20;
     static constexpr const char* undecided_rows = "an XA transaction, or rows that were logged and then rolled back";
 
-    // A table map.
+    // A decoded table map event, which describes the table of the row events that follow it.
     struct Mapped {
         std::string bytes, label;
         bool is_readable = false;
@@ -64,8 +65,9 @@ class BinlogReader {
         bool has_text_write = false;
         std::uint32_t checksum = 0;
         std::string xid = {};
-        std::set<std::string> written = {};  // above written_tables_max, it may be any table
-        std::int64_t time_ms = 0;            // by the server's clock
+        // Labels of the written tables. With more than written_tables_max, any table may have been written.
+        std::set<std::string> written = {};
+        std::int64_t time_ms = 0;  // by the server's clock
     };
 
     std::int64_t now_us() const { return job_.clock.monotonic_us(); }
@@ -88,14 +90,14 @@ class BinlogReader {
         if (source_.is_active()) TRY(check_settings());
         if (source_.is_active()) TRY(at_.lsn == 0 ? take_first_position() : check_history());
         if (!source_.is_active()) return {};
-        at_.lsn = 1;  // the last run's may be of another server
+        at_.lsn = 1;  // the last run's LSN may come from another server
         database_.commit_lsn = first_end_ = TRY(reader_.log_end());
         std::optional<mysql::GtidSet> earlier = mysql::GtidSet::parse(at_.binlog.earlier_gtids);
         is_rereading_ = at_.binlog.last_checksum != 0 && at_.system == reader_.identity() && earlier;
         if (std::exchange(at_.system, reader_.identity()) != reader_.identity()) {
             at_.binlog.last_checksum = 0;
             for (SlotTable* table : database_.tables())
-                table->state.created_s = 0;  // each server has its own
+                table->state.created_s = 0;  // creation times differ between servers
         }
         TRY(reader_.begin_changes(is_rereading_ ? *earlier : database_.gtids));
         heard_us_ = now_us();
@@ -113,7 +115,8 @@ class BinlogReader {
         return {};
     }
 
-    // MySQL would silently accept a position with transactions that it lacks. One that was just read may not count yet.
+    // MySQL would silently accept a position with transactions that it lacks. The check is retried because the server
+    // may not yet report a transaction that was just read.
     Status check_history() {
         constexpr int attempts = 10, pause_ms = 200;
         std::optional<mysql::GtidSet> stored = mysql::GtidSet::parse(at_.binlog.gtids);
@@ -166,11 +169,13 @@ class BinlogReader {
                 state.logged_target.clear();
         }
         database_.set_tables(source_.tables());
-        for (const SlotTable* table : database_.tables())  // or a mirror that is current would get no changes
+        // Each ready mirror must be found by its label, or it would get no changes.
+        for (const SlotTable* table : database_.tables())
             CHECK(source_.mirror_of(*table) == nullptr ||
                   (table->state.logged_target.empty() && database_.table_with(database_.label_of(*table)) == table));
         maps_.clear();
-        // A table may be dropped while it is described. The statement then arrives too.
+        // A table may be dropped while it is described. That failure is harmless, because the DROP arrives in the
+        // binlog.
         Status refreshed = database_.refresh(sought());
         if (!refreshed && refreshed.error().code != Errc::overloaded && refreshed.error().code != Errc::not_found)
             return refreshed;
@@ -186,7 +191,7 @@ class BinlogReader {
         return store_.flush(true);
     }
 
-    // The time of the position is rounded, so that an idle source logs little.
+    // `read_until_ms` is rounded, so that an idle source rarely has new progress to store.
     void note_lag() {
         constexpr std::int64_t rounding_ms_max = 60'000;
         at_.lag_ms = std::max(lag_ms_, cascades_.waiting_ms());
@@ -208,7 +213,7 @@ class BinlogReader {
         lag_ms_ = std::max<std::int64_t>(job_.clock.wall_ms() + clock_ahead_ms_ - (transaction_.time_ms + 1000), 0);
     }
 
-    // Each entry brings its lag along, because the next inspection may be far off, as within a large transaction.
+    // Each flush also stores the lag, because the next inspection may be far off, such as during a large transaction.
     Status flush() {
         if (transaction_.is_open && !is_rereading_) measure_lag();
         at_.lag_ms = std::max(lag_ms_, cascades_.waiting_ms());
@@ -334,7 +339,8 @@ class BinlogReader {
     }
 
     void begin_transaction() {
-        if (transaction_.is_open) copy_written(transaction_.written);  // the server has crashed while it wrote that one
+        // If the previous transaction is still open, the server crashed while writing it.
+        if (transaction_.is_open) copy_written(transaction_.written);
         transaction_ = {true, event_.has_begun, event_.is_xa, event_.gtid};
         transaction_.time_ms = event_.time_ms;
         store_.begin_transaction();
@@ -343,7 +349,8 @@ class BinlogReader {
         has_followed_ = true;
     }
 
-    // A restored server gives its next transactions the numbers of those that it has lost.
+    // A restored server reuses the GTIDs of the transactions that it has lost. So a new run reads the last stored
+    // transaction again and compares its checksum.
     void end_transaction() {
         const Transaction ended = std::exchange(transaction_, {});
         if (!ended.is_open) return;
@@ -372,7 +379,8 @@ class BinlogReader {
         }
     }
 
-    // The commit of one that is not noted copies all tables.
+    // Records the tables that a prepared XA transaction has written. If a transaction commits without such a record,
+    // all tables are copied.
     void note_prepared() {
         auto& prepared = at_.binlog.prepared;
         if (is_rereading_ || transaction_.has_text_write || transaction_.written.size() > written_tables_max) return;
@@ -390,7 +398,7 @@ class BinlogReader {
         using Is = mysql::LoggedStatement::Kind;
         mysql::LoggedStatement statement = mysql::classify_statement(event.body, event.schema, event.sql_mode);
         if (statement.kind == Is::truncate && event.may_use_temporary) statement.kind = Is::definition;
-        // Only the server knows the lower case of other letters.
+        // Only the server knows the lower case of non-ASCII letters, so a statement with such a name counts as unknown.
         const auto is_foreign = [](const mysql::TableName& table) {
             return std::ranges::any_of(table.schema + table.name, [](char c) { return (c & 0x80) != 0; });
         };
@@ -514,11 +522,13 @@ class BinlogReader {
         arriving_.columns[table.state.id] = map.named;
         mirror->forget_logged_columns();
         if (!cells.empty()) return;
-        database_.outdate(map.label);  // by a statement that was not logged, or that is still to come
+        // The columns do not match the description. The statement that changed them was not logged, or is still to
+        // come.
+        database_.outdate(map.label);
         source_.await_inspection(table);
     }
 
-    // The rows of an XA transaction arrive before it is decided.
+    // The rows of an XA transaction arrive before its commit or rollback, so they are not applied.
     Status take_rows(const mysql::Event& event) {
         const auto found = maps_.find(event.table_id);
         if (found == maps_.end()) return take_statement({mysql::LoggedStatement::Kind::write});
@@ -535,7 +545,7 @@ class BinlogReader {
             return taken;
         database_.copy_cause = "rows that cannot be applied, such as minimal images or partial JSON updates";
         cascades_.copy_with_descendants(map.label);
-        next_check_us_ = 0;  // the setting may be that of the whole server
+        next_check_us_ = 0;  // the cause may be a global setting, so check the settings soon
         return {};
     }
 
@@ -582,13 +592,14 @@ class BinlogReader {
     };
     mysql::Event event_;
     std::uint32_t file_ = 0;
-    std::uint64_t end_lsn_ = 0, first_end_ = 0;       // of that event; of the binlog when the run began
+    // `end_lsn_` is where `event_` ends. `first_end_` is where the binlog ended when the run began.
+    std::uint64_t end_lsn_ = 0, first_end_ = 0;
     std::unordered_map<std::uint64_t, Mapped> maps_;  // each statement repeats its maps, so they can be forgotten
     Transaction transaction_;
     mysql::RowImage before_, after_;
     adapters::LogMessage change_;
     Arriving arriving_;
-    bool is_rereading_ = false;  // the last transaction that is stored, to compare it
+    bool is_rereading_ = false;  // the last stored transaction is being read again, to compare its checksum
     bool has_followed_ = false;  // the server has accepted the position
     std::int64_t lag_ms_ = 0, clock_ahead_ms_ = 0, heard_us_ = 0;
     std::int64_t next_inspection_us_ = 0, soonest_inspection_us_ = 0, next_check_us_ = 0, next_step_us_ = 0;

@@ -55,7 +55,8 @@ Result<UnloggedChanges::Reading> UnloggedChanges::read_traces() {
 // A TRUNCATE keeps the creation time. The server counts those statements, but does not tell their tables.
 Status UnloggedChanges::take_samples(Reading& reading) {
     const std::uint64_t truncates = TRY(reader_.truncate_count());
-    const bool is_first = !truncates_;  // a mirror that is not current is then copied from its first row
+    // On the first reading, a mirror that is not current needs no sample: it will be copied from its first row.
+    const bool is_first = !truncates_;
     if (std::exchange(truncates_, truncates) != truncates)
         for (const std::string& label : reading.mirrored)
             if ((!is_first || is_current(label)) && std::ranges::count(unsampled_, label) == 0)
@@ -133,7 +134,8 @@ Status UnloggedChanges::judge() {
     }
     for (const auto& [label, sample] : reading.samples)
         TRY(judge_sample(label, sample));
-    if (reading.creation_times != creation_times_) database_.outdate_listing();  // it may have further tables
+    // If the creation times have changed, the database may have new tables.
+    if (reading.creation_times != creation_times_) database_.outdate_listing();
     creation_times_ = std::move(reading.creation_times);
     return {};
 }

@@ -1,12 +1,13 @@
-// The traces that statements leave although they are not in the binlog, as when a dump is loaded with sql_log_bin = 0.
+// Detects statements that are not in the binlog, such as a dump loaded with sql_log_bin = 0, by their traces.
 //
 //   trace                                                     consequence
 //   a table is gone, or has another creation time             it is inspected again, and copied
 //   after any TRUNCATE, a table lacks a sample of its mirror  it is copied
 //   gtid_purged has transactions that were never read         the source stops, as it would at its next connection
 //
-// The server shows its present state, which a logged statement may explain. So a reading is only judged once the reader
-// has reached the moment at which it was taken. Errors: those that end the run. Owner: the process's main thread.
+// A *reading* records these traces at one moment. A logged statement that the reader has not reached yet may explain
+// them, so a reading is judged only once the reader has caught up with that moment. Errors: those that end the run.
+// Owner: the process's main thread.
 #pragma once
 
 #include "connect/worker/mirrors/mysql/database.h"
@@ -25,15 +26,17 @@ class UnloggedChanges {
     UnloggedChanges(adapters::mysql::Reader& reader, MysqlDatabase& database, SlotSource& source, SlotStore& store)
         : reader_(reader), database_(database), source_(source), store_(store) {}
 
-    // Between transactions. take_reading() does nothing until the next one is due.
+    // Call these between transactions. take_reading() does nothing until the next reading is due.
     Status take_reading();
     bool can_judge() const { return reading_ && source_.job().progress.slot.lsn >= reading_->lsn; }
-    Status judge();  // before each inspection, so that a table which has changed since the reading has no mirror yet
+    // Call this before each inspection. A table that has changed since the reading then still has no ready mirror, and
+    // is skipped.
+    Status judge();
 
   private:
     struct Sample {
         std::vector<std::string> stored_keys;
-        std::size_t found = 0;  // in the database
+        std::size_t found = 0;  // how many of these keys the database has
     };
     // All maps are by label.
     struct Reading {
@@ -57,8 +60,8 @@ class UnloggedChanges {
     SlotStore& store_;
     std::optional<Reading> reading_;
     std::map<std::string, std::int64_t> creation_times_;  // of the last reading that was judged
-    std::optional<std::uint64_t> truncates_;              // the server's count
-    std::deque<std::string> unsampled_;                   // since that count has changed
+    std::optional<std::uint64_t> truncates_;              // the server's count of TRUNCATEs
+    std::deque<std::string> unsampled_;                   // tables not sampled since that count changed
     std::int64_t due_us_ = 0;
 };
 

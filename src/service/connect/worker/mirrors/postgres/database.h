@@ -12,7 +12,8 @@ inline const adapters::PostgresTable& postgres_table(const adapters::DatabaseTab
 
 class PostgresDatabase final : public Database {
   public:
-    // Both outlive it. All sources of a slot have the same publication, so `source` may be any of them.
+    // Both arguments must outlive this object. All sources of a slot have the same publication, so `source` may be any
+    // of them.
     PostgresDatabase(adapters::PostgresReader& reader, const Definition& source) : reader_(reader), source_(source) {}
 
     const std::string& identity() const override { return reader_.database(); }

@@ -194,7 +194,7 @@ class SlotReader {
         return store_.flush(true);
     }
 
-    // Creating a slot waits for them.
+    // Warns of open transactions, because creating a slot waits until they end.
     Status note_open_transactions(Job& job) {
         const std::string open = TRY(reader_.open_transactions());
         if (!open.empty()) job.progress.warning = "it waits until these transactions in PostgreSQL end: " + open;
