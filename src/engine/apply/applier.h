@@ -231,7 +231,7 @@ class Applier {
     // What the leader should propose at this append time. Costs a look at each stream.
     std::vector<log::Compact> due_compactions(std::int64_t now_ms) const;
     // For streams with MIN (erasing/disk_cuts.h): what this node lacks, and what the leader should propose. Every node
-    // calls both, several times a second.
+    // calls both methods, several times a second.
     DiskShortfall measure_disk_shortfall();
     std::vector<DiskCut> due_disk_cuts(const std::vector<VoterDisk>& voters, bool leads, std::int64_t now_ms);
     // No segment, index or column file of this node has what a Remove up to this index took out. Any thread.

@@ -7,12 +7,13 @@ namespace weir::apply {
 namespace {
 
 constexpr std::int64_t long_stretch_us = 1'000;
-// A long stretch may be charged with the CPU time that was nobody's since the last reading, so that must be recent.
+// CPU time spent outside of flows since the last reading may be charged to the next long stretch. Recent readings keep
+// that error small.
 constexpr std::int64_t cpu_reading_lasts_us = 50'000;
 constexpr std::int64_t cost_news_us = 20'000, publish_costs_every_us = 250'000, shares_every_us = 1'000'000;
 constexpr double cost_half_life_us = 1'000'000;
 constexpr double shown_share_min = 0.005;
-constexpr std::int64_t busy_slowdown_max = 8;  // what takes longer is a stall
+constexpr std::int64_t busy_slowdown_max = 8;  // elapsed time above this multiple of the CPU time is a stall
 
 }  // namespace
 
@@ -70,9 +71,9 @@ void FlowCosts::publish() {
     published_at_us_ = now_us;
     unpublished_us_ = 0;
     auto costs = std::make_shared<log::EventCosts>();
-    // A cost fades only when newer ones come. So it is still known when a nightly job begins.
+    // A stream's cost decays only when new events are measured. So the cost is still known when a nightly job begins.
     for (auto& [stream, cost] : streams_) {
-        // Work without events, such as that of a tick, is not their cost.
+        // Work without events, such as that of a tick, is not charged to the stream's events.
         if (const Sums fresh = std::exchange(cost.fresh, {}); fresh.events > 0) {
             const std::int64_t age_us = now_us - std::exchange(cost.faded_at_us, now_us);
             const double kept = std::exp2(-static_cast<double>(age_us) / cost_half_life_us);

@@ -1,8 +1,9 @@
 // Measures the CPU time that apply spends in each flow, and charges it to the stream whose events caused it. No result
 // depends on these times.
 //
-// Reading a thread's CPU time is a system call. So a short stretch of work counts with its elapsed time, and only a
-// long one asks how much of it was CPU time. A stall of the disk is always long, so it is nobody's cost.
+// Reading a thread's CPU time is a system call. So a short stretch of work is charged with its elapsed time, and the
+// CPU time is read only after a long stretch. A disk stall is always long and uses no CPU, so it adds nothing to a
+// stream's cost.
 //
 // Owner: the apply thread.
 #pragma once
@@ -25,11 +26,11 @@ namespace weir::apply {
 class FlowCosts {
   public:
     struct Account {
-        ObjectId flow = {};   // null: nobody's
+        ObjectId flow = {};   // null: the time is charged to no flow
         ObjectId cause = {};  // a stream or table that takes events; null: none
         bool operator==(const Account&) const = default;
     };
-    // The time of its life goes to `account`, except that of the scopes within it.
+    // Charges the time from construction to destruction to `account`, except the time spent in nested scopes.
     class Scope {
       public:
         Scope(FlowCosts& costs, Account account) : costs_(costs), outer_(costs.account_) { costs.switch_to(account); }
@@ -41,21 +42,22 @@ class FlowCosts {
         FlowCosts& costs_;
         const Account outer_;
     };
-    using Shares = std::map<ObjectId, double>;  // of the elapsed time, by flow
+    using Shares = std::map<ObjectId, double>;  // each flow's fraction of the elapsed time
 
     // `cpu_us` reads the CPU time of the calling thread. Without it, nothing is measured.
     FlowCosts(Clock& clock, std::function<std::int64_t()> cpu_us) : clock_(clock), cpu_us_(std::move(cpu_us)) {}
 
     void switch_to(Account account);  // only within a scope
     void note_events(ObjectId stream, LogIndex entry, std::uint64_t count);
-    void measure_again(ObjectId stream);  // another flow reads it from now on
-    void forget(ObjectId stream);         // no flow reads it
+    void measure_again(ObjectId stream);  // call it when a new flow begins to read the stream
+    void forget(ObjectId stream);         // call it when no flow reads the stream
 
-    // Whether flows have worked so long since the last publish() that admission should hear of it soon.
+    // Whether flows have used so much CPU time since the last publish() that admission needs the new costs soon.
     bool has_news() const;
     void publish();                                                                          // with each row commit
     std::shared_ptr<const log::EventCosts> event_costs() const { return published_.get(); }  // any thread
-    // Returns the shares that are worth showing, at most once a second, and only if there are or were any.
+    // Returns the shares that are large enough to show, at most once a second. An empty result is returned only once
+    // after a non-empty one. Otherwise it returns nullopt.
     std::optional<Shares> take_shares();
 
   private:
@@ -63,7 +65,7 @@ class FlowCosts {
         double us = 0, events = 0, entries = 0;
     };
     struct StreamCost {
-        Sums fresh, faded;  // since and until `faded_at_us`
+        Sums fresh, faded;  // `fresh`: since the last publication; `faded`: earlier sums, decayed as of `faded_at_us`
         std::int64_t faded_at_us = 0;
         LogIndex last_entry;
         std::uint64_t measured_events = log::EventCost::sure_events;

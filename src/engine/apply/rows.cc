@@ -133,7 +133,7 @@ Status Applier::write_rows() {
     return write_shares();
 }
 
-// An idle node commits nothing, so the rows say how long they are valid.
+// Each row has an expiry time, because an idle node commits nothing and so cannot remove outdated rows.
 Status Applier::write_shares() {
     const std::optional<FlowCosts::Shares> by_flow = costs_.take_shares();
     if (!by_flow) return {};

@@ -337,7 +337,8 @@ class Applier::Sections {
                std::holds_alternative<log::ViewLive>(section) || std::holds_alternative<log::Undo>(section);
     }
 
-    // In the same transaction as the definitions, so no query sees one without the other.
+    // Updates the CustomerAccess objects in the same transaction as the definitions, so that a query always sees both
+    // changes or neither.
     Status follow_customer_access() {
         const ObjectMap before = self_.objects_.all();
         const std::map<ObjectName, CustomerAccess> wanted = decide_customer_access(

@@ -1,8 +1,8 @@
-// What customers can read of each relation. Apply decides it in the entry that changes a definition
-// (planner/customers.h), and keeps it as a catalog object. So a query finds it in the same snapshot as the rows, and no
-// statement or file can state it.
+// What customers can read of each relation. Apply decides the access in the entry that changes a definition
+// (planner/customers.h), and stores it as a catalog object. So a query finds the access in the same snapshot as the
+// rows, and no statement or file can set it directly.
 //
-// A relation without such an object is closed. Closed ones have one only if there is a reason to tell.
+// A relation without such an object is closed. A closed relation has an object only if there is a reason to report.
 #pragma once
 
 #include "base/ids.h"
@@ -19,14 +19,16 @@ constexpr const char* customer_access_kind_name = "customer_access";
 struct CustomerAccess {
     enum class Kind : std::uint8_t { closed, per_customer, common };
     Kind kind = Kind::closed;
-    std::string why = {};      // it is closed
-    std::string column = {};   // that names the customer
-    std::uint32_t number = 0;  // of that column
+    std::string why = {};      // the reason why the relation is closed
+    std::string column = {};   // the column that names the customer
+    std::uint32_t number = 0;  // the number of that column
     bool allows_mixing = false;
-    bool has_older_rows = false;  // some may come from an earlier definition of it, or of an input
-    bool defies_clause = false;   // it is closed, although its definition asks to open it
+    // Some rows may come from an earlier definition of the relation or of an input.
+    bool has_older_rows = false;
+    bool defies_clause = false;  // the relation is closed, although its clause asks to open it
     std::string relation = {};
-    // Of the definition that was judged. A reader that finds another one takes the relation for closed.
+    // The checksum of the definition that was checked. A reader that finds a different definition treats the relation
+    // as closed.
     std::uint32_t checksum = 0;
     std::uint32_t basis = 0;  // a checksum of all that the decision depends on
 

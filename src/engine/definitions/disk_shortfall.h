@@ -12,19 +12,20 @@ namespace weir::apply {
 
 // All members are 0 if the disk has enough space.
 struct DiskShortfall {
-    std::uint64_t bytes = 0;       // below DiskLevels::enough
-    std::uint64_t step_bytes = 0;  // the part of that which a leader of version 0.7 cuts at once
+    std::uint64_t bytes = 0;       // the space missing to DiskLevels::enough, and at least needed_bytes
+    std::uint64_t step_bytes = 0;  // the part of `bytes` that a leader of version 0.7 cuts at once
     bool is_low = false;           // free space is below DiskLevels::low
     LogIndex applied = {};         // when it was measured
-    // Version 0.7 sends neither of these.
-    std::uint64_t needed_bytes = 0;  // to have the margin free, above the level at which ingest stops
+    // Version 0.7 does not send the next two members.
+    std::uint64_t needed_bytes = 0;  // the space missing to `margin_bytes` above the level at which ingest stops
     std::uint64_t margin_bytes = 0;
     bool operator==(const DiskShortfall&) const = default;
 };
 
-// Amounts of free space.
+// The thresholds of free disk space, in bytes.
 struct DiskLevels {
-    // With less than `reserve` free, the doors refuse events. A tenth of a small disk is less than that.
+    // With less than `reserve` free, the doors refuse events. `low` must be above `reserve`, even on a small disk where
+    // a tenth of the capacity is not.
     DiskLevels(std::uint64_t capacity, std::uint64_t reserve)
         : low(std::max(capacity / 10, reserve + std::min(capacity / 4, 2 * reserve))),
           enough(low + capacity / 20),
@@ -49,7 +50,7 @@ struct DiskLevels {
 // What a node knows of the disk of one voter.
 struct VoterDisk {
     std::string name = {};
-    bool is_present = false;  // it is reachable and serves. Otherwise the rest is unknown
+    bool is_present = false;  // the voter is reachable and serving; otherwise the members below are unknown
     bool is_full = false;     // it refuses events
     DiskShortfall shortfall = {};
 };

@@ -1,7 +1,7 @@
 // The types of flows, and what each type implies.
 //
 // Code that treats types differently switches over FlowType without a default, so that the compiler names every place
-// where a new type needs a decision. Code that means a property of several types reads it from FlowTraits.
+// where a new type needs a decision. Code that depends on a property shared by several types reads it from FlowTraits.
 #pragma once
 
 #include <cstdint>

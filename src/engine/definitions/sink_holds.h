@@ -16,7 +16,7 @@ namespace weir::apply {
 struct HoldingSink {
     std::string name, id, epoch;
     ObjectId stream;
-    std::vector<std::int64_t> offsets;  // by partition, the first one that it lacks
+    std::vector<std::int64_t> offsets;  // for each partition, the first offset that the sink has not written
     std::int64_t held_bytes_max = 0;
 };
 std::vector<HoldingSink> holding_sinks(const ObjectMap& objects);

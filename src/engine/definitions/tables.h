@@ -83,7 +83,8 @@ constexpr int changes_kept = 100;
 // _unknown_zones: the last hour in which a flow has computed NULL for an unknown time zone. This node's own.
 //
 // _costs: the expensive changes of a row view, and the rows that they visited. It is this node's own, like _overflows.
-// _shares: the flows that have recently taken a share of apply's time, valid `until` a wall time. This node's own.
+// _shares: the flows that have recently taken a share of apply's time, valid until the wall time `until`. The table is
+// local to this node.
 // _limits: the limit that a flow is nearest to (stream::LimitUse). `is_bounded`: time removes its state, so its growth
 // says nothing about next week. It is this node's own, because small changes are not written.
 // _waits: the flows that withhold a result for one partition (flows/waits.cc). It is this node's own, like _limits.

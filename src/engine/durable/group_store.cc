@@ -90,7 +90,8 @@ Status write_generation(store::Database& database, const log::GroupGeneration& n
     return {};
 }
 
-// Call it before the commit is written.
+// Turns the watch of each partition in `starts`, which gets its first commit, into a count of missed records. Call it
+// before the commit is written.
 Status end_watches(store::Database& database, const std::string& group,
                    const std::vector<std::pair<log::GroupPartition, std::int64_t>>& starts, std::int64_t append_ms) {
     for (const auto& [at, start] : starts)
@@ -101,8 +102,9 @@ Status end_watches(store::Database& database, const std::string& group,
     return {};
 }
 
-// librdkafka commits only the partitions from which it has read. It may have begun at their end, so only later records
-// can count as missed. Call it after the commit is written.
+// Starts to watch the group's assigned partitions that have no commit, because librdkafka commits only the partitions
+// from which it has read. The consumer may have begun at a partition's end, so only later records can count as missed.
+// Call it after the commit is written.
 Status begin_watches(store::Database& database, const std::string& group, ObjectId stream,
                      const std::vector<PartitionSpan>& spans) {
     const auto unwatched =
@@ -121,9 +123,11 @@ Status begin_watches(store::Database& database, const std::string& group, Object
     return {};
 }
 
-// Call it before the commit is written. `starts` has `lost_below` of each of its offsets; none: the group is moved on
-// purpose, which forgets the count. A commit below the start shows that its consumer has read those records in time.
-// If it is the first, or goes back, Kafka's tools have moved the group there. A negative count then cancels that gap.
+// Updates the counts of missed records. Call it before the commit is written. `starts` has the `lost_below` for each
+// offset of the commit. If `starts` is empty, the group is moved on purpose, and the counts are deleted. A commit below
+// the start normally shows that the consumer read those records before they were removed. But if it is the partition's
+// first commit, or goes backwards, Kafka's tools have moved the group there. A negative count then cancels the gap up
+// to the start.
 Status write_misses(store::Database& database, const log::GroupCommit& commit, const std::vector<std::int64_t>& starts,
                     std::int64_t append_ms) {
     std::unique_ptr<store::Statement> add;
@@ -304,7 +308,7 @@ Status GroupStore::check_room_for(const log::GroupCommit& section) const {
 RowWrite GroupStore::put_offsets(log::GroupCommit section, std::int64_t append_ms, const SpansOf& spans_of) {
     std::map<ObjectId, std::vector<PartitionSpan>> spans;
     std::vector<std::int64_t> starts;
-    std::vector<std::pair<log::GroupPartition, std::int64_t>> first_starts;  // of the first commits
+    std::vector<std::pair<log::GroupPartition, std::int64_t>> first_starts;  // of partitions without an earlier commit
     const bool is_new = !groups_.contains(section.group);
     GroupRecord& group = groups_.try_emplace(section.group, GroupRecord{append_ms}).first->second;
     for (const log::GroupOffset& one : section.offsets) {
@@ -320,7 +324,7 @@ RowWrite GroupStore::put_offsets(log::GroupCommit section, std::int64_t append_m
         offsets_++;
         offsets_bytes_ += one.metadata.size();
     }
-    // Mostly, each partition has a commit, and none needs to be watched.
+    // Usually each partition has a commit, and none needs to be watched.
     std::erase_if(spans, [&offsets = group.offsets](const auto& one) {
         return std::distance(offsets.lower_bound({one.first, 0}), offsets.upper_bound({one.first, INT32_MAX})) >=
                std::ssize(one.second);

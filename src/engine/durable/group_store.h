@@ -28,9 +28,10 @@ namespace weir::apply {
 // _groups.changed_at: append time of the last generation. _group_owners: which member was assigned which partition.
 // A group of the consumer protocol has its rows in these tables too, and also in _consumer_groups and
 // _consumer_members, whose `state` is an encoded log::ConsumerMember.
-// _group_misses: the removed records that a group's commits have passed over. They count `until` that append time.
-// An assigned partition without a commit is watched from the group's next commit in that stream on: `records` is then
-// minus the partition's end at that time, and `until` is INT64_MAX.
+// _group_misses: counts the records that were removed before a group read them, and that its commits have since
+// skipped. A count expires at the append time `until`. An assigned partition without a commit is "watched" once the
+// group commits in another partition of the stream: `records` is then the negated end offset of the partition at that
+// time, and `until` is INT64_MAX.
 constexpr const char* group_tables_ddl = R"sql(
 CREATE TABLE IF NOT EXISTS _groups(name TEXT PRIMARY KEY, generation INTEGER NOT NULL, protocol_type TEXT NOT NULL,
   protocol TEXT NOT NULL, leader TEXT NOT NULL, members INTEGER NOT NULL, changed_at INTEGER NOT NULL) WITHOUT ROWID;
@@ -67,8 +68,8 @@ struct PartitionSpan {
     std::int64_t lost_below = 0;  // the first stored offset if older ones were lost, and otherwise 0
     std::int64_t end = 0;
 };
-// Returns those of a stream's partitions, or none if another shard has it. Null: the group is moved on purpose, so it
-// has missed nothing.
+// Returns the span of each partition of a stream, or no spans if the stream is on another shard. A null function means
+// that the group's offsets are moved on purpose, so no records count as missed.
 using SpansOf = std::function<std::vector<PartitionSpan>(ObjectId stream)>;
 
 class GroupStore {

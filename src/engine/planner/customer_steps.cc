@@ -16,16 +16,16 @@ namespace {
 
 using OwnerColumns = std::set<std::size_t>;
 
-// Whose the rows of a step are. Unless they are common, each comes from one customer's rows.
+// Who owns the rows of a step. Unless the rows are common, each row comes from one customer's rows.
 struct Ownership {
     bool is_common = true;
     OwnerColumns owners = {};  // the columns that name that customer; none: the steps have left them out
     sql::CustomerType type = sql::CustomerType::text;
-    std::string relation = {}, column = {};  // where they come from, for messages
+    std::string relation = {}, column = {};  // the origin of the customer column, for messages
 
     bool has(int index) const { return index >= 0 && owners.contains(static_cast<std::size_t>(index)); }
     Ownership with(OwnerColumns others) const { return {is_common, std::move(others), type, relation, column}; }
-    // Keeps the owners among `picked`, which are the columns of the next rows.
+    // Returns the ownership of rows whose column c is a copy of the present column picked[c].
     Ownership picking(const auto& picked) const {
         OwnerColumns kept;
         for (std::size_t c = 0; c < picked.size(); ++c)
@@ -57,12 +57,12 @@ Result<Ownership> ownership_of(const record::Stream& input, const FindAccess& fi
 // What a join guarantees of each row that comes out of it. Columns count across both sides.
 struct JoinFacts {
     std::vector<std::pair<int, int>> equal = {};  // columns that are equal wherever there is a right row
-    bool has_right = false;                       // there is always one
+    bool has_right = false;                       // every result row has a right row
     bool has_left = true;
-    bool picks_partner = false;  // it takes one of several right rows, by something else than `equal`
+    bool picks_partner = false;  // the join picks one of several right rows by a criterion other than `equal`
 };
 
-// `right` has been moved behind the columns of `left`. `step` begins a message.
+// The column numbers of `right` must already be shifted past the columns of `left`. Error messages begin with `step`.
 Result<Ownership> joined_ownership(const Ownership& left, const Ownership& right, const JoinFacts& facts,
                                    const std::string& step) {
     if (left.is_common && right.is_common) return left;
@@ -116,7 +116,7 @@ class PrintedTests {
         if (condition.empty()) return;
         if (const auto parsed = syntax::read_expression(condition, syntax::Grammar::sqlite)) add(*parsed.value().root);
     }
-    // The same for the test of CASE WHEN test THEN column END. False: the term has another form.
+    // Like add(), for the test in CASE WHEN test THEN column END. Returns false if the term has another form.
     bool add_guard(const std::string& term) {
         const auto parsed = syntax::read_expression(term, syntax::Grammar::sqlite);
         if (!parsed) return false;
@@ -145,8 +145,9 @@ class PrintedTests {
     const record::Schema& schema_;
 };
 
-// A look-up tests only its key. The map that reads it has the rest of ON: an inner join filters by that, and an outer
-// join makes each right column NULL unless it holds.
+// A look-up tests only its key. The map step that reads the look-up has the rest of the ON condition. For an inner
+// join, the map filters by that condition. For an outer join, it makes each right column NULL unless the condition
+// holds.
 void add_facts_of_reader(const sql::RowStep& map, int first_right, int partner, JoinFacts& facts) {
     PrintedTests where(map.schema);
     where.add(map.where_sql);
@@ -256,7 +257,7 @@ void add_equalities(const sql::JoinedRow& row, const sql::Placed& condition, std
                                      copied_column(row, compared->right, visible));
 }
 
-// Of an event beside all that it joins.
+// Returns the ownership of the row that consists of an event and the rows joined to it.
 Result<Ownership> ownership_of_row(const record::Stream& stream, const sql::JoinedRow& row,
                                    const std::vector<sql::Join>& joins, const sql::Placed& where,
                                    const FindAccess& access) {
@@ -279,7 +280,8 @@ Result<Ownership> ownership_of_row(const record::Stream& stream, const sql::Join
     return rows;
 }
 
-// The events keep their bytes, so a column is a copy if it reads them in the same way.
+// The flow passes on each event's bytes unchanged. So a column of `own` is a copy of a column of `source` if both are
+// read from those bytes in the same way.
 Ownership ownership_of_bytes(const Ownership& input, const record::Schema& source, const record::Schema& own) {
     OwnerColumns owners;
     for (const std::size_t owner : input.owners) {

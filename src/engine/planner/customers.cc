@@ -36,7 +36,7 @@ CustomerAccess access_by_column(const record::Schema& schema, const std::string&
     return {.kind = AccessKind::per_customer, .column = column.name, .number = column.number};
 }
 
-// What a clause says, without a look at any steps.
+// Returns the access that a clause states, without checking any steps.
 CustomerAccess stated_access(const sql::CustomerClause& clause, const record::Schema& schema) {
     CustomerAccess access;
     switch (clause.kind) {
@@ -61,7 +61,8 @@ CustomerAccess stated_access(const sql::CustomerClause& clause, const record::Sc
 // The decision before the change, if there was one.
 struct EarlierAccess {
     CustomerAccess access = {};
-    bool is_of_replaced = false;  // of the view whose place this one has taken, whose columns have other numbers
+    // `access` belongs to the view that this view has replaced, whose columns have other numbers.
+    bool is_of_replaced = false;
 
     bool is_column(const std::string& name, std::uint32_t number) const {
         return is_of_replaced ? sql::same_word(name, access.column) : number == access.number;
@@ -91,7 +92,8 @@ CustomerAccess access_by_steps(const auto& flow, const record::Schema& schema, c
     return access_by_column(schema, steps.columns[0]);
 }
 
-// Older rows are known to be right only if the flow has been open in the same way since before they became older.
+// Rows from an earlier definition are known to be safe only if the flow was already open in the same way before this
+// change.
 CustomerAccess with_older_rows(CustomerAccess access, const EarlierAccess& earlier, bool has_other_inputs,
                                bool is_view) {
     const bool is_known = earlier.continues_in(access) && !earlier.access.allows_mixing && !has_other_inputs;
@@ -131,9 +133,9 @@ class AccessDecider {
   private:
     // What a relation passes on to its readers.
     struct Lineage {
-        bool is_redefined = false;      // its rows, or those of an input, have just got other customers
-        bool is_just_replaced = false;  // it or an input, by this change
-        ObjectId youngest = {};         // of it and all that it comes from
+        bool is_redefined = false;      // this change alters who owns its rows, or an input's rows
+        bool is_just_replaced = false;  // this change replaces the relation or an input
+        ObjectId youngest = {};         // the highest id among its direct and indirect inputs
     };
 
     CustomerAccess access_of(ObjectId id) const {
@@ -193,8 +195,9 @@ class AccessDecider {
         append_all(basis, checksum, ' ', flow.id.packed(), ' ', flow.kept_before_ms, is_replaced ? " replaced" : "");
         if (earlier.access.basis == crc32c(0, basis) && earlier.access.checksum == checksum)
             return keep(flow.id, flow.name, earlier.access, earlier);
-        // An input has a higher id than its reader only if it has replaced an earlier one. A flow that was created
-        // during that build has the higher id itself, so it must see the replacement happen, and remember it.
+        // An input has a higher id than its reader only if the input has replaced an earlier one. But a reader that was
+        // created while the replacement was being built has the higher id. That case is noticed when the replacement
+        // takes over, and is remembered in has_older_rows.
         const bool has_replaced_input = inputs.youngest > flow.id || inputs.is_just_replaced ||
                                         (earlier.access.has_older_rows && !earlier.is_of_replaced);
         const sql::FindStream find = [this](std::string_view name) { return present_.source(name); };

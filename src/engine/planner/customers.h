@@ -1,11 +1,11 @@
 // Decides what customers can read of each relation (definitions/customer_access.h). Pure functions.
 //
-// What takes events is as its clause says. A flow is open if its inputs are, and its steps keep customers apart
-// (customer_steps.h). Its rows can be older than its text, or than that of an input. Such a flow stays open while every
-// change passes the check, but once it is closed it does not open again.
+// A stream or table without a SELECT has the access that its clause states. A flow is open if its inputs are open and
+// its steps keep customers apart (customer_steps.h). A flow may have rows from an earlier definition of itself or of an
+// input. Such a flow stays open while every change passes the check, but once it is closed it does not open again.
 //
-// Apply has the last word and refuses nothing: whatever fails there is closed. check_customers() only tells the sender
-// of a statement in time.
+// Apply makes the final decision and refuses no statement: it closes any relation that fails the check.
+// check_customers() only gives the sender of a statement an error beforehand.
 #pragma once
 
 #include "base/result.h"
@@ -19,14 +19,14 @@
 
 namespace weir::apply {
 
-// Returns the objects that there must be after a change of definitions, by their names. `objects` has those from before
-// it. `was_replaced` says whether a derived stream may have events of an earlier SELECT. It plans only the flows whose
-// text or inputs have changed.
+// Returns, by name, the access objects that must exist after a change of definitions. `objects` has the catalog objects
+// from before the change. `was_replaced` says whether a derived stream may have events of an earlier SELECT. Only flows
+// whose text or inputs have changed are planned again.
 std::map<ObjectName, CustomerAccess> decide_customer_access(const Definitions& present, const ObjectMap& objects,
                                                             const std::function<bool(ObjectId)>& was_replaced);
 
-// For a settled definition that is new, or takes the place of the one with its name. Errors: invalid_argument, if its
-// own clause does not hold; conflict, if it would close a flow that is open.
+// Checks a settled definition that is new, or that replaces the definition of the same name. Errors: invalid_argument,
+// if its own clause does not hold; conflict, if it would close a flow that is open.
 Status check_customers(const Definitions& present, const sql::CreateStream& next);
 Status check_customers(const Definitions& present, const sql::CreateView& next);
 

@@ -80,7 +80,7 @@ struct FlowPlan {
 Result<FlowPlan> plan_flow(const sql::CreateStream& statement, const sql::FindStream& find);
 Result<FlowPlan> plan_flow(const record::Stream& source, const sql::CreateView& statement, const sql::FindStream& find);
 
-// `plan` is that of a flow of this kind.
+// Returns how a flow is computed. `plan` must be the plan of a flow of kind `kind`.
 FlowType flow_type(FlowKind kind, const FlowPlan& plan);
 
 // Refuses a new flow that asks for a SEMANTICS before 5, if it reads a held value. 0: it asks for none.

@@ -19,7 +19,7 @@ record::StreamPtr protected_self_or_reader(const Definitions& present, const rec
 bool guards_its_inputs(FlowType type) {
     switch (type) {
         case FlowType::refreshed_view:
-            return true;  // its next run loses whatever they have lost
+            return true;  // its next run loses whatever its inputs have lost
         case FlowType::aggregation:
         case FlowType::row_view:
         case FlowType::derived_stream:

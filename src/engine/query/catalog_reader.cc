@@ -343,7 +343,7 @@ Status CatalogReader::add(const Table& table) {
         return make_error(Errc::building, flow.is_view ? "view " : kind, flow.name, " is being built (",
                           static_cast<int>(flow.progress * 100), " %)");
     }
-    TRY(customer_filter(table));  // it may be closed
+    TRY(customer_filter(table));  // fails if the table is closed to customers
     if (table.shows_keys && table.kind != Kind::late) return add_with_keys(table);
     switch (table.kind) {
         case Kind::stream:

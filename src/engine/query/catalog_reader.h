@@ -49,7 +49,8 @@ struct PushOptions {
     bool allows_lookups = true, allows_merging = true;
     std::vector<std::string>* notes = nullptr;
 };
-// For the next plan to try, which has no lookups, or else no merged subqueries. nullopt: no plan is simpler.
+// Returns the options for a simpler plan than `failed`: first without lookups, then without merged subqueries. Returns
+// nullopt if there is no simpler plan.
 std::optional<PushOptions> options_after(const sql::Pushdown& failed);
 
 class CatalogReader {
@@ -76,10 +77,11 @@ class CatalogReader {
     // What EXPLAIN VIEW says, line by line. Errors: not_found, corrupt, io.
     Result<std::vector<std::string>> explain_view(std::string_view name);
 
-    // Hands the names to the reader. Errors: building (a view that is not ready), forbidden (it is closed to the
-    // scope's customers), corrupt, io.
+    // Hands the names to the reader. Errors: building (a view that is not ready), forbidden (a relation is closed to
+    // the scope's customers), corrupt, io.
     Status add_tables(const std::vector<std::string>& names);
-    // The same for the view of a short read, but with the rows of all customers: the caller must apply the result.
+    // Like add_tables(), for the view of a short read, but adds the rows of all customers. The caller must apply the
+    // returned filter.
     Result<std::optional<CustomerFilter>> add_unfiltered_view(std::string_view name);
 
     // Behind add_tables(): a statement that leaves more of the work to scans, whose tables are added too. Nothing:
@@ -104,7 +106,8 @@ class CatalogReader {
     // A warning for each of these that the sample of its stream does not have. Errors: corrupt, io.
     Result<Warnings> unknown_members(const std::vector<sql::Member>& members);
 
-    // Once the query has run: a warning for each stream in which it has asked for a time that MIN has cut.
+    // Call it after the query has run. Returns a warning for each stream in which the query's time range reaches events
+    // that MIN has cut.
     Warnings cut_warnings() const;
 
     // Returns at most one near_miss for each search of a query that has run (near_misses.cc). It removes from
@@ -175,7 +178,7 @@ class CatalogReader {
     Result<sql::TableShape> shape_of_view(const sql::CreateView& view, const record::Stream& stream);
     Result<sql::FindStream> sources_of(const sql::CreateView& view);
     Result<bool> is_in_scope(ObjectId id);
-    // customer_filter.cc. Every way to a table's rows asks this first. Nothing: the scope has all of them.
+    // customer_filter.cc. Call it before any read of a table's rows. Returns nullopt if the scope may read all rows.
     // Errors: forbidden, corrupt, io.
     Result<std::optional<CustomerFilter>> customer_filter(const Table& table);
     // doubts.cc. A query calls forget_outdated_doubts() before its first doubts_of_flow().

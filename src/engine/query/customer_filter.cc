@@ -53,7 +53,7 @@ Result<std::optional<CustomerFilter>> CatalogReader::customer_filter(const Table
     const auto closed = [&table](std::string_view why) {
         return make_error(Errc::forbidden, table.shape.name, " is closed to customers", why.empty() ? "" : ": ", why);
     };
-    // What is no system table here has come from another shard, which has applied this scope.
+    // A server table that is not a system table comes from another shard, which has already applied this scope.
     if (table.kind == Kind::server && !table.shape.name.starts_with("sys.")) return all_rows;
     const bool is_relation = table.kind == Kind::stream || table.kind == Kind::view;
     if (!is_relation || table.shape.name != table.object.name) return closed("");  // it may be a table's changes

@@ -1,7 +1,8 @@
 // Which rows of a relation a query gets if its scope has customers.
 //
-// Each source applies the filter itself, before SQLite or a pushed expression sees a row. A WHERE would not do: SQLite
-// may test other conditions first, and one that fails on another customer's row tells what that row has.
+// Each source applies the filter itself, before SQLite or a pushed expression sees a row. A WHERE clause would not be
+// safe: SQLite may test other conditions first, and an error on another customer's row would reveal that row's
+// contents.
 #pragma once
 
 #include "query/tables.h"

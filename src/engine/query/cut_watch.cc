@@ -22,7 +22,8 @@ Result<std::shared_ptr<CutWatch>> CutWatch::open(store::Reader& reader, const re
     return std::make_shared<CutWatch>(stream, since.integer, cut_times_ms, now_ms);
 }
 
-// An event time after the last cut arrival does not count. Otherwise one wrong clock would make every query warn.
+// A range that begins at or after `kept_since_ms_` never warns, even if a cut event had such an event time. Otherwise
+// one sender with a wrong clock would make every query warn.
 void CutWatch::note_scan(IntegerRange event_times, const IntegerRange& append_times) {
     const record::Schema& schema = stream_->schema;
     if (schema.event_time >= 0 && schema.columns[static_cast<std::size_t>(schema.event_time)].has_microseconds())

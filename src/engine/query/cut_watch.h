@@ -18,13 +18,13 @@ namespace weir::query {
 // For one stream in one query. Any thread.
 class CutWatch {
   public:
-    // Null: the stream has all that RETAIN keeps. Errors: corrupt, io.
+    // Returns null if MIN has cut no events that RETAIN would still keep. Errors: corrupt, io.
     static Result<std::shared_ptr<CutWatch>> open(store::Reader& reader, const record::StreamPtr& stream,
                                                   std::int64_t now_ms);
     CutWatch(record::StreamPtr stream, std::int64_t kept_since_ms, IntegerRange cut_times_ms, std::int64_t now_ms)
         : stream_(std::move(stream)), kept_since_ms_(kept_since_ms), now_ms_(now_ms), cut_times_ms_(cut_times_ms) {}
 
-    // A scan reads these values of the stream's event time, and of `_append_time`.
+    // Records that a scan reads these ranges of the stream's event time and of `_append_time`.
     void note_scan(IntegerRange event_times, const IntegerRange& append_times);
     std::optional<Warning> warning() const;
 

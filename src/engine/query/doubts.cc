@@ -72,8 +72,9 @@ sql::FlowDoubts doubts_of_flow_names(const sql::Statement& statement, const sql:
     return all;
 }
 
-// A flow stores a bare name as payload ->> '$.name', which is also how an author says that a member may be missing. So
-// only the statements as they were sent tell which members can be misspelt. A stream without events has none.
+// Clears is_below_payload for the members that the flow's author wrote as bare names. A flow stores a bare name as
+// payload ->> '$.name', which is also how an author says that a member may be missing. So only the original statements
+// show which members can be misspelt. Streams without sampled events are skipped.
 Status find_bare_members(store::Reader& reader, const std::string& flow, std::vector<sql::Member>& members) {
     if (std::ranges::none_of(members, &sql::Member::is_below_payload)) return {};
     std::set<std::string> bare, sampled;

@@ -8,7 +8,8 @@
 namespace weir::query {
 namespace {
 
-// On a machine whose cores are all busy, the whole thread may get only a few times as much.
+// The threshold is low because, on a machine whose cores are all busy, the whole apply thread may get only a few times
+// this share.
 constexpr double heavy_share_min = 0.1;
 
 }  // namespace

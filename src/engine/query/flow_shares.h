@@ -17,12 +17,12 @@ struct FlowShare {
     bool is_view = false;
     double share = 0;  // 0 to 1
 
-    std::string advice() const;  // sentences that name it and a way out, without the last period
+    std::string advice() const;  // names the flow and suggests a remedy; has no final period
 };
 
 // Up to 20 flows, the heaviest first. `now_ms` is this node's wall clock.
 Result<std::vector<FlowShare>> read_flow_shares(store::Reader& reader, std::int64_t now_ms);
-// The first of those, if it is heavy enough to explain a backlog.
+// Returns the heaviest flow, if it is heavy enough to explain a backlog.
 Result<std::optional<FlowShare>> read_heavy_flow(store::Reader& reader, std::int64_t now_ms);
 
 }  // namespace weir::query

@@ -44,8 +44,8 @@ struct GroupPosition {
     // Since the first of them arrived. nullopt also if the journal no longer says.
     std::optional<std::int64_t> lag_ms = std::nullopt;
     std::int64_t committed_at_ms = 0;  // append time in shard 0; set by read_commits()
-    // Records that were removed before the group read them: those ahead of it, and those that it has passed within a
-    // day.
+    // The number of records that were removed before the group read them. It includes the removed records ahead of the
+    // group's commit, and those that its commits have skipped. The latter count until a day after the last skip.
     std::int64_t missed = 0;
 };
 

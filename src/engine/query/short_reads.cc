@@ -57,8 +57,9 @@ PageStatement with_numbered_parameters(PageStatement page) {
     return page;
 }
 
-// Adds the customers to `parameters`. Unlike other queries, a page can have its filter in SQL, and so use the order of
-// the view's index. It has only comparisons, and if it fails after all, a worker gives the answer.
+// Returns the page's SQL with the customer filter, and adds the customers to `parameters`. Unlike other queries, a page
+// can have the filter in SQL, and so use the order of the view's index. This is safe because a page has only
+// comparisons, and if the page still fails, a worker answers instead.
 std::string filtered_page(const sql::RewrittenQuery& query, const sql::TableShape& view,
                           const CustomerFilter& customers, std::vector<store::Value>& parameters) {
     std::string list;

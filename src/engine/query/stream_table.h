@@ -56,7 +56,7 @@ struct StreamTableParts {
     // If set, a scan that reads records skips those for which it is false, before it copies or decodes them.
     std::function<Result<bool>(const record::Record&)> keeps = {};
     std::shared_ptr<CutWatch> cut_watch = nullptr;  // null: MIN has not shortened the stream
-    std::optional<CustomerFilter> customers = {};   // no scan gives any other row
+    std::optional<CustomerFilter> customers = {};   // if set, scans return only these customers' rows
 
     std::int64_t events() const;  // too many after a trim within a rewritten segment
     // Blocks and column files have a row for each offset, so they are of no use then.

@@ -29,7 +29,7 @@ struct StoredView {
     std::vector<int> key;  // the columns of its index
 };
 
-// Empty: the table has no index by its key.
+// Returns the columns of the table's key index, or none if it has no such index.
 Result<std::vector<int>> indexed_columns(store::Reader& reader, const std::string& table) {
     constexpr const char* select = "SELECT CAST(substr(name, 2) AS INTEGER) FROM pragma_index_info(?1) ORDER BY seqno";
     const std::string index = table + "_by_key";
@@ -182,7 +182,7 @@ Status CatalogReader::add_view_source(const Table& view) {
     }
     stored.customers = TRY(customer_filter(view));
     stored.key = TRY(indexed_columns(reader_, table));
-    // The filter gives the index its first column, so one value of the second is found as quickly.
+    // If the customer filter fixes the index's first column, the index also finds a value of the second column quickly.
     const bool is_by_customer =
         stored.customers && stored.key.size() > 1 && stored.key[0] == static_cast<int>(stored.customers->column);
     if (!stored.key.empty()) stored.sorted_by = stored.key[is_by_customer ? 1 : 0];

@@ -512,8 +512,9 @@ class QueryWorker {
         return {};
     }
 
-    // A plan with merged subqueries may convert values that the statement never reaches. So after it has warned, the
-    // statement runs once more without the merge, only for its warnings. nullopt: that failed, or took too long.
+    // A plan with merged subqueries may convert values that the statement never reaches. So if such a plan gives
+    // warnings, this runs the statement again without the merge and returns the warnings of that run. Returns nullopt
+    // if the run fails or takes too long.
     std::optional<Warnings> unmerged_warnings(const Statement& statement, store::ReadLimits limits) {
         struct IgnoringSink final : store::RowSink {
             bool columns(const std::vector<store::ResultColumn>&) override { return true; }
@@ -540,7 +541,7 @@ class QueryWorker {
         identities_.clear();
         const Warnings of_bindings = TRY(check_bindings(*catalog_, request));
         const auto explain = read_explain(request.sql);
-        // A plan or a state shows how many rows all customers have.
+        // A query plan or a view's state would reveal the row counts of all customers.
         if (explain && !explain->lists_columns && request.scope.has_customers())
             return Error{Errc::forbidden, "a customer can only run a SELECT"};
         if (explain && explain->is_view) return answer_lines(TRY(catalog_->explain_view(explain->text)));

@@ -64,8 +64,9 @@ bool lacks_year(const Column& column) {
     return column.time_rule != nullptr && column.time_rule->lacks_year();
 }
 
-// Returns the time in the year that the event names. Without one, it is the record's timestamp if that is such a time,
-// as in a record that is loaded back, or else the latest such time before its arrival.
+// Returns the time in the year that the event names. If the event names no year, returns the record's timestamp if it
+// matches the text, as in a record that is loaded back. Otherwise returns the latest matching time before the event's
+// arrival.
 std::optional<std::int64_t> time_with_year(const TimeRule& rule, std::string_view text, std::string_view event,
                                            std::int64_t record_ms, std::int64_t now_ms, ReaderVersion reader) {
     JsonCursor in(event);

@@ -97,13 +97,13 @@ void add_log_time(const std::vector<std::string_view>& lines, std::string opened
     };
     for (const char* part : {R"(:\d{3}[AP]M)", R"(:\d{3})", " ?[AaPp][Mm]", R"(\p{Zs}[AaPp][Mm])"})
         if (follows(part)) opened += part;
-    // The first that fits counts, so one that begins with another comes before it.
+    // The first matching pattern wins, so a pattern must come before any pattern that is a prefix of it.
     std::vector<std::string> zones{R"((?:Z|[+-]\d\d:?\d\d))", R"( [+-]\d\d(?::?\d\d)?)",
                                    R"( ?(?:UTC|GMT)[+-]\d\d?(?::?\d\d)?)", " (?:UTC|GMT)", R"([+-](?:0\d|1[0-4]))"};
     for (const detail::ZoneAbbreviations& zone : detail::zone_abbreviations)
         zones.push_back(concat(" (?:", zone.winter, "|", zone.summer, ")"));
     const auto zone = std::ranges::find_if(zones, follows);
-    // In London, only the lines of the summer have an offset behind GMT.
+    // Logs from London have an offset after GMT only in summer, so the offset is optional.
     if (zone == zones.begin() + 3 && matching_lines(lines, concat(opened, zones[2], ")")) > 0)
         *zone += R"((?:[+-]\d\d?(?::?\d\d)?)?)";
     layout.has_zone = zone != zones.end();

@@ -66,7 +66,7 @@ enum class WarningCode : std::uint8_t {
     visible_sql,
     near_miss,
     unknown_partner,
-    unequal_to_numbers,  // a not_a_number that does not refuse a change. Clients get that code for it
+    unequal_to_numbers,  // like not_a_number, but does not refuse a change. Clients see not_a_number
     unseen_rows,
     cut_events,
     customers,

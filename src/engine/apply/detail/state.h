@@ -225,7 +225,7 @@ struct Applier::View {
     View* replacement = nullptr;
     std::string replacement_failure;
     std::size_t turn = 0;  // chain_length(), by which flows take their steps; 0: not computed since the last link
-    ObjectId cause;        // the stream or table whose events it has worked on last
+    ObjectId cause;        // the stream or table whose events caused this flow's latest work
     FlowCosts::Account account() const { return {id, build ? ObjectId() : cause}; }
     // Returns where its overflows are counted. A replay finds those that view.db has already, so it gets null.
     record::Overflows* overflow_count(bool writes_rows) { return writes_rows || build ? &overflows : nullptr; }

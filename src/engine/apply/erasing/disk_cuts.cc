@@ -21,8 +21,9 @@ namespace {
 constexpr std::int64_t propose_cut_again_us = 1'000'000;  // if apply has not seen the last proposal
 constexpr std::int64_t calm_look_every_us = 1'000'000, next_cut_after_us = 100'000;
 constexpr std::int64_t plan_cut_again_us = 250'000;
-constexpr std::int64_t cut_reason_lasts_us = 30'000'000;  // a later cut is another leader's
-constexpr std::int64_t look_pause_us_a_stream = 50;       // a look visits all streams
+// A cut this long after this node's last proposal comes from another leader.
+constexpr std::int64_t cut_reason_lasts_us = 30'000'000;
+constexpr std::int64_t look_pause_us_a_stream = 50;  // per stream, because observe() visits all streams
 
 os::FileSpace log_file_space(os::Disk& disk, const std::string& path) {
     const os::FileSpace plain = disk.space_of(path);
@@ -71,7 +72,8 @@ void Applier::DiskCuts::observe(const std::vector<VoterDisk>& voters) {
     const std::int64_t now_us = parts_.clock.monotonic_us();
     const bool is_short = CutRules::is_any_short(voters);
     const std::int64_t pause_us = look_pause_us_a_stream * std::ssize(parts_.streams);
-    // With enough space, a look only notes the server's size, so that its own sudden growth is not taken for others'.
+    // With enough space, observing only records the server's size. Without that record, the server's own sudden growth
+    // would be attributed to other programs.
     const bool is_calm = !is_short && rules_.growth_bytes() == 0 && rules_.needed_bytes() == 0;
     if (now_us - looked_us_ < std::max(pause_us, is_calm ? calm_look_every_us : 0)) return;
     looked_us_ = now_us;
@@ -82,7 +84,8 @@ void Applier::DiskCuts::observe(const std::vector<VoterDisk>& voters) {
         rules_ = {};
 }
 
-// Each node compresses segments when it likes, so only their stated sizes tell growth from that.
+// Segments count with their uncompressed size. Each node compresses them at a different time, so their size on disk
+// would hide growth.
 CutRules::Own Applier::DiskCuts::measure_own() const {
     const auto size_of = [this](const std::string& path) { return parts_.disk.space_of(path).bytes; };
     const std::string& dir = parts_.options.dir;
@@ -199,7 +202,7 @@ void Applier::DiskCuts::note_cut(Stream& stream, PartitionNo partition, std::int
     if (last_cut_ != parts_.position.index() || last_cut_stream_ != stream.def->id) log_cut(*stream.def);
     last_cut_ = parts_.position.index();
     last_cut_stream_ = stream.def->id;
-    looked_us_ = INT64_MIN / 2;  // the next proposal must not rest on a look from before this cut
+    looked_us_ = INT64_MIN / 2;  // observe again, so that the next proposal takes this cut into account
     next_proposal_us_ = proposed_us_ + next_cut_after_us;
     parts_.checkpoints.want();  // the files are unlinked only after one
     const log::PartitionLog& partition_log = stream.partition(partition);
@@ -219,7 +222,7 @@ void Applier::DiskCuts::note_cut(Stream& stream, PartitionNo partition, std::int
     const std::int64_t events = offset - partition_log.start_offset();
     parts_.counters.disk_cut_events += static_cast<std::uint64_t>(events);
     const std::uint64_t id = stream.def->id.packed();
-    // Version 0.7 has not noted the event times of its cuts, so those may be any.
+    // Version 0.7 did not record the event times of its cuts, so assume that they cover all times up to `kept_since`.
     parts_.exec_later(concat("INSERT OR IGNORE INTO _cut_times SELECT stream, ", -INT64_MAX,
                              ", kept_since FROM _disk_cuts WHERE stream = ", id, "; INSERT INTO _cut_times VALUES (",
                              id, ", ", least_ms, ", ", greatest_ms,

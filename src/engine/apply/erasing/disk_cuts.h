@@ -77,7 +77,7 @@ class Applier::DiskCuts {
     LogIndex last_cut_;
     ObjectId last_cut_stream_;
     CutRules rules_;
-    std::optional<CutReason> proposed_for_;  // of this node's last proposal
+    std::optional<CutReason> proposed_for_;  // the reason for this node's last proposal
     std::int64_t proposed_us_ = 0, next_proposal_us_ = 0, looked_us_ = INT64_MIN / 2;
 };
 

@@ -17,7 +17,7 @@
 namespace weir::apply {
 namespace {
 
-// Whether the flow has rows that stay when its state is erased. `steps`: those of a row view.
+// Whether the flow has rows that stay when its state is erased. `steps` is used only for row views and refreshed views.
 bool has_own_rows(FlowType type, const RowFlow* steps) {
     switch (type) {
         case FlowType::aggregation:

@@ -287,7 +287,8 @@ class Applier::Flows {
     Status open(View& view, FlowPlan plan);
     void forget_turns();
     Status link(View& view);
-    void measure_again(const View& view);  // the costs of the streams whose events reach it
+    // Restarts the cost measurement of each stream whose events reach `view`.
+    void measure_again(const View& view);
     static void unlink(View& view);
     Status begin_build(View& view, LogIndex cursor);
     void end_build(View& view);

@@ -106,12 +106,13 @@ class EventSteps {
     std::size_t bytes_ = 0;
 };
 
-// A flow without a clause would follow its inputs. One that was never open needs no clause of format 9.
+// Returns the clause that keeps a copy closed to customers. A flow without a clause would inherit the access of its
+// inputs, so the copy of an open flow gets PER CUSTOMER NONE. Other copies get no clause, which would need format 9.
 sql::CustomerClause clause_of_copy(bool is_flow, bool is_open) {
     return {is_flow && is_open ? sql::CustomerClause::Kind::none : sql::CustomerClause::Kind::unsaid};
 }
 
-// Returns a stream's definition as it is wanted. `is_open`: customers could read it.
+// Returns a stream's definition as it is wanted. `is_open`: customers could read the original.
 Result<std::string> wanted_statement(const record::Stream& def, const PastShard::Wanted& wanted, bool is_open = false) {
     sql::CreateStream create = TRY(stored_stream(def.name, def.statement));
     if (wanted.name == def.name && wanted.retain_ms <= create.retain_ms && !wanted.without_flow) return def.statement;

@@ -1,5 +1,5 @@
-// The connections that requests have made. The log has no secret of them, only the id of a file on each node
-// (server/requested_connections.h).
+// The catalog kind for connections that were created by a request. The log never contains their secrets, only the id of
+// a file on each node (server/requested_connections.h).
 #include "base/limits.h"
 #include "definitions/kinds/kinds.h"
 

@@ -13,7 +13,7 @@ constexpr int access_mixes_bit = 1, access_older_rows_bit = 2, access_defies_bit
 
 }  // namespace
 
-// The limits are out of reach, because apply cannot refuse a decision.
+// The limits are too high to be reached, because apply must be able to store every decision.
 CatalogKinds customer_access_kinds() {
     return {{.name = customer_access_kind_name,
              .noun = "access of customers",

@@ -129,8 +129,8 @@ Status check_declared_condition(const std::string& condition, const std::vector<
     return sql::check_types_strictly(with_numbered_parameters(query, declared, true));
 }
 
-// Version 0.7 takes the brackets of an ARRAY for those of a name, as names_in() does, and finds no parameter between
-// them. An empty `name` stands for any.
+// Whether `text` uses the parameter `name` outside of an ARRAY's brackets. An empty `name` matches any parameter.
+// Version 0.7 reads those brackets as a quoted name, as names_in() does, and so finds no parameter between them.
 bool has_outside_arrays(std::string_view text, std::string_view name) {
     const std::vector<sql::Token> names = sql::names_in(text);
     return std::ranges::any_of(sql::parameters_in(text), [&](const sql::Token& used) {

@@ -198,7 +198,7 @@ std::optional<Vector> apply_unary(Operation operation, const Vector& a, const Se
     // SQLite fails for that one.
     if (operation == Operation::absolute && std::ranges::count(a.entries, INT64_MIN) > 0) return std::nullopt;
     const NumericEntries numbers(a);
-    // And for a REAL that no INTEGER holds.
+    // Rounding a REAL outside the range of INTEGER is also left to SQLite.
     for (std::size_t code = 1; operation == Operation::rounded && code < a.entries.size(); ++code)
         if (const Numeric number = numbers[static_cast<Code>(code)];
             number.is_real() && !(std::abs(number.real()) < 0x1p63))

@@ -268,7 +268,7 @@ std::vector<Filter> TermEvaluator::with_customers_first(std::vector<Filter> filt
     if (!parts_.customers || source_) return filters;
     const CustomerFilter& customers = *parts_.customers;
     Filter own{{FilterKind::is_present, customer_term_}};
-    if (customers.values.size() == 1) {  // the statistics of files can then rule them out
+    if (customers.values.size() == 1) {  // an equality lets the scan skip files by their statistics
         own = {{FilterKind::compares, customer_term_, false, sql::PushedScan::Condition::equal}, customers.values[0]};
     } else {
         own.narrows = [this, &customers](Block& block, BlockQueue& blocks) -> Status {

@@ -69,7 +69,7 @@ class TermEvaluator {
     Result<std::vector<Filter>> filters(const Reduction& reduction) const;
     Result<std::vector<Filter>> joined_filters() const;  // to apply after those, once the lookups are read
 
-    // Puts the filter of the stream's customers in front, so that no other is applied to somebody else's row.
+    // Puts the customer filter first, so that no other filter is evaluated on another customer's row.
     std::vector<Filter> with_customers_first(std::vector<Filter> filters) const;
 
     // Errors: unsupported (too few rows pass the conditions); as evaluate().
@@ -125,7 +125,8 @@ class TermEvaluator {
     sql::PushedScan scan_;
     PushedContext context_;
     Reduction reduction_;
-    std::size_t customer_term_ = sql::PushedScan::none;  // none if it has a source, whose own pass is filtered
+    // Stays `none` if `source_` is set, because the source's own scan applies the customer filter.
+    std::size_t customer_term_ = sql::PushedScan::none;
     std::shared_ptr<TermEvaluator> source_;
     std::shared_ptr<store::TableSource> log_table_;  // with a source, it only has the columns
     std::vector<store::SourceColumn> inputs_;

@@ -61,7 +61,7 @@ using Operation = sql::PushedScan::Term::Kind;
 
 std::optional<Vector> apply_unary(Operation operation, const Vector& a, const Selection& rows);
 std::optional<Vector> apply_arithmetic(Operation operation, const Vector& a, const Vector& b, const Selection& rows);
-// greatest() or least() of two, which leave NULLs out.
+// Computes greatest() or least() of two vectors. Both functions ignore NULLs.
 Vector pick_extremes(Operation operation, const Vector& a, const Vector& b, const Selection& rows);
 // Also nullopt if a result overflows, which SQLite then reports.
 std::optional<Vector> apply_to_decimals(Operation operation, const Vector& a, const Vector& b, const Selection& rows);
