@@ -618,7 +618,7 @@ class Binder {
             out_.members.push_back(*member);
     }
 
-    // Other databases take the unit without quotes, as in DATEDIFF(SECOND, a, b).
+    // Explains that the unit needs quotes. Other databases take it without them, as in DATEDIFF(SECOND, a, b).
     void check_unit(const Node& call) {
         const std::vector<syntax::Name>& path = call.written->args[0]->path;
         const Node& unit = *call.args[0];

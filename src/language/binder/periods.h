@@ -9,11 +9,11 @@ namespace weir::sql {
 
 struct Period {
     std::string first_day;  // 1995-03-01
-    std::string next_day;   // the first one behind it: 1995-04-01
+    std::string next_day;   // the first day after the period: 1995-04-01
     bool is_year = false;
 };
 
-// Nothing: the text is no such period, or it is the last one that a date can have.
+// Returns nullopt if the text is not a year or a month, or if the day after the period is beyond the range of dates.
 std::optional<Period> period_of(std::string_view text);
 
 }  // namespace weir::sql

@@ -92,7 +92,8 @@ std::string shape_type(const record::Column& column);
 TableShape stream_shape(const std::string& name, const record::Schema& schema);
 bool is_hidden_column(std::string_view name);
 // What SQLite says of an expression over events (a view's, a CHECK) that names a hidden column is "no such column":
-// from here on why there is none, and what to do. Another unknown column gets advice, and other errors stay.
+// from here on why there is none, and what to do. For any other unknown column, it suggests ADD COLUMN. Other errors
+// are unchanged.
 void explain_hidden_column(Error& error);
 
 constexpr std::size_t warnings_max = 8;  // about a statement's text
@@ -126,7 +127,8 @@ struct RewrittenQuery {
     Places positions;   // of `sql` in the user's text, for error messages
     Warnings warnings;  // where the text may not mean what its author thinks
     std::vector<Member> members;
-    // Not 0: the text has so many parameters, but `sql` may have literals for some. It numbers the others.
+    // If not 0, the number of parameters in the original text. `sql` may have literals in place of some of them, and
+    // has the others as ?N.
     std::size_t written_parameters = 0;
     std::vector<TimeBucket> buckets;    // by result column; may be shorter than the result
     std::vector<Member> ordered_texts;  // the stored TEXT columns that min(), max() or the first key of ORDER BY reads

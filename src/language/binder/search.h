@@ -22,9 +22,9 @@ namespace weir::sql {
 
 // What a year or a month without a day means in a term (periods.h).
 enum class Periods : std::uint8_t {
-    whole,
-    as_text,   // as before SEMANTICS 10: it comes before each of its days
-    unwarned,  // the same, in a spelling that raises no doubt
+    whole,     // the whole year or month
+    as_text,   // as before SEMANTICS 10: text that sorts before every day of the period
+    unwarned,  // like as_text, but written as SQL that causes no warning
 };
 inline Periods periods_of(int semantics) {
     return semantics == 0 || semantics >= 10 ? Periods::whole : Periods::as_text;

@@ -24,8 +24,8 @@ namespace weir::sql {
 //      a time zone can come from a column, and date - date compares with an INTERVAL as days. Needs format 7
 //   9  least(), coalesce(), nullif() and CASE convert a member as a comparison does, a member may be JSON inside text,
 //      and date - date stays a number of days behind aggregates, subqueries and views. Needs format 8
-//  10  a year or a month in a search means its whole period, coalesce(x, '1 day') beside a time is a length, IS
-//      DISTINCT FROM true compares as = does, and TRY_CAST checks a UUID and JSON. Needs format 9
+//  10  a year or a month in a search means its whole period, coalesce(x, '1 day') in a sum with a time is an
+//      interval, IS DISTINCT FROM true compares as = does, and TRY_CAST checks a UUID and JSON. Needs format 9
 constexpr int view_semantics = 10;
 
 }  // namespace weir::sql

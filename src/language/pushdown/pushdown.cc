@@ -163,7 +163,8 @@ class ScanPlanner {
         return true;
     }
 
-    // For EXPLAIN, after only the mode `rows` has fitted. Empty: the SELECT has no groups.
+    // Returns, for EXPLAIN, why the scan cannot compute the groups. Call it after planning has fallen back to
+    // Mode::rows. The result is empty if the SELECT has no groups, or the scan finds rows by key.
     std::string why_not_grouped() {
         if (!aggregates() || scan_.finds_by_key) return {};
         for (const ScanNode node : select_.nodes) {
@@ -679,7 +680,7 @@ void drop_unread_stars(const syntax::Tree& tree, std::vector<Edit>& edits) {
     }
 }
 
-// Empty: it may be pushed down.
+// Returns why the statement cannot be pushed down, or an empty string if its tokens do not prevent that.
 std::string_view why_not_pushed(const std::vector<Token>& tokens) {
     for (const Token& token : tokens) {
         const std::string name = token.is_name() ? lower_ascii(token_value(token)) : "";

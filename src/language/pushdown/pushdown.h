@@ -16,7 +16,7 @@
 // A join also gets the mode `groups` if the scan of its largest stream can look the other tables up by their keys
 // (detail/lookups.cc). Their columns are then inputs of that scan.
 //
-// First of all, subqueries that only select, filter and join are merged into their readers
+// Before any other step, subqueries that only select, filter and join are merged into the queries that read them
 // (detail/merged_subqueries.h).
 //
 // The tables of a join pass their keys to each other before SQLite starts, and scans leave out the rows that have no
@@ -128,7 +128,7 @@ struct PushedScan {
         std::int64_t grain_ms = 1;
         std::vector<std::size_t> operands = {};  // terms
         unsigned orders = 0;                     // as in Condition
-        std::int64_t grain_range = INT64_MAX;    // the grain holds only for times that are nearer to 0
+        std::int64_t grain_range = INT64_MAX;    // grain_ms is valid only for inputs within this distance of 0
     };
     struct Condition {
         enum class Kind : std::uint8_t { is_present, compares, is_like };
@@ -298,7 +298,8 @@ struct Pushdown {
     bool keeps_order = true;       // its rows come in the order in which the original's do
     bool misses_join_key = false;  // it joins a stream on an expression for which the stream has no column
     bool has_lookups = false;      // if it fails, the plan without lookups is the next to try
-    // If it fails or warns of a value, the plan without merged subqueries says whether the statement does.
+    // Subqueries were merged. If this plan fails or warns about a value, the unmerged plan is run to find the
+    // statement's real errors and warnings.
     bool is_merged = false;
 };
 

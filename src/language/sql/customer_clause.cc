@@ -12,7 +12,8 @@ namespace weir::sql {
 std::optional<CustomerType> customer_type(const record::Column& column) {
     if (column.is_untyped) return std::nullopt;
     if (column.subtype == record::Subtype::uuid) return CustomerType::uuid;
-    // MySQL's BIGINT UNSIGNED becomes such a DECIMAL. It equals an INTEGER exactly if both are shown alike.
+    // MySQL's BIGINT UNSIGNED becomes a DECIMAL with scale 0. Such a value equals an INTEGER exactly when both print
+    // the same.
     if (column.is_exact() && column.scale == 0) return CustomerType::integer;
     if (column.subtype != record::Subtype::none) return std::nullopt;
     if (column.type == record::ColumnType::text) return CustomerType::text;

@@ -1,4 +1,4 @@
-// The clause that opens a relation to customers: its text, and what it asks of a column. Pure functions.
+// The clause that opens a relation to customers: its text, and the rules for its column. Pure functions.
 //
 //   PER CUSTOMER (org) [ALLOW MIXING]    FOR ALL CUSTOMERS [ALLOW MIXING]    PER CUSTOMER NONE
 //
@@ -20,22 +20,22 @@ namespace weir::sql {
 struct CreateStream;
 struct AlterStream;
 
-// Two customers' columns can only be compared if they have the same one.
+// Two customer columns can be compared only if they have the same CustomerType.
 enum class CustomerType : std::uint8_t { text, integer, uuid };
-std::optional<CustomerType> customer_type(const record::Column& column);  // nothing: it cannot name a customer
+std::optional<CustomerType> customer_type(const record::Column& column);  // nullopt: not a valid customer column
 
-std::string customer_text(const CustomerClause& clause);       // with a space in front; empty if it is unsaid
+std::string customer_text(const CustomerClause& clause);       // with a leading space; empty for Kind::unsaid
 std::string set_customers_text(const CustomerClause& clause);  // "SET PER CUSTOMER (org)"
-// False only if a stored definition has no such clause. It costs far less than parsing.
+// A quick test that avoids parsing. If it returns false, the stored definition has no customer clause.
 bool may_have_customer_clause(std::string_view definition);
 Status require_format_of(const CustomerClause& clause, Format in_force);
 
-bool is_same_clause(const CustomerClause& a, const CustomerClause& b);  // the case of the column does not count
-// Returns why `weir apply` needs --allow-drop to put `to` in the place of `from`. Empty: it does not.
+bool is_same_clause(const CustomerClause& a, const CustomerClause& b);  // ignores the case of the column name
+// Returns why `weir apply` needs --allow-drop to replace `from` by `to`, or an empty string if `from` is no clause.
 std::string customer_loss(const CustomerClause& from, const CustomerClause& to);
 
-// Gives `stream` the clause that it has after `alter`, once that has changed the columns `before` to its own.
-// Errors: conflict, if the customer's column would have other values.
+// Updates the customer clause of `stream` for `alter`. `stream` already has its new columns, and `before` has the old
+// ones. Errors: conflict, if the values of the customer column would change; a migration suspends the clause instead.
 Status follow_customer_column(CreateStream& stream, const record::Schema& before, const AlterStream& alter);
 
 }  // namespace weir::sql

@@ -279,7 +279,7 @@ class StreamComparison {
         propose(clauses, std::move(loss));
     }
 
-    // The columns have their new names by now.
+    // run() gets here only when no rename is pending, so the two clauses can be compared by column name.
     void propose_customers() {
         if (!is_same_clause(stored_.customers, wanted_.customers))
             propose({set_customers_text(wanted_.customers)}, customer_loss(stored_.customers, wanted_.customers));

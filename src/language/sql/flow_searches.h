@@ -11,7 +11,8 @@ namespace weir::sql {
 
 // These replace each search() by its condition, which is what a flow stores. Errors: invalid_argument.
 Status write_searches(FlowQuery& query, const FindStream& find);
-Status write_searches(CreateView& view, const FindStream& find, int semantics);  // unless it names its own
+// `semantics` applies unless the view states its own SEMANTICS.
+Status write_searches(CreateView& view, const FindStream& find, int semantics);
 
 // A flow that calls a function of search() sees _key, _headers and _value as three more columns of its streams. These
 // return what such a flow is planned with, and change nothing for other flows.

@@ -21,15 +21,15 @@ struct Sent {
 // PER CUSTOMER or FOR ALL CUSTOMERS, as a statement has it (customer_clause.h). Needs format 9.
 struct CustomerClause {
     enum class Kind : std::uint8_t {
-        unsaid,  // what takes events is closed, and a flow follows its inputs
-        none,    // a flow is closed, whatever its inputs are
+        unsaid,  // no clause: a flow follows its inputs, and any other relation is closed to customers
+        none,    // PER CUSTOMER NONE: a flow is closed, whatever its inputs are
         per_customer,
         common,
-        suspended,  // it was per customer until a migration changed the column
+        suspended,  // the relation was per customer until a migration changed the column
     };
     Kind kind = Kind::unsaid;
     std::string column = {};
-    bool allows_mixing = false;  // of a flow: its steps are not checked
+    bool allows_mixing = false;  // ALLOW MIXING: the flow is not checked for mixing customers' rows
 
     bool is_said() const { return kind != Kind::unsaid; }
     bool opens() const { return kind == Kind::per_customer || kind == Kind::common; }

@@ -11,7 +11,7 @@
 namespace weir::sql {
 namespace {
 
-// In a list of entries, the customers follow the patterns. Each begins with this, which no pattern does.
+// In entries(), the customers follow the patterns. Each customer begins with this character, which no pattern can.
 constexpr char customer_mark = '=';
 
 bool is_customer_entry(const std::string& entry) {

@@ -3,8 +3,8 @@
 //
 // Dead letters and views belong to their stream, and late rows to their view, whatever they are called.
 //
-// A scope can also name customers. It then has only the relations that are open to customers, and of those only their
-// rows and the common ones (query/customer_filter.h). It counts as limited.
+// A scope can also name customers. It then covers only the relations that are open to customers, and in them only the
+// rows of these customers and the rows for all customers (query/customer_filter.h). is_limited() is true for it.
 #pragma once
 
 #include "base/result.h"
@@ -41,21 +41,22 @@ class StreamScope {
     std::span<const std::string> patterns() const;  // empty: all streams
     std::string text(std::string_view separator) const;
 
-    // The same streams for these customers, in the place of any that it had. Needs format 9.
-    // Errors: invalid_argument (there is none, too many, or one is empty or too long).
+    // Returns a scope with the same streams and these customers, which replace any earlier ones. Needs format 9.
+    // Errors: invalid_argument (no customers, too many, or a name that is empty or too long).
     Result<StreamScope> for_customers(std::vector<std::string> customers) const;
     StreamScope without_customers() const;
     bool has_customers() const;
     std::vector<std::string> customers() const;  // sorted, each once
 
-    // All of it as one list, for another process. A version without customers refuses a list that has any.
+    // Returns the patterns and customers as one list, to send to another process. A version that does not support
+    // customers refuses a list that has any.
     std::vector<std::string> entries() const;
     static Result<StreamScope> of_entries(std::vector<std::string> entries);  // errors: invalid_argument
 
     bool operator==(const StreamScope& other) const;
 
   private:
-    std::shared_ptr<const std::vector<std::string>> patterns_;  // as entries()
+    std::shared_ptr<const std::vector<std::string>> patterns_;  // patterns, then customers, as in entries()
 };
 
 }  // namespace weir::sql

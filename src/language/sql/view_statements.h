@@ -169,8 +169,8 @@ struct AlterView {
     bool allows_partial = false;  // in a view without windows, a new column may count only later events
     Sent sent = {};
     bool accepts_deleted = false;                  // ACCEPT DELETED EVENTS, which stands alone
-    std::optional<bool> protects = {};             // SET PROTECTED, which also does
-    std::optional<CustomerClause> customers = {};  // so does SET PER CUSTOMER
+    std::optional<bool> protects = {};             // SET PROTECTED, which stands alone
+    std::optional<CustomerClause> customers = {};  // SET PER CUSTOMER or FOR ALL CUSTOMERS, which stands alone
 
     bool changes_columns() const { return !dropped.empty() || !added.empty(); }
     // ACCEPT PARTIAL JOINS sets both flags. Its name may also be that of a derived stream or table.

@@ -417,7 +417,8 @@ constexpr Function all[] = {
     {"weir_utc", of(timestamp, text), to_time, since_3},
     {"weir_with_offset", of(value, text), to_first, never},
     {"weir_uuid", of(text), to_text, since_5},
-    // For TRY_CAST. Each is the function without the suffix, and gives no warning.
+    // Variants for TRY_CAST. Each converts like the function without _quietly, but gives NULL for a bad value without a
+    // warning.
     {"weir_boolean_quietly", of(value), to_boolean, never},
     {"weir_date_quietly", of(timestamp), to_date, never},
     {"weir_exact_cast_quietly", of(value, value, value), to_decimal, never},

@@ -342,7 +342,7 @@ std::optional<StagingStep> staging_step_in(std::string_view section);
 // Returns the stream whose dedup ids or offsets apply changes for an encoded section, if there is one. A Mark may stand
 // in front of it. A marked DROP counts too, because an undo would miss events that are accepted behind it.
 std::optional<ObjectId> ids_changed_by(std::string_view section);
-// Returns DefineView::stream, if an encoded control section is one.
+// Returns DefineView::stream if the encoded control section is a DefineView, and nullopt otherwise.
 std::optional<ObjectId> stream_of_new_view(std::string_view section);
 // Returns false if an encoded control section cannot change the rows or columns of a table.
 bool may_change_tables(std::string_view section);

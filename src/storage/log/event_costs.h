@@ -1,5 +1,5 @@
-// What apply has measured of the flows that read each stream. Admission slows senders by it. The times are this node's
-// own, and never enter the log.
+// The CPU time that apply has measured for the flows that read each stream. Admission control uses it to slow down
+// senders. The measurements are local to this node, and are never written to the log.
 #pragma once
 
 #include "base/ids.h"
@@ -9,7 +9,8 @@
 
 namespace weir::log {
 
-// The same CPU time, divided in two ways. Most flows work for each event, but some work once for each entry.
+// The same CPU time, averaged per event and per log entry. The cost of most flows grows with the events, but some flows
+// work once per entry.
 struct EventCost {
     static constexpr std::uint64_t sure_events = 64;
 
@@ -20,6 +21,6 @@ struct EventCost {
 
     bool is_sure() const { return measured_events >= sure_events; }
 };
-using EventCosts = std::unordered_map<ObjectId, EventCost>;  // without the streams that no flow reads
+using EventCosts = std::unordered_map<ObjectId, EventCost>;  // has only the streams that a flow reads
 
 }  // namespace weir::log

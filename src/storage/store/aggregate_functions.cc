@@ -199,7 +199,7 @@ class Percentile {
     std::unique_ptr<KeptNumbers> numbers_;
     double share_ = 0.5;
     bool is_descending_ = false;
-    std::int64_t reals_ = 0;  // among the numbers
+    std::int64_t reals_ = 0;  // how many of the numbers are REALs
 };
 
 // The states below work on values. `takes` says how arguments are converted first, and bytes() is about what a state
@@ -243,7 +243,7 @@ class Moments {
   public:
     static constexpr StateTakes takes = StateTakes::numbers;
     Value result(std::string&) const { return of_sums(count_, xy_, xx_, yy_); }
-    // The sums are of the products of the distances from the means.
+    // `xy`, `xx` and `yy` are sums of products of deviations from the means.
     static Value of_sums(std::int64_t rows, long double xy, long double xx, long double yy) {
         const auto count = static_cast<long double>(rows);
         const long double divisor = spread == Spread::correlation ? std::sqrt(xx * yy) : count - (is_sample ? 1 : 0);
@@ -276,8 +276,9 @@ class Moments {
     long double mean_x_ = 0, mean_y_ = 0, xx_ = 0, yy_ = 0, xy_ = 0;
 };
 
-// Welford's updates cannot be taken back, because a large number leaves its rounding error behind. So once a row has
-// left the frame, exact sums give the result. Until then it is that of a scan.
+// Moments over a moving window frame. Welford's updates cannot be undone, because a large number leaves its rounding
+// error behind. So once a row has left the frame, the result comes from exact sums. Until then it comes from Moments,
+// and equals the result of a scan.
 template <Spread spread, bool is_sample>
 class MovingMoments {
   public:

@@ -16,7 +16,7 @@ struct NativeCheck {
     std::int32_t owner = 0;  // the column whose CHECK this is
 };
 
-// NULL passes a CHECK.
+// Returns a condition that picks the rows for which the CHECK is false (NULL passes), or nullopt if it needs SQLite.
 std::optional<detail::NativeCondition> native_failure(const record::Schema& schema, std::string_view sql) {
     const auto parsed = syntax::read_expression(sql, syntax::Grammar::sqlite);
     return parsed ? detail::NativeCondition::of(schema, *parsed.value().root, false) : std::nullopt;

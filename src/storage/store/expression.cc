@@ -474,7 +474,8 @@ class SqliteExpression final : public Expression {
     std::vector<std::size_t> texts_;  // indices of text and blob values of this evaluation
 };
 
-// `(condition) IS TRUE`, where the condition needs no SQLite. Rows that are values may need conversions.
+// Evaluates `(condition) IS TRUE` over a batch without SQLite. evaluate_values() still uses SQLite, because its values
+// may need conversions.
 class NativeExpression final : public Expression {
   public:
     NativeExpression(detail::NativeCondition condition, std::unique_ptr<Expression> by_sqlite)
@@ -545,7 +546,8 @@ Result<std::unique_ptr<Expression>> Expression::compile(const record::Schema& sc
                                                         ResultBounds bounds, Semantics semantics) {
     auto expression = std::make_unique<SqliteExpression>(schema, sql, use, bounds, semantics);
     TRY(expression->compile());
-    // Under a lower bound, SQLite would refuse to read a long text.
+    // With a limit on made_bytes, SQLite refuses to read a longer text. The native condition would not, so it is used
+    // only without that limit.
     if (sql.size() == 1 && bounds.made_bytes == SIZE_MAX)
         if (std::optional<detail::NativeCondition> condition = native_truth_test(schema, sql[0]))
             return std::unique_ptr<Expression>(

@@ -10,7 +10,7 @@
 namespace weir::store::detail {
 namespace {
 
-constexpr std::size_t native_literal_bytes_max = 1'024;  // SQLite has limits for a much longer one
+constexpr std::size_t native_literal_bytes_max = 1'024;  // longer literals go to SQLite, whose limits may apply
 
 const record::Column* column_called(const record::Schema& schema, const syntax::Expr& name) {
     if (name.kind != syntax::Kind::column || name.path.size() != 1) return nullptr;
@@ -34,8 +34,8 @@ std::optional<std::int64_t> integer_literal(const record::Schema& schema, const 
 
 }  // namespace
 
-// It and evaluate() recurse as deep as the expression is, which the parser limits. NOT moves down to the comparisons,
-// where a NULL fails either way.
+// of() and evaluate() recurse as deep as the expression is, which the parser limits. NOT is pushed down to the
+// comparisons, which never pick a NULL, whether they are negated or not.
 std::optional<NativeCondition> NativeCondition::of(const record::Schema& schema, const syntax::Expr& condition,
                                                    bool wanted) {
     const syntax::Expr& test = condition.bare();

@@ -207,9 +207,9 @@ std::string places_of(std::string digits, const NumberLayout& layout) {
     return digits;
 }
 
-// A format of times, read once for all rows.
+// A to_char() format for times, parsed once for all rows.
 struct TimeFormat {
-    std::unique_ptr<const std::string> text;  // that the pieces point into
+    std::unique_ptr<const std::string> text;  // `pieces` point into this string
     std::vector<FormatPiece> pieces;
 };
 

@@ -408,7 +408,7 @@ bool is_metric_call(const syntax::Expr& expr) {
     return expr.is_call("counter_rate") || expr.is_call("counter_increase") || expr.is_call("histogram_percentile");
 }
 
-// Prometheus needs `by (le)`. Here it would give each bucket of the histogram a percentile of its own.
+// Prometheus needs `by (le)`. Here, grouping by le would give each bucket of the histogram a percentile of its own.
 Warnings metric_doubts(const syntax::Tree& tree) {
     const auto is_percentile = [](const syntax::Expr& part) { return part.is_call("histogram_percentile"); };
     const auto is_bound = [](const syntax::Expr& part) {

@@ -29,7 +29,7 @@ namespace weir::sql {
 
 bool is_metric_call(const syntax::Expr& expr);
 
-// Returns the doubts about the calls of a statement.
+// Returns a warning if a SELECT calls histogram_percentile() and groups by the bucket label `le`.
 Warnings metric_doubts(const syntax::Tree& tree);
 
 struct MetricSelect {

@@ -247,8 +247,8 @@ class SearchCompiler {
         return is_pattern ? Test{"has", pattern, "matches " + token.text} : Test{"is", value, "is " + value};
     }
 
-    // Makes a year or a month its whole period. Where the field may be anything, four digits are a number. Returns
-    // the tests of which one must pass.
+    // Rewrites a test against a year or a month so that it covers the whole period. Four digits are a year only if the
+    // column is a date or a time. Returns alternatives: a row matches if it passes any of them.
     std::vector<Test> with_periods(Test test, const ShapeColumn* column) const {
         const binder::TypeSet type = column == nullptr ? binder::of::any : binder::set_named(column->second);
         const bool is_time = type.is_pure_time() || type.has(binder::of::microseconds);
@@ -258,7 +258,7 @@ class SearchCompiler {
             const std::optional<Period> period = applies ? period_of(text) : std::nullopt;
             return period && (has_days || !period->is_year) ? period : std::nullopt;
         };
-        // Text may be a month itself, so its bounds have no day.
+        // A text field may hold just a month, such as '1995-03', so the bounds for text have no day.
         const auto bound = [&](const std::string& text, bool is_behind) {
             const std::optional<Period> period = period_in(text);
             if (!period || (!is_behind && !is_time)) return text;

@@ -154,7 +154,8 @@ class Comparisons {
             convert(*operands[0], "weir_json_like($1, $2)", {typed_.detach(pattern)});
     }
 
-    // '1995' and '1995-03' sort before their first day. That is right only where they are the start of a range.
+    // Warns if a date is compared with '1995' or '1995-03'. Such text sorts before the first day of its period, which
+    // gives the intended result only in x < period, x >= period and the lower bound of BETWEEN.
     void warn_of_periods(const Node& node, const Nodes& operands) {
         const bool is_list = node.kind == Kind::in_list || node.kind == Kind::between;
         if (typed_.is_early() || (!is_list && !is_comparison(node) && !node.is(Op::is))) return;
@@ -438,7 +439,8 @@ class Comparisons {
 
     void json_values(const Sides& sides, Asks asks) {
         const bool orders = asks == Asks::order;
-        // Released programs rely on two rules for parameters: "03" finds the member 3, and true does not find 7.
+        // Existing clients rely on two rules for parameters: "03" matches a member that is 3, and true does not match
+        // 7.
         const auto is_sent = [this](const Node* part) { return is_argument(part); };
         const bool allows_padding = orders || std::ranges::all_of(sides.literals, is_sent);
         const bool keeps_numbers = std::ranges::any_of(
@@ -483,7 +485,7 @@ class Comparisons {
         // number, and `n <> ''`, which is a common way to ask for any value.
         const bool is_slip = literal.written != nullptr && !text.empty() && !record::ExactNumber::parse(trimmed(text));
         std::string doubt = "a number is compared with text that is not a number, " + typed_.near(literal);
-        // A program may send a word for "no id yet", and that is rightly unequal to each number.
+        // A client may send a word that means "no id yet". Such a parameter is meant to equal no number.
         if (is_slip && asks != Asks::order && is_argument(&literal))
             return typed_.warn(WarningCode::unequal_to_numbers, std::move(doubt));
         if (is_slip) return typed_.warn_of_word(literal, std::move(doubt));

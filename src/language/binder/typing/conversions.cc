@@ -96,7 +96,7 @@ class Conversions {
             to_text(node);
     }
 
-    // SQLite computes with the digits that a text begins with, so '1,200.50' is 1.
+    // Warns of text that is not a number. SQLite's arithmetic uses only its leading digits, so '1,200.50' is 1.
     void check_number(const Node& node) {
         if (node.kind != Kind::string || typed_.is_early() || record::ExactNumber::parse(trimmed(node.text))) return;
         typed_.warn(WarningCode::mixed_types, concat("arithmetic gets text that is not a number, ", typed_.near(node),
@@ -371,7 +371,7 @@ class Conversions {
                 if (!typed_.is_early() && measure == Measure::duration && term->type.has(of::real))
                     typed_.convert(*term, "weir_interval($1)", of::interval);
             }
-            // The comparisons' step reads text beside a time, or refuses it.
+            // Text that is compared with a time is converted or refused later, in comparisons.cc.
             const auto is_stamp = [](const Node* value) { return value->type.is_time(); };
             if (term->kind == Kind::string && !record::parse_time(term->text) && std::ranges::none_of(values, is_stamp))
                 check_number(*term);

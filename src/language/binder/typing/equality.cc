@@ -11,7 +11,8 @@
 namespace weir::sql::binder {
 namespace {
 
-// A literal such as '42' or 'true' has rules of its own, by which it also finds a string.
+// Whether the text begins like a JSON object, array or string. Literals such as '42' and 'true' are left out: they have
+// their own rules, by which they also match a JSON string.
 bool spells_document(const Node& side) {
     return trimmed(side.text).find_first_of("{[\"") == 0;
 }
@@ -29,7 +30,7 @@ bool is_plain_argument(const TypedTree& typed, const Node& side, TypeSet all) {
     return !given->is_text || (has_only_members(all) && !spells_document(side));
 }
 
-// Such as :id + 1, or coalesce(:id, 0).
+// Whether the type is that of a number computed from an exact parameter, such as :id + 1 or coalesce(:id, 0).
 bool is_given_number(TypeSet type) {
     const TypeSet numbers = of::number | of::decimal | of::other;
     return type.has(of::given) && type.has(numbers) && type.is(numbers | of::text | of::literal | of::any);

@@ -29,7 +29,7 @@ class GuardFinder {
                 if (other != *holder) guard = std::max(guard, closes(nullptr, *other, around.kind == Kind::any_of));
         } else if (around.kind == Kind::choice || around.is_call("iif")) {
             const Expr* const subject = around.has_subject ? around.args[0] : nullptr;
-            // Its own WHEN must be true, and each earlier one must not.
+            // A branch is reached only if its own WHEN is true and no earlier WHEN is.
             for (std::size_t when = around.has_subject ? 1 : 0; when < place; when += 2)
                 guard = std::max(guard, closes(subject, *around.args[when], when + 1 != place));
         }
@@ -37,7 +37,8 @@ class GuardFinder {
     }
 
   private:
-    // The part is not needed if `test` has the value `closing`. With a subject, the test is their equality.
+    // Returns the guard that `test` puts on `part_`, which is not needed if `test` has the value `closing`. In CASE x
+    // WHEN y, `subject` is x and `test` is y, and the condition is x = y.
     Guard closes(const Expr* subject, const Expr& test, bool closing) const {
         if (const std::optional<bool> truth = subject != nullptr ? are_equal(*subject, test) : truth_of(test))
             return *truth == closing ? Guard::closed : Guard::none;
@@ -67,7 +68,7 @@ class GuardFinder {
         return is_sent ? std::optional(value) : std::nullopt;
     }
 
-    // nullopt: NULL, or not known.
+    // Returns nullopt if a side is NULL, or if the result is not known before the query runs.
     std::optional<bool> are_equal(const Expr& left, const Expr& right) const {
         const std::optional<Argument> a = constant_of(left), b = constant_of(right);
         if (!a || !b || is_null(*a) || is_null(*b)) return std::nullopt;
@@ -77,7 +78,7 @@ class GuardFinder {
         return one && other ? std::optional(*one == *other) : std::nullopt;
     }
 
-    // nullopt: NULL, or not known.
+    // Returns nullopt if the condition is NULL, or if its value is not known before the query runs.
     // NOLINTNEXTLINE(misc-no-recursion): as deep as the expression, which the parser limits
     std::optional<bool> truth_of(const Expr& written) const {
         const Expr& test = written.bare();

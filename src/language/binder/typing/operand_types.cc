@@ -366,7 +366,8 @@ class Check {
             columns(first, types_of(other), may_join && !is_constant(other));
     }
 
-    // Only a saved query's list, which is read from a table, is spared the doubt of joined().
+    // A list parameter of a saved query is read from a table, and causes no warning in joined(). Parameters in a
+    // subquery without FROM do not get that exemption.
     void in_query(const Node& node) {
         const syntax::Query* query = node.written != nullptr ? node.written->query : nullptr;
         std::vector<TypeSet> among = node.columns;

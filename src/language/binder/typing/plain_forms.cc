@@ -280,7 +280,8 @@ void unquote_number(TypedTree& typed, Node& value, bool is_number) {
     if (value.kind != Kind::string || !record::number_of_text(value.text)) return;
     if (is_number || typed.argument_of(value) != nullptr)
         return TypedTree::replace(value, *typed.leaf(Kind::number, value, value.text));
-    // Such a literal is often a setting whose unit was lost, and as milliseconds it could delete everything.
+    // Digits in quotes are often a setting whose unit was lost. If they were read as milliseconds, a DELETE could
+    // remove everything.
     if (!record::parse_time(value.text))
         return typed.fail_near(value, concat("digits in quotes are neither a time nor a length of time; give them a "
                                              "unit, as in INTERVAL '",
@@ -291,7 +292,8 @@ void unquote_number(TypedTree& typed, Node& value, bool is_number) {
                       "TIMESTAMP)"));
 }
 
-// Adds the values among which coalesce(), CASE and their like choose, at any depth. greatest() would compare texts.
+// Adds to `values` the branches of CASE, coalesce() and similar functions, at any depth. greatest() is left out,
+// because it would compare its arguments as text.
 // NOLINTNEXTLINE(misc-no-recursion): as deep as the expression, which the parser limits
 void add_chosen_values(Node& node, Nodes& values) {
     const bool chooses = node.kind == Kind::choice || node.calls({"coalesce", "ifnull", "iif", "nullif"});
@@ -301,8 +303,9 @@ void add_chosen_values(Node& node, Nodes& values) {
         add_chosen_values(*branch, values);
 }
 
-// Beside a time, coalesce(?, '1 day') is a length. Returns whether `term` has become one. A text that is no length
-// fails if a row needs it. `counts_days`: it stands beside a date, where a number is not milliseconds.
+// Converts a term such as coalesce(?, '1 day') to an interval, in a sum that has a time. Returns whether it did. A
+// branch whose text is not an interval fails only if a row needs it. `counts_days` says that the sum has a date, so a
+// number means days and not milliseconds.
 bool read_chosen_length(TypedTree& typed, Node& term, bool counts_days) {
     Nodes values;
     add_chosen_values(term, values);
@@ -334,9 +337,9 @@ void read_epoch_parameter(TypedTree& typed, Node& sum, const std::vector<Term>& 
     walk_typed(typed, sum, [](Node&) {});
 }
 
-// Reads the texts that are added to a time, or taken from it. Programs and URLs often send numbers as text, so the
-// digits of a parameter are a number. The type of the sum depends on this, so it comes before all rules that read
-// types.
+// Converts the strings that are added to a time or subtracted from it. Clients and URLs often send numbers as text, so
+// a parameter that holds digits is a number. The type of the sum depends on the result, so this runs before all rules
+// that read types.
 void read_texts_beside_time(TypedTree& typed, Node& sum) {
     const std::vector<Term> terms = terms_of(sum);
     if (std::ranges::none_of(terms, is_time_or_date, &Term::value)) return read_epoch_parameter(typed, sum, terms);
@@ -345,7 +348,7 @@ void read_texts_beside_time(TypedTree& typed, Node& sum) {
         all = all | term.value->type;
     for (const Term& term : terms) {
         if (read_chosen_length(typed, *term.value, all.measure() == Measure::date)) continue;
-        // Beside a TIMESTAMP(6), a literal's digits have always been a number.
+        // In a sum with a TIMESTAMP(6), digits in quotes are a number even in a literal, unless they spell a time.
         const bool is_number = all.measure() < Measure::date && !record::parse_time(term.value->text);
         unquote_number(typed, *term.value, is_number);
     }
@@ -612,7 +615,8 @@ class PlainForms {
         Node& value = *node.args[0];
         const syntax::TypeName& name = *node.written->type;
         const std::optional<types::Type> type = types::type_named(name.word);
-        // These fail, or give NULL, only if a row needs their value.
+        // A parameter, or the operand of a query's TRY_CAST, need not be a valid interval. The cast then fails, or
+        // gives NULL, only when a row needs its value.
         const bool may_be_other = typed_.argument_of(value) != nullptr ||
                                   (node.written->cast_form == syntax::CastForm::try_cast && typed_.is_query());
         if (type == types::Type::interval && value.kind == Kind::string && value.parentheses == 0 &&

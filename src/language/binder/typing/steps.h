@@ -33,7 +33,8 @@ void make_one_value(TypedTree& typed, Node& row);
 // `event_order`: "key, key" for first(), last() and arg_max(); empty if the rows have no time.
 void convert_operands(TypedTree& typed, Node& root, std::string_view event_order);
 
-// In a query, the calls that a TRY_CAST has become give NULL without a warning. It runs after all steps.
+// Replaces the conversions that a query's TRY_CAST has become by their _quietly variants, which give NULL without a
+// warning. Runs after all other steps.
 void silence_tried_casts(TypedTree& typed, Node& root);
 
 // For expressions that have their types:
@@ -57,7 +58,7 @@ void check_milliseconds(TypedTree& typed, Node& number, std::string_view what);
 //   JSON                a number                  text is read as a number
 //                       text                      a number or true is read as the text that says it
 //                       a BOOLEAN                 "true" is true
-//                       a parameter               whose value is not known yet: as that value asks
+//                       a parameter               if its value is not known yet, chosen by that value at run time
 //   a number            text                      text is read as a number
 //   date - date         a length of time          its days become a length of time
 //   JSON, a UUID        another way to write it   see equality.h

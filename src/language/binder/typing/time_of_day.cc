@@ -86,7 +86,7 @@ class TimesOfDay {
         }
     }
 
-    // Writes a literal as a TIME is held.
+    // Rewrites a literal time of day in the form in which a TIME is stored.
     void spell(Node& node) {
         std::optional<std::string> time = record::time_of_day_of_literal(literal_of(node).value_or(""));
         if (!time) return;

@@ -218,8 +218,9 @@ const Argument* TypedTree::argument_of(const Node& node) const {
     return number >= 1 && number <= arguments_.size() ? &arguments_[number - 1] : nullptr;
 }
 
-// It is still printed as a parameter, so its value can have any size and keeps all bits, and ORDER BY ? is no position.
-// Only a time is printed, because scans prune by a literal in more conversions than by a parameter.
+// Gives a parameter the kind and text of its literal. The node is still printed as ?N, so its value can have any size
+// and keeps all its bits, and ORDER BY ? does not become a column position. Only text that spells a time is printed as
+// a literal, because scans can prune by a literal through more conversions than by a parameter.
 void TypedTree::make_literal(Node& parameter, const Argument& given) {
     numbers_parameters_ = true;
     parameter.text = given.text;
@@ -249,7 +250,7 @@ void TypedTree::warn_of_word(const Node& literal, std::string text) {
     if (guard == Guard::closed) return;
     if (is_sought || (guard == Guard::undecided && argument_of(literal) != nullptr))
         return warn(WarningCode::unequal_to_numbers, std::move(text));
-    // It refuses a change, so it must not be lost to the limit.
+    // not_a_number makes a statement that changes data fail, so this warning must not be dropped at warnings_max.
     if (warnings_.size() >= warnings_max && !is_refused) warnings_.pop_back();
     warn(WarningCode::not_a_number, std::move(text));
 }
@@ -339,7 +340,7 @@ std::optional<double> constant_of(const Node& node) {
         const std::optional<double> left = right ? constant_of(*node.args[0]) : std::nullopt;
         return left && right ? std::optional(*left * *right) : std::nullopt;
     }
-    // Only a parameter has its sign in its text.
+    // A negative parameter has its sign in its text. Like a negated literal, it does not count as a constant here.
     if (node.kind != Kind::number || (node.written != nullptr && node.text.starts_with('-'))) return std::nullopt;
     return leading_number<double>(node.text);
 }

@@ -120,18 +120,19 @@ class TypedTree {
     void convert_columns(Node& node, const std::vector<std::string_view>& forms);
     // For a node that is printed twice or out of order.
     void number_parameters() { numbers_parameters_ = true; }
-    // Null: it was no parameter whose value is known. import() makes such a parameter a node of its literal's kind, so
-    // only the rules that must tell the two apart ask this.
+    // Returns the value of the parameter that `node` was written as, or null if it is not a parameter with a known
+    // value. import() turns such a parameter into a literal node, so only rules that must tell the two apart call this.
     const Argument* argument_of(const Node& node) const;
     bool has_exact_parameters() const { return std::ranges::any_of(arguments_, &Argument::is_exact); }
     bool has_arguments() const { return !arguments_.empty(); }
-    // Whether the binder has made it for a TRY_CAST.
+    // Whether the binder generated `node` for a TRY_CAST.
     bool is_tried(const Node& node) const {
         return node.written == nullptr && node.kind != Kind::column && tree_.tokens[node.token].is_word("TRY_CAST");
     }
-    // Notes the operands of each = and IN that this WHERE reaches through AND and OR alone.
+    // Records the operands of each = and IN in `where` that is nested only in AND and OR. warn_of_word() gives them a
+    // milder warning.
     void note_sought_values(const syntax::Expr& where);
-    // Warns that a literal beside a number is not one.
+    // Warns, with the message `text`, that `literal` is compared with a number but is not a number.
     void warn_of_word(const Node& literal, std::string text);
 
     // Binding goes on after an error, so that it finds all tables. The first one counts.
@@ -168,7 +169,8 @@ Binding binding_of(const Node& node);
 Node& bare(Node& node);
 std::optional<std::string> literal_of(const Node& node);  // the text of a string
 bool is_truth_word(const Node& node);                     // TRUE or FALSE, or a column of that name
-// Whether it is a literal that is no time. A parameter fails only if a row needs it, as in ?1 = '' OR ts > ?1.
+// Whether `node` is a string literal that is not a valid time. Parameters are exempt: they fail only if a row needs
+// them, so that ?1 = '' OR ts > ?1 works.
 bool is_refused_time(const TypedTree& typed, const Node& node);
 bool is_sum(const Node& node);
 bool is_product(const Node& node);

@@ -223,12 +223,13 @@ Value Translator::cast(const Expr& expr, Scope& scope) {
     return category_of(type) == 'S' ? made(fill("substr($1, 1, $2)", {value.sql, numbers[0]}), type) : value;
 }
 
-// As convert(), but a text that is no value of the type gives NULL.
+// Translates TRY_CAST: like convert(), but text that is not a valid value of the type gives NULL.
 // NOLINTNEXTLINE(misc-no-recursion): once, for a parameter that has become text
 Value Translator::tried(const Value& value, Type to) {
     const char source = category_of(value.type), target = category_of(to);
     if (source != 'X' && source != 'S' && source != 'J') return convert(value, to);
-    // A parameter of the target's type would fail when it is bound.
+    // The parameter is typed as text, because with the target type an invalid value would already fail when it is
+    // bound.
     if (source == 'X' && value.parameter != 0) return tried(convert(value, Type::text), to);
     if (to == Type::uuid) return made("TRY_CAST(" + as_text(value).sql + " AS UUID)", to);
     if (value.constant && source != 'J' && target != 'J') {

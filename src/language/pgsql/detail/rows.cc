@@ -155,7 +155,8 @@ Value Translator::json_argument(const Expr& whole, Scope& scope) {
 Values Translator::arguments(const Expr& expr, Scope& scope) {
     if (expr.kind != Kind::call) return expressions(expr.args, scope);
     const bool makes_json = has_word(json_makers, expr.text);
-    // The names of Prometheus are included, so that they get the advice of an unknown function.
+    // Prometheus's function names are listed so that their error is "unknown function" with advice, not "unknown
+    // column".
     if (expr.args.size() == 1 && has_word("counter_rate counter_increase rate irate increase", expr.text))
         if (std::optional<Value> counter = counter_member(*expr.args[0], scope)) return {std::move(*counter)};
     Values values;

@@ -16,7 +16,7 @@ namespace weir::sql {
 namespace {
 
 constexpr std::size_t merge_steps_max = 32;  // each parses the statement again
-constexpr std::size_t merged_uses_max = 4;   // of one table of a WITH; each use scans the stream
+constexpr std::size_t merged_uses_max = 4;   // uses of one WITH table; each use scans the stream
 
 using MergedScope = QueryNames::Scope;
 using MergedColumn = QueryNames::Column;
@@ -40,12 +40,12 @@ bool makes_groups(const syntax::Select& select) {
     return !select.group_by.empty() || select.having != nullptr || has_node(select, aggregates_rows);
 }
 
-// Whether each of its rows stands for one row of its tables.
+// Whether the SELECT passes on the rows of its FROM one by one, without groups or window functions.
 bool passes_rows_on(const syntax::Select& select) {
     return !select.from.empty() && !makes_groups(select) && !has_node(select, &syntax::Expr::over);
 }
 
-// The entries of FROM that name it, also in queries that nobody reads.
+// Returns the FROM entries that refer to `common`, including those in queries that are never read.
 std::vector<const syntax::Table*> tables_naming(const syntax::Tree& tree, const syntax::CommonTable& common) {
     std::vector<const syntax::Table*> found;
     for (const syntax::Select& select : tree.selects)
@@ -66,7 +66,7 @@ Edit without_definition(const syntax::Tree& tree, const syntax::CommonTable& com
         tree, &common == owner->with.data() ? TokenSpan{common.token, end + 1} : TokenSpan{common.token - 1, end}, "");
 }
 
-// Whether the tables that the query names are the same ones in the place of `place`.
+// Whether each table name in `query` would still mean the same table if `query` were moved to `place`.
 bool can_move(const syntax::Tree& tree, const syntax::Query& query, const syntax::Table& place) {
     for (const syntax::Select& select : tree.selects) {
         for (const syntax::Table* table : tables_of(select.from)) {
@@ -94,8 +94,8 @@ bool has_stream_rows(const PushedStatement& statement, const syntax::Table& tabl
     return false;
 }
 
-// Merges one entry of a FROM into its SELECT. The functions that return text say why that is not possible, and return
-// none if it is.
+// Merges one subquery of a FROM into the SELECT that reads it (the reader). plan() and the check functions return the
+// reason why that is not possible, or an empty string if it is.
 class SubqueryMerger {
   public:
     SubqueryMerger(const PushedStatement& statement, const ScannedSelect& reader, const syntax::Table& table)
@@ -127,7 +127,7 @@ class SubqueryMerger {
         return {};
     }
 
-    bool merges() const { return query_.with.empty(); }  // or else it only prepares that
+    bool merges() const { return query_.with.empty(); }  // false: this step only inlines or drops a WITH table
     std::string sql() {
         keep_names(tree_, edits_);
         return apply_edits(statement_.sql, 0, statement_.sql.size(), edits_).sql;
@@ -168,7 +168,8 @@ class SubqueryMerger {
         return {};
     }
 
-    // Puts the last table of the subquery's own WITH where it is read. dbt's models are chains of those.
+    // Inlines the last table of the subquery's own WITH where it is read, or drops it if it is unused. Returns false if
+    // neither is possible. dbt models are chains of such tables.
     bool take_last_common() {
         const syntax::CommonTable& common = query_.with.back();
         const std::vector<const syntax::Table*> uses = tables_naming(tree_, common);
@@ -185,7 +186,7 @@ class SubqueryMerger {
         return true;
     }
 
-    // Whether each name in the SELECT means one column or item of it, and no subquery reads any.
+    // Whether each name in the SELECT means exactly one of its columns or items, and no subquery in it is correlated.
     bool has_plain_names(const ScannedSelect& select, const MergedScope& scope) const {
         if (scope.may_have_other_columns) return false;
         // SQLite renames a subquery's column if its name is repeated, or is true or false.
@@ -205,7 +206,8 @@ class SubqueryMerger {
         });
     }
 
-    // Over no rows, such a reader still gives a row. Whether an expression is NULL in it depends on the plan.
+    // Whether the reader aggregates without GROUP BY and also reads a column outside its aggregates. It returns a row
+    // even for empty input, and whether an expression is NULL in that row depends on the plan.
     bool reads_ungrouped_column() const {
         const syntax::Select& reader = reader_.select;
         if (!reader.group_by.empty() || !makes_groups(reader)) return false;
@@ -224,7 +226,8 @@ class SubqueryMerger {
 
     // ---- Errors and warnings
 
-    // A scan skips files by such a condition, whether the subquery is merged or not.
+    // Whether `test` reads no column except the event time. A scan skips files by such a condition, whether the
+    // subquery is merged or not.
     bool reads_only_event_time(ScanNode test) const {
         return !contains(*test, [this](const syntax::Expr& part) {
             if (part.kind != syntax::Kind::column) return part.query != nullptr;
@@ -249,7 +252,7 @@ class SubqueryMerger {
             return is_risky(select.where) || std::ranges::any_of(select.from, is_risky, &syntax::Table::on);
         };
         const bool groups = makes_groups(reader_.select);
-        // Otherwise a scan may leave rows out that cannot be among the first, or have no partner.
+        // If this is false, a scan may skip rows that cannot be within a LIMIT, or that have no join partner.
         const bool reads_all_rows = groups || (&reader_.query == &statement_.root && reader_.limit == nullptr);
         constexpr std::string_view of_condition =
             "a condition can fail or warn, and the scan would skip some of its rows";
@@ -261,9 +264,9 @@ class SubqueryMerger {
             if (is_behind_risk && !is_risky(test) && !reads_only_event_time(test)) return of_condition;
             is_behind_risk = is_behind_risk || is_risky(test);
         }
-        // A join that fails after its first row cannot begin again without the merge.
+        // A merged join that fails after it has returned a row cannot be retried without the merge.
         const bool can_repeat = !is_join() || (groups && runs_before_first_row(statement_, outer_));
-        // SQLite computes all columns of a subquery that it keeps, also those that nobody reads.
+        // SQLite computes all columns of a subquery that it materializes, including unused ones.
         const bool is_kept = is_shared() || is_optional();
         if ((is_kept && std::ranges::any_of(select_.items, is_risky, &syntax::Item::value)) ||
             ((!reads_all_rows || !can_repeat) && std::ranges::any_of(reader_.nodes, is_risky)))
@@ -295,8 +298,8 @@ class SubqueryMerger {
                       quoted_name(column.name));
     }
 
-    // The text of an item where its name stood. GROUP BY would take a number for a position, and IS would take TRUE
-    // for a test.
+    // Returns the SQL that replaces a reference to `item`. A constant is wrapped in coalesce(), because GROUP BY would
+    // read a number as a position, and IS would read TRUE as the test IS TRUE.
     std::string in_place_of_name(const syntax::Expr& item, const std::vector<Edit>& edits) const {
         const syntax::Expr& value = item.bare();
         std::string text = text_of(value.span, edits);
@@ -328,7 +331,8 @@ class SubqueryMerger {
         return true;
     }
 
-    // What the reader writes for a column of one of its tables. nullopt: it cannot be moved, or cannot be named.
+    // Returns the SQL by which the reader reads `column` after the merge, or nullopt if the column's expression cannot
+    // be moved or its table has no unique name.
     std::optional<std::string> reading_of(const MergedColumn& column) const {
         if (column.table != &table_) {
             const auto namesakes = std::ranges::count_if(reader_.select.from, [&column](const syntax::Table& table) {
@@ -339,7 +343,7 @@ class SubqueryMerger {
         const std::optional<QueryNames::Output> output = names_.output_of(select_, names_.place_of(column));
         if (!output) return std::nullopt;
         if (output->column != nullptr) return qualified(*output->column);
-        // A row without a partner has NULL in its place, whatever it would compute from NULLs.
+        // In a LEFT JOIN, a computed column must be NULL for an unmatched row. Its inlined expression might not be.
         if (is_optional() || contains(*output->value, &syntax::Expr::query)) return std::nullopt;
         return in_place_of_name(*output->value, inner_edits_);
     }
@@ -358,7 +362,8 @@ class SubqueryMerger {
         return column.name;
     }
 
-    // Whether ORDER BY could take an item with this name for another one.
+    // Whether the reader refers to one of its items by this alias. A new item with the same name could capture that
+    // reference, as in ORDER BY.
     bool is_alias(const std::string& name) const {
         return std::ranges::any_of(references_in(outer_), [&name](const auto& reference) {
             return reference.second == nullptr && same_word(reference.first->path.back().text, name);
@@ -395,7 +400,8 @@ class SubqueryMerger {
                                   " AS " + quoted_name(is_result ? spelling_of(*column) : name->path.back().text)});
             }
         }
-        // A column comes before an alias, except in a whole term of ORDER BY.
+        // A column takes precedence over an alias, unless the name is a whole ORDER BY term. So an alias that a column
+        // of the subquery's tables would hide is replaced by its expression.
         for (const auto& [name, column] : references_in(outer_)) {
             if (column != nullptr || inner_.from.find(name->path.back().text) == nullptr ||
                 std::ranges::count(reader_.order_by, name) > 0)
@@ -416,7 +422,7 @@ class SubqueryMerger {
         std::vector<std::string> on, where;
         if (select_.where != nullptr)
             (is_optional() ? on : where).push_back(text_of(select_.where->span, inner_edits_));
-        // It may read any of the subquery's tables, so it cannot stay with the first.
+        // The reader's ON may read any of the subquery's tables, so it moves to WHERE if there are several.
         if (table_.on != nullptr) (select_.from.size() == 1 ? on : where).push_back(text_of(table_.on->span, edits_));
         if (reader.where != nullptr) where.push_back(text_of(reader.where->span, edits_));
         const auto clause = [](std::string_view word, const std::vector<std::string>& conditions) {
@@ -444,13 +450,14 @@ class SubqueryMerger {
     std::vector<Edit> inner_edits_, edits_;                // of the subquery's text, and of the statement
 };
 
-// Why no subquery of the statement can be merged. Empty: some may.
+// Returns why no subquery of the statement can be merged, or an empty string if merging may be tried.
 std::string_view why_none_merges(const syntax::Tree& tree) {
     const auto is_chance = [](const syntax::Expr& part) {
         return calls_function(part, [](const types::Function& row) { return row.flows == types::Flows::chance; });
     };
     if (std::ranges::any_of(tree.exprs, is_chance)) return "the query has random values";
-    // A column's collation is weaker than the COLLATE that it comes from, and stronger than none.
+    // Merging could change which collation wins: that of a subquery's column ranks below an explicit COLLATE, but above
+    // an expression without one.
     const auto is_collate = [](const syntax::Expr& part) { return part.kind == syntax::Kind::collate; };
     for (const syntax::Select& select : tree.selects)
         for (const syntax::Item& item : select.items)
@@ -472,7 +479,7 @@ std::optional<MergeStep> next_merge_step(const PushedStatement& statement) {
         const std::optional<ScannedSelect> reader = ScannedSelect::of(scope.query, scope.select);
         if (!reader) continue;
         const bool groups = makes_groups(scope.select);
-        // The scans of windows take the subqueries below them by themselves (window_scans.h).
+        // Scans for window functions handle the subqueries below them (window_scans.h).
         if (!groups && std::ranges::any_of(reader->nodes, &syntax::Expr::over)) continue;
         const bool sorts = groups || scope.select.is_distinct || !reader->order_by.empty();
         if (!sorts && scope.select.where == nullptr && scope.select.from.size() == 1) continue;

@@ -1,18 +1,19 @@
 // Merges a subquery that only selects, filters and joins into the SELECT that reads it, so that the scan of its stream
-// can also do the reader's work. A plain view is a table of a WITH by now. Private to pushdown/.
+// can also do the reader's work. Plain views have already become WITH tables. Private to pushdown/.
 //
 //   WITH gets AS (SELECT *, n * 2 AS m FROM s WHERE method = 'GET') SELECT sum(m) FROM gets WHERE n > 5
 //   SELECT sum(("s"."n" * 2)) AS "sum(m)" FROM s WHERE ("s"."method" = 'GET') AND ("s"."n" > 5)
 //
 // The rows stay the same, because
 // - each name is replaced by what it meant, with its table, so no other column or alias can capture it;
-// - a subquery's column has the affinity of its expression, and there are no collations to differ in;
+// - a subquery's column has the affinity of its expression, and subqueries with collations are not merged;
 // - on the nullable side of a join, only stored columns are read, and the conditions move into ON;
-// - nothing depends on chance, so an expression may be computed any number of times.
+// - the query has no random values, so an expression may be computed any number of times.
 //
-// A subquery also stays if the merged plan could skip an event in which an expression may fail or warn (value_risks.h).
-// Only a warning about a group that LIMIT drops can be lost. The merged plan may evaluate more than the original, such
-// as an aggregate's argument before a join. So its own errors and warnings do not count: see Pushdown::is_merged.
+// A subquery is not merged if the merged plan could skip an event for which an expression may fail or warn
+// (value_risks.h). Only a warning about a group that LIMIT drops can be lost. The merged plan may evaluate more than
+// the original, such as an aggregate's argument before a join. So its errors and warnings are checked against the
+// unmerged plan: see Pushdown::is_merged.
 //
 // Conditions are copied whole and in their order, which keeps the guards of a token's query. A customer's filter is
 // not in the text at all.
@@ -25,7 +26,7 @@
 
 namespace weir::sql {
 
-// The parameters of `sql` have numbers. nullopt: nothing was merged.
+// Returns the merged statement, or nullopt if nothing was merged. The parameters of `sql` must be numbered (?N).
 std::optional<std::string> merge_subqueries(const std::string& sql, const PushdownCatalog& catalog);
 
 }  // namespace weir::sql

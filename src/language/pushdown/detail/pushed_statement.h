@@ -18,7 +18,7 @@
 namespace weir::sql {
 
 inline constexpr std::string_view pushed_prefix = "weir ";  // of the names that are made up
-inline constexpr std::size_t pushed_tokens_max = 4'000;     // planning takes quadratic time in places
+inline constexpr std::size_t pushed_tokens_max = 4'000;     // some planning steps take quadratic time
 
 // Whether the table stands for the rows of another scan (window_scans.h). SQLite cannot read those by itself.
 inline bool is_source(const TableShape& table) {
@@ -55,7 +55,7 @@ struct PushedStatement {
     }
 };
 
-// lookups.cc. Says whether the statement has no row before this SELECT has run.
+// lookups.cc. Returns whether the SELECT `innermost` runs before the statement returns its first row.
 bool runs_before_first_row(const PushedStatement& statement, const QueryNames::Scope& innermost);
 
 // subqueries.cc. Chooses the subqueries that run as statements of their own, and reads their tables in their place.

@@ -142,7 +142,7 @@ class ScanTerms {
     std::vector<std::size_t> function_arguments(ScanNode call);
     bool is_time_column(ScanNode node) const;
     std::int64_t bucket_size(ScanNode node) const;
-    void find_grain(ScanNode node, PushedScan::Term& term) const;  // which has one input
+    void find_grain(ScanNode node, PushedScan::Term& term) const;  // `term` must have exactly one input
     bool add_comparison(ScanNode node, ScanNode operand, unsigned orders, ScanNode constant);
 
     ScannedTable table_;

@@ -21,17 +21,17 @@ namespace {
 
 constexpr std::int64_t grain_second_ms = 1000, grain_minute_ms = 60'000, grain_hour_ms = 3'600'000;
 constexpr std::int64_t longest_month_ms = grain_hour_ms * 24 * 31;
-constexpr std::int64_t clock_shift_max_ms = grain_range_ms / 2;  // so that it stays within the years 0 to 9999
+constexpr std::int64_t clock_shift_max_ms = grain_range_ms / 2;  // keeps a shifted time within the years 0 to 9999
 
 // How a value depends on the time.
 struct TimeShape {
     enum class Form : std::uint8_t { steps, milliseconds, microseconds, text, seconds, quotient };
     Form form = Form::steps;
-    // Of steps: they begin at multiples of it. Of a clock: its offset is a multiple of it, and changes only at
-    // multiples of it. 0: the value is constant, or the offset is 0.
+    // For a step function, steps begin at multiples of grain_ms, and 0 means a constant. For a clock, the offset is a
+    // multiple of grain_ms and changes only at such multiples, and 0 means no offset.
     std::int64_t grain_ms = 0;
-    std::int64_t unit_ms = 1;   // of seconds and of a quotient, which are REALs
-    std::int64_t reach_ms = 0;  // the offset is no larger
+    std::int64_t unit_ms = 1;   // the unit of the forms `seconds` and `quotient`, which are REALs
+    std::int64_t reach_ms = 0;  // an upper bound on the size of a clock's offset
 
     std::int64_t steps_ms() const { return form == Form::steps ? grain_ms : 1; }
 };
@@ -41,12 +41,14 @@ TimeShape steps_of(std::int64_t grain_ms) {
     return {TimeForm::steps, grain_ms};
 }
 
-// The result of a function that has one value in each `unit_ms` of the clock. It takes a clock of the form `wanted`.
+// Returns the shape of a function that is constant within each `unit_ms` of the clock `time`. The function expects a
+// clock of the form `wanted`.
 TimeShape cut_clock(const TimeShape& time, TimeForm wanted, std::int64_t unit_ms) {
     return steps_of(time.form == wanted ? std::gcd(time.grain_ms, unit_ms) : time.steps_ms());
 }
 
-// The clock with another offset, which is a multiple of `grain_ms` and changes only at such multiples.
+// Returns `time` shifted by an offset of at most `reach_ms`, which is a multiple of `grain_ms` and changes only at such
+// multiples.
 TimeShape shifted_clock(TimeShape time, TimeForm wanted, std::int64_t grain_ms, std::int64_t reach_ms) {
     if (time.form != wanted || reach_ms > clock_shift_max_ms - time.reach_ms) return steps_of(time.steps_ms());
     time.grain_ms = std::gcd(time.grain_ms, grain_ms);
@@ -65,7 +67,7 @@ std::optional<std::string> string_literal(ScanNode node) {
     return node->kind == syntax::Kind::string ? std::optional(node->text) : std::nullopt;
 }
 
-// The INTEGER that a constant length of time or a constant time is. Recurses as deep as the expression is.
+// Returns the milliseconds of a constant interval or time. Recurses as deep as the expression is.
 std::optional<std::int64_t> constant_ms(ScanNode node) {
     std::optional<std::int64_t> ms;
     const ScanNode operand = node->args.size() == 1 ? scan_node(node->args[0]) : nullptr;
@@ -104,7 +106,7 @@ std::int64_t grain_of_strftime(std::string_view format) {
     return grain_ms;
 }
 
-// Letters that are only text make the grain finer than it need be, which is harmless.
+// Literal text that looks like a pattern makes the grain finer than necessary, which is harmless.
 std::int64_t grain_of_to_char(const std::string& format) {
     const std::string folded = lower_ascii(format);
     const auto has = [&folded](std::string_view pattern) { return folded.find(pattern) != std::string::npos; };
@@ -145,7 +147,8 @@ class TimeShapes {
         std::int64_t common_ms = 0;
         for (const ScanNode operand : operands)
             common_ms = std::gcd(common_ms, shapes.emplace_back(of(operand)).steps_ms());
-        // Which of two clocks is ahead follows from their offsets. The PostgreSQL port adds days in a zone with that.
+        // The later of two clocks is also a clock, because their offsets decide which is later. The PostgreSQL
+        // translator uses max() in this way to add days in a time zone.
         if (node->is_call("max") && shapes.size() == 2 && shapes[0].form == TimeForm::milliseconds &&
             shapes[1].form == TimeForm::milliseconds)
             return shifted_clock(shapes[0], TimeForm::milliseconds, shapes[1].grain_ms, shapes[1].reach_ms);
@@ -162,11 +165,12 @@ class TimeShapes {
     }
 
   private:
-    // In these, operands[place] is the clock `time`, and the others are constant. nullopt: no rule fits.
+    // In the functions below, operands[place] is the clock `time`, and the other operands are constant. They return
+    // nullopt if no rule applies.
 
     static std::optional<TimeShape> of_operator(ScanNode node, const std::vector<ScanNode>& operands, std::size_t place,
                                                 TimeShape time) {
-        // The PostgreSQL port makes a REAL of what may be one already.
+        // The PostgreSQL translator converts values to REAL even if they are REAL already.
         const bool makes_real = (node->kind == syntax::Kind::cast && node->type->word == "real" &&
                                  node->type->span.last == node->type->span.first + 1) ||
                                 (node->is(syntax::Op::multiply) && operands[1 - place]->kind == syntax::Kind::number &&
@@ -252,7 +256,7 @@ class TimeShapes {
                 return cut_clock(time, TimeForm::milliseconds,
                                  field && name == "date_part" ? grain_of_field(*field) : 1);
             if (name == "date_part") return converted_clock(time, TimeForm::milliseconds, TimeForm::seconds);
-            // A shift could take it beyond the digits of a REAL.
+            // A shifted time in microseconds could need more digits than a REAL has.
             if (time.reach_ms > 0) return std::nullopt;
             return converted_clock(time, TimeForm::microseconds, TimeForm::seconds);
         }
@@ -260,7 +264,7 @@ class TimeShapes {
             return cut_clock(time, time.form, grain_of_strftime(text));
         if (name != "strftime" && name != "weir_strftime") return std::nullopt;
         const TimeShape modified = modified_clock(time, std::span(operands).subspan(2));
-        // The binder writes this for the letters that SQLite lacks.
+        // The binder generates this format when it emulates the format letters that SQLite lacks.
         if (text == "%Y-%m-%dT%H:%M:%fZ") return converted_clock(modified, TimeForm::text, TimeForm::text);
         return cut_clock(modified, TimeForm::text, grain_of_strftime(text));
     }

@@ -10,14 +10,14 @@
 namespace weir::sql {
 namespace {
 
-// Their result is one of their arguments.
+// These functions return one of their arguments.
 constexpr std::string_view choosing_functions = "coalesce ifnull greatest least min max nullif likely unlikely";
-// They take any value without a conversion that could go wrong.
+// These functions accept any value, without a conversion that could fail or warn.
 constexpr std::string_view tolerant_functions =
     "iif count typeof length lower upper trim ltrim rtrim substr substring instr replace concat concat_ws starts_with "
     "ends_with first last arg_min arg_max mode url_host url_path url_parameter json_valid weir_left weir_right "
     "weir_json_key weir_json_like weir_json_number weir_json_order weir_json_value";
-// They take any text first. Their other arguments can be wrong.
+// These functions accept any text as their first argument. Their other arguments can be invalid.
 constexpr std::string_view text_searching_functions =
     "split_part regexp_like regexp_extract regexp_replace weir_has_text weir_has_any_text weir_has_word";
 constexpr std::string_view time_text_functions =
@@ -26,7 +26,7 @@ constexpr std::string_view time_text_functions =
 
 }  // namespace
 
-// These four recurse through expressions and subqueries, at most height_max deep.
+// The four judge functions recurse through expressions and subqueries, at most height_max deep.
 ValueRisks::Verdict ValueRisks::judge(const syntax::Expr& written, std::size_t depth) {
     const syntax::Expr& value = written.bare();
     if (const auto known = known_.find(&value); known != known_.end()) return known->second;
@@ -103,7 +103,7 @@ ValueRisks::Verdict ValueRisks::judge_column(const QueryNames::Column& column, s
     if (!output) return {};
     const Verdict verdict =
         output->value != nullptr ? judge(*output->value, depth) : judge_column(*output->column, depth + 1);
-    // A constant that is written elsewhere may be text.
+    // A constant column of a subquery may be text, so it counts as any value.
     return {verdict.holds == Holds::constant ? Holds::anything : verdict.holds, verdict.is_risky};
 }
 

@@ -1,7 +1,7 @@
-// Which expressions may fail or warn, depending on the values in their rows. Private to pushdown/.
+// Finds the expressions that may fail or warn, depending on the values in their rows. Private to pushdown/.
 //
-// It errs on one side: a function that it does not know to be safe for its arguments is a risk. Limits on the size of
-// a text or a number do not count.
+// The analysis is conservative: a function that is not known to be safe for its arguments is a risk. Limits on the size
+// of a text or a number are ignored.
 #pragma once
 
 #include "pushdown/detail/query_names.h"

@@ -40,9 +40,9 @@ Result<std::vector<NameAt>> parse_primary_key(Cursor& cursor);  // (a, b) behind
 // The path that a column has when it names none.
 std::vector<record::PathStep> default_path(std::string_view column);
 
-// customer_clause.cc. Nothing: another clause stands here.
+// customer_clause.cc. Returns nullopt if the cursor is not at PER CUSTOMER or FOR ALL CUSTOMERS.
 Result<std::optional<CustomerClause>> parse_customer_clause(Cursor& cursor);
-// Reads what may stand between a flow's name and AS.
+// Parses the optional PROTECTED and customer clauses between a flow's name and AS, in either order.
 Status parse_clauses_of_name(Cursor& cursor, bool& is_protected, CustomerClause& customers);
 
 // canonical.cc. Returns a column as a stored definition has it, without its history.

@@ -1,6 +1,6 @@
-// A condition over a batch of events that needs no SQLite: the common CHECKs, and the common WHERE of a view. It must
-// give SQLite's result for every SEMANTICS, because a replay must give the same rows. So it has only comparisons that
-// convert nothing, joined by AND, OR and NOT:
+// Evaluates a simple condition over a batch of events without SQLite. This covers the common CHECKs and WHERE clauses
+// of views. The result must equal SQLite's under every SEMANTICS, because a replay must give the same rows. So only
+// these comparisons, which need no conversion, are supported, joined by AND, OR and NOT:
 //
 //   an INTEGER, BOOLEAN or TIMESTAMP column   =, <>, <, <=, >, >=, BETWEEN or IN, with integers; the column alone
 //   a TEXT column                             =, <> or IN, with strings
@@ -24,12 +24,12 @@ namespace weir::store::detail {
 
 class NativeCondition {
   public:
-    // It picks the rows where `condition` is `wanted`. A row where that is NULL is neither true nor false. nullopt: a
-    // part has another shape.
+    // Returns a NativeCondition that picks the rows for which `condition` equals `wanted`. Rows for which it is NULL
+    // are never picked. Returns nullopt if a part of `condition` is not supported.
     static std::optional<NativeCondition> of(const record::Schema& schema, const syntax::Expr& condition, bool wanted);
     static NativeCondition outside_of(std::size_t column, std::int64_t low, std::int64_t high);
 
-    // `picked` gets 1 or 0 for each of `rows`. An empty span means every row.
+    // Sets `picked` to 1 or 0 for each of `rows`. If `rows` is empty, all rows of the batch are evaluated.
     void evaluate(const record::ColumnBatch& batch, std::span<const std::uint32_t> rows,
                   std::vector<std::uint8_t>& picked) const;
 
@@ -43,9 +43,9 @@ class NativeCondition {
     Kind kind_ = Kind::all_of;
     std::vector<NativeCondition> parts_;
     std::size_t column_ = 0;
-    bool wanted_ = true;  // the result of the test that picks a row. NULL passes only is_null
+    bool wanted_ = true;  // a row is picked if the test has this result; only is_null can pick a NULL
     std::int64_t low_ = INT64_MIN, high_ = INT64_MAX;
-    std::vector<std::int64_t> numbers_;  // sorted, as the next
+    std::vector<std::int64_t> numbers_;  // sorted, as is texts_
     std::vector<std::string> texts_;
 };
 

@@ -1,4 +1,4 @@
-// Exact sums of numbers and of their products, from which a term can be taken out again without a trace.
+// Exact sums of numbers and of their products. Subtracting a term again leaves no rounding error.
 //
 // A sum is a list of long doubles whose bits do not overlap, least first (Shewchuk, "Adaptive Precision Floating-Point
 // Arithmetic and Fast Robust Geometric Predicates"). A long double holds each INTEGER and each REAL, and its exponent
@@ -17,7 +17,7 @@ namespace weir::store::detail {
 
 class ProductSum {
   public:
-    // The numbers are finite.
+    // The arguments of add() and add_product() must be finite.
     void add(long double number) {
         std::size_t kept = 0;
         for (long double part : parts_) {
@@ -38,7 +38,7 @@ class ProductSum {
         if (lost != 0) add(lost);
     }
 
-    // Returns the sum of (x - mean of x) * (y - mean of y) over `count` rows, which is above 0.
+    // Returns the sum of (x - mean of x) * (y - mean of y) over `count` rows. `count` must be positive.
     friend long double around_means(std::int64_t count, const ProductSum& xy, const ProductSum& x,
                                     const ProductSum& y) {
         const auto rows = static_cast<long double>(count);
