@@ -242,6 +242,17 @@ Status check_outbound_allow(const std::vector<std::string>& allow, bool is_insec
         "with insecure = true, anybody could make the server connect to every host; list the hosts in outbound.allow");
 }
 
+std::vector<std::string> unused_certificates(const Settings& settings) {
+    std::vector<std::string> warnings;
+    if (settings.connections == nullptr) return warnings;
+    for (const connection::Connection& one : settings.connections->all)
+        if (!one.ca_file.empty() && one.rules_out_tls())
+            warnings.push_back(concat("the connection ", one.name,
+                                      " has a ca_file, but it is not encrypted, because its url does not use TLS. Use "
+                                      "a URL such as https://, rediss:// or clickhouse://HOST?tls=true"));
+    return warnings;
+}
+
 std::string show_connections(const Settings& settings) {
     std::vector<std::string> shown;
     if (settings.connections == nullptr) return {};

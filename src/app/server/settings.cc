@@ -280,6 +280,7 @@ class Loader {
         settle_postgres();
         settle_cluster();
         std::ranges::copy(read_added_connections(settings), std::back_inserter(loaded_.warnings));
+        std::ranges::copy(unused_certificates(settings), std::back_inserter(loaded_.warnings));
         check("outbound.allow", check_outbound_allow(settings.outbound_allow, settings.insecure));
         check("alerts.to", check_alert_connection(settings));
         check("traces.to", check_http_connection(settings, settings.traces_to));

@@ -33,12 +33,14 @@ FileInput input_of(const ConfigFile& file, const FileEntry& entry, const Setting
 std::vector<Error> unknown_names(const ConfigFile& file);
 
 // connection_settings.cc: outbound.allow, the tables [connections.NAME], and the variable that says the same.
-// The secrets are not read yet, and no error repeats a URL.
 Status apply_outbound_allow(const SettingInput& input, Settings& settings);
 Status check_outbound_allow(const std::vector<std::string>& allow, bool is_insecure);
+// The secrets are not read yet, and no error repeats a URL.
 Status apply_connections(const SettingInput& input, Settings& settings);
 Result<std::vector<FileItem>> named_tables_of(const SettingInput& input);  // of the file, or of a variable
 std::string show_connections(const Settings& settings);                    // names and addresses
+// Returns a warning for each connection that has a ca_file although its URL rules out TLS.
+std::vector<std::string> unused_certificates(const Settings& settings);
 // Errors: invalid_argument, which names the connection and the file.
 Status read_connection_secrets(Settings& settings);
 Status check_alert_connection(const Settings& settings);                          // errors: not_found, invalid_argument

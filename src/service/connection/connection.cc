@@ -381,6 +381,33 @@ Result<Connection> make_connection_with_password(std::string name, std::string u
     return made;
 }
 
+bool Connection::rules_out_tls() const {
+    switch (kind) {
+        case Kind::postgresql:
+            return parts.option("sslmode") == "disable";
+        case Kind::mysql:
+            return parts.option("tls") == "false";
+        case Kind::clickhouse:
+            return parts.option("tls") != "true";
+        case Kind::redis:
+            return parts.scheme != "rediss";
+        case Kind::webhook:
+            return parts.scheme != "https";
+        case Kind::s3:
+            return parts.option("endpoint").starts_with("http://");
+        case Kind::iceberg:
+            return parts.scheme != "iceberg+https";
+        case Kind::folder:
+            return true;
+        case Kind::mongodb:
+        case Kind::kafka:
+        case Kind::smtp:
+        case Kind::mqtt:
+            return false;  // certificates to trust switch TLS on
+    }
+    return false;
+}
+
 std::string clickhouse_origin(const Url& url) {
     const bool is_tls = url.option("tls") == "true";
     const bool has_port =

@@ -92,6 +92,8 @@ struct Connection {
     std::string registry, registry_secret_file, registry_secret;
 
     bool is_requested() const { return outbound.has_value(); }
+    // Whether the URL rules out TLS, so that certificates to trust would not protect the connection.
+    bool rules_out_tls() const;
     // Of an Iceberg catalog: `storage` as a connection of its own. Without one, it is S3 with neither bucket nor key.
     Connection storage_connection() const;
     // What may be shown. It has no query, and of a webhook no path, because tokens stand there.

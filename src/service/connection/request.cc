@@ -85,6 +85,10 @@ Status check_requested_texts(const Connection& made, const Request& request) {
     if (has_control_character(made.secret) || has_control_character(made.parts.user))
         return bad_request("the user and the secret cannot have a control character, such as a line break");
     if (request.ca.size() > request_ca_bytes_max) return bad_request("ca is limited to 256 KiB");
+    if (!request.ca.empty() && made.rules_out_tls())
+        return bad_request(
+            "ca is given, but url does not use TLS. Leave ca out, or use a URL with TLS, such as https://, rediss:// "
+            "or clickhouse://HOST?tls=true");
     if (!made.headers.empty() && made.kind != Kind::webhook) return bad_request("only a webhook can have headers");
     const auto is_long = [](const std::string& header) { return header.size() > request_secret_bytes_max; };
     if (made.headers.size() > request_headers_max || std::ranges::any_of(made.headers, is_long))

@@ -225,6 +225,21 @@ TEST_CASE("a request names no file, no socket, no free option and no identity of
     f({"https://a", "", {}, std::string(256 * 1024 + 1, 'c')}, "256 KiB");
 }
 
+TEST_CASE("a request with a certificate needs a URL that uses TLS") {
+    const auto f = [](const char* url, bool is_accepted) {
+        CAPTURE(url);
+        const Result<Connection> made = requested_connection("c", {url, "secret", {}, "a certificate"});
+        REQUIRE(made.has_value() == is_accepted);
+        if (!made) CHECK(made.error().detail.starts_with("ca is given, but url does not use TLS"));
+    };
+    for (const char* url : {"redis://a", "clickhouse://u@a/shop", "http://a/hook", "s3://KEY@lake?endpoint=http://a",
+                            "postgresql://u@a/shop?sslmode=disable"})
+        f(url, false);
+    for (const char* url : {"rediss://a", "clickhouse://u@a/shop?tls=true", "https://a/hook", "s3://KEY@lake",
+                            "postgresql://u@a/shop", "smtp://u@a?from=a@b.c&to=d@e.f"})
+        f(url, true);
+}
+
 TEST_CASE("a receiver that quotes a request's header shows no token") {
     const Connection made = ::weir::test::ok(
         requested_connection("c", {"https://a/hook-path", "", {"Authorization: Bearer open-sesame", "Version: 2"}}));

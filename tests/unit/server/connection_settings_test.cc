@@ -37,6 +37,20 @@ TEST_CASE("connections come from the file or a variable, and a new secret counts
     CHECK(show_connections(::weir::test::ok(from_variable).settings) == "out=file:///out");
 }
 
+TEST_CASE("a ca_file gets a warning if the URL rules out TLS") {
+    const auto f = [](const std::string& url, std::size_t want) {
+        CAPTURE(url);
+        const LoadedSettings loaded =
+            ::weir::test::ok(with_connections("[connections.a]\nca_file = '/ca.pem'\nurl = '" + url + "'\n"));
+        REQUIRE(loaded.warnings.size() == want);
+        if (want > 0) CHECK(loaded.warnings[0].starts_with("the connection a has a ca_file, but it is not encrypted"));
+    };
+    for (const char* url : {"redis://a", "clickhouse://u@a/shop", "mysql://u@a/shop?tls=false", "iceberg+http://a"})
+        f(url, 1);
+    for (const char* url : {"rediss://a", "mysql://u@a/shop", "kafka://a:9092", "mqtt://a", "https://a/hook"})
+        f(url, 0);
+}
+
 TEST_CASE("the key for readers of a bucket is complete, and is no key that sinks write with") {
     const ::weir::test::TempDir dir;
     const std::string path = dir.path() + "/secret", file = "reader_secret_file = '" + path + "'\n";
