@@ -25,6 +25,25 @@ std::string type_of_item(const std::string& item) {
     return query.value().column_types[0];
 }
 
+TEST_CASE("a word beside a number is harmless behind a guard that its parameter closes") {
+    const auto f = [](const std::string& condition, std::string_view doubt) {
+        INFO(condition);
+        const Argument word{"all", true};
+        const auto query =
+            rewrite_query("SELECT n FROM s WHERE " + condition, [](auto) { return &events_shape(); }, {&word, 1});
+        REQUIRE(query.has_value());
+        CHECK((query.value().warnings.empty() ? "" : name_of(query.value().warnings[0].code)) == doubt);
+    };
+    for (const char* closed : {"?1 = 'all' OR n < ?1", "n < ?1 OR ?1 IN ('any', 'all')", "?1 <> 'all' AND n < ?1",
+                               "NOT (?1 = 'all') AND n < ?1", "?1 IS NULL AND n < ?1", "iif(?1 = 'all', 1, n < ?1)",
+                               "CASE ?1 WHEN 'all' THEN 1 ELSE n < ?1 END", "CASE WHEN ?1 = 'some' THEN n < ?1 END"})
+        f(closed, "");
+    for (const char* open : {"?1 = 'any' OR n < ?1", "?1 = 'all' AND n < ?1", "?1 IS NULL OR n < ?1",
+                             "path = ?1 OR n < ?1", "CASE ?1 WHEN 'all' THEN n < ?1 END"})
+        f(open, "not_a_number");
+    f("lower(?1) = 'all' OR n < ?1", "unequal_to_numbers");  // only SQLite can evaluate this guard
+}
+
 TEST_CASE("a parameter is bound as its literal, and is still printed as a parameter") {
     const auto f = [](const std::string& rest, Argument given, std::string_view want, std::string_view doubt = "") {
         INFO(rest << " with " << given.text);
