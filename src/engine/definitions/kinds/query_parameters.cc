@@ -80,8 +80,7 @@ Status read_parameter_type(const Json& value, DeclaredParameter& parameter) {
     if (!type)
         return bad_parameter(
             "the type of a parameter is TEXT, INTEGER, REAL, DECIMAL, BOOLEAN, TIMESTAMP, DATE, INTERVAL or UUID, or a "
-            "list such "
-            "as INTEGER[]");
+            "list such as INTEGER[]");
     parameter.type = *type;
     return {};
 }
