@@ -3,6 +3,7 @@ import concurrent.futures
 import json
 import os
 import random
+import signal
 import subprocess
 
 from support.alerts import send, wait_for_checks
@@ -11,7 +12,7 @@ from support.harness import Server
 from support.migrations import Application
 from support.mirrors import (EQUAL, ORDERS, Case, agrees, begin, begin_with_view, columns_of, has_sum, open_transaction,
                              side_by_side, table_is, table_of, verified)
-from support.targets import becomes, settings
+from support.targets import becomes, settings, workers_of
 
 REPLACE = ["ALTER TABLE @.a ADD total_new {}; UPDATE @.a SET total_new = total::int + 250",
            "ALTER TABLE @.a DROP total", "ALTER TABLE @.a RENAME total_new TO total"]
@@ -478,6 +479,24 @@ def test_mirror_migrations_from_a_generator_survive_kills():
             application.check()
         restart()
         application.check()
+
+
+def test_mirror_migrations_know_a_new_column_although_the_next_table_ends_the_run():
+    with LogicalPostgres() as postgres, Server(env=settings(None, pg=postgres.url)) as server:
+        t = Case(postgres, server, "shop")
+        begin(t, ORDERS.format("int") + "; CREATE TABLE b (id int PRIMARY KEY); INSERT INTO b VALUES (1)")
+        agrees(t, "a")
+        agrees(t, "b")
+        workers = workers_of(server.process.pid)
+        for worker in workers:
+            os.kill(worker, signal.SIGSTOP)
+        t.there("ALTER TABLE @.a ADD first_name int")
+        t.here("DROP TABLE @_b")
+        for worker in workers:
+            os.kill(worker, signal.SIGCONT)
+        becomes(lambda: columns_of(t, "a"), ["id", "total", "first_name"], "the new column")
+        t.there("ALTER TABLE @.a RENAME first_name TO second_name")
+        becomes(lambda: columns_of(t, "a"), ["id", "total", "second_name"], "the renamed column")
 
 
 def test_mirror_migrations_match_columns_by_name_after_a_dump_and_restore():

@@ -162,11 +162,15 @@ Status SlotSource::inspect(Listing& listing) {
         if (!is_wanted(table.at.state, locate(table, listing.tables))) forget(table);
     if (!job_.definition.has_into() && is_active()) add_new_tables(listing, matching);
     for (Table& table : tables_) {
+        const record::StreamPtr before = table.at.stream;
         const Status inspected = inspect_table(table, locate(table, listing.tables), listing);
         if (table.is_ready && (!table.at.json_nulls.empty() || !table.at.zero_dates.empty())) set_warning(table);
         // The error of a copy stays until that copy gets on.
         const bool copies = table.is_ready && table.at.state.state == MirrorState::copying;
         if (!inspected || !copies) TRY(absorb(table, inspected));
+        // The next table may end the run. Without this state, a later run would not know a column that was just added
+        // if the database has renamed or dropped it by then.
+        if (table.at.stream && (!before || before->version != table.at.stream->version)) TRY(parts_.store.flush());
     }
     return answer_verification();
 }
