@@ -42,7 +42,7 @@ class Expressions:
         self.converts = True  # whether this place converts a value that was sent in quotes
         self.mixes_types = False  # whether text or a time may meet a number, which the server should doubt
         self.spells_alike = False  # whether an equality avoids what SPELLED_ALIKE in verdicts.py allows to differ
-        self.colliding = set()  # the unqualified names that more than one source or alias has
+        self.colliding = set()  # the unqualified names that more than one source or alias may have
 
     @contextlib.contextmanager
     def where(self, **changed):
@@ -62,7 +62,7 @@ class Expressions:
     def name(self, source, column):
         """A name that two relations of one query have is usually refused, so it is seldom left unqualified."""
         def unqualified():
-            if self.collides(column):
+            if self.collides(column) or source not in self.scopes[-1]:  # See INNER_MEMBERS in verdicts.py.
                 self.colliding.add(column.name)
             return column.name
         is_ambiguous = any(sum(column in other.columns for other in scope) > 1 for scope in self.scopes)

@@ -1,5 +1,6 @@
 """Readings of a thousand sensors, a few of which are wild. A moving aggregate must equal the same aggregate of the rows
 in its frame, and a view of all sensors must equal its query."""
+import dataclasses
 import itertools
 import random
 
@@ -16,6 +17,8 @@ SENSORS = 1100
 IN_VIEWS = ("sum(x)", "avg(x)", "sum(y)", "min(x)", "max(y)", "count(x)", "stddev(x)", "var_pop(y)")
 AGGREGATES = (*IN_VIEWS, "stddev_pop(y)", "variance(x)", "corr(x, y)", "covar_pop(x, y)", "covar_samp(y, x)",
               "median(x)", "percentile_disc(y, 0.5)", "mode(y)", "sum(CAST(x AS DECIMAL))")
+# Beside a wild value, a REAL may be whole in one result, and differ in its last bit in the other.
+REAL_VIEW = dataclasses.replace(VIEW, cell=lambda cell: float(f"{cell:.9g}") if isinstance(cell, float) else cell)
 BOUNDS = ((-2, 0), (-1, 1), (1, 3), (-5, -2))  # counted from the current row
 
 
@@ -48,5 +51,6 @@ def check_readings(tally, seed):
             select = f"SELECT sensor, {call} AS c FROM readings GROUP BY 1"
             create = InSubject(Create(f"v{number}", f"CREATE MATERIALIZED VIEW v{number} AS {select}"))
             create.run(subject)
-            tally.add(Comparison(VIEW, f"seed {seed}, {call}", (*history, create), Read(f"v{number}"),
+            law = REAL_VIEW if call.startswith(("stddev", "var")) else VIEW
+            tally.add(Comparison(law, f"seed {seed}, {call}", (*history, create), Read(f"v{number}"),
                                  Sql(select)).ask(subject, reference))

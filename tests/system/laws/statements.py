@@ -1,4 +1,5 @@
 """Declared or not: generated statements read streams that only the reference has declared."""
+import itertools
 import random
 
 from laws.choices import Choices, simplest
@@ -8,10 +9,12 @@ from laws.functions import SAME, functions_of
 from laws.queries import Grammar
 from laws.relations import ID, ORGS, STREAMS, TABLES, USERS
 from laws.steps import Count, Declare, Edit, ReadWithToken, Send, Sql
+from laws.tally import LISTS
 from laws.twins import twins
 from laws.verdicts import DECLARED, EXCUSED
 
 COUNTS = {"query": 500, "customer_query": 120, "erasure": 120, "deletion": 80, "update": 80}  # by rule of the grammar
+DRAWS_MAX = 8  # of a function's arguments, while all of its calls are excused
 
 
 def history_of(seed):
@@ -65,10 +68,13 @@ def check_statements(tally, seed):
             return outcome.verdict
 
         for function in functions:
-            calls = enumerate(arguments_for(function, random.Random(f"{seed} {function.name}")))
-            verdicts = {check(f"seed {seed}, {function.name} {number}", "query_of", function, *arguments)
-                        for number, arguments in calls}
-            if verdicts == {EXCUSED}:
+            rng, numbers = random.Random(f"{seed} {function.name}"), itertools.count()
+            for _ in range(1 if function.name in LISTS["excused_functions"] else DRAWS_MAX):
+                verdicts = {check(f"seed {seed}, {function.name} {next(numbers)}", "query_of", function, *arguments)
+                            for arguments in arguments_for(function, rng)}
+                if verdicts != {EXCUSED}:
+                    break
+            else:
                 tally.refused_functions.add(function.name)
         for rule, count in COUNTS.items():
             for number in range(count):

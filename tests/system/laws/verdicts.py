@@ -26,9 +26,11 @@ SMALL_NUMBERS = "doubts.md", "In plain `VALUES` and for a parameter, it is not r
 SENT_WORDS = "doubts.md", "So does a parameter in any test for equality"
 SENT_DIGITS = "doubts.md", "Such a literal is an error"
 SENT_TO_MEMBERS = "doubts.md", "`\"03\"` also finds the member 3, and `true` finds no number but 1"
+SHIFTED_BY_PARAMETERS = "doubts.md", "`t.n < n + ?` does not"
+INNER_MEMBERS = "sql.md", "In a subquery that reads an undeclared stream, such a name is a member of that stream"
 EXCEPTIONS = (AS_SENT, TELLS_APART, STORED_TYPES, ROUNDED_SUMS, JOINS_ON_ARRIVAL, EXPIRED_EVENTS, OWN_HASHES,
               SILENT_NULLS, SINGLE_VALUES, NO_INFINITY, LAST_RUN, SPELLED_ALIKE, NEEDED_TIMES, SMALL_NUMBERS,
-              SENT_WORDS, SENT_DIGITS, SENT_TO_MEMBERS)
+              SENT_WORDS, SENT_DIGITS, SENT_TO_MEMBERS, SHIFTED_BY_PARAMETERS, INNER_MEMBERS)
 
 
 def exactly(cell):
@@ -69,7 +71,7 @@ def by_size(cell):
 
 
 # What a doubt says about the result, by its code. Any other doubt excuses no difference.
-ABOUT_NAMES = {"hidden_member", "outer_name", "outer_result", "self_comparison", "unbound_condition"}
+ABOUT_NAMES = {"hidden_member", "outer_name", "outer_result", "self_comparison", "unbound_condition", "unknown_member"}
 ABOUT_ONE_VALUE = {"undefined_order", "several_rows", "ungrouped_column", "seconds_in_a_value"}  # not about which rows
 ABOUT_ANY_RESULT = {"mixed_types", "not_a_number", "unreadable_value", "unmatched_key", "doubtful_input"}
 
@@ -143,7 +145,8 @@ class SameAnswer(Law):
             return BROKEN, f"only the reference refuses: {reference.error}"
         if not self.agree(subject, reference):
             return BROKEN, "the rows differ"
-        if codes := subject.codes("doubt") ^ reference.codes("doubt"):
+        lost = reference.codes("doubt") - subject.codes("doubt") - {"self_comparison"}  # See SHIFTED_BY_PARAMETERS.
+        if codes := lost | subject.codes("doubt") - reference.codes("doubt"):
             return BROKEN, f"only one has the doubt: {', '.join(sorted(codes))}"
         return AGREED, ""
 
