@@ -261,7 +261,7 @@ def test_catalog_names_another_address_and_a_token_and_takes_no_partitions():
             if b'"updates"' in request.body and request.headers["Authorization"] != "Bearer of-the-table":
                 return 403, ""
             request.path = request.path.removeprefix("/moved")
-            status, body = send()
+            status, body, _ = send()
             return status, json.dumps(json.loads(body) | {"config": {"token": "of-the-table"}})
         first.on_request = lambda *_: (200, json.dumps({"overrides": {"uri": second.endpoint + "/moved/"}}))
         second.on_request = on_request
