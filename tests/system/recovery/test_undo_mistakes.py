@@ -1,7 +1,9 @@
 """`weir archive undo` takes the last removal or refuses, knows all readers, and works under a running sender."""
 import concurrent.futures
+import contextlib
 import json
 import os
+import pty
 import random
 import re
 import subprocess
@@ -135,9 +137,7 @@ def test_undo_of_generated_removals_on_every_port():
                 one.write(2)
             before = dict(one.rows)
             named = one.remove(way)
-            # After an erasure, a write that replaces a row would put the removal in doubt.
-            keys = before.keys() - one.rows.keys() if way in ("erase", "postgres", "truncate") else before
-            later = one.write(2, chance.sample(sorted(keys), 1) if is_table else ())
+            later = one.write(2, chance.sample(sorted(before), 1) if is_table else ())
             is_refused = way in ("column", "retain", "max")
             # A stream's undo warns that it makes the DELETE before it final.
             said, _ = vault.undo(server, one.name, *([] if is_table else ["--yes"]), code=6 if is_refused else 0)
@@ -199,6 +199,30 @@ def test_undo_does_not_pass_an_upsert_to_reach_an_erasure():
         assert server.sql("SELECT * FROM t") == [[1, "ann", 0]]
 
 
+def undo_at_a_terminal(vault, server, name, code):
+    """Returns what the command said."""
+    screen, terminal = pty.openpty()
+    with subprocess.Popen(vault.undo_words(server, name, "--yes"), stdout=subprocess.DEVNULL, stderr=terminal,
+                          env=dict(os.environ, TMPDIR=vault.folder, **vault.env)) as command:
+        os.close(terminal)
+        said = b""
+        with open(screen, "rb", buffering=0) as lines, contextlib.suppress(OSError):  # EIO follows the last byte.
+            while piece := lines.read(4096):
+                said += piece
+    assert command.returncode == code, said
+    return said.decode().replace("\r\n", "\n")
+
+
+def test_undo_in_a_script_warns_of_rows_that_were_replaced_after_an_erasure():
+    with Vault() as vault, Server(env=vault.env) as server:
+        wait_for_state(server, "running")
+        run(server, "CREATE TABLE t (id INTEGER PRIMARY KEY, n INTEGER)", "INSERT INTO t VALUES (1, 1), (2, 2)",
+            "DELETE FROM t WHERE id = 2")
+        send(server, "t", ['{"id":1,"n":0}'])
+        assert "warning: rows were replaced after the last DELETE" in vault.undo(server, "t")[0]
+        assert server.sql("SELECT * FROM t ORDER BY id") == [[1, 0], [2, 2]]
+
+
 def test_undo_does_not_pass_an_import_to_reach_an_erasure():
     with Vault() as vault, Server(env=vault.env) as server:
         wait_for_state(server, "running")
@@ -208,7 +232,7 @@ def test_undo_does_not_pass_an_import_to_reach_an_erasure():
                 f"INSERT INTO {name} VALUES (1, 1), (2, 2)", f"DELETE FROM {name} WHERE id = 2{how}")
             for key in later:
                 send(server, name, [json.dumps({"id": key, "n": 0})])
-            said, _ = vault.undo(server, name, "--yes", code=code)
+            said = undo_at_a_terminal(vault, server, name, code)
             assert server.sql(f"SELECT count(*) FROM {name} WHERE id = 2") == [[int(code == 0)]], said
             if code != 0:
                 assert "rows were replaced" in said and f"--as {name}_before" in said, said
