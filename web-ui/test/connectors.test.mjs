@@ -137,7 +137,10 @@ test("a Kafka cluster is mirrored, shows its topics and groups, and is promoted"
   await page.context().close();
 });
 
-test("a source of MQTT creates its stream, shows no lag, and its numbers and members can be charted", async (t) => {
+const hasMosquitto = ["/usr/sbin/mosquitto", "/usr/bin/mosquitto_pub"].every((program) => fs.existsSync(program));
+const mosquittoAbsence = !hasMosquitto && "Mosquitto is not installed (Debian: mosquitto, mosquitto-clients)";
+
+test("a source of MQTT creates its stream, shows no lag, and its numbers and members can be charted", { skip: mosquittoAbsence }, async (t) => {
   const probe = net.createServer();
   await new Promise((listens) => probe.listen(0, "127.0.0.1", listens));
   const { port } = probe.address();
