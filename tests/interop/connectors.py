@@ -252,6 +252,33 @@ def test_mongodb_gets_all_digits_of_a_decimal():
             repr(amounts[4] + ".00"), "None"]
 
 
+def fills_restored_mongodb(mongo, name, relation, clause="", lost=5):
+    with Server(env=settings(None, db=mongo.url)) as server:
+        def send(first, end):
+            assert server.post("s", "".join(f'{{"n":{n}}}\n' for n in range(first, end)))[0] == 200
+            becomes(lambda: mongo.database[name].count_documents({}), end, name)
+            assert verify(server, "a") == {}
+        server.sql("CREATE STREAM s (n INTEGER) PARTITIONS 1")
+        server.sql("CREATE MATERIALIZED VIEW v AS SELECT n, count(*) AS c FROM s GROUP BY n")
+        server.sql(f"CREATE SINK a FROM {relation} INTO db('{name}') {clause}")
+        send(0, 5)
+        backup = {one: list(mongo.database[one].find()) for one in (name, "weir_sinks")}
+        send(5, 5 + lost)
+        for one, documents in backup.items():
+            mongo.database[one].delete_many({})
+            mongo.database[one].insert_many(documents)
+        send(5 + lost, 6 + lost)
+
+
+def test_mongodb_is_filled_again_after_a_restore_between_two_writes():
+    with Mongo() as mongo:
+        fills_restored_mongodb(mongo, "plain", "s")
+        fills_restored_mongodb(mongo, "upserts", "s", "KEY (n)")
+        fills_restored_mongodb(mongo, "counts", "v")
+        mongo.database.create_collection("series", timeseries={"timeField": "_time"})
+        fills_restored_mongodb(mongo, "series", "s", lost=12_000)  # a new run looks up only its first 10,000 events
+
+
 def test_mongodb_takes_upserts_and_is_verified():
     with Mongo() as mongo, Server(env=settings(None, db=mongo.url)) as server:
         server.sql(ROWS_STREAM)

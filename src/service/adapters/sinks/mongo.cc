@@ -290,9 +290,10 @@ class MongoTarget final : public Target {
     }
 
     Status write(const Batch& batch) override {
+        // After a restore, the next run would write this batch again, and a time series would keep both copies.
+        if (is_time_series_) TRY(move_position(position_));
         if (!batch.rows.empty()) TRY(has_key() ? replace(batch) : insert(batch.rows));
-        position_ = batch.after.text();
-        return save_position();
+        return move_position(batch.after.text());
     }
 
     Status sweep(const std::string& pass, std::int64_t kept_before_ms) override {
@@ -447,21 +448,24 @@ class MongoTarget final : public Target {
             document.integer("window", window_ms).end();
     }
 
-    // Also checks that this is still the newest run.
-    Status save_position() {
+    // Also checks that this is still the newest run, and that no restore has moved the position back. The client
+    // reconnects by itself, so a restore need not cause any other failure.
+    Status move_position(std::string after) {
         const std::int64_t asked_us = clock_.monotonic_us();
         Bson update = command("update", "weir_sinks");
         update.array("updates").object("").object("q").text("_id", sink_.id).integer("_weir.log", sink_.log);
+        if (!position_.empty()) update.text("position", position_);
         update.integer("_weir.run", run_).end();
-        update.object("u").object("$set").text("epoch", sink_.epoch).text("position", position_);
+        update.object("u").object("$set").text("epoch", sink_.epoch).text("position", after);
         if (TRY(server_.run(update)).value("n", nlohmann::json()) != 1) return superseded();
+        position_ = std::move(after);
         checked_us_ = asked_us;
         return {};
     }
 
     Status send(Bson& change) {
         while (clock_.monotonic_us() - checked_us_ > mongo_write_us_max)
-            TRY(save_position());
+            TRY(move_position(position_));
         const nlohmann::json reply = TRY(server_.run(change));
         for (const nlohmann::json& error : reply.value("writeErrors", nlohmann::json::array())) {
             // Duplicate key, failed validation, and values or names that MongoDB does not store.
