@@ -222,6 +222,9 @@ class Target {
 
     // Errors: recovering, if the table's definition is no longer the one that begin() has read.
     virtual Status check_unaltered() { return {}; }
+    // Replaces a connection that no longer works, for a verification. A write needs no such call, because its failure
+    // begins a new run. If the target is still down, the next request says so.
+    virtual void reconnect_if_lost() {}
 
     // With Traits::can_verify(); neither changes it. describe() shows what it would have of these rows, all or none,
     // and refuses rows as write() does. Of a deleted row only the key counts. It also reads each value back by its

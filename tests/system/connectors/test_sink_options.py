@@ -16,7 +16,8 @@ import urllib.parse
 from support import harness
 from support.harness import Server, problem, wait_for
 from support.sinks import (ROWS, ROWS_STREAM, connections, has_written, iceberg_summaries, measured_verify,
-                           private_file, send_rows, send_scattered_days, three_differences, verify)
+                           private_file, send_rows, send_scattered_days, three_differences, verifies_after_restarts,
+                           verify)
 from support.targets import STREAM, Folder, PostgresTarget, Receiver, Redis, becomes, events, settings
 from support.three_nodes import Cluster
 
@@ -50,6 +51,12 @@ def test_verify_finds_a_changed_a_missing_and_an_extra_row():
         server.sql("CREATE SINK plain FROM s INTO out('plain') FROM NOW")
         assert b"only sinks to PostgreSQL" in server.cli("sink", "verify", "plain").stderr
         assert server.cli("sink", "verify", "nothing").returncode == 5
+
+
+def test_verify_works_after_the_target_of_a_quiet_sink_was_restarted():
+    for kind in PostgresTarget, Redis:
+        with kind() as target:
+            verifies_after_restarts(target)
 
 
 def test_verify_compares_views_and_upserts_through_a_follower():

@@ -59,6 +59,32 @@ def measured_verify(server, sink):
     return found
 
 
+def verifies_after_restarts(target):
+    """No event arrives in between, so only a verification can notice that the connection is gone."""
+    with Server(env=settings(None, out=target.url)) as server:
+        def are_equal():
+            assert (verify(server, "a"), verify(server, "b")) == ({}, {})
+        server.sql("CREATE STREAM s (n INTEGER)")
+        server.sql("CREATE MATERIALIZED VIEW v AS SELECT n, count(*) AS c FROM s GROUP BY n")
+        server.sql("INSERT INTO s VALUES (1), (2)")
+        for sink, relation in ("a", "s"), ("b", "v"):
+            server.sql(f"CREATE SINK {sink} FROM {relation} INTO out('{sink}')")
+            has_written(server, sink, 2)
+        are_equal()
+        target.stop()
+        target.start()
+        are_equal()
+
+        target.stop()
+        assert server.cli("sink", "verify", "a").returncode == 6
+        target.start()
+        are_equal()
+        server.sql("INSERT INTO s VALUES (3)")
+        for sink in "ab":
+            has_written(server, sink, 3)
+        are_equal()
+
+
 def three_differences(changed, extra, missing):
     return {"missing": 1, "extra": 1, "changed": 1,
             "differences": [f"changed {changed}", f"extra {extra}", f"missing {missing}"]}

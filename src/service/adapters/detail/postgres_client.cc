@@ -55,6 +55,14 @@ Status PostgresClient::connect(const connection::Connection& to, bool replicates
     return {};
 }
 
+void PostgresClient::reconnect() {
+    if (link_ != nullptr) CLIENT(PQfinish)(std::exchange(link_, nullptr));
+    copy_ = Copy::none;
+    silent_ms_ = probed_at_ms_ = 0;
+    usable_ = connect(connection::Connection(to_));
+    if (!usable_) usable_ = Error{Errc::io, usable_.error().detail};  // no row is at fault
+}
+
 Result<PostgresClient::Texts> PostgresClient::run(const std::string& text, const Texts& parameters) {
     TRY(begin_statement(text));
     std::vector<const char*> values;

@@ -29,6 +29,7 @@ class PostgresClient {
     ~PostgresClient();
 
     Status connect(const connection::Connection& to, bool replicates = false);
+    void reconnect();  // not for replication. If it fails, later calls return its error
     // These return all cells of the result, row by row.
     Result<Texts> run(const std::string& text, const Texts& parameters = {});
     Result<Texts> run_script(const std::string& statements);

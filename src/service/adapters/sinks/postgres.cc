@@ -184,6 +184,10 @@ class PostgresTarget final : public Target {
         return now.value() == definition_ ? Status() : Error{Errc::recovering, "the table was altered"};
     }
 
+    void reconnect_if_lost() override {
+        if (!database_.run("SELECT 1")) database_.reconnect();
+    }
+
     Status atomically(const std::function<Status()>& work) override {
         TRY(begin_transaction());
         is_nested_ = true;

@@ -102,6 +102,9 @@ class RedisClient {
         return {};
     }
 
+    // Makes all later commands return this error. After half a login, they could reach the wrong database.
+    void fail(const Error& why) { usable_ = why; }
+
     // The reply if it is text; "" for others.
     Result<std::string> run(const RedisCommand& command) {
         std::vector<std::string> texts = TRY(run_for_list(command));
@@ -110,6 +113,7 @@ class RedisClient {
 
     // For a list of texts.
     Result<std::vector<std::string>> run_for_list(const RedisCommand& command) {
+        TRY(Status(usable_));
         if (tls_) TRY(tls_->write(command.bytes()));
         TRY(send_raw(tls_ ? tls_->take_output() : command.bytes()));
         void* read = nullptr;
@@ -175,6 +179,7 @@ class RedisClient {
         return {};
     }
 
+    Status usable_;
     int socket_ = -1;
     std::unique_ptr<tls::Session> tls_;
     redisReader* const reader_ = redisReaderCreate();
@@ -289,7 +294,7 @@ class RedisTarget final : public Target {
     explicit RedisTarget(const Sink& sink) : sink_(sink), is_keyed_(sink.relation.kind == Relation::Kind::keyed) {}
 
     Result<std::optional<Position>> begin() override {
-        TRY(client_.connect(sink_.connection));
+        TRY(client_->connect(sink_.connection));
         if (is_keyed_) TRY(take_target());
         position_ = TRY(run(script(redis_claim).add(sink_.epoch).add(sink_.has_begun ? "true" : "false")));
         return stored_position(position_);
@@ -319,12 +324,18 @@ class RedisTarget final : public Target {
         return {};
     }
 
+    void reconnect_if_lost() override {
+        if (client_->run(script("return ''"))) return;  // an ACL may forbid PING
+        client_ = std::make_unique<RedisClient>();
+        if (const Status connected = client_->connect(sink_.connection); !connected) client_->fail(connected.error());
+    }
+
     Status atomically(const std::function<Status()>& work) override {
         TRY(run(RedisCommand().add("MULTI")));
         is_queuing_ = true;
         TRY(work());
         is_queuing_ = false;
-        for (const std::string& reply : TRY(client_.run_for_list(RedisCommand().add("EXEC"))))
+        for (const std::string& reply : TRY(client_->run_for_list(RedisCommand().add("EXEC"))))
             TRY(checked(reply));
         return {};
     }
@@ -354,7 +365,7 @@ class RedisTarget final : public Target {
         if (from_ms != INT64_MIN) first = sink_.target + ':' + record::format_rfc3339(from_ms);
         std::string cursor = "0";
         do {
-            const std::vector<std::string> texts = TRY(client_.run_for_list(
+            const std::vector<std::string> texts = TRY(client_->run_for_list(
                 script(is_keyed_ ? redis_read_rows : redis_read_events).add(cursor).add(pattern())));
             cursor = texts.empty() ? "0" : texts[0];
             for (std::size_t at = 1, count = 0; at + 1 < texts.size(); at += 2 + count) {
@@ -422,7 +433,7 @@ class RedisTarget final : public Target {
         return script(concat(redis_check, text, redis_move)).add(position_).add(after);
     }
 
-    Result<std::string> run(const RedisCommand& command) { return checked(TRY(client_.run(command))); }
+    Result<std::string> run(const RedisCommand& command) { return checked(TRY(client_->run(command))); }
 
     Result<std::string> checked(std::string reply) const {
         if (reply == "superseded") return superseded();
@@ -471,7 +482,7 @@ class RedisTarget final : public Target {
 
     const Sink& sink_;
     const bool is_keyed_;
-    RedisClient client_;
+    std::unique_ptr<RedisClient> client_ = std::make_unique<RedisClient>();
     std::string position_;     // as Redis has it
     bool is_queuing_ = false;  // between MULTI and EXEC
     std::int64_t next_trim_us_ = 0;

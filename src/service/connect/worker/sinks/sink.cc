@@ -170,6 +170,7 @@ class SinkRun {
         // A verification would end a range that has to be repeated exactly.
         if (has_whole_files()) return is_repeating() ? Result<bool>(false) : verifier_.is_asked();
         if (!traits_.can_verify() || !TRY(verifier_.is_asked())) return false;
+        target_->reconnect_if_lost();
         const Status unaltered = target_->check_unaltered();
         if (unaltered || unaltered.error().code == Errc::io) return true;  // the verification reports an outage
         return unaltered.error();
