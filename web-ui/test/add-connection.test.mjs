@@ -7,7 +7,7 @@ import os from "node:os";
 import path from "node:path";
 import test from "node:test";
 import { freePorts, looks, Node, noFaults, tab, until } from "./harness.mjs";
-import { postgres } from "./postgres.mjs";
+import { postgres } from "./neighbours.mjs";
 
 async function startChat(t) {
   const chat = { messages: [] };

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import test from "node:test";
 import { Node, noFaults, shot, tab, visit } from "./harness.mjs";
-import { postgres } from "./postgres.mjs";
+import { postgres } from "./neighbours.mjs";
 
 const zones = ["America/Los_Angeles", "Europe/Berlin", "Asia/Kolkata", "Pacific/Auckland"];
 const labels = { day: "YYYY-MM-DD", month: "YYYY-MM", year: "YYYY" };

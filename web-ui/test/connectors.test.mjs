@@ -8,7 +8,7 @@ import path from "node:path";
 import test from "node:test";
 import { binary, looks, Node, noFaults, tab } from "./harness.mjs";
 import { mariadbAbsence, startMariaDb } from "./mariadb.mjs";
-import { postgres } from "./postgres.mjs";
+import { findProgram, postgres } from "./neighbours.mjs";
 
 test("a sink shows its progress and its error; it is paused and dropped, and its connection is tested", async (t) => {
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), "weir-sink-"));
@@ -137,15 +137,15 @@ test("a Kafka cluster is mirrored, shows its topics and groups, and is promoted"
   await page.context().close();
 });
 
-const hasMosquitto = ["/usr/sbin/mosquitto", "/usr/bin/mosquitto_pub"].every((program) => fs.existsSync(program));
-const mosquittoAbsence = !hasMosquitto && "Mosquitto is not installed (Debian: mosquitto, mosquitto-clients)";
+const mosquitto = findProgram("mosquitto", "mosquitto");
+const mosquittoAbsence = mosquitto.absence || findProgram("mosquitto_pub", "mosquitto-clients").absence;
 
 test("a source of MQTT creates its stream, shows no lag, and its numbers and members can be charted", { skip: mosquittoAbsence }, async (t) => {
   const probe = net.createServer();
   await new Promise((listens) => probe.listen(0, "127.0.0.1", listens));
   const { port } = probe.address();
   await new Promise((closed) => probe.close(closed));
-  const broker = spawn("/usr/sbin/mosquitto", ["-p", String(port)], { stdio: ["ignore", "ignore", "pipe"] });
+  const broker = spawn(mosquitto.path, ["-p", String(port)], { stdio: ["ignore", "ignore", "pipe"] });
   t.after(() => void broker.kill());
   await new Promise((runs, fails) => broker.on("error", fails).on("exit", fails).stderr.on("data", (said) => /running/.test(said) && runs()));
   const publish = (topic, payload) => execFileSync("mosquitto_pub", ["-q", "1", "-L", `mqtt://127.0.0.1:${port}/${topic}`, "-m", payload]);

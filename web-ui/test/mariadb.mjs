@@ -1,10 +1,10 @@
 // A MariaDB with a binlog, as the system tests start it, or else why the tests that need one are skipped.
-import { spawn, spawnSync } from "node:child_process";
+import { spawn } from "node:child_process";
 import readline from "node:readline";
 import { fileURLToPath } from "node:url";
+import { findProgram } from "./neighbours.mjs";
 
 const cwd = fileURLToPath(new URL("../../tests/system", import.meta.url));
-const found = spawnSync("python3", ["-m", "support.neighbours", "mariadb"], { cwd, encoding: "utf8" });
 const program = `import sys
 from support.mysql import MariaDb
 with MariaDb() as database:
@@ -13,7 +13,7 @@ with MariaDb() as database:
     for line in sys.stdin:
         print(database.rows(line), flush=True)`;
 
-export const mariadbAbsence = found.status !== 0 && found.stderr.trim();
+export const mariadbAbsence = findProgram("mariadbd", "mariadb-server-core").absence;
 
 // Returns its URL, and a function that runs one line of statements.
 export async function startMariaDb(t) {

@@ -6,6 +6,7 @@ import http from "node:http";
 import path from "node:path";
 import test from "node:test";
 import { looks, Node, noFaults, settled, tab, until, visit } from "./harness.mjs";
+import { findProgram } from "./neighbours.mjs";
 
 const minute = 60_000;
 
@@ -22,7 +23,7 @@ async function open(t, url) {
 const firing = (node, name, objects) =>
   until(async () => (await node.sql(`SELECT object FROM sys.alerts WHERE name = '${name}' AND state = 'firing' ORDER BY 1`)).rows.join() === objects, `${name} fires for ${objects}`);
 
-test("a new user goes from Prometheus's metrics to a chart of errors by service, and to an alert that fires", async (t) => {
+test("a new user goes from Prometheus's metrics to a chart of errors by service, and to an alert that fires", { skip: findProgram("prometheus", "prometheus").absence }, async (t) => {
   const node = await Node.start();
   let scrapes = 0;
   const service = http.createServer((_, response) => {

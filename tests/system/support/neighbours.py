@@ -1,7 +1,8 @@
 """Real programs that run next to a server in tests, such as PostgreSQL and nginx, and certificates for them.
 
 Every test asks here whether such a neighbour is installed, and is skipped if it is not. For the page's tests,
-`python3 -m support.neighbours postgres` prints the folder of its programs, or fails with the reason.
+`python3 -m support.neighbours PROGRAM PACKAGE` prints a program's path, or fails with the reason. With only the word
+`postgres`, it prints the folder of that server's programs.
 """
 import contextlib
 import glob
@@ -101,7 +102,6 @@ def curl(url, *words):
 
 if __name__ == "__main__":
     try:
-        finders = {"postgres": postgres_programs, "mariadb": lambda: program("mariadbd", "mariadb-server-core")}
-        print(finders[sys.argv[1]]())
+        print(postgres_programs() if sys.argv[1:] == ["postgres"] else program(*sys.argv[1:]))
     except Skip as why:
         sys.exit(str(why))
