@@ -31,8 +31,9 @@ from support.kafka_port import KafkaServer  # noqa: E402
 from support.neighbours import program  # noqa: E402
 from support.networks import FlakyHttp, FlakyTcp  # noqa: E402
 from support.silence import SilentRelay, outlives_silence  # noqa: E402
-from support.sinks import (ROWS, ROWS_STREAM, has_written, iceberg_summaries, measured_verify, send_rows,  # noqa: E402
-                           send_scattered_days, three_differences, verify)
+from support.sinks import (ROWS, ROWS_STREAM, follows_restores_of_an_older_and_a_newer_backup,  # noqa: E402
+                           has_written, iceberg_summaries, measured_verify, send_rows, send_scattered_days,
+                           three_differences, verify)
 from support.targets import (REFUSED, STREAM, Folder, Program, Redis, Target, becomes, events, settings,  # noqa: E402
                              survives_faults)
 
@@ -252,6 +253,17 @@ def test_mongodb_gets_all_digits_of_a_decimal():
             repr(amounts[4] + ".00"), "None"]
 
 
+def back_up(mongo, name):
+    """Returns a function that restores the collection and the sinks' positions."""
+    backup = {one: list(mongo.database[one].find()) for one in (name, "weir_sinks")}
+
+    def restore():
+        for one, documents in backup.items():
+            mongo.database[one].delete_many({})
+            mongo.database[one].insert_many(documents)
+    return restore
+
+
 def fills_restored_mongodb(mongo, name, relation, clause="", lost=5):
     with Server(env=settings(None, db=mongo.url)) as server:
         def send(first, end):
@@ -262,11 +274,9 @@ def fills_restored_mongodb(mongo, name, relation, clause="", lost=5):
         server.sql("CREATE MATERIALIZED VIEW v AS SELECT n, count(*) AS c FROM s GROUP BY n")
         server.sql(f"CREATE SINK a FROM {relation} INTO db('{name}') {clause}")
         send(0, 5)
-        backup = {one: list(mongo.database[one].find()) for one in (name, "weir_sinks")}
+        restore = back_up(mongo, name)
         send(5, 5 + lost)
-        for one, documents in backup.items():
-            mongo.database[one].delete_many({})
-            mongo.database[one].insert_many(documents)
+        restore()
         send(5 + lost, 6 + lost)
 
 
@@ -277,6 +287,11 @@ def test_mongodb_is_filled_again_after_a_restore_between_two_writes():
         fills_restored_mongodb(mongo, "counts", "v")
         mongo.database.create_collection("series", timeseries={"timeField": "_time"})
         fills_restored_mongodb(mongo, "series", "s", lost=12_000)  # a new run looks up only its first 10,000 events
+
+
+def test_mongodb_follows_restores_of_an_older_and_a_newer_backup():
+    with Mongo() as mongo:
+        follows_restores_of_an_older_and_a_newer_backup(mongo, lambda: back_up(mongo, "counts"))
 
 
 def test_mongodb_takes_upserts_and_is_verified():

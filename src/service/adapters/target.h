@@ -92,8 +92,10 @@ using EventPlace = std::pair<std::int32_t, std::int64_t>;     // the partition a
 using WriteNumber = std::pair<std::uint64_t, std::uint64_t>;  // a run, and a number that rises within it
 
 struct Position {
-    std::string cursor;       // opaque; "": nothing was read yet
-    std::int64_t passed = 0;  // offsets of the stream before the cursor, whoever wrote them, and gaps too
+    std::string cursor;  // opaque; "": nothing was read yet
+    // The offsets of the stream before the cursor, whoever wrote them, and gaps too. For rows that are written in
+    // passes, it is the run that began the last pass.
+    std::int64_t passed = 0;
     std::int64_t written = 0, refused = 0;
     std::int64_t resent = 0;  // the number of the last dead letter that was sent again; needs format 4
 

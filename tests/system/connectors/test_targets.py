@@ -8,6 +8,7 @@ from support.harness import Server
 from support.kafka import TOPIC, batch, produce, varint
 from support.kafka_port import KafkaServer, kcat
 from support.registry import avro, register, registry
+from support.sinks import follows_restores_of_an_older_and_a_newer_backup
 from support.targets import Folder, PostgresTarget, Redis, becomes, events, settings
 
 
@@ -102,6 +103,30 @@ def test_redis_sink_stops_when_redis_has_evicted_its_keys():
         redis.ask("CONFIG", "SET", "maxmemory", "0")
         stops_at(6, position)
         assert redis.numbers() == []
+
+
+def test_redis_follows_restores_of_an_older_and_a_newer_backup():
+    with Redis() as redis:
+        spare = [1, 2]
+
+        def back_up():
+            database = str(spare.pop())
+            for key in redis.ask("KEYS", "*"):
+                redis.ask("COPY", key, key, "DB", database)
+            return lambda: redis.ask("SWAPDB", "0", database)
+        follows_restores_of_an_older_and_a_newer_backup(redis, back_up)
+
+
+def test_postgres_follows_restores_of_an_older_and_a_newer_backup():
+    with PostgresTarget() as postgres:
+        spare = ["older", "newer"]
+
+        def back_up():
+            name = spare.pop()
+            postgres.rows(f"CREATE TABLE {name} AS TABLE counts; CREATE TABLE {name}_sinks AS TABLE weir_sinks")
+            return lambda: postgres.rows(f"DELETE FROM weir_sinks; INSERT INTO weir_sinks TABLE {name}_sinks; "
+                                         f"DELETE FROM counts; INSERT INTO counts TABLE {name}")
+        follows_restores_of_an_older_and_a_newer_backup(postgres, back_up)
 
 
 def test_file_sinks_share_one_memory_budget():

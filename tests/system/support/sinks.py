@@ -85,6 +85,30 @@ def verifies_after_restarts(target):
         are_equal()
 
 
+def follows_restores_of_an_older_and_a_newer_backup(target, back_up):
+    """back_up() returns a function that restores the table `counts` and the sink's position."""
+    with Server(env=settings(None, out=target.url)) as server:
+        want = {}
+
+        def put(groups, count):
+            want.update(dict.fromkeys(groups, count))
+            server.sql("INSERT INTO t VALUES " + ", ".join(f"({g}, {count})" for g in groups))
+            becomes(target.counts, want, f"the rows after change {count}")
+            assert verify(server, "a") == {}  # after it, the sink has also stored its position
+        server.sql("CREATE TABLE t (g INTEGER PRIMARY KEY, events INTEGER)")
+        server.sql("CREATE SINK a FROM t INTO out('counts')")
+        put(range(5), 1)
+        restore_older = back_up()
+        for count in 2, 3, 4:
+            put(range(5), count)
+        restore_newer = back_up()
+        restore_older()
+        put([0], 5)
+        # This backup has counted more written rows than the sink has now.
+        restore_newer()
+        put([1], 6)
+
+
 def three_differences(changed, extra, missing):
     return {"missing": 1, "extra": 1, "changed": 1,
             "differences": [f"changed {changed}", f"extra {extra}", f"missing {missing}"]}

@@ -20,17 +20,18 @@ struct Pass {
     std::int64_t written = 0;           // Position::written then. A target that has less was restored or emptied
     std::uint64_t shape = 0;            // a hash of the columns, and of Target::identity()
     adapters::WriteNumber newest = {};  // as `written`, for a target that stores no position
+    std::int64_t run = 0;               // that began it. The target stores this number as Position::passed
 
     std::string text() const {
         return concat(name, " @", cursor, is_swept ? " 1 " : " 0 ", first_letter, ' ', written, ' ', shape, ' ',
-                      newest.first, ' ', newest.second);
+                      newest.first, ' ', newest.second, ' ', run);
     }
 
     static std::optional<Pass> parse(const std::string& text) {
         std::istringstream in(text);
         Pass pass;
         if (!(in >> pass.name >> pass.cursor >> pass.is_swept >> pass.first_letter >> pass.written >> pass.shape >>
-              pass.newest.first >> pass.newest.second))
+              pass.newest.first >> pass.newest.second >> pass.run))
             return std::nullopt;
         pass.cursor.erase(0, 1);
         return pass;

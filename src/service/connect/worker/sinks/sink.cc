@@ -528,8 +528,7 @@ class SinkRun {
         pass_.shape = shape();
         const std::optional<Pass> last = Pass::parse(TRY(job_.ask(message::LastPass{})));
         // The notes of the last run may be of a transaction that it did not commit.
-        if (last && !is_atomic(view) && last->shape == pass_.shape &&
-            (traits_.stores_position ? position_.written >= last->written : target_->newest_write() >= last->newest)) {
+        if (last && !is_atomic(view) && last->shape == pass_.shape && has_all_of(*last)) {
             TRY(continue_pass(view, *last));
             TRY(write_changes(view, TRY(job_.wait(0))));
         }
@@ -537,6 +536,7 @@ class SinkRun {
             pass_ = {
                 .name = concat(job_.run, '-', number), .first_letter = letters_.next_number(), .shape = pass_.shape};
             pass_.cursor = progress_.start->cursor;
+            position_.passed = pass_.run = static_cast<std::int64_t>(job_.run);
             progress_.refused_in_a_row = 0;
             TRY(note_changes({}));  // the pass writes them all
             TRY(view.seek(*progress_.start));
@@ -544,6 +544,13 @@ class SinkRun {
             TRY(as_unit(view, [&] { return finish_pass(view); }));
             TRY(write_changes(view, {}));
         }
+    }
+
+    // Whether the target still has what this pass has written. A restore lowers the count of written rows, so a backup
+    // from before that restore can have a higher count, although it has none of the pass's rows.
+    bool has_all_of(const Pass& pass) const {
+        if (!traits_.stores_position) return target_->newest_write() >= pass.newest;
+        return position_.passed == pass.run && position_.written >= pass.written;
     }
 
     bool is_atomic(const ViewReader& view) const { return view.is_refreshed() && traits_.has_transactions; }
