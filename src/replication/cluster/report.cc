@@ -42,7 +42,7 @@ std::string Report::encode() const {
     archive_fields(out, archive);
     if (token_secret_print != 0 || connections) out(token_secret_print);
     if (connections) out(*connections, disk);
-    if (!connections || (shortfall.bytes == 0 && dropped_at.value == 0)) return bytes;
+    if (!connections || (shortfall == apply::DiskShortfall() && dropped_at.value == 0)) return bytes;
     shortfall_fields(out, shortfall);
     out(dropped_at);
     return bytes;

@@ -53,6 +53,13 @@ TEST_CASE("report: a history without epochs keeps its other fields") {
     CHECK(weir::test::ok(Report::decode(report.encode())) == report);
 }
 
+TEST_CASE("report: a shortfall without bytes keeps its other fields") {
+    Report report;
+    report.connections.emplace();
+    report.shortfall.applied = LogIndex(7);
+    CHECK(weir::test::ok(Report::decode(report.encode())) == report);
+}
+
 TEST_CASE("report: the archive's state arrives, and an older program sends none") {
     Report report;
     report.archive = {shard::ArchiveState::Phase::retrying, 7, 8, "e"};
