@@ -85,8 +85,11 @@ def run_all(tests, parts):
     return summary(counts)
 
 
-def start(test, output):
-    """Starts a process that runs the test and prints to `output`. Returns its id."""
+def start(test, output, reason):
+    """Starts a process that runs the test. It prints to `output`, and writes to `reason` why the test did not pass.
+
+    Returns its id.
+    """
     pid = os.fork()
     if pid != 0:
         return pid
@@ -95,7 +98,8 @@ def start(test, output):
         for stream in sys.stdout, sys.stderr:
             os.dup2(output.fileno(), stream.fileno())
         outcome, said = outcome_of(test)
-        print(said, flush=True)
+        print(said, file=reason, flush=True)
+        sys.stdout.flush()
     finally:
         os._exit(OUTCOMES.index(outcome))  # A test that failed may have left threads that wait for ever.
 
@@ -107,16 +111,18 @@ def run_in_processes(tests, at_once):
     while waiting or running:
         while waiting and len(running) < at_once:
             name, test = waiting.popleft()
-            output = tempfile.TemporaryFile("w+", errors="replace")
-            running[start(test, output)] = name, output, time.monotonic()
+            output, reason = (tempfile.TemporaryFile("w+", errors="replace") for _ in range(2))
+            running[start(test, output, reason)] = name, output, reason, time.monotonic()
         pid, status, used = os.wait4(-1, 0)
-        name, output, begin = running.pop(pid)
+        name, output, reason, begin = running.pop(pid)
         outcome = dict(enumerate(OUTCOMES)).get(os.waitstatus_to_exitcode(status), "FAILED")
         counts[outcome] += 1
-        with output:
+        with output, reason:
             output.seek(0)
+            reason.seek(0)
             times = f"{time.monotonic() - begin:.1f} s, {used.ru_utime + used.ru_stime:.1f} CPU s"
-            report(name, outcome, output.read(), times)
+            # The reason comes first, because the logs of three nodes would push it out of an excerpt.
+            report(name, outcome, reason.read().lstrip() + output.read(), times)
     return counts
 
 
