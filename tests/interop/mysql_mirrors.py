@@ -60,7 +60,8 @@ def test_mysql_values_are_the_same_through_a_copy_and_through_the_binlog():
 
 
 def test_mysql_mirrors_follow_migrations_and_cascades():
-    in_turn(MySql(), cases.migrations, cases.cascades, cases.unusual_events, cases.late_visibility)
+    in_turn(MySql(), cases.migrations, cases.killed_after_a_swap, cases.cascades, cases.unusual_events,
+            cases.late_visibility)
 
 
 def test_mysql_with_another_history_is_followed_or_stops_the_source():

@@ -12,7 +12,7 @@ from support.harness import Server
 from support.migrations import Application
 from support.mirrors import (EQUAL, ORDERS, Case, agrees, begin, begin_with_view, columns_of, has_sum, open_transaction,
                              side_by_side, table_is, table_of, verified)
-from support.targets import becomes, settings, workers_of
+from support.targets import becomes, settings, stepped_worker, workers_of
 
 REPLACE = ["ALTER TABLE @.a ADD total_new {}; UPDATE @.a SET total_new = total::int + 250",
            "ALTER TABLE @.a DROP total", "ALTER TABLE @.a RENAME total_new TO total"]
@@ -497,6 +497,25 @@ def test_mirror_migrations_know_a_new_column_although_the_next_table_ends_the_ru
         becomes(lambda: columns_of(t, "a"), ["id", "total", "first_name"], "the new column")
         t.there("ALTER TABLE @.a RENAME first_name TO second_name")
         becomes(lambda: columns_of(t, "a"), ["id", "total", "second_name"], "the renamed column")
+
+
+def test_mirror_migrations_know_their_columns_after_a_kill_right_after_the_alter():
+    with LogicalPostgres() as postgres, Server(env=settings(None, pg=postgres.url)) as server:
+        t = Case(postgres, server, "shop")
+        begin_with_view(t)
+        for change, seen, later_change, last in [
+                ("ADD next int", "total next", "RENAME next TO added", "total added"),
+                ("RENAME total TO price", "price added", "RENAME price TO total", "total added"),
+                # The source adds a staging column, and the kill comes after it has renamed that column.
+                ("ADD luck float8 DEFAULT random()", "total added luck", "DROP luck", "total added")]:
+            with stepped_worker(server) as run_until:
+                t.there("ALTER TABLE @.a " + change)
+                run_until(lambda: columns_of(t, "a")[1:], seen.split(), change)
+                t.there(f"ALTER TABLE @.a {later_change}; UPDATE @.a SET total = total + 1, added = total")
+            becomes(lambda: columns_of(t, "a")[1:], last.split(), later_change)
+            agrees(t, "a")
+            becomes(lambda: table_of(t, "a", "state, warning"), ["running", None], "the mirror")
+        has_sum(t, "sum", 16)
 
 
 def test_mirror_migrations_match_columns_by_name_after_a_dump_and_restore():

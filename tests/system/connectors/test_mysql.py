@@ -14,7 +14,7 @@ def test_mariadb_mirrors_hold_during_a_long_copy_and_a_large_transaction():
 
 
 def test_mariadb_mirrors_follow_migrations_and_cascades():
-    in_turn(MariaDb(), cases.migrations, cases.cascades, cases.late_visibility)
+    in_turn(MariaDb(), cases.migrations, cases.killed_after_a_swap, cases.cascades, cases.late_visibility)
 
 
 def test_mariadb_events_that_cannot_be_applied_cause_a_copy():

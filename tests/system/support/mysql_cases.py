@@ -7,7 +7,7 @@ import tempfile
 from support.harness import Server, wait_for
 from support.mysql import EQUAL, Shop, shop_on
 from support.neighbours import certificate
-from support.targets import becomes, settings
+from support.targets import becomes, settings, stepped_worker
 
 NUMBERS = {"tinyint": "-128", "tinyint unsigned": "255", "smallint": "-32768", "mediumint": "-8388608",
            "mediumint unsigned": "16777215", "int unsigned": "4294967295", "int(6) zerofill": "42",
@@ -198,6 +198,23 @@ def migrations(t):
     t.table_is("a", "stopped", "was replaced")
     t.here("RESUME SOURCE $")
     t.agrees("a")
+
+
+def killed_after_a_swap(t):
+    """If the next run read the swap from the binlog again, the view would end up with the other column."""
+    def columns():
+        return [row[0] for row in t.here("DESCRIBE $_a")]
+    t.begin("CREATE TABLE a (id int PRIMARY KEY, x int, y int); INSERT INTO a VALUES (1, 10, 100)")
+    t.here("CREATE MATERIALIZED VIEW $_sum AS SELECT sum(x) AS total FROM $_a")
+    becomes(lambda: t.here("SELECT state FROM sys.views WHERE name = '$_sum'"), [["live"]], "the view")
+    t.agrees("a")
+    with stepped_worker(t.server) as run_until:
+        t.there("ALTER TABLE a RENAME COLUMN x TO y, RENAME COLUMN y TO x, ADD next int")
+        run_until(columns, ["id", "y", "x", "next"], "the swap")
+        t.there("ALTER TABLE a RENAME COLUMN next TO z; UPDATE a SET y = 11, z = 1")
+    becomes(columns, ["id", "y", "x", "z"], "the columns")
+    t.agrees("a")
+    becomes(lambda: t.here("SELECT total FROM $_sum"), [[11]], "the view")
 
 
 def cascades(t):

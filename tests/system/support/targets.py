@@ -84,6 +84,34 @@ def workers_of(pid):
     return [child for child in children_of(pid) if is_worker(child)]
 
 
+@contextlib.contextmanager
+def stepped_worker(server):
+    """Stops the server's only worker, and kills it after the block.
+
+    The block gets a function like becomes(), which lets the worker and the server run in turns. So the worker has not
+    read the answer to the request that brought the wanted result.
+    """
+    def run_until(read, want, what):
+        def take_turns():
+            os.kill(worker, signal.SIGSTOP)
+            server.process.send_signal(signal.SIGCONT)
+            if read() == want:
+                return True
+            server.process.send_signal(signal.SIGSTOP)
+            os.kill(worker, signal.SIGCONT)
+            return False
+        assert becomes_true(take_turns, PATIENCE, backs_off=False), what
+
+    becomes(lambda: len(workers_of(server.process.pid)), 1, "the number of workers")
+    worker, = workers_of(server.process.pid)
+    os.kill(worker, signal.SIGSTOP)
+    try:
+        yield run_until
+    finally:
+        os.kill(worker, signal.SIGKILL)
+        server.process.send_signal(signal.SIGCONT)
+
+
 class Target:
     refuses = True
     has_views = True

@@ -71,6 +71,7 @@ TEST_CASE("migration plan: a new column is staged only if old rows have values i
     Migrating m;
     m.columns.push_back(their(4, "_key"));
     CHECK(m.run() == "ADD COLUMN _own_key INTEGER");
+    CHECK(m.plan.columns[3].path == "_own_key");
     CHECK(!m.plan.lacks_values);
     m.columns[3].name = "tax";
     m.columns[3].has_missing = true;

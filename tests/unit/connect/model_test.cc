@@ -74,6 +74,30 @@ TEST_CASE("the states of connectors are stored under their released names") {
     f(Verification(), VerificationState::failed, "failed", encode_verification, decode_verification);
 }
 
+TEST_CASE("a mirror's planned columns count only if it was altered since they were stored") {
+    SourceTable before;
+    before.state = MirrorState::running;
+    before.columns = {{1, "id", 23, "INTEGER", "id", 1}};
+    SourceTable planning = before;
+    planning.planned_columns = {before.columns[0], {2, "total", 23, "INTEGER", "total"}};
+    planning.planned_version = 7;
+    const auto resolved = [](const SourceTable& stored, std::uint64_t mirror_version) {
+        SourceTable table = decode_source_table(encode_source_table(stored));
+        CHECK(table == stored);
+        resolve_planned_columns(table, mirror_version);
+        return table;
+    };
+    CHECK(resolved(before, 8) == before);
+    CHECK(resolved(planning, 7) == before);
+
+    SourceTable after;
+    after.state = MirrorState::copying;
+    after.columns = planning.planned_columns;
+    CHECK(resolved(planning, 8) == after);
+    planning.state = after.state = MirrorState::stopped;
+    CHECK(resolved(planning, 8) == after);
+}
+
 TEST_CASE("a connector's object changes only from the revision before") {
     const auto follows = apply::find_catalog_kind(state_kind)->may_follow;
     const apply::ObjectBody present = Revised{9, "id"}.body();

@@ -9,6 +9,7 @@
 #include "sql/statement.h"
 
 #include <algorithm>
+#include <utility>
 #include <variant>
 
 namespace weir::connect {
@@ -207,6 +208,23 @@ std::string call_clauses_text(const sql::CallClauses& call) {
     return text;
 }
 
+void put_mirrored_columns(Json& table, const char* member, const std::vector<MirroredColumn>& columns) {
+    for (const MirroredColumn& column : columns) {
+        Json& object = table[member].emplace_back();
+        members_of_mirrored_column(column, PutMember{object});
+        if (!column.logged_name.empty()) object["logged_name"] = column.logged_name;
+    }
+}
+
+std::vector<MirroredColumn> get_mirrored_columns(const Json& table, const char* member) {
+    std::vector<MirroredColumn> columns;
+    for (const Json& object : list_member(table, member)) {
+        members_of_mirrored_column(columns.emplace_back(), GetMember{object});
+        GetMember{object}("logged_name", columns.back().logged_name);
+    }
+    return columns;
+}
+
 }  // namespace
 
 std::string state_name(const std::string& id, std::string_view part) {
@@ -353,11 +371,9 @@ std::string encode_source_table(const SourceTable& table) {
     if (table.has_unread_rows) json["has_unread_rows"] = true;
     if (table.created_s != 0) json["created_s"] = table.created_s;
     if (table.rebuilt_s != 0) json["rebuilt_s"] = table.rebuilt_s;
-    for (const MirroredColumn& column : table.columns) {
-        Json& object = json["columns"].emplace_back();
-        members_of_mirrored_column(column, PutMember{object});
-        if (!column.logged_name.empty()) object["logged_name"] = column.logged_name;
-    }
+    if (!table.planned_columns.empty()) json["planned_version"] = table.planned_version;
+    put_mirrored_columns(json, "columns", table.columns);
+    put_mirrored_columns(json, "planned_columns", table.planned_columns);
     return json_text(json);
 }
 
@@ -369,11 +385,20 @@ SourceTable decode_source_table(std::string_view text) {
     table.has_unread_rows = json.contains("has_unread_rows");
     GetMember{json}("created_s", table.created_s);
     GetMember{json}("rebuilt_s", table.rebuilt_s);
-    for (const Json& column : list_member(json, "columns")) {
-        members_of_mirrored_column(table.columns.emplace_back(), GetMember{column});
-        GetMember{column}("logged_name", table.columns.back().logged_name);
-    }
+    GetMember{json}("planned_version", table.planned_version);
+    table.columns = get_mirrored_columns(json, "columns");
+    table.planned_columns = get_mirrored_columns(json, "planned_columns");
     return table;
+}
+
+void resolve_planned_columns(SourceTable& table, std::uint64_t mirror_version) {
+    std::vector<MirroredColumn> planned = std::exchange(table.planned_columns, {});
+    const std::uint64_t version_before = std::exchange(table.planned_version, 0);
+    if (planned.empty() || version_before == mirror_version) return;
+    table.columns = std::move(planned);
+    table.first_numbers.clear();
+    // The run that made the ALTER may have found that rows lack values.
+    if (table.state == MirrorState::running) table.state = MirrorState::copying;
 }
 
 std::string table_part(std::size_t index) {

@@ -243,12 +243,18 @@ struct SourceTable {
     // The table's creation time, and the end of the last logged statement that may have changed the creation time
     // without changing a row. Both are by MySQL's clock. 0: unknown.
     std::int64_t created_s = 0, rebuilt_s = 0;
+    // A run stores these before it alters the mirror, because it may end before it can store the new `columns`. They
+    // are the columns after that ALTER, and the mirror's version before it.
+    std::vector<MirroredColumn> planned_columns = {};
+    std::uint64_t planned_version = 0;
 
     const std::string& current_target() const { return later_targets.empty() ? target : later_targets.back(); }
     bool operator==(const SourceTable&) const = default;
 };
 SourceTable first_state_of(const FoundTable& table);
 bool follows_migrations(const record::Stream& mirror, bool is_created);
+// Takes the planned columns if their ALTER was made, and forgets them otherwise. `mirror_version`: the present one.
+void resolve_planned_columns(SourceTable& table, std::uint64_t mirror_version);
 std::string encode_source_table(const SourceTable& table);
 SourceTable decode_source_table(std::string_view text);
 std::string table_part(std::size_t index);

@@ -352,6 +352,7 @@ class MirrorPlanner {
         if (pair.change == Pair::Change::add) {
             plan_.clauses.push_back(addition(name));
             plan_.added.emplace_back(index, name);
+            plan_.columns[index].path = path;
             return;
         }
         staging_clauses_.push_back(addition(concat(staging_prefix, pair.source.number)));
@@ -397,13 +398,13 @@ class MirrorPlanner {
         write_suspension();
         plan_.final_clauses = plan_.clauses;
         for (const Pair& pair : pairs_) {
-            write_change(pair, plan_.columns.size());
             const bool has_number = pair.own != nullptr && table_.format >= Format::v5;
             plan_.columns.push_back({pair.source.number, pair.source.name, pair.source.type_id,
                                      pair.change == Pair::Change::stage ? "" : pair.type,
                                      pair.own != nullptr ? pair.own->path[0].name : "",
                                      has_number ? pair.own->number : 0});
             plan_.columns.back().former_names = former_names(pair);
+            write_change(pair, plan_.columns.size() - 1);
         }
         // Sinks leave out the staging columns at a table's end.
         plan_.clauses.insert(plan_.clauses.end(), staging_clauses_.begin(), staging_clauses_.end());

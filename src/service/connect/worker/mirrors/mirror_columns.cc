@@ -46,6 +46,7 @@ Result<std::string> carry_out(SlotTable& table, const MigrationPlan& plan, const
                                   concat("its new key in ", table.database_name(), " would remove all its rows")));
         TRY(delete_rows());
     }
+    TRY(save_planned_columns(table, plan.columns));
     return try_alter(table, plan.clauses, plan.key, false);
 }
 
@@ -99,8 +100,9 @@ Result<bool> follow_columns(SlotTable& table, const adapters::DatabaseTable& now
 
 Status switch_staged_columns(SlotTable& table) {
     std::vector<std::string> clauses, names;
+    std::vector<MirroredColumn> columns = table.state.columns;
     for (const StagedColumn& staged : table.staged) {
-        const MirroredColumn& column = table.state.columns[staged.column];
+        MirroredColumn& column = columns[staged.column];
         const record::Column* const old = column_at(*table.stream, column.path);
         const record::Column* const filled = column_at(*table.stream, staged.path);
         if (filled == nullptr) return Error{Errc::recovering, "the mirror was altered"};
@@ -108,18 +110,19 @@ Status switch_staged_columns(SlotTable& table) {
             sql::quoted_name(names.emplace_back(old != nullptr ? old->name : mirrored_name(column.name)));
         if (old != nullptr) clauses.push_back("DROP COLUMN " + name);
         clauses.push_back(concat("RENAME COLUMN ", sql::quoted_name(filled->name), " TO ", name));
+        column.path = staged.path;
+        column.own_number = 0;
+        column.type = table.source->columns[staged.column].mirrored.type;
     }
+    TRY(save_planned_columns(table, columns));
     if (const std::string refusal = TRY(try_alter(table, clauses, {}, false)); !refusal.empty())
         return blocked_migration(
             planned_mirror(table),
             concat("table ", table.stream->name, " needs new columns for ", join_with(names, ", ")), refusal);
-    for (std::size_t s = 0; s < table.staged.size(); s++) {
-        const std::size_t c = table.staged[s].column;
-        TRY(bind_to(table.state.columns[c], *table.stream, names[s]));
-        table.state.columns[c].type = table.source->columns[c].mirrored.type;
-    }
+    for (std::size_t s = 0; s < table.staged.size(); s++)
+        TRY(bind_to(columns[table.staged[s].column], *table.stream, names[s]));
+    table.state.columns = std::move(columns);
     table.staged.clear();
-    table.must_save = true;
     return {};
 }
 

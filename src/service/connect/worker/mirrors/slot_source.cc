@@ -58,6 +58,13 @@ void SlotSource::add_sought_tables(SoughtTables& sought) const {
 Status SlotSource::load() {
     for (const std::string& text : TRY(job_.ask(message::ListTables{job_.definition.id})))
         tables_.push_back({parts_.store.add_table(job_, tables_.size(), decode_source_table(text))});
+    for (Table& table : tables_) {
+        SourceTable& state = table.at.state;
+        if (state.planned_columns.empty()) continue;
+        const record::StreamPtr mirror = TRY(job_.in_snapshot([&] { return job_.find_stream(state.relation); }));
+        resolve_planned_columns(state, mirror != nullptr ? mirror->version : state.planned_version);
+        table.at.must_save = true;
+    }
     const Verification last = decode_verification(TRY(job_.load(verification_part)));
     answered_ = last.state == VerificationState::running ? 0 : last.number;
     return {};
@@ -162,15 +169,11 @@ Status SlotSource::inspect(Listing& listing) {
         if (!is_wanted(table.at.state, locate(table, listing.tables))) forget(table);
     if (!job_.definition.has_into() && is_active()) add_new_tables(listing, matching);
     for (Table& table : tables_) {
-        const record::StreamPtr before = table.at.stream;
         const Status inspected = inspect_table(table, locate(table, listing.tables), listing);
         if (table.is_ready && (!table.at.json_nulls.empty() || !table.at.zero_dates.empty())) set_warning(table);
         // The error of a copy stays until that copy gets on.
         const bool copies = table.is_ready && table.at.state.state == MirrorState::copying;
         if (!inspected || !copies) TRY(absorb(table, inspected));
-        // The next table may end the run. Without this state, a later run would not know a column that was just added
-        // if the database has renamed or dropped it by then.
-        if (table.at.stream && (!before || before->version != table.at.stream->version)) TRY(parts_.store.flush());
     }
     return answer_verification();
 }

@@ -15,6 +15,18 @@ constexpr std::size_t batch_of_changes_bytes = limits::mib, whole_transaction_by
 
 }  // namespace
 
+Status save_planned_columns(SlotTable& table, std::vector<MirroredColumn> columns) {
+    SourceTable& saved = table.saved;
+    resolve_planned_columns(saved, table.stream->version);  // two ALTERs may come between two flushes
+    saved.planned_columns = std::move(columns);
+    saved.planned_version = table.stream->version;
+    table.must_save = true;
+    message::StoreTables question;
+    question.parts.push_back({table.job.definition.id, table_part(table.index), encode_source_table(saved)});
+    TRY(table.job.ask(question));
+    return {};
+}
+
 SlotTable& SlotStore::add_table(Job& job, std::size_t index, const SourceTable& state) {
     tables_.push_back({job, index, state});
     tables_.back().saved = state;

@@ -44,11 +44,15 @@ struct SlotTable {
         return make_error(Errc::io, database_name(), " has sent a row that does not match its columns");
     }
 
-    // Only SlotStore uses these.
+    // Only SlotStore and save_planned_columns() use these.
     SourceTable saved = {};
     std::string lines = {}, keys = {};
     std::int64_t line_count = 0;
 };
+
+// Adds SourceTable::planned_columns to the table's stored state, until the next flush. It stores no lines and no
+// position, so it does not split a transaction.
+Status save_planned_columns(SlotTable& table, std::vector<MirroredColumn> columns);
 
 class SlotStore {
   public:

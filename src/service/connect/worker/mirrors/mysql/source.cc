@@ -34,7 +34,11 @@ class BinlogReader {
         TRY(begin());
         while (source_.is_active()) {
             const bool has_news = database_.needs_inspection() || unlogged_.can_judge();
-            if (now_us() >= (has_news ? soonest_inspection_us_ : next_inspection_us_)) TRY(inspect());
+            if (now_us() >= (has_news ? soonest_inspection_us_ : next_inspection_us_)) {
+                // Planned columns have their new names, so a later run must not read their RENAME again.
+                TRY(flush());
+                TRY(inspect());
+            }
             // A verification would report the rows that a cascade has changed.
             if (now_us() >= next_step_us_ && (!cascades_.is_waiting() || !is_verifying())) TRY(step_copies());
             const bool has_more = source_.is_active() && TRY(receive());
