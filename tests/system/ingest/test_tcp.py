@@ -77,9 +77,10 @@ def test_tcp_bad_lines_are_dead_letters_and_count_as_received():
 
 def test_tcp_a_client_that_never_reads_is_served_and_so_are_others():
     with Server(env=listeners("lines")) as server, socket.socket() as deaf:
-        deaf.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1)
+        # The smallest buffer holds less than its window, and Linux 6.18 then stops sending from that socket too.
+        deaf.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 2048)
         deaf.connect(("127.0.0.1", port_of(server, "lines")))
-        for i in range(100):  # more acknowledgements than its socket holds
+        for i in range(200):  # more acknowledgements than its socket holds
             deaf.sendall(events(i, i + 1))
             wait_for_lines(server, i + 1, "lines")
         with connect(server) as other:
