@@ -81,11 +81,9 @@ Status Applier::recover() {
     if (disk_space_->is_short()) TRY(database_->truncate_log_at_start());
     TRY(prefixed(database_->undo().roll_back(state_), options_.dir, ": "));
     TRY(flows_->overlong_texts.load(database_->connection()));
-    for (const auto& [id, view] : views_) {
-        view->unknown_zone_ms =
-            TRY(database_->connection().integer("SELECT hour FROM _unknown_zones WHERE view = ?1", id.packed()));
-        if (flows_->overlong_texts.since_ms(id) || view->unknown_zone_ms != 0) tell_view(*view);
-    }
+    TRY(flows_->load_unknown_zones());
+    for (const auto& [id, view] : views_)
+        if (flows_->overlong_texts.since_ms(id) || flows_->unknown_zones.contains(id.packed())) tell_view(*view);
     TRY(ids_->recover_known_ids());
     return remove_unlisted_files();
 }

@@ -19,6 +19,7 @@ def test_wrong_results_warn_after_a_restart_and_until_the_cure():
         server.sql(large + " SEMANTICS 7")
         server.sql("CREATE MATERIALIZED VIEW above AS SELECT count(*) AS n FROM large")
         server.sql(days.format("known", "WHERE zone <> 'Nowhere'"))
+        server.sql(days.format("earlier", ""))  # A replay does not build this one from the events.
         server.sql("INSERT INTO s (ts, zone) VALUES ('2024-01-01', 'Nowhere'), ('2024-01-01', 'Asia/Tokyo')")
         server.sql(days.format("days", ""))
         for stop in (server.kill, server.stop):
@@ -27,6 +28,7 @@ def test_wrong_results_warn_after_a_restart_and_until_the_cure():
             assert "SEMANTICS 8" in warnings_of(server, "LARGE")
             assert "large may have wrong values" in warnings_of(server, "above")
             assert "unknown time zone" in warnings_of(server, "days")
+            assert "unknown time zone" in warnings_of(server, "earlier")
             assert warnings_of(server, "s") == warnings_of(server, "known") == ""
         server.sql("DELETE FROM s WHERE zone = 'Nowhere'")
         server.sql(large + " SEMANTICS 8")

@@ -228,7 +228,7 @@ Status Applier::Flows::hand_over(View& old, View& next, const std::vector<log::R
         note_overlong_texts(old);
         if (next.plan.revision > 0 || next.history.has_kept_rows()) {
             overlong_texts.inherit(next.id, old.id);
-            if (old.unknown_zone_ms != 0 || old.overflows.zones > 0) next.overflows.zones++;
+            if (unknown_zones.contains(old.id.packed()) || old.overflows.zones > 0) next.overflows.zones++;
         }
         if (next.plan.revision > 0)
             TRY(carry_columns(old, next, old_rows));

@@ -468,6 +468,7 @@ Status Applier::drop_view(ObjectId id) {
         append_all(removal, "; DELETE FROM ", rows, " = ", id.packed());
     exec_later(std::move(removal));
     flows_->overlong_texts.forget(id);
+    flows_->unknown_zones.erase(id.packed());
     tell_gone(id, view.name);
     views_.erase(id);
     flows_->count_builds();
@@ -561,10 +562,10 @@ void Applier::tell_view(const View& view) {
                                                                 : log::Refresh::Fault();
         run.health == 0 && !run.why.empty())
         told.wrong_results.push_back("at its last refresh, " + run.why);
-    if (named.unknown_zone_ms != 0)
+    if (const auto zone = flows_->unknown_zones.find(named.id.packed()); zone != flows_->unknown_zones.end())
         told.wrong_results.push_back(
             concat("it has computed NULL for an unknown time zone, last in the hour from ",
-                   record::format_rfc3339(named.unknown_zone_ms), ". Correct the zone's name, then ",
+                   record::format_rfc3339(zone->second), ". Correct the zone's name, then ",
                    named.kind == FlowKind::view ? "REBUILD the view" : "create the flow again"));
     if (const auto since_ms = flows_->overlong_texts.since_ms(named.id); since_ms && !named.build)
         told.oversized.push_back({"", *since_ms, true});

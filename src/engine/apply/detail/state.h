@@ -205,7 +205,6 @@ struct Applier::View {
     std::vector<Queried> queried;
     FlowHistory history;
     std::vector<std::string> wrong_results;  // see sql::RowPlan
-    std::int64_t unknown_zone_ms = 0;        // see _unknown_zones; 0: it has no row there
     record::Overflows overflows;             // since the last row commit
     bool changed = true;                     // since the last checkpoint
     bool touched = false;                    // since the last row commit

@@ -181,7 +181,11 @@ class Applier::Flows {
     Status keep_saved_rows(View& view);  // once it is built
 
     OverlongTexts overlong_texts;
-    void note_overlong_texts(View& view);    // that its operator has counted
+    void note_overlong_texts(View& view);  // that its operator has counted
+
+    // The rows of _unknown_zones, by packed id. Some may belong to flows that the replay has yet to create.
+    std::map<std::uint64_t, std::int64_t> unknown_zones;
+    Status load_unknown_zones();
     Status write_unknown_zones(View& view);  // in a row commit
 
   private:

@@ -84,13 +84,20 @@ void Applier::Flows::note_overlong_texts(View& view) {
     overlong_texts.add(view.id, append_ms, until_ms);
 }
 
+Status Applier::Flows::load_unknown_zones() {
+    const auto rows = TRY(self_.database_->connection().prepare("SELECT view, hour FROM _unknown_zones"));
+    while (TRY(rows->step()))
+        unknown_zones[static_cast<std::uint64_t>(rows->column(0).integer)] = rows->column(1).integer;
+    return {};
+}
+
 // Records when the flow last met an unknown time zone. The time is rounded to the hour, because each change publishes
 // the definitions again. The zone's name is not stored, because it comes from an event and DELETE could not erase it.
 Status Applier::Flows::write_unknown_zones(View& view) {
     constexpr std::int64_t zone_hour_ms = 3'600'000;
     if (std::exchange(view.overflows.zones, 0) == 0) return {};
     const std::int64_t from_ms = self_.last_append_ms() / zone_hour_ms * zone_hour_ms;
-    if (std::exchange(view.unknown_zone_ms, from_ms) == from_ms) return {};
+    if (std::exchange(unknown_zones[view.id.packed()], from_ms) == from_ms) return {};
     self_.tell_view(view);
     return self_.database_->run("REPLACE INTO _unknown_zones VALUES (?1, ?2)", view.id.packed(), from_ms);
 }
