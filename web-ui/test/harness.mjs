@@ -221,6 +221,8 @@ export async function withoutRefresh(page, url, steps) {
   resume();
 }
 
+const inTime = (promise, why) => Promise.race([promise, new Promise((_, fail) => setTimeout(() => fail(new Error(why)), patience).unref())]);
+
 // Holds back the responses to the requests that `matches` accepts, after the server has handled them. `held` resolves when the
 // first is there. `release()` lets all pass, and resolves when the page has read the first and drawn what follows from it.
 export async function holdResponses(page, matches) {
@@ -234,9 +236,9 @@ export async function holdResponses(page, matches) {
     await route.fulfill({ response }).catch(() => undefined);
   });
   const release = async () => {
-    const request = await held;
+    const request = await inTime(held, "the page did not send the request that is to be held");
     open();
-    await (await request.response()).finished();
+    await inTime((await request.response()).finished(), "the page did not read the held response");
     await drawn(page);
   };
   return { held, release };
