@@ -211,6 +211,7 @@ struct Life {
         for (const auto& name : row_list("SELECT name FROM main.sqlite_master WHERE type = 'table' ORDER BY name")) {
             if (name == "_fields") continue;  // a sample, which a replay may take differently
             if (name == "_shares") continue;  // measured times, which only a slow run stores
+            if (name == "_sizes") continue;   // measured in the background, at any time
             auto lines = row_list("SELECT * FROM main.\"" + name + "\"");
             std::sort(lines.begin(), lines.end());
             all += name + "\n";
