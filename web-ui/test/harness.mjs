@@ -221,24 +221,24 @@ export async function withoutRefresh(page, url, steps) {
   resume();
 }
 
-const inTime = (promise, why) => Promise.race([promise, new Promise((_, fail) => setTimeout(() => fail(new Error(why)), patience).unref())]);
-
 // Holds back the responses to the requests that `matches` accepts, after the server has handled them. `held` resolves when the
 // first is there. `release()` lets all pass, and resolves when the page has read the first and drawn what follows from it.
 export async function holdResponses(page, matches) {
-  let arrive, open;
+  let arrive, open, request;
   const [held, gate] = [new Promise((resolve) => (arrive = resolve)), new Promise((resolve) => (open = resolve))];
   await page.route("**/*", async (route) => {
     if (!matches(route.request())) return route.fallback();
     const response = await route.fetch().catch(() => undefined); // the tab may close first
-    arrive(route.request());
+    request ??= route.request();
+    arrive();
     await gate;
     await route.fulfill({ response }).catch(() => undefined);
   });
   const release = async () => {
-    const request = await inTime(held, "the page did not send the request that is to be held");
+    await until(() => request, "the page has sent the request that is to be held");
     open();
-    await inTime((await request.response()).finished(), "the page did not read the held response");
+    // Not `response.finished()`: Chromium sometimes reports a streamed body as aborted after the page has read all of it.
+    await until(() => !page.underWay.has(request), "the page has read the held response");
     await drawn(page);
   };
   return { held, release };
