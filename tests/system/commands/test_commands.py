@@ -6,8 +6,8 @@ import signal
 import subprocess
 import tempfile
 
-from support.commands import Demo, is_alive
-from support.harness import WEIR, Server, wait_for
+from support.commands import Demo
+from support.harness import WEIR, Server, is_running, wait_for
 
 
 def test_demo_has_something_to_show_and_leaves_nothing():
@@ -43,7 +43,7 @@ def test_demo_has_something_to_show_and_leaves_nothing():
         assert len(below) >= 3, below  # the demo, its server, a worker
         demo.process.send_signal(signal.SIGINT)
         assert demo.process.wait(timeout=60) == 0, demo.log()
-        wait_for(lambda: not any(is_alive(pid) for pid in below), "the end of its processes")
+        wait_for(lambda: not any(is_running(pid) for pid in below), "the end of its processes")
         assert os.listdir(demo.folder) == ["log"], os.listdir(demo.folder)
         assert demo.process.stdout.read() == b""
 
@@ -98,7 +98,7 @@ def test_a_demo_that_is_killed_takes_its_server_with_it():
         below = demo.processes()
         demo.process.kill()
         demo.process.wait()
-        wait_for(lambda: not any(is_alive(pid) for pid in below), "the end of its processes")
+        wait_for(lambda: not any(is_running(pid) for pid in below), "the end of its processes")
 
 
 def test_produce_sends_csv_lines_and_several_files_at_a_rate():

@@ -5,8 +5,8 @@ import re
 import signal
 import subprocess
 
-from support.commands import Demo, is_alive
-from support.harness import WEIR, wait_for
+from support.commands import Demo
+from support.harness import WEIR, is_running, wait_for
 
 
 def weir(server, *words):
@@ -48,5 +48,5 @@ def test_demo_of_three_nodes_survives_the_kill_that_it_suggests():
         assert int(re.findall(r"kill -9 (\d+)", demo.log())[-1]) in below, demo.log()
         demo.process.send_signal(signal.SIGINT)
         assert demo.process.wait(timeout=60) == 0, demo.log()
-        wait_for(lambda: not any(is_alive(pid) for pid in below), "the end of its processes")
+        wait_for(lambda: not any(is_running(pid) for pid in below), "the end of its processes")
         assert os.listdir(demo.folder) == ["log"], os.listdir(demo.folder)

@@ -16,7 +16,7 @@ import time
 
 from support.disks import fill, is_allocated, small_disk, turned_away, wait_until_full
 from support.harness import (ACCESS_SQL, EVENTS, WEIR, Server, Skip, Work, children_of, counters, cpu_ticks,
-                             example_lines, send_all, truth, view_table, wait_for, wait_live)
+                             example_lines, is_running, send_all, truth, view_table, wait_for, wait_live)
 
 
 def test_example_file_equals_an_independent_recomputation():
@@ -365,8 +365,7 @@ def test_a_sql_worker_does_not_outlive_the_server():
         children = subprocess.run(["ps", "-o", "pid=", "--ppid", str(server.process.pid)], capture_output=True, text=True).stdout.split()
         assert children, "the query ran in the server's own process"
         server.kill()
-        wait_for(lambda: not any(os.path.exists(f"/proc/{pid}") and open(f"/proc/{pid}/stat").read().split()[2] != "Z" for pid in children),
-                 "the worker is gone", 1)
+        wait_for(lambda: not any(is_running(pid) for pid in children), "the worker is gone", 1)
         server.start()
 
 

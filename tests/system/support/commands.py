@@ -60,10 +60,6 @@ class Demo:
         subprocess.run(["rm", "-rf", self.folder])
 
 
-def is_alive(pid):
-    return os.path.exists(f"/proc/{pid}") and " Z " not in open(f"/proc/{pid}/stat").read()
-
-
 def append(path, text):
     with open(path, "ab") as file:
         file.write(text)
