@@ -53,9 +53,13 @@ def frozen(point: str) -> Iterator[None]:
         yield
 
 
+def listed(server: Server, name: str) -> list[str]:
+    return [row[1] for row in server.sql("SHOW CONDITIONS") if row[0] == name]
+
+
 def shows(server: Server, name: str) -> list[str]:
-    """The objects of a condition, once SQL, the metric and the status agree on them."""
-    objects = [row[1] for row in server.sql("SHOW CONDITIONS") if row[0] == name]
+    """The objects of a condition. SQL, the metric and the status must agree on them."""
+    objects = listed(server, name)
     metrics = server.request("GET", "/metrics")[2].decode()
     assert re.findall(rf'weir_condition.*name="{name}",object="(\w+)"}} 1', metrics) == objects
     faults = json.loads(server.cli("status", "-o", "json").stdout)["faults"]
@@ -109,6 +113,7 @@ def test_conditions_name_the_frozen_node_of_a_cluster() -> None:
             with frozen(point):
                 chat.fires("sys.disk_hung", "n1", "Check the device")
                 assert cluster.leader(others).post("s", "{}")[0] == 200 and not sick.is_ready()
+                wait_for(lambda: listed(others[0], "sys.disk_hung"), "another node learns of it")
                 assert shows(others[0], "sys.disk_hung") == ["n1"]
             chat.resolves("sys.disk_hung", "n1")
             cluster.wait_until_whole()
