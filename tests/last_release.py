@@ -18,6 +18,11 @@ from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 LISTS = tomllib.loads((HERE / "last-release.toml").read_text())
+# Files of the release's tests that have a fault of their own. The present ones take their place.
+MENDED = (
+    "system/support/networks.py",  # Its imitation of S3 confirms a PUT without an ETag, which no real one does.
+    "system/ingest/test_tcp.py",  # On Linux 6.18, its client with the smallest receive buffer stops sending.
+)
 NEWEST_FORMAT = re.compile(r"^FORMAT = \d+", re.M)
 RESULT = re.compile(r"^(ok|FAILED|SKIPPED) +(test_\w+)", re.M)
 
@@ -34,8 +39,8 @@ def unpack(folder, weir):
     # The number of the newest data format is no promise, and many tests ask the harness for it.
     harness, present = harness_of(folder / "tests"), NEWEST_FORMAT.search(harness_of(HERE).read_text())[0]
     harness.write_text(NEWEST_FORMAT.sub(present, harness.read_text()))
-    # The release's imitation of S3 confirms a PUT without an ETag, which no real one does.
-    (folder / "tests/system/support/networks.py").write_bytes((HERE / "system/support/networks.py").read_bytes())
+    for name in MENDED:
+        (folder / "tests" / name).write_bytes((HERE / name).read_bytes())
     program = folder / "build" / "release" / "weir"
     program.parent.mkdir(parents=True)
     program.symlink_to(weir)
