@@ -22,9 +22,10 @@ enum class Format : std::uint32_t {
     v6 = 6,  // version 0.5
     v7 = 7,  // version 0.6
     v8 = 8,  // version 0.7
-    v9 = 9,
+    v9 = 9,  // version 0.8
+    v10 = 10,
 };
-constexpr Format format_newest = Format::v9;
+constexpr Format format_newest = Format::v10;
 
 inline std::string format_text(Format format) {
     return concat("format ", static_cast<std::uint32_t>(format));

@@ -24,7 +24,7 @@ WEIR = None
 PAUSE_MAX = 0.005  # the longest pause between two polls, in seconds
 RUN_FOLDER = None  # for what the tests of one run make only once
 
-FORMAT = 9  # the newest data format
+FORMAT = 10  # the newest data format
 PATIENCE = 120  # seconds; only a test that fails waits this long
 QUERY_MS = 60_000  # the time limit of a query. It is below PATIENCE, so that a failure shows the server's own error.
 
