@@ -121,6 +121,10 @@ DescribedCode described(WarningCode code) {
             return {"unseen_rows", WarningClass::doubt};
         case WarningCode::customers:
             return {"customers", WarningClass::notice};
+        case WarningCode::unknown_setting:
+            return {"unknown_setting", WarningClass::notice};
+        case WarningCode::copied_view:
+            return {"copied_view", WarningClass::notice};
     }
     return {};
 }

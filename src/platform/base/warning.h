@@ -70,6 +70,8 @@ enum class WarningCode : std::uint8_t {
     unseen_rows,
     cut_events,
     customers,
+    unknown_setting,
+    copied_view,
 };
 
 struct Warning {
