@@ -10,9 +10,7 @@
 #include <map>
 #include <string>
 
-using namespace weir;
-using namespace weir::sql;
-
+namespace weir::sql::rewrite_tests {
 namespace {
 
 // access(ts TIMESTAMP, status INTEGER, path TEXT), "my-stream"(ts, n), sys.streams(name, created_at),
@@ -663,3 +661,5 @@ TEST_CASE("shapes of streams and views") {
           "max(c):TEXT avg(a):REAL o:TIMESTAMP p:REAL ");
     CHECK(view_shape(std::get<CreateView>(view), schema).hidden == 0);
 }
+
+}  // namespace weir::sql::rewrite_tests

@@ -8,7 +8,7 @@
 namespace weir::apply {
 namespace {
 
-constexpr std::int64_t first_ms = 1'700'000'000'000;
+constexpr std::int64_t origin_ms = 1'700'000'000'000;
 constexpr std::int64_t hour_ms = 3'600'000;
 
 // Of the view `view`, as of the last checkpoint.
@@ -39,7 +39,7 @@ TEST_CASE("a view's rows are what its events make, also over restarts; a row tha
     const auto stream = b.make(log::ObjectKind::stream, "s", stream_sql);
     const auto view = b.make(log::ObjectKind::view, "v", view_sql, stream);
     for (int i = 0; i < 20; i++) {
-        REQUIRE(b.add({b.batch(stream, i % 2, (i / 2) * 40, 40, first_ms + i * 20'000)}).has_value());
+        REQUIRE(b.add({b.batch(stream, i % 2, (i / 2) * 40, 40, origin_ms + i * 20'000)}).has_value());
         if (i == 10) {
             b.checkpoint();
             b.reopen_and_replay();
@@ -71,10 +71,10 @@ TEST_CASE("of what retention has cut only the windows behind it are compared") {
     const auto stream = b.make(log::ObjectKind::stream, "s", stream_sql);
     const auto view = b.make(log::ObjectKind::view, "v", view_sql, stream);
     for (int i = 0; i < 4; i++)
-        REQUIRE(b.add({b.batch(stream, 0, i * 40, 40, first_ms + i * 60'000)}).has_value());
+        REQUIRE(b.add({b.batch(stream, 0, i * 40, 40, origin_ms + i * 60'000)}).has_value());
     const std::int64_t cut_ms = b.next_append_ms();
     for (int i = 4; i < 8; i++)
-        REQUIRE(b.add({b.batch(stream, 0, i * 40, 40, first_ms + 3 * hour_ms + i * 60'000)}).has_value());
+        REQUIRE(b.add({b.batch(stream, 0, i * 40, 40, origin_ms + 3 * hour_ms + i * 60'000)}).has_value());
     b.settle();
     REQUIRE(b.add({log::Retain{stream, cut_ms, -1, INT64_MIN}}).has_value());
     b.checkpoint();
@@ -101,10 +101,10 @@ TEST_CASE("a removed event may have been as far ahead as an earlier MAX FUTURE l
     Bench b;
     const auto stream = b.make(log::ObjectKind::stream, "s", altered_sql("", " MAX FUTURE 1d").c_str());
     const auto view = b.make(log::ObjectKind::view, "v", view_sql, stream);
-    REQUIRE(b.add({b.batch(stream, 0, 0, 80, first_ms)}).has_value());
+    REQUIRE(b.add({b.batch(stream, 0, 0, 80, origin_ms)}).has_value());
     const std::int64_t cut_ms = b.next_append_ms();
-    REQUIRE(b.add({b.batch(stream, 0, 80, 80, first_ms + 3 * hour_ms)}).has_value());
-    REQUIRE(b.add({b.batch(stream, 0, 160, 80, first_ms + 3 * hour_ms)}).has_value());
+    REQUIRE(b.add({b.batch(stream, 0, 80, 80, origin_ms + 3 * hour_ms)}).has_value());
+    REQUIRE(b.add({b.batch(stream, 0, 160, 80, origin_ms + 3 * hour_ms)}).has_value());
     b.settle();
     REQUIRE(b.add({log::Retain{stream, cut_ms, -1, INT64_MIN}}).has_value());
     REQUIRE(b.add({log::DefineStream{stream, 2, "s", altered_sql("", " MAX FUTURE 1h")}}).has_value());
@@ -124,9 +124,9 @@ TEST_CASE("a view of an altered stream is compared, but where DELAY changed unde
     const auto alter = [&](const char* columns, const char* times) {
         REQUIRE(b.add({log::DefineStream{stream, ++version, "s", altered_sql(columns, times)}}).has_value());
     };
-    REQUIRE(b.add({b.batch(stream, 0, 0, 40, first_ms + hour_ms)}).has_value());
+    REQUIRE(b.add({b.batch(stream, 0, 0, 40, origin_ms + hour_ms)}).has_value());
     alter(", m TEXT", "");
-    REQUIRE(b.add({b.batch(stream, 0, 40, 40, first_ms)}).has_value());  // late
+    REQUIRE(b.add({b.batch(stream, 0, 40, 40, origin_ms)}).has_value());  // late
     b.checkpoint();
     b.reopen_and_replay();
     alter(", m TEXT", " MAX FUTURE 2h");
@@ -152,7 +152,7 @@ TEST_CASE("a view of an altered stream is compared, but where DELAY changed unde
 TEST_CASE("what cannot be made again is said") {
     Bench b;
     const auto stream = b.make(log::ObjectKind::stream, "s", stream_sql);
-    REQUIRE(b.add({b.batch(stream, 0, 0, 40, first_ms)}).has_value());
+    REQUIRE(b.add({b.batch(stream, 0, 0, 40, origin_ms)}).has_value());
     const std::string from_now = std::string(view_sql) + " FROM NOW";
     const auto view = b.make(log::ObjectKind::view, "v", from_now.c_str(), stream);
     b.checkpoint();

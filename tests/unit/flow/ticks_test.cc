@@ -13,7 +13,7 @@ namespace {
 using stream::n;
 using stream::ViewRun;
 
-constexpr std::int64_t never = INT64_MAX;
+constexpr std::int64_t no_tick = INT64_MAX;
 
 stream::Event at(std::int64_t time_ms, PartitionNo partition = 0) {
     return {partition, time_ms, {n(200), n(1)}};
@@ -54,7 +54,7 @@ struct Ticked {
 
 TEST_CASE("tick: a partition without a record takes the least watermark of the others, 30 s after the first record") {
     Ticked view(plan_of(3));
-    CHECK(view.due() == never);
+    CHECK(view.due() == no_tick);
     view.add(at(5'500, 0), 1'000'000);
     view.add(at(9'000, 1), 1'020'000);
     CHECK(view.due() == 1'030'000);
@@ -67,7 +67,7 @@ TEST_CASE("tick: a partition without a record takes the least watermark of the o
     CHECK(view.watermark(0) == 5'500);
     CHECK(view.watermark(1) == 9'000);
     // From here on it holds nobody back for long: the next tick is due when the others have passed a boundary.
-    CHECK(view.due() == never);  // partition 0 has not passed 6,000
+    CHECK(view.due() == no_tick);  // partition 0 has not passed 6,000
     view.add(at(6'000, 0), 1'031'000);
     CHECK(view.due() == 1'030'000);
     view.tick(1'031'000);
@@ -91,7 +91,7 @@ TEST_CASE("tick: without a record in the view, or before 30 s, nothing moves") {
     view.tick(1'000'000, 0);
     CHECK(view.watermark(0) == INT64_MIN);
     CHECK(view.watermark(1) == INT64_MIN);
-    CHECK(view.due(0) == never);
+    CHECK(view.due(0) == no_tick);
 }
 
 TEST_CASE("S7: an idle partition's watermark goes on with append time, its lag kept") {
@@ -128,7 +128,7 @@ TEST_CASE("S7: all partitions idle: windows close all the same") {
     view.tick(1'012'500, 10'000);
     CHECK(view.run.view->least_watermark_ms() == 8'000);
     CHECK(view.run.view->open_groups() == 0);
-    CHECK(view.due(10'000) == never);  // nothing open: no ticks
+    CHECK(view.due(10'000) == no_tick);  // nothing open: no ticks
 }
 
 TEST_CASE("S7: idle behind an event that was ahead of its time, a partition waits for that and never gets ahead") {
@@ -183,7 +183,7 @@ TEST_CASE("tick: due at the end of a window and again at end plus lateness") {
     view.tick(1'002'800, 0);
     CHECK(view.run.view->open_groups() == 0);
     CHECK(view.watermark(0) == 8'300);
-    CHECK(view.due(0) == never);
+    CHECK(view.due(0) == no_tick);
 }
 
 TEST_CASE("tick: a quiet stream has two for each window, however long LATENESS is") {
@@ -192,7 +192,7 @@ TEST_CASE("tick: a quiet stream has two for each window, however long LATENESS i
     view.add(at(5'500), now_ms);
     view.add(at(20'100), now_ms);
     std::vector<std::int64_t> ticks;
-    for (std::int64_t due = view.due(0); due != never && ticks.size() < 10; due = view.due(0)) {
+    for (std::int64_t due = view.due(0); due != no_tick && ticks.size() < 10; due = view.due(0)) {
         ticks.push_back(due - now_ms);
         view.tick(due, 0);
     }
@@ -207,15 +207,15 @@ TEST_CASE("tick: KEEP removes windows that ended longer ago than it keeps, once 
     Ticked view(plan);
     view.add(at(5'500, 0), 1'000'000);
     view.add(at(6'500, 1), 1'000'000);
-    CHECK(view.due() == never);
+    CHECK(view.due() == no_tick);
     view.add(at(90'000, 0), 1'000'100);
     view.add(at(66'000, 1), 1'000'200);
-    CHECK(view.due() == never);  // the first window ended exactly so long ago
+    CHECK(view.due() == no_tick);  // the first window ended exactly so long ago
     view.add(at(66'001, 1), 1'000'300);
     CHECK(view.due() == 1'000'300);
     view.tick(1'000'300);
     CHECK(view.run.view->removed_before_ms() == 6'000);
-    CHECK(view.due() == never);
+    CHECK(view.due() == no_tick);
     view.add(at(5'999, 0), 1'000'400);
     CHECK(view.run.view->counts().late == 1);
     view.add(at(6'000, 0), 1'000'500);
@@ -234,7 +234,7 @@ TEST_CASE("tick: KEEP goes on in a quiet stream whose partitions become idle") {
     Ticked view(plan);
     view.add(at(5'500), 1'000'000);
     std::vector<std::int64_t> ticks;
-    for (std::int64_t due = view.due(0); due != never && ticks.size() < 10; due = view.due(0)) {
+    for (std::int64_t due = view.due(0); due != no_tick && ticks.size() < 10; due = view.due(0)) {
         ticks.push_back(due - 1'000'000);
         view.tick(due, 0);
     }
@@ -246,7 +246,7 @@ TEST_CASE("tick: without IDLE AFTER a partition that waits for records makes no 
     Ticked view(plan_of(2));
     view.add(at(5'500, 0), 0);
     view.add(at(9'000, 1), 0);
-    CHECK(view.due() == never);
+    CHECK(view.due() == no_tick);
 }
 
 TEST_CASE("tick: times at the ends of the range neither overflow nor go back") {

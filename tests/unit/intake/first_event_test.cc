@@ -2,8 +2,8 @@
 
 #include <catch2/catch_test_macros.hpp>
 
-using namespace weir;
-using namespace weir::intake;
+namespace weir::intake {
+
 using catalog::Undeclared;
 
 TEST_CASE("The first event for an unknown name says where its stream's ids are") {
@@ -38,3 +38,5 @@ TEST_CASE("The first event for an unknown name says where its stream's ids are")
     const FirstEvent with_id = look_at_first_event(record::BodyShape::json, R"({"id":2})", "s");
     CHECK(first_warnings("s", with_id).at(0).message.find("DEDUP KEY (id)") != std::string::npos);
 }
+
+}  // namespace weir::intake

@@ -16,8 +16,8 @@
 #include <utility>
 #include <vector>
 
-using namespace weir;
-using namespace weir::log;
+namespace weir::log::wal_tests {
+
 using os::SimDisk;
 
 namespace {
@@ -1325,3 +1325,5 @@ TEST_CASE("wal: golden bytes") {
     CHECK(bytes.substr(place.value().offset + 28, 7) == "payload");
     CHECK(crc32c(0, std::string_view(bytes).substr(0, place.value().offset + 35)) == 2473542478u);
 }
+
+}  // namespace weir::log::wal_tests

@@ -1,1 +1,1 @@
-room_test(page_test SOURCES page_test.cc USES page record base READS_REPOSITORY page_test.cc)
+room_test(page_test SOURCES page_test.cc USES page record base)

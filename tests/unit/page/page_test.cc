@@ -1,6 +1,7 @@
 #include "page/page.h"
 
 #include "record/inflate.h"
+#include "support/paths.h"
 
 #include <catch2/catch_test_macros.hpp>
 
@@ -13,7 +14,7 @@ using namespace weir;
 
 TEST_CASE("every file of web-ui/dist is in the program, byte for byte") {
     std::size_t found = 0;
-    for (const auto& entry : std::filesystem::directory_iterator(WEIR_SOURCE_DIR "/web-ui/dist")) {
+    for (const auto& entry : std::filesystem::directory_iterator(weir::test::repository() + "/web-ui/dist")) {
         const std::string name = entry.path().filename();
         INFO(name);
         std::ifstream in(entry.path(), std::ios::binary);

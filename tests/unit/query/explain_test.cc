@@ -2,6 +2,7 @@
 
 #include "query/pool.h"
 #include "small_shard.h"
+#include "support/paths.h"
 
 #include <catch2/catch_test_macros.hpp>
 
@@ -41,7 +42,7 @@ struct Explained {
         shard.exec("INSERT INTO _windows VALUES (400, 0, 3600000, 3), (400, 3600000, 7200000, 4)");
         shard.commit();
         PoolOptions options;
-        options.program = WEIR_TEST_WORKER;
+        options.program = weir::test::worker_program();
         options.shard_dir = shard.dir();
         pool = Pool::make(options);
     }

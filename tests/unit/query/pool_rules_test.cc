@@ -2,6 +2,7 @@
 #include "base/sanitizer.h"
 #include "pool_user.h"
 #include "query/pool.h"
+#include "support/paths.h"
 
 #include <catch2/catch_test_macros.hpp>
 
@@ -69,7 +70,7 @@ TEST_CASE("rule: user SQL runs in worker processes: started by the first query a
     // Spawned, not forked: a program of its own with a word of its own, and none of our files but its socket.
     std::error_code ignored;
     CHECK(std::filesystem::read_symlink("/proc/" + std::to_string(first[0]) + "/exe", ignored).string() ==
-          std::filesystem::canonical(WEIR_TEST_WORKER).string());
+          std::filesystem::canonical(weir::test::worker_program()).string());
     CHECK(proc(first[0], "cmdline").find(std::string("sql-worker") + '\0') != std::string::npos);
     pool.reset();
     CHECK(children().empty());

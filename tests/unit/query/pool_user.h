@@ -2,6 +2,7 @@
 #pragma once
 #include "query/pool.h"
 #include "small_shard.h"
+#include "support/paths.h"
 
 #include <algorithm>
 #include <fstream>
@@ -53,7 +54,7 @@ struct Sink final : ResultSink {
 
 inline PoolOptions options_for(const std::string& dir) {
     PoolOptions options;
-    options.program = WEIR_TEST_WORKER;
+    options.program = weir::test::worker_program();
     options.shard_dir = dir;
     options.worker_memory_bytes = 128ull << 20;
     return options;

@@ -5,6 +5,7 @@
 #include "both_paths.h"
 #include "query/pool.h"
 #include "store/spill.h"
+#include "support/paths.h"
 
 #include <catch2/catch_test_macros.hpp>
 
@@ -417,7 +418,7 @@ struct FullDisk final : store::SpillDisk {
 // The answer of a worker process, which runs the original statement if the rewritten one fails.
 std::string worker_answer(SmallShard& shard, const std::string& text) {
     PoolOptions options;
-    options.program = WEIR_TEST_WORKER;
+    options.program = weir::test::worker_program();
     options.shard_dir = shard.dir();
     struct Rows final : ResultSink {
         bool columns(const std::vector<QueryColumn>&) override { return true; }

@@ -1,6 +1,7 @@
 #include "query/where.h"
 
 #include "small_shard.h"
+#include "support/paths.h"
 
 #include <catch2/catch_test_macros.hpp>
 
@@ -28,7 +29,7 @@ struct Filtered {
                          {1 - i % 2, {access_event(3 * i + 2, i * 1000)}}});
         shard.commit();
         PoolOptions options;
-        options.program = WEIR_TEST_WORKER;
+        options.program = weir::test::worker_program();
         options.shard_dir = shard.dir();
         options.workers_max = 1;
         pool = Pool::make(options);

@@ -3,6 +3,7 @@
 #include "base/crc32c.h"
 #include "base/limits.h"
 #include "base/prng.h"
+#include "support/paths.h"
 
 #include <catch2/catch_test_macros.hpp>
 
@@ -20,7 +21,7 @@ namespace {
 constexpr std::size_t inflated_max = 1 << 20;
 
 std::string golden(const std::string& name) {
-    std::ifstream in(std::string(WEIR_SOURCE_DIR) + "/tests/unit/record/golden/" + name + ".bin", std::ios::binary);
+    std::ifstream in(weir::test::repository() + "/tests/unit/record/golden/" + name + ".bin", std::ios::binary);
     std::string bytes{std::istreambuf_iterator<char>(in), {}};
     REQUIRE(!bytes.empty());
     return bytes;

@@ -3,5 +3,4 @@ room_test(server_test
           certificate_watch_test.cc current_settings_test.cc identity_test.cc server_tables_test.cc requested_connections_test.cc
   USES server base record obs os tls log dedup store sql query shard cluster intake auth connection feed http tcp kafka postgres binder
        definitions catalog replica
-  LIBS libcrypto
-  READS_REPOSITORY settings_test.cc)
+  LIBS libcrypto)

@@ -13,7 +13,7 @@
 namespace weir::server {
 namespace {
 
-const std::string digest_a(64, 'a'), digest_b(64, 'b');
+const std::string digest_of_as(64, 'a'), digest_of_bs(64, 'b');
 
 LoadedSettings read_from(const std::string& text) {
     const auto file = parse_config(text, "w.toml");
@@ -58,15 +58,15 @@ TEST_CASE("what may change while a node runs does, and the rest waits for its ne
 }
 
 TEST_CASE("a key that is exchanged under its name is a change") {
-    CurrentSettings now(read_from(with_key(digest_a)));
-    const auto taken = now.take(read_from(with_key(digest_b)), now_ms);
+    CurrentSettings now(read_from(with_key(digest_of_as)));
+    const auto taken = now.take(read_from(with_key(digest_of_bs)), now_ms);
     REQUIRE(taken);
     CHECK(taken.value().changed == Names{"auth.keys"});
-    CHECK(now.now()->settings.door.keys == read_from(with_key(digest_b)).settings.door.keys);
+    CHECK(now.now()->settings.door.keys == read_from(with_key(digest_of_bs)).settings.door.keys);
 }
 
 TEST_CASE("a file that lost its keys opens no node") {
-    CurrentSettings now(read_from(with_key(digest_a)));
+    CurrentSettings now(read_from(with_key(digest_of_as)));
     for (const std::string& text : {std::string(), std::string("auth.mode = \"none\"\n")}) {
         const auto taken = now.take(read_from("ui.label = \"x\"\n" + text), now_ms);
         REQUIRE_FALSE(taken);

@@ -1,5 +1,6 @@
 #include "server/settings.h"
 
+#include "support/paths.h"
 #include "support/temp_dir.h"
 
 #include <catch2/catch_test_macros.hpp>
@@ -598,7 +599,7 @@ TEST_CASE("nodes that other machines can reach need a common secret") {
 }
 
 TEST_CASE("the example in config/ says every setting, at its default") {
-    const auto example = read_config(WEIR_SOURCE_DIR "/config/weir.toml");
+    const auto example = read_config(weir::test::repository() + "/config/weir.toml");
     if (!example) FAIL(example.error().detail);
     const auto all = load_settings({}, {}, example.value());
     if (!all) FAIL(all.error().detail);

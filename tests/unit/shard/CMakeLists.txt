@@ -4,5 +4,4 @@ room_test(shard_test
           local_shard_alter_test.cc local_shard_answers_test.cc local_shard_damage_test.cc local_shard_pressure_test.cc local_shard_reads_test.cc local_shard_recovery_test.cc
           local_shard_test.cc local_shard_time_test.cc patient_disk_test.cc disk_reserve_test.cc disk_watch_test.cc
   USES base record obs os log dedup consensus store sql stream replica query shard catalog binder definitions durable)
-target_compile_definitions(shard_test PRIVATE WEIR_TEST_WORKER="$<TARGET_FILE:query_test_worker>")
-add_dependencies(shard_test query_test_worker)
+add_dependencies(replication_test query_test_worker)

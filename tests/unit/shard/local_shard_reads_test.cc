@@ -1,6 +1,7 @@
 // A shard and its query workers together: reads beside the flow.
 #include "life.h"
 #include "query/pool.h"
+#include "support/paths.h"
 
 #include <catch2/catch_test_macros.hpp>
 
@@ -45,7 +46,7 @@ struct Node {
 
     Node(const std::string& dir, Life::Start start) {
         query::PoolOptions options;
-        options.program = WEIR_TEST_WORKER;
+        options.program = weir::test::worker_program();
         options.shard_dir = dir + "/shards/0";
         options.waiting_max = 1;
         pool = query::Pool::make(options);

@@ -12,9 +12,7 @@
 #include <string>
 #include <vector>
 
-using namespace weir;
-using namespace weir::syntax;
-
+namespace weir::syntax {
 namespace {
 
 // Left out: position, both, any and some as names, because their calls have forms of our own.
@@ -214,3 +212,5 @@ TEST_CASE("generated: parentheses where the tree has its nodes change no value")
         REQUIRE(sqlite.value(explicit_text) == value);
     }
 }
+
+}  // namespace weir::syntax

@@ -7,9 +7,7 @@
 #include <string>
 #include <vector>
 
-using namespace weir;
-using namespace weir::syntax;
-
+namespace weir::syntax {
 namespace {
 
 struct Text {
@@ -158,3 +156,5 @@ TEST_CASE("parser: depth is bounded, and long chains are not deep") {
         refuses("SELECT a" + times(2000, link), "", "nested too deeply");
     refuses("SELECT (SELECT 1" + times(400, "+1") + ")" + times(400, "+1"), "", "nested too deeply");
 }
+
+}  // namespace weir::syntax

@@ -7,9 +7,7 @@
 #include <string>
 #include <vector>
 
-using namespace weir;
-using namespace weir::syntax;
-
+namespace weir::syntax {
 namespace {
 
 // Kind letters and texts: "w:SELECT n:1".
@@ -120,3 +118,5 @@ TEST_CASE("the first word, the names and the parameters of a text that does not 
     CHECK_FALSE(only_token(text).has_value());
     CHECK_FALSE(only_token("").has_value());
 }
+
+}  // namespace weir::syntax

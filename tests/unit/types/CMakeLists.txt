@@ -1,4 +1,3 @@
 room_test(types_test
   SOURCES functions_test.cc type_test.cc
-  READS_REPOSITORY functions_test.cc
   USES types record base)

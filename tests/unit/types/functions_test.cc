@@ -1,5 +1,7 @@
 #include "types/functions.h"
 
+#include "support/paths.h"
+
 #include <catch2/catch_test_macros.hpp>
 
 #include <cstdlib>
@@ -55,7 +57,7 @@ TEST_CASE("the manual lists the table of functions") {
         list += "| `" + one.call + "` | " + (one.kind == "scalar" ? "" : std::string(one.kind) + ": ") + one.help +
                 " | " + std::string(one.returns) + (one.in_flows ? " | yes |\n" : " | no |\n");
     }
-    const std::string path = WEIR_SOURCE_DIR "/web-ui/manual/functions.md", heading = "## The list\n\n";
+    const std::string path = weir::test::repository() + "/web-ui/manual/functions.md", heading = "## The list\n\n";
     std::ostringstream read;
     read << std::ifstream(path).rdbuf();
     const std::string page = read.str();
