@@ -2,16 +2,18 @@
 # Builds targets in a folder that CMake has configured, with as many jobs as the cores and the free memory allow.
 set -euo pipefail
 
-job_mb=1400    # what the compiler needs for the largest step
-tests_mb=2000  # what --beside-tests leaves free
+job_mb=1400       # what the compiler needs for the largest step
+test_mb=400       # what a system test needs, with its servers
+tests_per_core=4  # A system test waits for three quarters of its time.
 
 usage() {
   cat <<'TEXT'
 usage: packaging/compile.sh [--beside-tests] FOLDER TARGET...
-       packaging/compile.sh --jobs
+       packaging/compile.sh --jobs | --test-jobs
 
   --beside-tests  at the lowest priority, and with memory left for running tests
   --jobs          only print the number of jobs, or fail if the memory is too small for one
+  --test-jobs     only print how many system tests can run at a time
 
 BUILD_JOBS=N sets the number of jobs, whatever memory is free.
 TEXT
@@ -71,6 +73,13 @@ If this machine has swap space, BUILD_JOBS=1 builds anyway, slowly." >&2
   echo $((fitting < cores ? fitting : cores))
 }
 
+count_test_jobs() {
+  local free fitting most=$(($(nproc) * tests_per_core))
+  free=$(free_mb)
+  fitting=$((${free:-0} / test_mb))
+  echo $((fitting < 1 ? 1 : fitting < most ? fitting : most))
+}
+
 # Sets `weights` of the steps that compile, and `total`. A step's time grows with the bytes of its sources, and
 # reading its headers takes about as long as 30 KB of them.
 weigh_steps() {
@@ -106,7 +115,8 @@ killed+='|^virtual memory exhausted|^(cc1plus|LLVM ERROR): out of memory'
 reserved_mb=0
 case "${1:-}" in
   --jobs) count_jobs 0; exit ;;
-  --beside-tests) reserved_mb=$tests_mb; renice -n 19 -p $$ >/dev/null || true; shift ;;
+  --test-jobs) count_test_jobs; exit ;;
+  --beside-tests) reserved_mb=$(($(count_test_jobs) * test_mb)); renice -n 19 -p $$ >/dev/null || true; shift ;;
   -h | --help) usage; exit 0 ;;
 esac
 [[ $# -ge 2 && -d $1 ]] || { usage >&2; exit 2; }

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# Installs what building needs, from Debian 12 or 13 alone; with --tests also what testing needs, with --package what
-# packaging/build.sh needs, with --cross what it needs to build for arm64 on x86-64. Says what it does, and does nothing when
-# all is there. On Debian 12, libraft 0.22 and Catch2 3 come from bookworm-backports, taken from the mirror that apt uses already.
+# Installs what building needs, from Debian 12 or 13 alone; with --tests also what testing needs, with --basic-tests only
+# what the plain tests/run.sh needs of that, with --package what packaging/build.sh needs, with --cross what it needs to
+# build for arm64 on x86-64. Says what it does, and does nothing when all is there.
+# On Debian 12, libraft 0.22 and Catch2 3 come from bookworm-backports, taken from the mirror that apt uses already.
 set -euo pipefail
 
 build_packages=(g++ cmake ninja-build ccache pkg-config libuv1-dev liblmdb-dev libsqlite3-dev libre2-dev nlohmann-json3-dev
@@ -10,9 +11,10 @@ build_packages=(g++ cmake ninja-build ccache pkg-config libuv1-dev liblmdb-dev l
   libmariadb-dev libmosquitto-dev libcurl4-openssl-dev libprotobuf-dev libprotoc-dev libmpfr-dev libmd-dev libexpat1-dev libminizip-dev ca-certificates)
 backports_packages=(libraft-dev)
 run_packages=(curl jq)
-test_packages=(libhttp-parser-dev python3 strace zsh
-  flake8 mypy shellcheck git openssl kcat python3-confluent-kafka python3-psycopg postgresql-client python3-avro golang-go
-  python3-aiosmtpd)
+# For the plain `tests/run.sh`.
+basic_test_packages=(python3 python3-pytest python3-pytest-xdist python3-pytest-forked procps strace zsh git openssl kcat
+  python3-confluent-kafka python3-psycopg postgresql-client python3-avro python3-aiosmtpd)
+test_packages=(libhttp-parser-dev flake8 mypy shellcheck golang-go chromium-headless-shell)
 # For `tests/run.sh --deep`. Its findings and its layout belong to this version of clang, which only Debian 12 has.
 clang_packages=(clang-14 lld-14 clang-format-14 clang-tidy-14 libclang-rt-14-dev)
 # Servers that some tests run next to Weirhouse. Debian also starts them as services, so they are only installed on request.
@@ -49,7 +51,8 @@ if [ "${1:-}" = --libraries ]; then  # their names, for a build that needs them 
   exit 0
 fi
 
-usage="usage: packaging/install-deps.sh [--tests] [--package] [--cross] [--neighbours] [--clients]"
+usage="usage: packaging/install-deps.sh [--tests | --basic-tests] [--package] [--cross] [--neighbours] [--clients]"
+basic_tests=0
 tests=0
 packaging=0
 cross=0
@@ -57,7 +60,8 @@ neighbours=0
 clients=0
 for argument in "$@"; do
   case "$argument" in
-    --tests) tests=1 ;;
+    --basic-tests) basic_tests=1 ;;
+    --tests) basic_tests=1 tests=1 ;;
     --package) packaging=1 ;;
     --neighbours) neighbours=1 ;;
     --clients) clients=1 ;;
@@ -76,9 +80,12 @@ backports=("${backports_packages[@]}")
 [ "$clients" = 0 ] || packages+=("${client_packages[@]}")
 [ "$packaging" = 0 ] || packages+=("${package_packages[@]}")
 [ "$cross" = 0 ] || packages+=("${cross_packages[@]}")
+if [ "$basic_tests" = 1 ]; then
+  packages+=("${basic_test_packages[@]}")
+  backports+=("${test_backports_packages[@]}")
+fi
 if [ "$tests" = 1 ]; then
   packages+=("${test_packages[@]}")
-  backports+=("${test_backports_packages[@]}")
   [ "$release" != bookworm ] || packages+=("${clang_packages[@]}")
 fi
 if [ "$release" != bookworm ]; then
@@ -90,7 +97,6 @@ fi
 if [ "$tests" = 1 ]; then
   command -v node >/dev/null || packages+=(nodejs)
   command -v npm >/dev/null || packages+=(npm)
-  command -v chromium >/dev/null || packages+=(chromium)
 fi
 
 installed() { dpkg-query -W -f '${db:Status-Status}\n' "$1" 2>/dev/null | grep -qx installed; }

@@ -6,39 +6,42 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 1
 
 usage() {
   cat <<'TEXT'
-usage: tests/run.sh [--deep | --release | --threads | --ci | --part NAME ...] [--deadline SECONDS]
+usage: tests/run.sh [--all | --deep | --release | --part NAME ...]
 
-  no option     the parts system, page and unit
+  no option     the parts basics and unit
+  --all         the parts system, page and unit. CI runs these, lint and clang-tidy
   --deep        all parts but interop, threads and last-release
   --release     all parts. It installs the neighbours' servers, and uses PyPI, npm, Maven, Go's modules and conda-forge
-  --threads     --deep and threads
-  --ci          the parts lint, system, page, unit and clang-tidy, and one other of --deep, by the commit's day
   --part NAME   only this part; can be repeated
-  --deadline N  after N seconds, ends or leaves out every part except lint, system, page and unit
 
-  lint          the house style, the linters and the type checkers
-  system        the system tests that are not slow
-  page          the page's tests, in a browser
+  basics        the SQL files, and the system tests that are marked neither costly nor slow
   unit          unit tests and the simulation
+  system        basics, and the system tests that are marked costly
+  page          the page's tests, in a browser
+  lint          the house style, the linters and the type checkers
   clang-tidy    the C++ files that changed since its last clean pass
-  asan-sim      the simulation under AddressSanitizer and UBSan
-  slow          the system tests of tests/system/slow.txt
+  slow          the system tests that are marked slow
+  page-delayed  the page's tests, with responses that arrive late and in another order
   packages      builds and tests the Debian package and the portable program
   tsan          the platform's unit tests under ThreadSanitizer
-  asan-storage  the unit tests of the groups below engine, under AddressSanitizer and UBSan
+  asan-sim      the simulation under AddressSanitizer and UBSan
+  asan-storage  the same for the unit tests of the groups below engine
   asan-engine   the same for engine and replication
   asan-service  the same for service, protocol and app
   fuzz          a short, seeded run of each fuzz target
   interop       the upgrade from the last release, every type through every feature, and other people's clients
   threads       ThreadSanitizer above the platform
   last-release  the last release's SQL files, manual and system tests, against the present program
+
+tests/README.md shows how to run a single test.
 TEXT
 }
 
-usual=(system page unit)
-required=(lint "${usual[@]}")
-others=(slow tsan packages asan-sim asan-storage asan-engine asan-service fuzz)
-deep=("${required[@]}" clang-tidy "${others[@]}")
+plain=(basics unit)
+all=(system page unit)
+required=(lint basics "${all[@]}")  # No deadline ends these.
+deep=(lint "${all[@]}" clang-tidy slow page-delayed tsan packages asan-sim asan-storage asan-engine asan-service fuzz)
+pytest=${PYTEST:-/usr/bin/pytest}
 out_of_time=124  # the exit code of contain.py
 
 # Each step runs in a process of its own, so the results are files in the folder `logs`:
@@ -65,36 +68,51 @@ skipped_cases() {
   awk '/: SKIPPED:$/ { place = $1; getline; getline; sub(/^ +/, ""); print "SKIPPED " place " " $0 }'
 }
 
-unit_tests() { # preset programs...
+# Prints the programs that have these entries of ctest. An entry is named after its room, and a program after its group.
+programs_of() {
+  local entry room
+  for entry in "$@"; do
+    room=$(echo src/*/"${entry%_test}")
+    if [ -d "$room" ]; then echo "$(basename "$(dirname "$room")")_test"; else echo "$entry"; fi
+  done | sort -u
+}
+
+# shellcheck disable=SC2046  # the names have no spaces
+build_tests() { build "$1" $(programs_of "${@:2}"); } # preset entries...
+
+unit_tests() { # preset entries...
   local preset=$1 log=$logs/running
+  local jobs=$((($(packaging/compile.sh --test-jobs) + 1) / 2))  # They wait less than the system tests.
   shift
   say "unit tests, $preset"
   # Each ctest entry counts as one test. Where each block was allocated takes ASan an eighth of the time:
   # that is for whoever failed, who runs again.
-  ASAN_OPTIONS=malloc_context_size=2 ctest --test-dir "build/$preset" --output-on-failure -j 2 -R "^($(IFS='|'; echo "$*"))([.][0-9])?\$" >"$log" 2>&1
+  ASAN_OPTIONS=malloc_context_size=2 ctest --test-dir "build/$preset" --output-on-failure -j "$jobs" -R "^($(IFS='|'; echo "$*"))([.][0-9])?\$" >"$log" 2>&1
   local code=$?
   skipped_cases <"build/$preset/Testing/Temporary/LastTest.log" | tee "$logs/skips"
   if [ "$code" != 0 ]; then
     grep -E '\*\*\*(Failed|Timeout|Exception)|: FAILED:$|SUMMARY: [A-Za-z]+Sanitizer' "$log" | again "$preset"
     tail -n 60 "$log"
-    echo "--- those that failed, once more, with whole stacks:"
-    ctest --test-dir "build/$preset" --output-on-failure --rerun-failed 2>&1 | tail -n 60
+    if [ "$preset" != release ]; then
+      echo "--- those that failed, once more, with whole stacks:"
+      ctest --test-dir "build/$preset" --output-on-failure --rerun-failed 2>&1 | tail -n 60
+    fi
   fi
   local bad all
   read -r bad all < <(sed -nE 's/^[0-9]+% tests passed, ([0-9]+) tests? failed out of ([0-9]+)$/\1 \2/p' "$log")
   count $((${all:-0} - ${bad:-0})) "${bad:-0}" "$(wc -l <"$logs/skips")"
-  [ "${all:-0}" -ge $# ] || fail "ctest of preset $preset ran ${all:-none} of $# programs"
-  echo "$preset: $((${all:-0} - ${bad:-0})) programs passed, ${bad:-0} failed"
+  [ "${all:-0}" -ge $# ] || fail "ctest of preset $preset ran ${all:-none} of $# rooms' tests"
+  echo "$preset: $((${all:-0} - ${bad:-0})) sets of tests passed, ${bad:-0} failed"
 }
 
-sanitized_tests() { build "$@" && unit_tests "$@"; }
+sanitized_tests() { build_tests "$@" && unit_tests "$@"; }
 
-# Sets `programs` to the unit tests of these groups of src/.
+# Sets `entries` to the unit tests of these groups of src/.
 tests_of_groups() {
   local group room
-  programs=()
+  entries=()
   for group in "$@"; do
-    for room in "src/$group"/*/; do programs+=("$(basename "$room")_test"); done
+    for room in "src/$group"/*/; do entries+=("$(basename "$room")_test"); done
   done
 }
 
@@ -105,7 +123,13 @@ tests_of_other_groups() {
   tests_of_groups "${groups[@]}"
 }
 
-usual_programs() { tests_of_other_groups && programs+=(sim_test); }
+all_entries() { tests_of_other_groups && entries+=(sim_test); }
+
+# Prints the numbers of tests that passed, failed and were skipped, from the last line with a result: ours, or pytest's.
+result_in() {
+  grep -aE '^([0-9]+ (passed|failed|skipped|deselected|errors?)(, |$| in [0-9].*))+$' "$1" | tail -n 1 | tr -d , |
+    awk '{ for (i = 2; i <= NF; i++) n[$i] = $(i - 1); print n["passed"] + 0, n["failed"] + n["error"] + n["errors"], n["skipped"] + 0 }'
+}
 
 script() { # name command...
   local name=$1
@@ -113,14 +137,24 @@ script() { # name command...
   say "$name"
   "$@" 2>&1 | tee "$logs/running"
   local code=${PIPESTATUS[0]} good bad left
-  read -r good _ bad _ left _ < <(grep -E '^[0-9]+ passed, [0-9]+ failed(, [0-9]+ skipped)?$' "$logs/running" | tail -n 1)
+  read -r good bad left < <(result_in "$logs/running")
   if [ -z "$good" ]; then
     fail "$name ended with $code and told no result"
     return
   fi
-  [ "$bad" = 0 ] || { grep -E '^ *(FAILED|not ok) |: error: ' "$logs/running" || tail -n 5 "$logs/running"; } | again "$name"
+  [ "$bad" = 0 ] || { grep -aE '^ *(FAILED|ERROR|not ok) |: error: ' "$logs/running" || tail -n 5 "$logs/running"; } | again "$name"
   count "$good" "$bad" "$left"
   if [ "$code" != 0 ] && [ "$bad" = 0 ]; then fail "$name ended with $code"; fi
+}
+
+# Debian's pytest, because another one does not see Debian's packages. $1 selects the tests by their markers.
+system_tests() {
+  # One test runs the quickstart, which must not build in the folder where the unit tests are being compiled.
+  local -x QUICKSTART_IS_BUILT=1 WEIR=build/release/weir
+  # This also compiles the test files once, for all workers.
+  local -x PYTHONDONTWRITEBYTECODE=
+  "$pytest" tests/system --collect-only -q -m "costly and not slow" >"$logs/costly" || { cat "$logs/costly"; return 1; }
+  "$pytest" tests/system -q -n auto -m "$1"
 }
 
 page_tests() {
@@ -159,18 +193,19 @@ interop_tests() {
 
 # Runs one part. Returns 1 after a failed build, because further parts would only repeat the failure.
 run_part() {
-  local programs
+  local entries programs
   case "$1" in
     lint)
       script tidy python3 tests/tidy/tidy.py
       script lint python3 tests/tidy/lint.py ;;
-    unit) usual_programs && unit_tests release "${programs[@]}" ;;
-    # One test runs the quickstart, which must not build in the folder where the unit tests are being compiled.
-    system) QUICKSTART_IS_BUILT=1 script "system tests" python3 tests/system/run.py build/release/weir --quick ;;
-    slow) QUICKSTART_IS_BUILT=1 script "slow system tests" python3 tests/system/run.py build/release/weir --slow ;;
+    unit) all_entries && unit_tests release "${entries[@]}" room_symbols ;;
+    basics) script "basic system tests" system_tests "not costly and not slow" ;;
+    system) script "system tests" system_tests "not slow" ;;
+    slow) script "slow system tests" system_tests slow ;;
     interop) interop_tests ;;
     last-release) script "the last release's tests" python3 tests/last_release.py build/release/weir ;;
     page) script page page_tests ;;
+    page-delayed) DELAY=${DELAY:-1} script "page, delayed" page_tests ;;
     # It needs only the commands of a build, and the list of files that the room page generates.
     clang-tidy) build fuzz weir_page && script clang-tidy python3 tests/tidy/clang_tidy.py --build build/fuzz ;;
     packages)
@@ -183,10 +218,10 @@ run_part() {
     tsan) sanitized_tests tsan os_test tls_test net_test obs_test ;;
     threads) sanitized_tests tsan query_test cluster_test shard_test intake_test feed_test tcp_test http_test connect_test statement_test alert_test ;;
     # Clang's build serves the tests and the fuzz targets with the same objects, under ASan and UBSan both.
-    asan-storage) tests_of_other_groups engine replication service protocol app && sanitized_tests fuzz "${programs[@]}" ;;
-    asan-engine) tests_of_groups engine replication && sanitized_tests fuzz "${programs[@]}" ;;
+    asan-storage) tests_of_other_groups engine replication service protocol app && sanitized_tests fuzz "${entries[@]}" ;;
+    asan-engine) tests_of_groups engine replication && sanitized_tests fuzz "${entries[@]}" ;;
     asan-sim) sanitized_tests fuzz sim_test ;;
-    asan-service) tests_of_groups service protocol app && sanitized_tests fuzz "${programs[@]}" ;;
+    asan-service) tests_of_groups service protocol app && sanitized_tests fuzz "${entries[@]}" ;;
     fuzz)
       mapfile -t programs < <(basename -s .cmake tests/fuzz/*.cmake)
       build fuzz "${programs[@]/#/fuzz_}" && script fuzz python3 tests/fuzz/run.py build/fuzz --seconds 4 --runs 30000 ;;
@@ -204,10 +239,11 @@ step() { # name seconds function arguments...
   tests/contain.py "$logs/times" "$1" "$2" tests/run.sh --step "$logs" "$SECONDS" "${@:3}"
 }
 
-# The tests of the system and the page leave a core idle for much of their time, so the unit tests are compiled beside them.
+# The unit tests are compiled beside the tests of the system and the page, whenever those leave a core idle.
 # Their own part ends this build and does the rest at normal priority, which also shows any error.
 build_ahead() {
-  usual_programs
+  all_entries
+  mapfile -t programs < <(programs_of "${entries[@]}")
   tests/contain.py "$logs/times" "build of the unit tests" 0 \
     packaging/compile.sh --beside-tests build/release "${programs[@]}" >/dev/null 2>&1 &
 }
@@ -217,15 +253,15 @@ end_build_ahead() { jobs -pr | xargs -r kill 2>/dev/null; wait; }
 # Builds what a part needs in build/release. Only one build runs there at a time.
 build_for() {
   case "$1" in
-    system | page | slow | interop | last-release)
+    basics | system | page | page-delayed | slow | interop | last-release)
       [ "$has_weir" = 0 ] || return 0
       step "build of weir" "$2" build release weir || return
       has_weir=1
       [[ " ${waiting[*]} " != *" unit "* ]] || build_ahead ;;
     unit)
       end_build_ahead
-      usual_programs
-      step "build of the unit tests" 0 build release "${programs[@]}" ;;
+      all_entries
+      step "build of the unit tests" 0 build_tests release "${entries[@]}" ;;
   esac
 }
 
@@ -257,34 +293,35 @@ wanted=()
 deadline=
 while [ $# -gt 0 ]; do
   case "$1" in
+    --all) wanted=("${all[@]}") ;;
     --deep) wanted=("${deep[@]}") ;;
     --release) wanted=("${deep[@]}" threads interop last-release) ;;
     --threads) wanted=("${deep[@]}" threads) ;;
     --quick) ;;  # the default, under its earlier name
     --part)
-      [[ " ${deep[*]} interop threads last-release " == *" ${2:-} "* ]] || { usage >&2; exit 2; }
+      [[ " ${deep[*]} basics interop threads last-release " == *" ${2:-} "* ]] || { usage >&2; exit 2; }
       wanted+=("$2")
       shift ;;
-    --deadline)
+    --deadline)  # After so many seconds, it ends or leaves out every part that is not required.
       [[ ${2:-} =~ ^[0-9]+$ ]] || { usage >&2; exit 2; }
       deadline=$((10#$2))
       shift ;;
-    # By the day, so that the commit that repairs a failure meets the same part again.
-    --ci) wanted=("${required[@]}" clang-tidy "${others[$(git log -1 --format=%ct) / 86400 % ${#others[@]}]}") ;;
+    --ci) wanted=(lint "${all[@]}" clang-tidy) ;;
     -h | --help) usage; exit 0 ;;
     *) usage >&2; exit 2 ;;
   esac
   shift
 done
-[ "${#wanted[@]}" != 0 ] || wanted=("${usual[@]}")
+[ "${#wanted[@]}" != 0 ] || wanted=("${plain[@]}")
 
 logs=$(mktemp -d)
-touch "$logs/counts" "$logs/times"
+touch "$logs/counts" "$logs/times" "$logs/costly"
 trap 'end_build_ahead; rm -rf "$logs"' EXIT
 trap 'exit 130' INT
 
 say "install what is missing"
-needed=(--tests)
+needed=(--basic-tests)
+for part in "${wanted[@]}"; do [[ " ${plain[*]} " == *" $part "* ]] || needed=(--tests); done
 [[ " ${wanted[*]} " != *" packages "* ]] || needed+=(--package)
 [[ " ${wanted[*]} " != *" interop "* ]] || needed+=(--neighbours --clients)
 [[ " ${wanted[*]} " != *" last-release "* ]] || needed+=(--neighbours)
@@ -315,6 +352,10 @@ awk -F '\t' '!($3 in cpu) { names[++n] = $3 } { seconds[$3] += $1; cpu[$3] += $2
   END { for (i = 1; i <= n; i++) printf "%6.0f s %6.0f CPU s  %s\n", seconds[names[i]], cpu[names[i]], names[i] }' "$logs/times"
 read -r passed failed skipped < <(totals)
 [ "${#left_out[@]}" = 0 ] || echo "Left out: ${left_out[*]}. To run one: tests/run.sh --part ${left_out[0]}"
+if [ "${wanted[*]}" = "${plain[*]}" ]; then
+  echo "This ran the SQL files, the basic system tests, the unit tests and the simulation."
+  echo "It left out $(grep -cs :: "$logs/costly") costly system tests and the page's tests. To run those too: tests/run.sh --all"
+fi
 [ ! -s "$logs/again" ] || { echo; echo "What failed:"; cat "$logs/again"; }
 [ "$skipped" = 0 ] || echo "$skipped skipped: the reasons are above. This installs the servers that tests need: packaging/install-deps.sh --neighbours"
 echo "$passed passed, $failed failed"

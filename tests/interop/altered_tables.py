@@ -9,11 +9,11 @@ import os
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
-import run as runner  # noqa: E402
 from connectors import module  # noqa: E402
 from existing_tables import Lake, create_iceberg  # noqa: E402
 from support import harness  # noqa: E402
 from support.altered_targets import VALUES, follows_its_owner, keeps_meanings  # noqa: E402
+from support.scripts import run_all  # noqa: E402
 from support.sinks import sink_says, verify  # noqa: E402
 from support.targets import becomes  # noqa: E402
 from warehouse_servers import ClickHouse  # noqa: E402
@@ -167,4 +167,4 @@ if __name__ == "__main__":
     if len(sys.argv) < 2:
         sys.exit(__doc__)
     harness.WEIR = os.path.abspath(sys.argv[1])
-    sys.exit(runner.run_all([item for item in globals().items() if item[0].startswith("test_")], sys.argv[2:]))
+    sys.exit(run_all([item for item in globals().items() if item[0].startswith("test_")], sys.argv[2:]))

@@ -11,7 +11,6 @@ import signal
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
-import run as runner  # noqa: E402
 from connectors import S3, Mongo  # noqa: E402
 from support import harness  # noqa: E402
 from support.archives import (Vault, loses_only_the_last_uploads,  # noqa: E402
@@ -19,6 +18,7 @@ from support.archives import (Vault, loses_only_the_last_uploads,  # noqa: E402
 from support.harness import Server, wait_for  # noqa: E402
 from support.networks import FlakyHttp  # noqa: E402
 from support.restores import go_on_without_a_gap  # noqa: E402
+from support.scripts import run_all  # noqa: E402
 from support.three_nodes import STREAM, events  # noqa: E402
 
 COUNT = "SELECT count(*) FROM s"
@@ -111,4 +111,4 @@ if __name__ == "__main__":
         sys.exit(__doc__)
     harness.WEIR = os.path.abspath(sys.argv[1])
     os.environ["AWS_EC2_METADATA_DISABLED"] = "true"  # the S3 clients ask only the server that the test starts
-    sys.exit(runner.run_all([item for item in globals().items() if item[0].startswith("test_")], sys.argv[2:]))
+    sys.exit(run_all([item for item in globals().items() if item[0].startswith("test_")], sys.argv[2:]))

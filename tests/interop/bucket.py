@@ -14,7 +14,6 @@ import random
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
-import run as runner  # noqa: E402
 from connectors import S3  # noqa: E402
 from support import harness  # noqa: E402
 from support.archives import Vault  # noqa: E402
@@ -23,6 +22,7 @@ from support.harness import Server, free_ports, wait_for  # noqa: E402
 from support.neighbours import nginx  # noqa: E402
 from support.old_events import (SINK, STREAM, catches_up, follow_advice, load_back, once, send,  # noqa: E402
                                 send_files, take_snapshot)
+from support.scripts import run_all  # noqa: E402
 from support.sinks import verify  # noqa: E402
 from support.targets import becomes, settings  # noqa: E402
 from support.three_nodes import Cluster  # noqa: E402
@@ -164,4 +164,4 @@ if __name__ == "__main__":
     if len(sys.argv) < 2:
         sys.exit(__doc__)
     harness.WEIR = os.path.abspath(sys.argv[1])
-    sys.exit(runner.run_all([item for item in globals().items() if item[0].startswith("test_")], sys.argv[2:]))
+    sys.exit(run_all([item for item in globals().items() if item[0].startswith("test_")], sys.argv[2:]))

@@ -17,12 +17,12 @@ import tempfile
 import urllib.parse
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
-import run as runner  # noqa: E402
 from support import harness  # noqa: E402
 from support.harness import Server, Skip, free_ports  # noqa: E402
 from support.keys import Client, keys_variable  # noqa: E402
 from support.manual import MANUAL, blocks  # noqa: E402
 from support.neighbours import running  # noqa: E402
+from support.scripts import run_all  # noqa: E402
 from support.targets import becomes  # noqa: E402
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -119,4 +119,4 @@ if __name__ == "__main__":
         instrumented_program()
         sys.exit()
     harness.WEIR = os.path.abspath(sys.argv[1])
-    sys.exit(runner.run_all([item for item in globals().items() if item[0].startswith("test_")], sys.argv[2:]))
+    sys.exit(run_all([item for item in globals().items() if item[0].startswith("test_")], sys.argv[2:]))

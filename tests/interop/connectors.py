@@ -21,7 +21,6 @@ import tempfile
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
-import run as runner  # noqa: E402
 from jars import java  # noqa: E402
 from support import harness  # noqa: E402
 from support.databases import LogicalPostgres  # noqa: E402
@@ -30,6 +29,7 @@ from support.kafka import batch, produce  # noqa: E402
 from support.kafka_port import KafkaServer  # noqa: E402
 from support.neighbours import program  # noqa: E402
 from support.networks import FlakyHttp, FlakyTcp  # noqa: E402
+from support.scripts import run_all  # noqa: E402
 from support.silence import SilentRelay, outlives_silence  # noqa: E402
 from support.sinks import (ROWS, ROWS_STREAM, follows_restores_of_an_older_and_a_newer_backup,  # noqa: E402
                            has_written, iceberg_summaries, measured_verify, send_rows, send_scattered_days,
@@ -652,4 +652,4 @@ if __name__ == "__main__":
         sys.exit(__doc__)
     harness.WEIR = os.path.abspath(sys.argv[1])
     os.environ["AWS_EC2_METADATA_DISABLED"] = "true"  # the S3 clients ask only the server that the test starts
-    sys.exit(runner.run_all([item for item in globals().items() if item[0].startswith("test_")], sys.argv[2:]))
+    sys.exit(run_all([item for item in globals().items() if item[0].startswith("test_")], sys.argv[2:]))

@@ -22,10 +22,10 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "system"))
 
-import run as runner  # noqa: E402
 from support import harness  # noqa: E402
 from support.harness import Skip, wait_for  # noqa: E402
 from support.manual import MANUAL, blocks  # noqa: E402
+from support.scripts import run_all  # noqa: E402
 
 CHART = ROOT / "packaging/helm/weir"
 KEY, HEALTH_KEY, SECRET = "key-of-an-admin", "key-of-a-reader", "5" * 64
@@ -450,7 +450,7 @@ def main():
         os.execvpe("unshare", ["unshare", "--net", "--mount", "sh", "-ec", prepare, "sh", sys.executable, *sys.argv],
                    {**os.environ, "CONTAINERS_ARE_ISOLATED": "1"})
     harness.WEIR = os.path.abspath(sys.argv[1])
-    return runner.run_all([(name, test) for name, test in globals().items() if name.startswith("test_")], sys.argv[2:])
+    return run_all([(name, test) for name, test in globals().items() if name.startswith("test_")], sys.argv[2:])
 
 
 if __name__ == "__main__":

@@ -12,10 +12,10 @@ import sys
 import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
-from run import run_all  # noqa: E402
 from support import harness  # noqa: E402
 from support.neighbours import program  # noqa: E402
 from support.postgres import PostgresServer  # noqa: E402
+from support.scripts import run_all  # noqa: E402
 
 SOURCES = {"version": 2, "sources": [{"name": "shop", "schema": "public", "tables": [{
     "name": "orders",

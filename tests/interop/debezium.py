@@ -16,13 +16,13 @@ import tempfile
 
 from connectors import java
 
-import run as runner
 from support import harness
 from support.databases import LogicalPostgres
 from support.harness import free_ports, wait_for
 from support.kafka_port import KafkaServer
 from support.mirrors import CHANGES
 from support.neighbours import program
+from support.scripts import run_all
 from support.targets import becomes
 
 WORKER = """
@@ -163,4 +163,4 @@ if __name__ == "__main__":
     if len(sys.argv) < 2:
         sys.exit(__doc__)
     harness.WEIR = os.path.abspath(sys.argv[1])
-    sys.exit(runner.run_all([item for item in globals().items() if item[0].startswith("test_")], sys.argv[2:]))
+    sys.exit(run_all([item for item in globals().items() if item[0].startswith("test_")], sys.argv[2:]))

@@ -16,9 +16,9 @@ import uuid
 from decimal import Decimal
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
-import run as runner  # noqa: E402
 from connectors import S3, duckdb_with_iceberg, module  # noqa: E402
 from support import harness  # noqa: E402
+from support.scripts import run_all  # noqa: E402
 from support.sinks import has_written, respects_its_table, sink_says, verify  # noqa: E402
 from support.targets import STREAM, Folder, becomes, events, settings  # noqa: E402
 from support.three_nodes import reserve_port  # noqa: E402
@@ -373,4 +373,4 @@ if __name__ == "__main__":
         sys.exit(__doc__)
     harness.WEIR = os.path.abspath(sys.argv[1])
     os.environ["AWS_EC2_METADATA_DISABLED"] = "true"  # the S3 clients ask only the server that the test starts
-    sys.exit(runner.run_all([item for item in globals().items() if item[0].startswith("test_")], sys.argv[2:]))
+    sys.exit(run_all([item for item in globals().items() if item[0].startswith("test_")], sys.argv[2:]))

@@ -22,11 +22,11 @@ from typing import Any
 from connectors import module
 from jars import java
 
-import run as runner
 from support import harness
 from support.harness import Server, Skip, wait_for
 from support.kafka_port import KafkaServer, kafka_address
 from support.neighbours import program
+from support.scripts import run_all
 from support.three_nodes import Cluster
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -246,4 +246,4 @@ if __name__ == "__main__":
     if len(sys.argv) < 2:
         sys.exit(__doc__)
     harness.WEIR = os.path.abspath(sys.argv[1])
-    sys.exit(runner.run_all([item for item in globals().items() if item[0].startswith("test_")], sys.argv[2:]))
+    sys.exit(run_all([item for item in globals().items() if item[0].startswith("test_")], sys.argv[2:]))

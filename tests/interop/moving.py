@@ -15,13 +15,13 @@ import sys
 import threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
-import run as runner  # noqa: E402
 from connectors import Kafka, module  # noqa: E402
 from support import harness  # noqa: E402
 from support.harness import Server, wait_for  # noqa: E402
 from support.kafka import TOPIC, varint  # noqa: E402
 from support.kafka_port import KafkaServer, kafka_address, kcat  # noqa: E402
 from support.registry import avro, register  # noqa: E402
+from support.scripts import run_all  # noqa: E402
 from support.targets import becomes, settings  # noqa: E402
 from support.three_nodes import Cluster  # noqa: E402
 from support.topic_mirrors import definition, records, refusal, shows, verified, warnings  # noqa: E402
@@ -323,4 +323,4 @@ if __name__ == "__main__":
     if len(sys.argv) < 2:
         sys.exit(__doc__)
     harness.WEIR = os.path.abspath(sys.argv[1])
-    sys.exit(runner.run_all([item for item in globals().items() if item[0].startswith("test_")], sys.argv[2:]))
+    sys.exit(run_all([item for item in globals().items() if item[0].startswith("test_")], sys.argv[2:]))

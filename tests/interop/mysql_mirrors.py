@@ -14,10 +14,10 @@ import threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system"))
 
-import run as runner  # noqa: E402
 from support import harness, mysql_cases as cases  # noqa: E402
 from support.harness import peak_memory, wait_for  # noqa: E402
 from support.mysql import EQUAL, MariaDb, MySql, in_turn, shop_on  # noqa: E402
+from support.scripts import run_all  # noqa: E402
 from support.targets import becomes, workers_of  # noqa: E402
 
 # Runs the migrations of Django's own applications, each in a call of its own.
@@ -163,4 +163,4 @@ if __name__ == "__main__":
     if len(sys.argv) < 2:
         sys.exit(__doc__)
     harness.WEIR = os.path.abspath(sys.argv[1])
-    sys.exit(runner.run_all([item for item in globals().items() if item[0].startswith("test_")], sys.argv[2:]))
+    sys.exit(run_all([item for item in globals().items() if item[0].startswith("test_")], sys.argv[2:]))

@@ -18,10 +18,10 @@ import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
 from connectors import module  # noqa: E402
-from run import run_all  # noqa: E402
 from support import harness  # noqa: E402
 from support.databases import Postgres  # noqa: E402
 from support.postgres import PostgresServer  # noqa: E402
+from support.scripts import run_all  # noqa: E402
 
 AT = datetime.datetime(2026, 3, 29, 0, 30, 0, 123000, datetime.timezone.utc)
 

@@ -14,10 +14,10 @@ import sys
 import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
-import run as runner  # noqa: E402
 from support import harness  # noqa: E402
 from support.harness import Server, Skip, free_ports, wait_for  # noqa: E402
 from support.neighbours import program, running  # noqa: E402
+from support.scripts import run_all  # noqa: E402
 from support.targets import settings  # noqa: E402
 
 UNPACKED = pathlib.Path(__file__).resolve().parents[2] / "build" / "postfix"
@@ -93,4 +93,4 @@ if __name__ == "__main__":
     if len(sys.argv) < 2:
         sys.exit(__doc__)
     harness.WEIR = os.path.abspath(sys.argv[1])
-    sys.exit(runner.run_all([item for item in globals().items() if item[0].startswith("test_")], sys.argv[2:]))
+    sys.exit(run_all([item for item in globals().items() if item[0].startswith("test_")], sys.argv[2:]))

@@ -24,11 +24,11 @@ import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
 from connectors import S3, module  # noqa: E402
-from run import run_all  # noqa: E402
 from support import harness  # noqa: E402
 from support.kafka_port import kafka_address  # noqa: E402
 from support.neighbours import program  # noqa: E402
 from support.postgres import PostgresServer  # noqa: E402
+from support.scripts import run_all  # noqa: E402
 from support.targets import becomes  # noqa: E402
 
 AT = datetime.datetime(2026, 3, 29, 0, 30, 0, 123000, datetime.timezone.utc)

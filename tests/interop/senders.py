@@ -19,10 +19,10 @@ import urllib.parse
 import urllib.request
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system"))
-from run import run_all  # noqa: E402
 from support import foreign, harness  # noqa: E402
 from support.keys import keys_variable  # noqa: E402
 from support.neighbours import free_port, running  # noqa: E402
+from support.scripts import run_all  # noqa: E402
 from support.three_nodes import Cluster  # noqa: E402
 
 KEY = "till"  # it can only send

@@ -18,8 +18,8 @@ import duckdb
 import duckdb_extension_tpcds
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
-from run import run_all  # noqa: E402
 from support import harness  # noqa: E402
+from support.scripts import run_all  # noqa: E402
 
 # The key of each other table is its first column.
 FACTS = {"store_sales": "ss_item_sk, ss_ticket_number", "store_returns": "sr_item_sk, sr_ticket_number",

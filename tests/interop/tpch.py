@@ -19,8 +19,8 @@ import duckdb
 import duckdb_extension_tpch
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
-from run import run_all  # noqa: E402
 from support import harness  # noqa: E402
+from support.scripts import run_all  # noqa: E402
 
 KEYS = {"region": "r_regionkey", "nation": "n_nationkey", "supplier": "s_suppkey", "customer": "c_custkey",
         "part": "p_partkey",

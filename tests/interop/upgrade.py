@@ -17,7 +17,6 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "system"))
 
-from run import run_all  # noqa: E402
 from support import harness  # noqa: E402
 from support.archives import Vault, wait_for_state  # noqa: E402
 from support.databases import LogicalPostgres  # noqa: E402
@@ -27,6 +26,7 @@ from support.mirrors import CHANGES, Case  # noqa: E402
 from support.mqtt import Mosquitto  # noqa: E402
 from support.mysql import MariaDb  # noqa: E402
 from support.postgres import FLAG, connect, port_in  # noqa: E402
+from support.scripts import run_all  # noqa: E402
 from support.sharded import Sharded  # noqa: E402
 from support.targets import settings  # noqa: E402
 from support.three_nodes import PATIENCE, Cluster, Load, Node  # noqa: E402

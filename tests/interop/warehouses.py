@@ -19,12 +19,12 @@ import uuid
 from decimal import Decimal
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
-import run as runner  # noqa: E402
 from connectors import duckdb_with_iceberg, module  # noqa: E402
 from support import harness  # noqa: E402
 from support.harness import Server, wait_for  # noqa: E402
 from support.networks import FlakyHttp, FlakyTcp, Store, forward  # noqa: E402
 from support.restores import go_on_without_a_gap  # noqa: E402
+from support.scripts import run_all  # noqa: E402
 from support.silence import SilentRelay, outlives_silence  # noqa: E402
 from support.sinks import has_written, sink_says, three_differences, verify  # noqa: E402
 from support.targets import REFUSED, STREAM, VIEW, becomes, events, settings, survives_faults  # noqa: E402
@@ -488,4 +488,4 @@ if __name__ == "__main__":
         sys.exit(__doc__)
     harness.WEIR = os.path.abspath(sys.argv[1])
     os.environ["AWS_EC2_METADATA_DISABLED"] = "true"  # the S3 clients ask only the server that the test starts
-    sys.exit(runner.run_all([item for item in globals().items() if item[0].startswith("test_")], sys.argv[2:]))
+    sys.exit(run_all([item for item in globals().items() if item[0].startswith("test_")], sys.argv[2:]))

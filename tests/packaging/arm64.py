@@ -15,13 +15,13 @@ import tempfile
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(ROOT, "tests", "system"))
 
-import run as runner  # noqa: E402
 from support import harness  # noqa: E402
+from support.scripts import run_all  # noqa: E402
 from support.three_nodes import Cluster  # noqa: E402
 
 # The quickstart's answers, released data, and what depends on the signedness of char or on floating point.
-SYSTEM_TESTS = {"test_main_job": "test_example_file_equals", "test_released": "test_", "test_values": "test_",
-                "test_typed_expressions": "test_", "test_everyday_sql": "test_"}
+SYSTEM_TESTS = ("test_example_file_equals or test_released.py or test_values.py or test_typed_expressions.py or "
+                "test_everyday_sql.py")
 
 
 def output(*command: str) -> str:
@@ -65,6 +65,11 @@ def test_a_cluster_refuses_a_node_of_another_architecture() -> None:
         assert cluster.leader(cluster.others(stranger)).post("test", '{"n":1}')[1]["accepted"] == 1
 
 
+def test_system_tests_that_depend_on_the_processor() -> None:
+    subprocess.run(["/usr/bin/pytest", "-q", os.path.join(ROOT, "tests", "system"), "-k", SYSTEM_TESTS],
+                   env=dict(os.environ, WEIR=harness.WEIR), check=True)
+
+
 def main() -> int:
     if len(sys.argv) < 3:
         print(__doc__, file=sys.stderr)
@@ -77,10 +82,7 @@ def main() -> int:
         except OSError as error:
             print(f"error: this machine does not run arm64 programs ({error.strerror}): install qemu-user-binfmt")
             return 1
-        tests = [(name, test) for name, test in globals().items() if name.startswith("test_")]
-        tests += [(name, test) for name, test in runner.tests_of_all_topics()
-                  if test.__module__ in SYSTEM_TESTS and name.startswith(SYSTEM_TESTS[test.__module__])]
-        return int(runner.run_all(tests, sys.argv[3:]))
+        return int(run_all([item for item in globals().items() if item[0].startswith("test_")], sys.argv[3:]))
 
 
 if __name__ == "__main__":

@@ -20,10 +20,10 @@ import time
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(ROOT, "tests", "system"))
 
-import run as runner  # noqa: E402
 from support import harness, neighbours, targets, three_nodes  # noqa: E402
 from support.harness import Skip, wait_for  # noqa: E402
 from support.manual import MANUAL, README, blocks, pages  # noqa: E402
+from support.scripts import run_all  # noqa: E402
 
 INSTALL = os.path.join(MANUAL, "install.md")
 PACKAGES = None
@@ -324,7 +324,7 @@ def main():
         print(__doc__.split("\n")[0], file=sys.stderr)
         return 2
     PACKAGES = os.path.abspath(sys.argv[1])
-    return runner.run_all([(name, test) for name, test in globals().items() if name.startswith("test_")], sys.argv[2:])
+    return run_all([(name, test) for name, test in globals().items() if name.startswith("test_")], sys.argv[2:])
 
 
 if __name__ == "__main__":

@@ -378,7 +378,6 @@ def check_tests_mirror(cmake):
 def rule_tests():
     """(file:line, folder of tests/, full name, tags) of every test whose name begins with 'rule:'."""
     found = []
-    slow = read(os.path.join(ROOT, "tests", "system", "slow.txt")).split("\n")
     literal = r'"(?:[^"\\\n]|\\.)*"'
     for where, _, names in walk(os.path.join(ROOT, "tests")):
         folder = os.path.relpath(where, os.path.join(ROOT, "tests"))
@@ -397,7 +396,8 @@ def rule_tests():
                 for node in ast.walk(ast.parse(read(path))):
                     if isinstance(node, ast.FunctionDef):
                         title = (ast.get_docstring(node) or "").split("\n")[0]
-                        found.append((f"{shown}:{node.lineno}", folder, title, "[rule][slow]" if node.name in slow else "[rule]"))
+                        is_slow = "pytest.mark.slow" in map(ast.unparse, node.decorator_list)
+                        found.append((f"{shown}:{node.lineno}", folder, title, "[rule][slow]" if is_slow else "[rule]"))
     return [test for test in found if re.match(r"rule\s*:", test[2], re.I)]
 
 
@@ -427,7 +427,7 @@ def check_rules():
         if not shown[name]:
             fail("src/*/README.md", f"rule '{name}' has no test")
         elif name not in in_every_run:
-            fail("tests/system/slow.txt", f"lists every test of the rule '{name}', and one must be in every run")
+            fail("tests/system", f"every test of the rule '{name}' is marked as slow, and CI must run one")
         elif shown[name] != folders:
             fail("src/*/README.md", f"rule '{name}': its tests are in {', '.join(f'`{f}`' for f in sorted(shown[name]))}")
 

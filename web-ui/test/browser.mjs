@@ -14,6 +14,6 @@ export const patience = Number(process.env.PATIENCE ?? 300_000);
 export const delaySeed = process.env.DELAY || undefined;
 export const how = {
   timeout: patience,
-  executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium",
+  executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium-headless-shell",
   args: ["--no-sandbox", "--disable-gpu", `--disable-features=${[...playwright, ...unseen].join(",")}`],
 };

@@ -4,8 +4,10 @@
 // DELAY=SEED delays all traffic of the browser at random.
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
+import { once } from "node:events";
 import fs from "node:fs";
 import http from "node:http";
+import net from "node:net";
 import os from "node:os";
 import path from "node:path";
 import { after } from "node:test";
@@ -27,7 +29,8 @@ after(async () => {
 
 export class Node {
   // `args` of weir serve; `files`: what is written into its folder first, by name; `env`: beside this process's own.
-  static async start({ args = [], files = {}, env = {}, folder, port = 0 } = {}) {
+  static async start({ args = [], files = {}, env = {}, folder, port } = {}) {
+    port ??= (await freePorts(1))[0]; // It stays free for a restart.
     const node = new Node();
     node.owned = folder === undefined;
     node.folder = folder ?? fs.mkdtempSync(path.join(os.tmpdir(), "weir-page-"));
@@ -94,11 +97,20 @@ export async function startCluster() {
   return Object.fromEntries(await Promise.all(["n1", "n2", "n3"].map(async (name) => [name, await Node.start({ args: ["--node-id", name, "--cluster", list] })])));
 }
 
+// Ports that refuse connections, and that the kernel gives to no other test. A server can still listen on them.
+// Node.js cannot bind without listening, so a connection that outlives its listener holds each port.
 export async function freePorts(count) {
-  const listeners = await Promise.all(Array.from({ length: count }, () => new Promise((resolve) => { const s = http.createServer().listen(0, "127.0.0.1", () => resolve(s)); })));
-  const ports = listeners.map((s) => s.address().port);
-  await Promise.all(listeners.map((s) => new Promise((resolve) => s.close(resolve))));
-  return ports;
+  const reserve = async () => {
+    const listener = net.createServer().listen(0, "127.0.0.1");
+    await once(listener, "listening");
+    const { port } = listener.address();
+    const client = net.connect(port, "127.0.0.1");
+    const [accepted] = await once(listener, "connection");
+    listener.close();
+    for (const socket of [client, accepted]) socket.unref();
+    return port;
+  };
+  return Promise.all(Array.from({ length: count }, reserve));
 }
 
 // What a proxy does that takes a prefix away: everything below `prefix` goes to the node. While that is away it answers itself.

@@ -2,14 +2,13 @@
 import base64
 import hashlib
 import hmac
-import importlib
 import os
 import subprocess
 import tempfile
 
 from support import harness
 from support.harness import PATIENCE, wait_for
-from support.kafka import run_with_debian_python
+from support.kafka import confluent_kafka
 from support.kafka_port import SASL_AUTHENTICATE, SASL_HANDSHAKE, KafkaServer, Wire, kafka_address, kcat, pack
 from support.logins import KEYS, add_key, bearer, key_command, rows
 from support.neighbours import program
@@ -66,10 +65,7 @@ class Scram:
 
 
 def test_scram_kcat_and_confluent_kafka_log_in_with_both_hashes():
-    try:
-        confluent = importlib.import_module("confluent_kafka")
-    except ImportError:
-        return run_with_debian_python("scram_kcat_and_confluent")
+    confluent = confluent_kafka()
     with KafkaServer(env=KEYS) as server:
         for name in ("shop", "payroll"):
             rows(server, "ops", f"CREATE STREAM {name} (n INTEGER)")

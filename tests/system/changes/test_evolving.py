@@ -6,6 +6,8 @@ import os
 import tempfile
 import threading
 
+import pytest
+
 from support.connectors import state_of, stops
 from support.databases import LogicalPostgres
 from support.decimals import wait_for_column_files
@@ -216,6 +218,7 @@ def test_evolving_a_rename_that_cannot_be_followed_is_refused_whole():
             ["SELECT g FROM s WHERE k > 9"], ['SELECT sum(amount) AS "sum(n)" FROM s']]
 
 
+@pytest.mark.slow
 def test_evolving_a_table_changes_under_its_readers():
     with Server() as server:
         server.sql("CREATE STREAM s (k INTEGER) PARTITIONS 1")
@@ -402,6 +405,7 @@ def test_evolving_a_plain_view_in_another_shard_is_named_by_a_rename():
         assert home.sql("SELECT * FROM t, v") == [["a", 1, 2, "c", 1]]
 
 
+@pytest.mark.slow
 def test_evolving_three_nodes_stay_equal_while_senders_go_on_and_leaders_die():
     with PostgresTarget() as postgres, Folder() as folder, \
             Cluster(env=settings(None, pg=postgres.url, lake=folder.url)) as cluster:

@@ -4,6 +4,8 @@ import http.client
 import json
 import threading
 
+import pytest
+
 from support.evolving import iceberg_fields
 from support.harness import FORMAT, PATIENCE, wait_for
 from support.statements import settled
@@ -51,6 +53,7 @@ def store(cluster, event):
     return answers[0]
 
 
+@pytest.mark.slow
 def test_evolving_each_change_leaves_flows_and_sinks_equal_to_the_events():
     with PostgresTarget() as postgres, Folder() as folder, \
             Cluster(env=settings(None, pg=postgres.url, lake=folder.url)) as cluster:

@@ -3,6 +3,8 @@ import json
 import pathlib
 import random
 
+import pytest
+
 from support.evolving import columns_of, doctor, send, warnings_of
 from support.harness import FORMAT, Server, wait_for, wait_live
 from support.keys import Client, keys_variable
@@ -243,6 +245,7 @@ def test_replacing_with_keep_history_keeps_the_windows_that_lost_events():
         assert [row[0] for row in server.sql(hours)] == [7, 30] and server.sql("SELECT * FROM all_time") == [[0]]
 
 
+@pytest.mark.slow
 def test_replacing_keeps_history_without_a_build_when_all_events_are_gone():
     with Server() as server:
         server.sql("CREATE STREAM s (n INTEGER, ts TIMESTAMP, EVENT TIME ts IDLE AFTER 1s) PARTITIONS 1")
@@ -260,6 +263,7 @@ def test_replacing_keeps_history_without_a_build_when_all_events_are_gone():
         assert server.sql("SELECT n / 2, typeof(n) FROM v ORDER BY 1") == [[2.5, "real"], [3, "real"]]
 
 
+@pytest.mark.slow
 def test_replacing_waits_for_format_5_and_bounds_what_was_removed_before():
     with Server(env={"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
         server.sql("CREATE STREAM s (n INTEGER, ts TIMESTAMP, EVENT TIME ts MAX FUTURE 1s) PARTITIONS 1")

@@ -5,6 +5,8 @@ import os
 import random
 from typing import Any
 
+import pytest
+
 from support.applying import apply
 from support.harness import Server, wait_for
 from support.sharded import Sharded
@@ -140,6 +142,7 @@ def test_stored_sql_generated_statements() -> None:
     check_changes(False)
 
 
+@pytest.mark.slow
 def test_stored_sql_generated_plans() -> None:
     check_changes(True)
 

@@ -2,6 +2,8 @@
 import json
 import random
 
+import pytest
+
 from support.applying import alter, applies, change, definitions, edited, matches_its_definitions, planned, refuses
 from support.evolving import columns_of, doctor, send
 from support.harness import Server, wait_for
@@ -334,6 +336,7 @@ CREATE SINK ice FROM totals INTO lake('ice') FORMAT ICEBERG EVERY 100ms;
 """
 
 
+@pytest.mark.slow
 def test_view_columns_apply_keeps_the_totals_of_expired_events_on_three_nodes():
     later = edited(TOTALS.replace("total ", "revenue ").replace("(total)", "(revenue)"), "AS sales,",
                    "AS sales, max(n) AS largest,", "GROUP BY g", "GROUP BY g ALLOW PARTIAL")

@@ -7,6 +7,8 @@ import contextlib
 import os
 import random
 
+import pytest
+
 from support.ageing import DAY, Pipeline
 from support.archives import wait_for_state
 from support.harness import wait_for
@@ -245,6 +247,7 @@ def test_ageing_each_step_once():
     ages(STEPS, int(os.environ.get("SEED", 1)))
 
 
+@pytest.mark.slow
 def test_ageing_in_other_orders():
     first = int(os.environ.get("SEED", 1)) + 1
     for seed in range(first, first + 3):

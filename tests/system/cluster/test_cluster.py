@@ -7,6 +7,8 @@ import os
 import tempfile
 import threading
 
+import pytest
+
 from support.harness import PATIENCE, wait_for, wait_live
 from support.three_nodes import VIEW, Cluster, Load
 
@@ -123,6 +125,7 @@ def test_cluster_nodes_are_killed_and_stopped_under_load():
         load.check()
 
 
+@pytest.mark.slow
 def test_cluster_statements_survive_the_node_that_ran_them():
     with Cluster() as cluster:
         cluster.start()

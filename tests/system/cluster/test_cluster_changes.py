@@ -5,6 +5,8 @@ import shutil
 import socket
 import threading
 
+import pytest
+
 from support.harness import Server, wait_for
 from support.three_nodes import Cluster, Load, events, reserve_port
 
@@ -18,6 +20,7 @@ def restart(node):
     node.start()
 
 
+@pytest.mark.slow
 def test_cluster_grows_to_five_replaces_its_nodes_and_returns_to_three_while_nodes_are_killed():
     with Cluster(with_faults=True) as cluster:
         cluster.start()
@@ -169,6 +172,7 @@ def test_cluster_a_different_list_changes_no_members():
             assert [one["name"] for one in node.state()["nodes"]] == ["n1", "n2", "n3"]
 
 
+@pytest.mark.slow
 def test_cluster_a_directory_that_was_put_back_gets_a_copy_or_is_found_out():
     def save(node):
         node.stop()

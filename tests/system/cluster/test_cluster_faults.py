@@ -5,6 +5,8 @@ import json
 import os
 import time
 
+import pytest
+
 from support.disks import fill, small_disk
 from support.harness import PATIENCE, wait_for
 from support.three_nodes import Cluster, Load
@@ -43,6 +45,7 @@ def test_cluster_a_suspended_leader_does_not_answer_from_the_past():
         load.check()
 
 
+@pytest.mark.slow
 def test_cluster_links_are_cut():
     with Cluster() as cluster:
         cluster.start()
@@ -138,6 +141,7 @@ def test_cluster_a_hung_disk_stops_only_its_node():
         load.check()
 
 
+@pytest.mark.slow
 def test_cluster_full_disks_stop_writes_only_without_a_majority():
     with small_disk("400m") as a, small_disk("400m") as b, small_disk("400m") as c, Cluster(disks=[a, b, c]) as cluster:
         cluster.start()

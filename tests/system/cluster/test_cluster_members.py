@@ -5,6 +5,8 @@ import shutil
 import tarfile
 import time
 
+import pytest
+
 from support import harness
 from support.harness import wait_for, wait_live
 from support.released import RELEASED, gives_the_recorded_answers, knows_its_events
@@ -87,6 +89,7 @@ def test_cluster_grows_from_released_data_while_it_takes_writes():
         knows_its_events(n3)
 
 
+@pytest.mark.slow
 def test_cluster_a_node_that_missed_more_than_the_log_returns_by_itself():
     with Cluster({"WEIR_STORAGE_WAL_KEEP": "1MiB"}, with_faults=True) as cluster:
         cluster.start()
@@ -121,6 +124,7 @@ def test_cluster_a_node_that_missed_more_than_the_log_returns_by_itself():
         load.check()
 
 
+@pytest.mark.slow
 def test_cluster_a_lost_directory_is_replaced():
     with Cluster() as cluster:
         cluster.start()
@@ -172,6 +176,7 @@ def test_cluster_a_lost_directory_is_replaced():
         load.check()
 
 
+@pytest.mark.slow
 def test_cluster_a_damaged_node_gets_a_copy():
     with Cluster() as cluster:
         cluster.start()

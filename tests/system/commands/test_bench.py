@@ -5,6 +5,8 @@ import signal
 import subprocess
 import tempfile
 
+import pytest
+
 from support.harness import WEIR, wait_for
 
 EVERY = {"bench", "ok", "conditions", "bound_by"}
@@ -20,6 +22,7 @@ KINDS = {
 }
 
 
+@pytest.mark.slow
 def test_bench_of_each_kind_is_one_json_object_and_leaves_nothing():
     for kind, (members, words) in KINDS.items():
         with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:

@@ -3,7 +3,7 @@ import os
 import re
 import subprocess
 
-from support.harness import Skip
+from support.harness import ROOT, Skip
 from support.stand_ins import PASSES, Checkout
 
 # Stays until it is ended, with a server that has its own session, no environment and no parent.
@@ -23,16 +23,18 @@ CTEST = """
 mkdir -p "$2/Testing/Temporary" && touch "$2/Testing/Temporary/LastTest.log"
 echo "100% tests passed, 0 tests failed out of 20"
 """
+COLLECTS = '[ "$2" != --collect-only ] || { echo "a.py::test_one"; echo "b.py::test_two"; exit; }\n'
 REQUIRED = 24  # tidy, lint, the system tests, the page's tests and ctest's 20
+WITH_DEADLINE = ("tests/run.sh", "--ci", "--part", "slow", "--deadline", "4800")
 
 
-def checkout(slow=PASSES, day=0):
-    """All parts pass. The part of day 0 is `slow`."""
+def checkout(slow=PASSES):
+    """All parts pass."""
     tree = Checkout()
     for name in "tests/tidy/tidy.py", "tests/tidy/lint.py", "tests/tidy/clang_tidy.py", "bin/node":
         tree.stand_in(name, PASSES)
-    tree.stand_in("tests/system/run.py", f'[ "$2" = --slow ] || {{ {PASSES}; exit; }}\n{slow}')
-    tree.stand_in("bin/git", f"echo {day * 86400}")
+    tree.stand_in("bin/pytest", COLLECTS + f'[ "${{*: -1}}" = slow ] || {{ {PASSES}; exit; }}\n{slow}')
+    tree.env["PYTEST"] = tree.path("bin/pytest")
     tree.stand_in("bin/npm")
     tree.stand_in("bin/ctest", CTEST)
     tree.write("web-ui/package.json", "")
@@ -49,18 +51,50 @@ def summary(said):
     return re.findall(r"^ *\d+ s +\d+ CPU s  (.*)$", said, re.M)
 
 
-def test_ci_runs_the_optional_parts_last_and_times_the_builds_apart():
+def test_ci_runs_all_and_the_linters_and_times_the_builds_apart():
     with checkout() as tree:
         code, said = tree.run(".ci/run")
-        assert code == 0 and said.endswith(f"\n{REQUIRED + 2} passed, 0 failed\n") and "Left out" not in said, said
+        assert code == 0 and said.endswith(f"\n{REQUIRED + 1} passed, 0 failed\n") and "Left out" not in said, said
         assert "build of the unit tests" in summary(said), said
         assert [name for name in summary(said) if name != "build of the unit tests"] == [
-            "lint", "build of weir", "system", "page", "unit", "clang-tidy", "slow"], said
+            "lint", "build of weir", "system", "page", "unit", "clang-tidy"], said
+        assert tree.calls("pytest")[-1].endswith(" -m not slow")
+
+
+def test_ci_plain_run_installs_less_and_says_what_it_left_out():
+    with checkout() as tree:
+        code, said = tree.run("tests/run.sh")
+        assert code == 0 and tree.calls("install-deps.sh") == ["--basic-tests"] and not tree.calls("node"), said
+        assert tree.calls("pytest")[-1].endswith(" -m not costly and not slow")
+        assert said.endswith("It left out 2 costly system tests and the page's tests. To run those too: "
+                             "tests/run.sh --all\n21 passed, 0 failed\n"), said
+        code, said = tree.run("tests/run.sh", "--all")
+        assert code == 0 and tree.calls("install-deps.sh")[-1] == "--tests" and tree.calls("node"), said
+        assert tree.calls("pytest")[-1].endswith(" -m not slow") and "left out" not in said, said
+
+
+def test_ci_and_the_weekly_workflow_together_run_all_of_deep():
+    def words(path, pattern):
+        with open(os.path.join(ROOT, path)) as file:
+            return set(re.findall(r"[\w-]+", re.search(pattern, file.read(), re.M)[1]))
+
+    weekly = words(".github/workflows/weekly.yml", r"part: \[(.*)\]")
+    assert words("tests/run.sh", r"^deep=\((.*)\)") == words("tests/run.sh", r"--ci\) wanted=\((.*)\)") | weekly
+
+
+def test_ci_counts_what_pytest_reports():
+    for script, want in [('echo "7 passed, 3 deselected in 61.20s (0:01:01)"', "7 passed, 0 failed"),
+                         ('echo "2 failed, 7 passed, 1 skipped, 1 error in 0.50s"; exit 1', "7 passed, 3 failed"),
+                         ('echo "7 passed in 0.50s"; exit 2', "7 passed, 1 failed"),
+                         ('echo "no tests ran in 0.50s"; exit 5', "0 passed, 1 failed")]:
+        with checkout(slow=script) as tree:
+            code, said = tree.run("tests/run.sh", "--part", "slow")
+            assert said.endswith(f"\n{want}\n") and (code == 0) == want.endswith(" 0 failed"), said
 
 
 def test_ci_ends_a_hanging_part_at_the_deadline_with_all_its_processes():
     with checkout(slow=HANGS + 'echo "ok      test_one"; echo "5 passed, 0 failed"' + DEADLINE_PASSES + WAITS) as tree:
-        code, said = tree.run(".ci/run")
+        code, said = tree.run(*WITH_DEADLINE)
         assert code == 0 and "Left out: slow." in said, said
         assert said.endswith(f"\n{REQUIRED + 1} passed, 0 failed\n"), said
         assert not alive(tree) and not os.listdir(tree.path("tmp"))
@@ -89,7 +123,7 @@ def test_ci_counts_what_a_part_had_failed_before_the_deadline():
     # The deadline passes only once the run has the line.
     reports = 'echo "FAILED  test_one"; until grep -qs test_one "$TOP"/tmp/*/running; do :; done'
     with checkout(slow=HANGS + reports + DEADLINE_PASSES + WAITS) as tree:
-        code, said = tree.run(".ci/run")
+        code, said = tree.run(*WITH_DEADLINE)
         assert code == 1 and "Left out: slow." in said and "slow: FAILED  test_one" in said, said
         assert said.endswith(f"\n{REQUIRED + 1} passed, 1 failed\n"), said
 
@@ -102,8 +136,8 @@ def test_ci_fails_if_an_optional_part_fails():
 
 
 def test_ci_runs_only_the_required_parts_after_the_deadline():
-    with checkout(day=3) as tree:
-        code, said = tree.run(".ci/run", CI_DEADLINE_SECONDS="0")
+    with checkout() as tree:
+        code, said = tree.run("tests/run.sh", "--ci", "--part", "asan-sim", "--deadline", "0")
         assert code == 0 and "Left out: clang-tidy asan-sim." in said, said
         assert said.endswith(f"\n{REQUIRED} passed, 0 failed\n"), said
 
@@ -112,7 +146,7 @@ def test_ci_stops_after_a_failed_linter():
     with checkout() as tree:
         tree.stand_in("tests/tidy/lint.py", 'echo "0 passed, 1 failed"; exit 1')
         code, said = tree.run(".ci/run")
-        assert code == 1 and "Left out: system page unit clang-tidy slow." in said and not tree.calls("cmake"), said
+        assert code == 1 and "Left out: system page unit clang-tidy." in said and not tree.calls("cmake"), said
 
 
 def test_ci_compiles_the_unit_tests_beside_the_system_tests_and_never_twice_at_once():
@@ -126,7 +160,7 @@ def test_ci_compiles_the_unit_tests_beside_the_system_tests_and_never_twice_at_o
             {HANGS}
             nice >"$TOP/compiling"
             {WAITS}""")
-        tree.stand_in("tests/system/run.py", f'echo "priority $(cat "$TOP/compiling")"; {PASSES}')
+        tree.stand_in("bin/pytest", COLLECTS + f'echo "priority $(cat "$TOP/compiling")"; {PASSES}')
         code, said = tree.run("tests/run.sh")
         assert code == 0 and "priority 19" in said and not alive(tree), said
 
@@ -138,3 +172,4 @@ def test_ci_finds_the_unit_tests_of_a_new_group():
         assert code == 0, said
         assert [re.findall(r"(\w+)_test", call) for call in tree.calls("ctest")] == [
             ["apply", "room", "base", "os", "sim"], ["room", "base", "os"]]
+        assert tree.calls("ninja")[1].endswith(" engine_test fresh_test platform_test sim_test")

@@ -6,10 +6,13 @@ import signal
 import subprocess
 import tempfile
 
+import pytest
+
 from support.commands import Demo
 from support.harness import WEIR, Server, is_running, wait_for
 
 
+@pytest.mark.slow
 def test_demo_has_something_to_show_and_leaves_nothing():
     with Demo(env={"WEIR_AUTH_MODE": "keys", "WEIR_CONFIG": "/nonexistent"}) as demo:
         received, stored, duplicate, dead, refused = demo.sql(
@@ -75,6 +78,7 @@ def test_demo_whose_server_dies_says_so():
         assert os.listdir(demo.folder) == ["log"]
 
 
+@pytest.mark.slow
 def test_a_terminal_that_is_closed_ends_a_demo_and_its_folder():
     with Demo() as demo:
         demo.process.send_signal(signal.SIGHUP)

@@ -85,6 +85,13 @@ def test_compile_beside_tests_leaves_them_memory():
         assert build(tree, "--beside-tests")[2] == []
 
 
+def test_compile_counts_the_system_tests_that_the_cores_and_the_memory_carry():
+    for cores, free_mb, want in (2, 20000, 8), (16, 4000, 10), (2, 1700, 4), (2, 100, 1):
+        with Checkout() as tree:
+            tree.machine(cores, free_mb)
+            assert tree.run("packaging/compile.sh", "--test-jobs") == (0, f"{want}\n")
+
+
 def test_quickstart_says_before_it_installs_that_memory_is_too_small():
     with Checkout() as tree:
         tree.machine(2, 500)

@@ -5,6 +5,8 @@ import re
 import signal
 import subprocess
 
+import pytest
+
 from support.commands import Demo
 from support.harness import WEIR, is_running, wait_for
 
@@ -13,6 +15,7 @@ def weir(server, *words):
     return subprocess.run([WEIR, *words, "--server", server], capture_output=True, text=True, timeout=60, check=False)
 
 
+@pytest.mark.slow
 def test_demo_of_three_nodes_survives_the_kill_that_it_suggests():
     with Demo("--nodes", "3") as demo:
         listed = re.findall(r"(n\d)  (http://\S+)  pid (\d+)  (\w+)", demo.log())

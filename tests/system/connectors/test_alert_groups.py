@@ -1,6 +1,8 @@
 """Alerts whose queries have groups, with and without EACH, and the share of a limit that a flow uses."""
 import json
 
+import pytest
+
 from support.alerts import DOWN, QUICK, change, hears, wait_for_checks
 from support.harness import Server, problem, wait_for
 from support.listeners import Chat
@@ -115,6 +117,7 @@ def test_alert_limits_show_in_sys_views() -> None:
         assert server.sql("SELECT state FROM sys.alerts WHERE name = 'sys.view_limit'") == [["ok"]]
 
 
+@pytest.mark.slow
 def test_alert_limits_fire_at_four_fifths() -> None:
     with Chat() as chat, Server(env={**chat.env(), **QUICK}) as server:
         server.sql("CREATE STREAM e (ts TIMESTAMP, EVENT TIME ts DELAY 30d) PARTITIONS 1")

@@ -2,6 +2,8 @@
 import json
 import pathlib
 
+import pytest
+
 from support.alerts import DOWN, alert_row, change, wait_for_checks
 from support.harness import Server, wait_for
 from support.mail import ANN, BOB, PASSWORD, MailServer
@@ -176,6 +178,7 @@ def test_mail_test_greets_with_a_full_name_and_names_the_recipients():
             assert "." in mail.seen("recipient")[-1]["greeting"] and not mail.seen("mail")
 
 
+@pytest.mark.slow
 def test_mail_waits_for_a_slow_server_after_the_last_dot():
     with MailServer() as slow, MailServer() as quick, \
             Server(env=settings(slow.folder, ops=slow.connection(), quick=quick.connection())) as server:

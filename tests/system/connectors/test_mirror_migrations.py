@@ -6,6 +6,8 @@ import random
 import signal
 import subprocess
 
+import pytest
+
 from support.alerts import send, wait_for_checks
 from support.databases import LogicalPostgres
 from support.harness import Server
@@ -108,6 +110,7 @@ def test_mirror_migrations_give_reserved_names_a_prefix():
     side_by_side(reserved_names)
 
 
+@pytest.mark.slow
 def test_mirror_migrations_give_readers_the_column_that_takes_a_name():
     side_by_side(same_type, other_type, in_one_transaction, reader_in_the_way, own_table, swapped_names)
 
@@ -303,6 +306,7 @@ def new_keys(t):
     assert verified(t) == EQUAL
 
 
+@pytest.mark.slow
 def test_mirror_migrations_change_types_and_keys_under_views_and_sinks():
     side_by_side(new_types, no_null, new_keys)
 
@@ -460,11 +464,13 @@ def first_sources_at_once(t):
     assert t.there("SELECT count(*) FROM pg_replication_slots WHERE slot_name LIKE 'weir_@%'") == ["1"]
 
 
+@pytest.mark.slow
 def test_mirror_migrations_change_the_tables_of_a_source():
     side_by_side(other_tables, next_source, column_list, values_and_advice, keys_of_events, keys_of_late_events,
                  alone=[first_sources_at_once])
 
 
+@pytest.mark.slow
 def test_mirror_migrations_from_a_generator_survive_kills():
     """SEED and MIGRATIONS choose others."""
     with LogicalPostgres() as postgres, Server(env=settings(None, pg=postgres.url)) as server:

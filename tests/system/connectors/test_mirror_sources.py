@@ -1,4 +1,6 @@
 """Sources of several PostgreSQL tables: one slot, copies in pieces, VERIFY, migrations and odd values."""
+import pytest
+
 from support.databases import LogicalPostgres
 from support.harness import Server
 from support.keys import Client, keys_variable
@@ -94,6 +96,7 @@ def verify(t):
     t.is_refused("is paused", statement="ALTER SOURCE @ VERIFY")
 
 
+@pytest.mark.slow
 def test_mirror_sources_take_schemas_copy_in_pieces_and_verify():
     side_by_side(patterns, pieces, verify)
 
@@ -196,6 +199,7 @@ def odd_values(t):
     table_is(t, "a", "stopped", '{"id":1}')
 
 
+@pytest.mark.slow
 def test_mirror_sources_follow_migrations_and_replace_odd_values():
     side_by_side(columns_follow, columns_stay, no_longer_generated, odd_values, alone=[migrated_at_once])
 

@@ -3,6 +3,8 @@ import os
 import shutil
 import subprocess
 
+import pytest
+
 from support.databases import LogicalPostgres
 from support.harness import Server, wait_for
 from support.mirrors import CHANGES, LARGE, Case, open_transaction, side_by_side
@@ -231,6 +233,7 @@ def lost_slots(t):
                    f"SELECT 1 FROM pg_publication WHERE pubname = '{slot}'") == []
 
 
+@pytest.mark.slow
 def test_mirrors_keep_every_row_and_value():
     side_by_side(lost_slots, stream_misses_nothing, rejected_rows, new_columns, values_of_types,
                  keys_and_truncate, stream_of_changes, unchanged_values, no_key, partitions, migrations)

@@ -11,6 +11,8 @@ import re
 import subprocess
 import threading
 
+import pytest
+
 from support.databases import Postgres
 from support.harness import wait_for
 from support.targets import becomes, settings
@@ -210,5 +212,6 @@ def test_mirrors_under_load_with_a_role_that_only_reads():
                        "PUBLICATION 'everything'")
 
 
+@pytest.mark.slow
 def test_mirrors_under_load_with_a_publication_of_their_own():
     mirrors_a_database("CREATE ROLE weir LOGIN REPLICATION IN ROLE postgres", "")

@@ -9,6 +9,8 @@ import subprocess
 import tempfile
 import threading
 
+import pytest
+
 from support.archives import Vault
 from support.disks import fill, small_disk, wait_until_full
 from support.harness import Server, preloaded, wait_for
@@ -283,6 +285,7 @@ def test_mqtt_a_restored_copy_takes_no_message_from_the_original():
             shows(copy, "SELECT count(*) FROM s WHERE n >= 20", [[10]])
 
 
+@pytest.mark.slow
 def test_mqtt_stores_each_message_once_through_kills_a_full_disk_and_a_restart_of_the_broker():
     with contextlib.ExitStack() as stack:
         broker = stack.enter_context(Mosquitto())

@@ -9,6 +9,8 @@ import tempfile
 import threading
 import time
 
+import pytest
+
 from support.archives import Vault
 from support.connectors import state_of, stops
 from support.disks import leave_free, small_disk
@@ -97,6 +99,7 @@ def test_old_events_a_repeat_replaces_its_file_and_a_disk_snapshot_does_not():
         assert load_back(server) == once(range(40)) and not source_warnings(server)
 
 
+@pytest.mark.slow
 def test_old_events_wait_for_their_format():
     with tempfile.TemporaryDirectory() as data, MoodyStore() as store, Vault(lake=lake_of(store)) as vault:
         unpack(WITH_JOINED_REFRESHES, "clean", data + "/d")

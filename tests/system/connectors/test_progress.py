@@ -8,6 +8,8 @@ import socket
 import struct
 import tempfile
 
+import pytest
+
 from support.alerts import QUICK
 from support.databases import LogicalPostgres
 from support.harness import Server
@@ -61,6 +63,7 @@ def conditions(server):
     return {(name, subject) for name, subject in server.sql("SELECT name, object FROM sys.conditions")}
 
 
+@pytest.mark.slow
 def test_progress_each_kind_of_connector_is_behind_while_its_work_is_refused():
     with contextlib.ExitStack() as stack:
         enter = stack.enter_context

@@ -4,6 +4,8 @@ import json
 import subprocess
 import tempfile
 
+import pytest
+
 from support.archives import wait_for_state
 from support.databases import LogicalPostgres
 from support.harness import Server
@@ -26,6 +28,7 @@ def count_in(postgres: LogicalPostgres, table: str) -> int:
     return int(postgres.rows(f"SELECT count(*) FROM {table}")[0]) if exists else 0
 
 
+@pytest.mark.slow
 def test_silence_shows_as_lag_and_each_kind_of_connector_recovers() -> None:
     with contextlib.ExitStack() as stack:
         enter = stack.enter_context

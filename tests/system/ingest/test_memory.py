@@ -8,7 +8,11 @@ import select
 import socket
 import threading
 
+import pytest
+
 from support.harness import Server, forget_peak_memory, peak_memory, resident_bytes, wait_for
+
+pytestmark = pytest.mark.alone
 
 LIMIT = 512 << 20  # [limits] memory by default
 STREAM_SQL = "CREATE STREAM t (event_id TEXT, event_type TEXT, n INTEGER, DEDUP KEY (event_id) WITHIN 1h)"
@@ -60,10 +64,12 @@ def check_stays_within(bodies, headers, events):
         assert peak < LIMIT, f"{peak >> 20} MiB"
 
 
+@pytest.mark.slow
 def test_memory_bodies_of_sixty_megabytes_at_once_are_stored_or_answered_503():
     check_stays_within([small_events(i, 490_000) for i in range(8)], {}, 490_000)
 
 
+@pytest.mark.slow
 def test_memory_an_upload_that_is_refused_gets_its_answer_however_long_it_goes_on():
     head = b"POST /v1/streams/t/events HTTP/1.1\r\nHost: localhost\r\nContent-Length: 59000000\r\n\r\n"
     with Server() as server, contextlib.ExitStack() as stack:
@@ -103,6 +109,7 @@ def test_memory_events_of_ten_megabytes_at_once_are_stored_or_answered_503():
     check_stays_within([large_events(i, 6) for i in range(8)], {}, 6)
 
 
+@pytest.mark.slow
 def test_memory_compressed_bodies_take_turns():
     check_stays_within([gzip.compress(small_events(i, 490_000), 1) for i in range(8)], {"Content-Encoding": "gzip"}, 490_000)
 
@@ -135,6 +142,7 @@ def test_memory_answers_that_nobody_reads_have_a_bound_together():
         wait_for(lambda: resident_bytes(server) < before + (128 << 20), "their memory is the system's again")
 
 
+@pytest.mark.slow
 def test_memory_rows_that_are_six_times_as_large_as_json_leave_in_parts():
     """Control characters: a row of 32 MB is 190 as JSON. Five queries run at a time, from three callers at least."""
     query = b"WITH x AS MATERIALIZED (SELECT replace(hex(zeroblob(7900000)), '0', char(1)) AS t) SELECT t, t AS u FROM x"
@@ -158,6 +166,7 @@ def test_memory_rows_that_are_six_times_as_large_as_json_leave_in_parts():
         wait_for(lambda: resident_bytes(server) < before + (64 << 20), "their memory is the system's again")
 
 
+@pytest.mark.slow
 def test_memory_large_rows_of_a_view_reach_all_who_follow_it_in_turn():
     """Rows of 15 MB, 23 as JSON, for eight readers; two more take nothing, and the others wait until these are let go."""
     pad = "x" * 9 + "#"

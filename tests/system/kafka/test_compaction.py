@@ -7,6 +7,8 @@ import tempfile
 from collections.abc import Callable
 from typing import Any
 
+import pytest
+
 from support.disks import flip, segments
 from support.harness import FORMAT, noise, wait_for
 from support.kafka import TOPIC, batch, crc32c, new_producer, produce, retried
@@ -128,6 +130,7 @@ def test_compaction_lets_a_sink_that_is_behind_count_its_lag() -> None:
         wait_for(lambda: server.sql("SELECT lag FROM sys.sinks") == [[7]], "its lag")
 
 
+@pytest.mark.slow
 def test_compaction_leaves_the_same_records_on_nodes_that_die_are_away_or_damaged() -> None:
     with Cluster({"WEIR_STORAGE_WAL_KEEP": "1MiB"}, with_faults=True) as cluster:
         for node in cluster.nodes:

@@ -1,12 +1,11 @@
 """Consumer groups: real consumers, their lag, restarts, failovers and the data format."""
-import importlib
 import json
 from collections.abc import Callable
 from typing import Any
 
 from support import kafka_port as kafka
 from support.harness import Server, becomes_true, wait_for
-from support.kafka import batch, produce, run_with_debian_python
+from support.kafka import batch, confluent_kafka, produce
 from support.kafka_port import KafkaServer, Wire, kafka_address, kcat, one_partition, pack
 from support.three_nodes import Cluster, Node
 
@@ -23,10 +22,7 @@ def group_command(server: Server, *words: str) -> Any:
 
 
 def test_kafka_two_consumers_share_partitions_and_read_each_event_once() -> None:
-    try:
-        confluent = importlib.import_module("confluent_kafka")
-    except ImportError:
-        return run_with_debian_python("two_consumers_share_partitions")
+    confluent = confluent_kafka()
     with KafkaServer() as server:
         send_numbers(server, range(1), partitions=4)
         settings = {"bootstrap.servers": server.kafka, "group.id": "g", "auto.offset.reset": "earliest",

@@ -4,16 +4,17 @@ KAFKA_KILLS=20 kills that many leaders under the client, instead of 2."""
 import contextlib
 import glob
 import hashlib
-import importlib
 import os
 import struct
 import tempfile
 import threading
 from typing import Any
 
+import pytest
+
 from support import three_nodes
 from support.harness import PATIENCE, wait_for
-from support.kafka import INIT_PRODUCER_ID, PRODUCE, TOPIC, batch, produce, run_with_debian_python
+from support.kafka import INIT_PRODUCER_ID, PRODUCE, TOPIC, batch, confluent_kafka, produce
 from support.kafka_port import LEAVE_GROUP, LIST_OFFSETS, OFFSET_FETCH, KafkaServer, Wire, kcat, one_partition, pack
 from support.kafka_transactions import (CONCURRENT, END_TXN, FENCED, NOT_ALLOWED, OLD_EPOCH, WRONG_PRODUCER,
                                         WRONG_STATE, Producer, ask_flexible, compact, patiently)
@@ -314,11 +315,9 @@ def copy_until(confluent: Any, addresses: str, is_over: threading.Event) -> None
                     producer.commit_transaction(PATIENCE) if commits else producer.abort_transaction(PATIENCE)
 
 
+@pytest.mark.slow
 def test_kafka_transactions_copy_between_shards_once_through_leader_kills() -> None:
-    try:
-        confluent = importlib.import_module("confluent_kafka")
-    except ImportError:
-        return run_with_debian_python("transactions_copy_between_shards")
+    confluent = confluent_kafka()
     addresses: list[str] = []
     with tempfile.TemporaryDirectory() as folder, \
             Sharded((3, 3), prepare=lambda node: add_kafka_port(node, addresses),

@@ -5,6 +5,8 @@ import random
 import tempfile
 from typing import Any
 
+import pytest
+
 from support.customers import (IDS, access, answer, flows, queries, relations, result, rows_of, send, token_of,
                                wait_until_live)
 from support.harness import Server, wait_for
@@ -96,6 +98,7 @@ def test_customers_get_the_same_answers_also_after_changes_and_a_restore() -> No
             twins.check()
 
 
+@pytest.mark.slow
 def test_customers_get_the_same_answers_on_followers_and_across_shards() -> None:
     with tempfile.NamedTemporaryFile("w") as secret:
         secret.write(os.urandom(32).hex())

@@ -4,6 +4,8 @@ import subprocess
 import tempfile
 from pathlib import Path
 
+import pytest
+
 from laws import kinds
 from laws.choices import Choices, simplest
 from laws.comparisons import Comparison, shrunk
@@ -56,6 +58,7 @@ def test_laws_interruptions_are_invisible():
     holds("interruptions", "leaders")
 
 
+@pytest.mark.slow
 def test_laws_hold_for_another_seed():
     holds(*PARTS, seed=2)
 

@@ -9,6 +9,8 @@ import subprocess
 import uuid
 from typing import Any
 
+import pytest
+
 from support import harness
 from support.databases import Postgres
 from support.harness import wait_for
@@ -54,6 +56,7 @@ def is_as_promised(question: str, ours: Any, theirs: Any, manual: str) -> bool:
     return bool(ours == theirs)
 
 
+@pytest.mark.slow
 def test_postgres_dialect_gives_the_answers_of_postgresql() -> None:
     with open(os.path.join(os.path.dirname(__file__), "postgres_questions.sql"), encoding="utf-8") as file:
         questions = file.read().split("\n\n")[1:]

@@ -8,6 +8,8 @@ import shutil
 import socket
 import subprocess
 
+import pytest
+
 from support import harness
 from support.archived_streams import COUNT, DAY, ahead, begin, refused_start, send
 from support.archives import (Vault, index_of, loses_only_the_last_uploads, stored_numbers,
@@ -25,11 +27,13 @@ from support.targets import Receiver, becomes, settings, workers_of
 from support.three_nodes import STREAM, VIEW, Cluster, events, reserve_port
 
 
+@pytest.mark.slow
 def test_archive_survives_a_killed_leader_a_drop_and_wiped_disks():
     with Vault() as vault:
         survives_a_drop_and_the_loss_of_all_disks(vault)
 
 
+@pytest.mark.slow
 def test_archive_lacks_only_the_last_uploads_after_a_kill_of_all_nodes():
     with Vault() as vault:
         loses_only_the_last_uploads(vault)
@@ -397,6 +401,7 @@ def test_archive_of_three_nodes_has_no_gap_after_a_delete_and_a_stop_of_all():
         assert [row["kind"] for row in vault.rows("delete", "gap")] == ["delete"] and vault.restored(COUNT) == [[11]]
 
 
+@pytest.mark.slow
 def test_archive_that_is_away_holds_up_a_delete_for_a_minute():
     with Vault() as vault, Server(env=vault.env) as server:
         begin(vault, server)
@@ -489,6 +494,7 @@ def test_archive_has_its_connection_to_itself_and_waits_for_the_format():
         assert "is intact" in vault.run("verify", "--config", file.name)
 
 
+@pytest.mark.slow
 def test_archive_of_two_shards():
     with Vault() as vault, Sharded(env=vault.env) as cluster:
         cluster.start()

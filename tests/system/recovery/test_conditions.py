@@ -15,6 +15,8 @@ import tempfile
 from collections.abc import Iterator
 from unittest import mock
 
+import pytest
+
 from support import harness
 from support.alerts import QUICK
 from support.disks import fill, small_disk
@@ -67,6 +69,7 @@ def shows(server: Server, name: str) -> list[str]:
     return objects
 
 
+@pytest.mark.slow
 def test_conditions_a_frozen_single_node_is_not_ready_alerts_and_recovers() -> None:
     with Chat() as chat, loop_disk() as point, contextlib.ExitStack() as stack:
         env = {**chat.env(), "WEIR_ALERTS_TO": "ops"}
@@ -103,6 +106,7 @@ def test_conditions_are_sent_although_the_log_is_frozen_too() -> None:
                 assert "alert_firing alert=sys.disk_hung" in log.read()
 
 
+@pytest.mark.slow
 def test_conditions_name_the_frozen_node_of_a_cluster() -> None:
     with Chat() as chat, loop_disk() as point:
         disks = [point, chat.folder + "/n2", chat.folder + "/n3"]
@@ -120,6 +124,7 @@ def test_conditions_name_the_frozen_node_of_a_cluster() -> None:
             assert chat.states("sys.disk_hung", "n1") == ["firing", "resolved"]
 
 
+@pytest.mark.slow
 def test_conditions_a_slow_leader_hands_over_only_to_a_quick_disk() -> None:
     with Chat() as chat, Cluster({**chat.env(), "WEIR_ALERTS_TO": "ops"}, with_faults=True) as cluster:
         cluster.start()
@@ -258,6 +263,7 @@ def test_conditions_come_first_in_a_short_status_on_a_terminal() -> None:
         assert len(re.findall(rb"^s\d\d", server.cli("status").stdout, re.M)) == 20
 
 
+@pytest.mark.slow
 def test_a_worker_that_is_slow_to_die_is_reaped() -> None:
     ptrace_seize = 0x4206  # its parent learns of its end only after the tracer has
     with Server() as server:

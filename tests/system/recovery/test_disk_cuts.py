@@ -6,6 +6,8 @@ import json
 import os
 import time
 
+import pytest
+
 from support.applying import applies
 from support.archives import Vault
 from support.disks import fill, free_mib, leave_free, small_disk, wait_until_full
@@ -73,6 +75,7 @@ def test_disk_cuts_statements():
         assert info(server)["settings"]["retain_min"] == "5d"
 
 
+@pytest.mark.slow
 def test_disk_cuts_let_a_sender_write_five_times_the_disk():
     with small_disk("400m") as point, Server(data=point, env={"WEIR_ALERTS_EVERY": "100ms"}) as server:
         server.sql("CREATE STREAM young (a TEXT) PARTITIONS 1 RETAIN 30d MIN 1d")
@@ -130,6 +133,7 @@ def test_disk_cuts_spare_what_a_lossless_sink_has_not_written():
         becomes(lambda: server.sql("SELECT written FROM sys.sinks"), [[8 * 7]], "all events")
 
 
+@pytest.mark.slow
 def test_disk_cuts_follow_a_build_that_ends_on_a_full_disk():
     slow = "SELECT count(*) AS n, sum(length(regexp_replace(a, '[a-m]', 'xx', 'g'))) AS size FROM s"
     with small_disk("400m") as point, Server(data=point) as server, concurrent.futures.ThreadPoolExecutor() as pool:
@@ -193,6 +197,7 @@ def test_disk_cuts_ignore_the_peak_of_another_program_and_tell_readers_of_a_cut(
         assert "cut_events" in warnings_of(server, "SELECT count(*) FROM s WHERE ts > now() - 7d")
 
 
+@pytest.mark.slow
 def test_disk_cuts_go_on_when_a_second_disk_fills_beside_a_stuck_one():
     with contextlib.ExitStack() as stack:
         points = [stack.enter_context(small_disk(size)) for size in ("1200m", "500m", "400m")]
@@ -221,6 +226,7 @@ def test_disk_cuts_warn_a_group_by_the_time_that_the_disk_can_hold():
         assert first_offset(server) == 0
 
 
+@pytest.mark.slow
 def test_disk_cuts_make_room_for_a_large_request_that_is_refused():
     with small_disk("900m") as point, Server(data=point) as server:
         server.sql("CREATE STREAM s (a TEXT) PARTITIONS 1 RETAIN 30d MIN 1ms")

@@ -10,6 +10,8 @@ import struct
 import subprocess
 import tempfile
 
+import pytest
+
 from support import harness
 from support.disks import diagnosis, doctor
 from support.harness import Server
@@ -437,6 +439,7 @@ def test_a_damaged_state_store_is_named():
         assert found["result"] == "failed" and found["found"].startswith(path + ": "), found
 
 
+@pytest.mark.slow
 def test_a_database_that_was_cut_within_a_page_gives_no_wrong_answer():
     """After kill -9, when SQLite's log stands beside it and SQLite does not compare the file's length."""
     asked = ("SELECT received, stored FROM sys.counters", "SELECT window_start, n FROM v", "SELECT id, _append_time FROM s ORDER BY _partition, _offset")
@@ -473,6 +476,7 @@ def test_a_database_that_was_cut_within_a_page_gives_no_wrong_answer():
             assert failures > 0
 
 
+@pytest.mark.slow
 def test_doctor_survives_cut_missing_and_foreign_files():
     with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:
         whole = filled(folder)

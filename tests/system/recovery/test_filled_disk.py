@@ -3,6 +3,8 @@ import json
 import pathlib
 import shutil
 
+import pytest
+
 from support.disks import small_disk
 from support.harness import Server, noise, wait_for, wait_live
 from support.kafka import batch, produce
@@ -76,10 +78,12 @@ def test_filled_disk_derived_streams_and_their_readers():
     fills("360m", derived, noise(20_000), [500, 20], "v", "DROP STREAM t CASCADE")
 
 
+@pytest.mark.slow
 def test_filled_disk_table_in_the_largest_requests():
     fills("700m", TABLE, noise(64_000), [1040, 50], "t", "DROP TABLE t")
 
 
+@pytest.mark.slow
 def test_filled_disk_narrow_rows():
     counted = TABLE + ["CREATE MATERIALIZED VIEW v AS SELECT k, count(*) AS n FROM t GROUP BY k"]
     fills("260m", counted, "x", [80_000, 10_000], "v", "DROP TABLE t CASCADE")

@@ -3,6 +3,8 @@ import contextlib
 import json
 import os
 
+import pytest
+
 from support.disks import is_allocated, small_disk
 from support.harness import noise, wait_for
 from support.three_nodes import Cluster
@@ -30,9 +32,11 @@ def fill_a_follower_and_free_it(statement: str) -> None:
         wait_for(lambda: is_allocated(os.path.join(small.dir, "weir.reserve")), "the reserve")
 
 
+@pytest.mark.slow
 def test_a_full_follower_recovers_after_a_drop() -> None:
     fill_a_follower_and_free_it("DROP STREAM s")
 
 
+@pytest.mark.slow
 def test_a_full_follower_recovers_after_a_shorter_retain() -> None:
     fill_a_follower_and_free_it("ALTER STREAM s SET RETAIN 1s")

@@ -9,6 +9,8 @@ import sqlite3
 import subprocess
 import threading
 
+import pytest
+
 from support.archives import Vault
 from support.damage import refusal
 from support.deletions import ANN, check_doctor, files_with, send, wait_until_done
@@ -117,6 +119,7 @@ def cut_tail(path):
     os.truncate(path, os.path.getsize(path) * 9 // 10)
 
 
+@pytest.mark.slow
 def test_large_tables_survive_kills_and_keep_no_deleted_value():
     with Server(env=SMALL) as server:
         people = People(server)
@@ -141,6 +144,7 @@ def test_large_tables_survive_kills_and_keep_no_deleted_value():
         check_doctor(server)
 
 
+@pytest.mark.slow
 def test_large_tables_come_back_from_a_backup_and_from_the_archive():
     with Vault() as vault, Server(env=vault.env | SMALL) as server:
         people = People(server)
@@ -202,6 +206,7 @@ def test_large_tables_with_damage_give_no_wrong_row():
         assert "view.db" in refusal(data)
 
 
+@pytest.mark.slow
 def test_large_tables_are_right_or_refused_after_damage_to_what_a_start_rolls_back():
     with Server(env=SMALL) as server:
         people = People(server)
@@ -227,6 +232,7 @@ def test_large_tables_are_right_or_refused_after_damage_to_what_a_start_rolls_ba
         assert outcomes[-1] == "right", outcomes
 
 
+@pytest.mark.slow
 def test_large_tables_are_copied_to_a_wiped_and_a_damaged_node_and_erased_on_all():
     with Cluster(env=SMALL) as cluster:
         cluster.start()

@@ -12,6 +12,8 @@ import shutil
 import subprocess
 import tempfile
 
+import pytest
+
 from support import harness
 from support.applying import matches_its_definitions
 from support.harness import Server, preloaded
@@ -149,6 +151,7 @@ def test_released_archive_is_restored_with_the_same_answers():
     restores_its_archive(WITH_JOINED_REFRESHES, "0:101")
 
 
+@pytest.mark.slow
 def test_released_cluster_starts_with_the_same_answers():
     starts_as_a_cluster(WITH_CLUSTERS, "0:92")
     starts_as_a_cluster(WITH_FLOWS, "0:101")

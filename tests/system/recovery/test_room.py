@@ -4,6 +4,8 @@ import os
 import shutil
 import subprocess
 
+import pytest
+
 from support.deletions import check_doctor
 from support.disks import small_disk
 from support.harness import Server, noise, wait_for, wait_live
@@ -90,6 +92,7 @@ def test_room_of_a_view_comes_back_although_no_copy_of_the_others_fits():
         check_doctor(server)
 
 
+@pytest.mark.slow
 def test_room_of_late_rows_comes_back():
     with small_disk("500m") as point, Server(data=point, env=QUICK) as server:
         server.sql(STREAM)
@@ -102,6 +105,7 @@ def test_room_of_late_rows_comes_back():
         wait_for(lambda: is_ready(server), "a ready node")
 
 
+@pytest.mark.slow
 def test_room_of_a_table_comes_back_after_a_delete_and_a_dropped_column():
     with small_disk("500m") as point, Server(data=point, env=QUICK) as server:
         server.sql(TABLE)

@@ -5,6 +5,8 @@ import os
 import random
 import subprocess
 
+import pytest
+
 from support.archives import Vault, acknowledged, stored_numbers, wait_for_state
 from support.harness import PATIENCE, Server, wait_for, wait_live
 from support.kafka import batch, delete_records, produce, retried
@@ -354,6 +356,7 @@ def test_undo_stops_before_it_loses_or_revives_anything():
         assert not glob.glob(vault.folder + "/weir-undo-*")
 
 
+@pytest.mark.slow
 def test_undo_on_three_nodes_through_kills():
     chance = random.Random(int(os.environ.get("SEED", 1)))
     with Vault() as vault, Cluster(env=vault.env | {"WEIR_KAFKA_LISTEN": "127.0.0.1:0"}) as cluster:
@@ -403,6 +406,7 @@ def test_undo_on_three_nodes_through_kills():
         assert stored_numbers(cluster.leader()) and not glob.glob(vault.folder + "/weir-undo-*")
 
 
+@pytest.mark.slow
 def test_undo_a_table_a_view_and_a_delete_on_three_nodes_under_load():
     with Vault() as vault, Cluster(env=vault.env) as cluster:
         cluster.start()

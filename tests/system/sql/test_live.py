@@ -12,6 +12,8 @@ import subprocess
 import threading
 import time
 
+import pytest
+
 from support.harness import (ROOT, WEIR, Server, Work, cpu_ticks, example_lines, resident_bytes, send_all, view_table,
                              wait_for)
 from support.listeners import Tail, WebSocket
@@ -96,6 +98,7 @@ def test_tail_that_resumes_over_kill_9_loses_and_doubles_nothing():
         assert even == want_even, (len(even), len(want_even))
 
 
+@pytest.mark.slow
 def test_tail_where_runs_in_a_process_of_its_own_and_costs_nothing_else():
     with Server() as server:
         server.create_access()

@@ -15,11 +15,12 @@ import subprocess
 import tempfile
 import threading
 import time
+import unittest
 
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", "..", ".."))
 EVENTS = os.path.join(ROOT, "examples", "events.ndjson.gz")
 ACCESS_SQL = os.path.join(ROOT, "examples", "access.sql")
-# run.py sets these three. Benchmarks set only the first, because they measure how long a wait takes.
+# conftest.py sets these three. Benchmarks set only the first, because they measure how long a wait takes.
 WEIR = None
 PAUSE_MAX = 0.005  # the longest pause between two polls, in seconds
 RUN_FOLDER = None  # for what the tests of one run make only once
@@ -27,9 +28,10 @@ RUN_FOLDER = None  # for what the tests of one run make only once
 FORMAT = 10  # the newest data format
 PATIENCE = 120  # seconds; only a test that fails waits this long
 QUERY_MS = 60_000  # the time limit of a query. It is below PATIENCE, so that a failure shows the server's own error.
+RESERVED = []  # the sockets that hold the ports of free_ports()
 
 
-class Skip(Exception):
+class Skip(unittest.SkipTest):
     pass
 
 
@@ -38,12 +40,19 @@ def noise(length, seed=0):
     return base64.b64encode(random.Random(seed).randbytes(length))[:length].decode()
 
 
+def reserve_port():
+    """A bound socket that does not listen. A server can listen on its port, and nothing else gets it in between."""
+    held = socket.socket()
+    held.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    held.bind(("127.0.0.1", 0))
+    return held
+
+
 def free_ports(count):
-    sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
-    ports = [s.getsockname()[1] for s in sockets]
-    for s in sockets:
-        s.close()
-    return ports
+    """They stay reserved until this process ends."""
+    sockets = [reserve_port() for _ in range(count)]
+    RESERVED.extend(sockets)
+    return [one.getsockname()[1] for one in sockets]
 
 
 class Server:

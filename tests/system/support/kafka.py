@@ -1,15 +1,13 @@
 """Record batches and single Kafka requests, written by hand."""
 import contextlib
-import os
+import importlib
 import struct
-import subprocess
 from collections.abc import Callable, Sequence
 from typing import Any
 
 from support import harness, kafka_port as kafka
 from support.harness import wait_for
 from support.kafka_port import KafkaServer, Wire, kcat, one_partition, pack
-from support.neighbours import python_with
 
 TOPIC = ("(key TEXT FROM KEY, at TIMESTAMP FROM TIMESTAMP, payload JSON FROM '$', EVENT TIME at) "
          "PARTITIONS {} ON ERROR KEEP")
@@ -107,9 +105,8 @@ def offset_of(wire: Wire, group: str, topic: str) -> tuple[int, ...]:
     return (code, *topics[0][1][0][1::2]) if topics else (code,)
 
 
-def run_with_debian_python(test: str) -> None:
-    """Another Python does not see Debian's packages."""
-    python = python_with("confluent_kafka", "python3-confluent-kafka")
-    done = subprocess.run([python, os.path.join(harness.ROOT, "tests", "system", "run.py"), harness.WEIR, test],
-                          capture_output=True, text=True)
-    assert done.returncode == 0, done.stdout + done.stderr
+def confluent_kafka() -> Any:
+    try:
+        return importlib.import_module("confluent_kafka")
+    except ImportError:
+        raise harness.Skip("this Python has no confluent_kafka (Debian: python3-confluent-kafka)") from None

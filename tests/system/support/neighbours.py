@@ -12,7 +12,7 @@ import socket
 import subprocess
 import sys
 
-from support.harness import Skip, wait_for
+from support.harness import Skip, free_ports, wait_for
 
 HOST = "weir.example.com"
 
@@ -57,9 +57,7 @@ def certificate(folder, name="server", host=HOST, days=2):
 
 
 def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
+    return free_ports(1)[0]
 
 
 def accepts(port):

@@ -14,7 +14,7 @@ import threading
 import time
 
 from support import harness
-from support.harness import PATIENCE, wait_for
+from support.harness import PATIENCE, reserve_port, wait_for
 
 # Shifts the wall clock. Holds syncs for as long as the file WEIR_TEST_HANG exists, if their path contains its text.
 # If that text is a number, each sync takes so many milliseconds instead.
@@ -49,14 +49,6 @@ static void hang(int fd) {
 int fsync(int fd) { hang(fd); return syscall(SYS_fsync, fd); }
 int fdatasync(int fd) { hang(fd); return syscall(SYS_fdatasync, fd); }
 """
-
-
-def reserve_port():
-    """A bound socket that does not listen. A node can listen on its port, and nothing else gets it in between."""
-    held = socket.socket()
-    held.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-    held.bind(("127.0.0.1", 0))
-    return held
 
 
 class Node(harness.Server):

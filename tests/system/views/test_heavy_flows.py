@@ -7,6 +7,8 @@ import threading
 import time
 from collections.abc import Sequence
 
+import pytest
+
 from support.harness import Server, wait_for
 from support.kafka import PRODUCE, batch
 from support.kafka_port import METADATA, KafkaServer, Wire, kafka_address, one_partition, pack
@@ -82,6 +84,7 @@ def overload_one_view(leader: Server, nodes: Sequence[Server], limited: Client |
         sender.result()
 
 
+@pytest.mark.slow
 def test_a_heavy_flow_slows_only_its_senders() -> None:
     with KafkaServer(env=ENV) as server:
         overload_one_view(server, [server])
@@ -127,6 +130,7 @@ def test_slowed_requests_of_a_kafka_connection_wait_at_the_same_time() -> None:
         assert node.sql("SELECT count(DISTINCT _append_time) FROM s")[0][0] < 16
 
 
+@pytest.mark.slow
 def test_a_heavy_flow_slows_only_its_senders_in_a_cluster() -> None:
     with Cluster(env=ENV | keys_variable(), headers={"Authorization": "Bearer ops"}) as cluster:
         cluster.start()

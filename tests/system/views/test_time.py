@@ -4,6 +4,8 @@ import json
 import re
 import threading
 
+import pytest
+
 from support.harness import Server, wait_for, wait_live
 
 MINUTES = "SELECT window_start, count(*) AS n FROM TUMBLE(s, 1m) GROUP BY window_start"
@@ -105,6 +107,7 @@ def test_time_a_view_is_built_in_the_background_and_a_restart_goes_on():
         assert server.sql("SELECT sum(n) FROM w") == [[1]]
 
 
+@pytest.mark.slow
 def test_time_a_build_goes_on_from_where_a_stop_found_it_though_nothing_comes_in():
     count = 300_000
     with Server() as server:
