@@ -1,4 +1,5 @@
 """How pytest runs the system tests: which program they test, in which order, and how many at a time."""
+import contextlib
 import fcntl
 import gc
 import os
@@ -13,9 +14,10 @@ from xdist.scheduler import LoadScopeScheduling
 pytest.register_assert_rewrite("support")
 
 from support import harness  # noqa: E402
+from support.hurry import hurry  # noqa: E402
 
 DURATIONS = Path(__file__).with_name("durations.txt")
-LONG_SECONDS = 5  # The order of shorter tests does not matter.
+LONG_SECONDS = 10  # The order of shorter tests does not matter.
 
 
 def pytest_addoption(parser):
@@ -70,6 +72,8 @@ def pytest_collection_modifyitems(items):
 
 
 def pytest_collection_finish():
+    with contextlib.suppress(ImportError):  # Many tests need it, and its import takes longer than they do.
+        import psycopg  # noqa: F401
     gc.freeze()  # Otherwise each test's process would copy the memory of all collected tests.
 
 
@@ -79,6 +83,11 @@ def pytest_runtest_protocol(item):
         # Unlike flock(), this lock does not pass to the test's process, so nothing that a test leaves can hold it.
         fcntl.lockf(machine, fcntl.LOCK_EX if item.get_closest_marker("alone") else fcntl.LOCK_SH)
         yield
+
+
+def pytest_runtest_setup(item):
+    if item.get_closest_marker("hurried"):
+        hurry()
 
 
 @pytest.hookimpl(hookwrapper=True)

@@ -8,6 +8,8 @@ import urllib.parse
 from collections.abc import Iterator
 from typing import Any
 
+import pytest
+
 from support.harness import ROOT, Server, wait_for
 from support.health import PAIRS, too_many_pairs
 from support.kafka_port import Wire, kafka_address
@@ -320,6 +322,7 @@ def test_serving_equal_requests_share_a_run_and_others_do_not() -> None:
         assert tuple(rows(server, first, "dice", "a=x&b=y")[0]) not in results
 
 
+@pytest.mark.costly
 def test_serving_customers_cannot_keep_the_operators_out() -> None:
     with serving() as server:
         slow = [token(server, requests_per_second=1) for _ in range(2)]

@@ -5,6 +5,8 @@ import json
 import tempfile
 from typing import Any
 
+import pytest
+
 from support.connectors import stops
 from support.harness import Server, wait_for, wait_live
 from support.kafka import TOPIC, batch, new_producer, produce
@@ -109,6 +111,7 @@ def test_alter_is_refused_for_what_a_flow_reads_and_keeps_other_flows_right() ->
         assert done.returncode == 0, done
 
 
+@pytest.mark.costly
 def test_alter_stops_a_sink_only_at_another_type() -> None:
     with PostgresTarget() as postgres, Folder() as folder, \
             Server(env=settings(None, pg=postgres.url, drop=folder.url)) as server:
@@ -218,6 +221,7 @@ def test_alter_insert_takes_parameters_on_the_postgres_port() -> None:
         assert state(session, "INSERT INTO s (n) SELECT n FROM s") == "25001"
 
 
+@pytest.mark.costly
 def test_alter_works_through_a_follower_and_another_shard() -> None:
     with Sharded((1, 3)) as cluster:
         cluster.start()
@@ -248,6 +252,7 @@ def test_alter_works_through_a_follower_and_another_shard() -> None:
         assert cluster.same_rows(question + "paid") == cluster.same_rows(question + "nearer") == want
 
 
+@pytest.mark.costly
 def test_alter_and_drop_count_on_every_node_once_they_are_answered() -> None:
     with Cluster() as cluster:
         cluster.start()

@@ -5,6 +5,8 @@ import os
 import re
 import tempfile
 
+import pytest
+
 from support.applying import applies, apply, definitions, edited, in_lower_case, matches_its_definitions, refuses
 from support.databases import LogicalPostgres
 from support.harness import ROOT, Server, free_ports, wait_for
@@ -131,6 +133,7 @@ def test_apply_loses_something_only_in_the_objects_that_are_named():
         assert server.sql("SELECT id FROM large") == [["b"]]
 
 
+@pytest.mark.costly
 def test_apply_refuses_what_the_statements_would_refuse_and_sends_nothing():
     with tempfile.TemporaryDirectory() as folder, Server(env=settings(folder, lake=f"file://{folder}/lake")) as server:
         open_shop(server)
@@ -154,6 +157,7 @@ def test_apply_refuses_what_the_statements_would_refuse_and_sends_nothing():
             refuses(server, edited(script, old, new) + "CREATE STREAM fresh (x TEXT)", name, why)
 
 
+@pytest.mark.hurried
 def test_apply_keeps_the_history_of_a_view_if_the_file_says_so():
     with Server() as server:
         script = ("CREATE STREAM hits (ts TIMESTAMP, ms INTEGER, EVENT TIME ts) PARTITIONS 1 RETAIN 1s;"
@@ -224,6 +228,7 @@ CREATE ALERT dear AS SELECT tag AS "the tag", price FROM best WHERE price > 9 EA
 """
 
 
+@pytest.mark.costly
 def test_definitions_of_every_kind_change_nothing_and_make_an_equal_server():
     with Server() as server, Server() as other:
         code, changes, _ = apply(server, EVERY_KIND)
@@ -308,6 +313,7 @@ def test_apply_keeps_the_columns_that_a_schema_has_added():
         assert [row[0] for row in server.sql("DESCRIBE t")][:3] == ["k", "a", "b"]
 
 
+@pytest.mark.costly
 def test_apply_takes_the_examples_and_leaves_mirrors_to_their_source():
     with LogicalPostgres() as postgres, tempfile.TemporaryDirectory() as folder:
         postgres.rows("CREATE TABLE customers (id int PRIMARY KEY, country text);"

@@ -5,6 +5,8 @@ import json
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
+
 from support.archives import Vault, wait_for_state
 from support.deletions import ANN, check_doctor, delete, files_with, wait_until_done
 from support.harness import Server, wait_for, wait_live
@@ -52,6 +54,7 @@ def deleted_keys(hook):
     return {change["key"]["g"] for _, body in list(hook.messages) for change in json.loads(body) if not change["row"]}
 
 
+@pytest.mark.costly
 def test_cascade_takes_nothing_from_other_customers_while_the_leader_dies():
     with Receiver() as hook, Cluster(env=settings(hook.folder, hook=hook.url)) as cluster, \
             ThreadPoolExecutor() as pool:

@@ -6,6 +6,8 @@ import shutil
 import threading
 from typing import Any
 
+import pytest
+
 from support.deletions import (ANN, ERASE, ORDERS, TOTALS, delete, files_with, log_of, order, send, wait_slowly,
                                wait_until_done)
 from support.disks import flip, flip_text, small_disk
@@ -85,6 +87,7 @@ def test_erased_rewrite_waits_for_room_and_says_how_much() -> None:
         assert server.sql("SELECT count(*) FROM orders") == [[19]]
 
 
+@pytest.mark.hurried
 def test_erased_events_leave_the_open_file_of_a_sink() -> None:
     with Folder() as files, Server(env=settings(None, out=files.url)) as server:
         server.sql(ORDERS)
@@ -143,6 +146,7 @@ def test_erased_nothing_is_rewritten_if_nothing_matches() -> None:
         assert delete(server)["orders"] == 0 and files_with(server) == []
 
 
+@pytest.mark.hurried
 def test_erased_by_drop_and_retain_on_a_quiet_server() -> None:
     with Server() as dropping, Server() as expiring:
         dropping.sql(ORDERS)
@@ -166,6 +170,7 @@ def test_erased_by_drop_and_retain_on_a_quiet_server() -> None:
         assert expiring.sql("SELECT sum(n) FROM v") == [[1]]
 
 
+@pytest.mark.costly
 def test_erased_by_drop_keeps_the_log_that_an_absent_node_needs() -> None:
     with Cluster() as cluster:
         cluster.start()

@@ -132,6 +132,7 @@ def assert_same_pipelines(server):
         assert sorted(a["rows"], key=str) == sorted(b["rows"], key=str), (name, a, b)
 
 
+@pytest.mark.costly
 def test_evolving_readers_follow_a_rename_and_keep_their_columns():
     with Server() as server:
         for p in PIPELINES:
@@ -162,6 +163,7 @@ def test_evolving_readers_follow_a_rename_and_keep_their_columns():
         doctor(server)
 
 
+@pytest.mark.costly
 def test_evolving_flows_of_version_0_3_go_on_after_all_their_columns_are_renamed():
     with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:
         age = unpack(WITH_DELETIONS, "clean", os.path.join(folder, "d"))
@@ -308,6 +310,7 @@ def test_evolving_a_table_as_select_gains_columns_for_later_changes():
             server.start()
 
 
+@pytest.mark.costly
 def test_evolving_sinks_follow_a_rename_or_keep_filling_the_old_column():
     with PostgresTarget() as postgres, Folder() as folder, \
             Server(env=settings(None, pg=postgres.url, lake=folder.url)) as server:

@@ -1,6 +1,8 @@
 """PROTECTED on each port, in plans, in a cluster and for mirrors. tests/sql/protected.sql has the statements."""
 import subprocess
 
+import pytest
+
 from support.applying import applies, apply, definitions
 from support.databases import LogicalPostgres
 from support.harness import Server
@@ -259,6 +261,7 @@ def overwritten(t):
     t.is_refused("_v is protected", statement="CREATE SOURCE @ FROM pg('public.@') OVERWRITE")
 
 
+@pytest.mark.costly
 def test_protected_mirrors_stop_before_they_lose_data():
     side_by_side(truncated, rekeyed, under_a_protected_view, rekeyed_under_a_view, narrowed, overwritten,
                  replaced_under_a_view, narrowed_under_a_refresh)

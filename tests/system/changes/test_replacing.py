@@ -16,6 +16,7 @@ from support.statements import refusal, settled
 from support.targets import Folder, PostgresTarget, becomes, settings
 
 
+@pytest.mark.costly
 def test_replacing_readers_get_the_new_rows_and_lose_the_old_ones():
     readers = {
         "total": "SELECT sum(n) AS n, count(*) AS groups FROM v",
@@ -188,6 +189,7 @@ def test_replacing_a_rebuild_forgets_deleted_events_and_takes_the_present_table(
         assert server.sql("SELECT count(*) FROM shown") == [[0]]
 
 
+@pytest.mark.hurried
 def test_replacing_with_keep_history_keeps_the_windows_that_lost_events():
     hours = f"SELECT (epoch_ms(window_start) - {START}) / {HOUR}, g, total, events FROM v ORDER BY 1, 2"
     later = ("SELECT count(*) AS events, g, window_start, window_end, sum(n * 10) AS total FROM TUMBLE(s, 1h) "
@@ -245,6 +247,7 @@ def test_replacing_with_keep_history_keeps_the_windows_that_lost_events():
         assert [row[0] for row in server.sql(hours)] == [7, 30] and server.sql("SELECT * FROM all_time") == [[0]]
 
 
+@pytest.mark.hurried
 @pytest.mark.slow
 def test_replacing_keeps_history_without_a_build_when_all_events_are_gone():
     with Server() as server:

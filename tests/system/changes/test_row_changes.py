@@ -7,6 +7,8 @@ import os
 import random
 from typing import Any
 
+import pytest
+
 from support.databases import LogicalPostgres, Postgres
 from support.harness import Server, wait_for, wait_live
 from support.health import PAIRS, mirror_with_views, too_many_pairs, unhealthy, warnings
@@ -99,6 +101,7 @@ def test_row_changes_equal_those_of_postgres_in_another_shard() -> None:
         check_generated_changes(node, port_in(node.output()), 30, " SHARD 1")
 
 
+@pytest.mark.costly
 def test_row_changes_update_40_columns_of_1000_rows_from_values() -> None:
     names = [f"c{n}" for n in range(40)]
     with PostgresServer() as server, connect(server.postgres) as session:

@@ -1,6 +1,8 @@
 """Copies, new types and dropped columns: each keeps the values, or says that it does not."""
 import json
 
+import pytest
+
 from support.applying import applies, apply, edited, matches_its_definitions, refuses
 from support.connectors import stops
 from support.evolving import send, warnings_of
@@ -69,6 +71,7 @@ def test_small_changes_apply_builds_views_again_for_a_new_type():
         matches_its_definitions(server)
 
 
+@pytest.mark.hurried
 def test_small_changes_apply_drops_no_view_that_would_lose_something():
     with PostgresTarget() as postgres, Server(env=settings(None, pg=postgres.url)) as server:
         open_sales(server)

@@ -138,6 +138,7 @@ def check_changes(by_apply: bool) -> None:
                 raise AssertionError(f"{change.statements}: {failure}") from failure
 
 
+@pytest.mark.costly
 def test_stored_sql_generated_statements() -> None:
     check_changes(False)
 

@@ -4,6 +4,8 @@ import os
 import random
 import tempfile
 
+import pytest
+
 from support.applying import apply
 from support.archives import Vault
 from support.deletions import ANN, check_doctor, files_with, log_of, send, wait_until_done
@@ -99,6 +101,7 @@ def test_table_upkeep_stores_wide_rows_compactly_and_shows_sizes():
         check_doctor(server)
 
 
+@pytest.mark.costly
 def test_table_upkeep_compacts_views_while_their_rows_change():
     chance, notes = random.Random(1), {}
     views = {"each_group": "SELECT k, last(note) AS note FROM s GROUP BY k",
@@ -226,6 +229,7 @@ def test_table_upkeep_erases_the_logged_keys_on_every_node():
             assert files_with(node) == files_with(node, ANN.encode().hex().upper()) == []
 
 
+@pytest.mark.costly
 def test_table_upkeep_drop_frees_a_full_disk():
     with small_disk("480m") as point, Server(data=point, env={"WEIR_ALERTS_EVERY": "100ms"}) as server:
         server.sql("CREATE STREAM kept (text TEXT)")
@@ -243,6 +247,7 @@ def test_table_upkeep_drop_frees_a_full_disk():
         check_doctor(server)
 
 
+@pytest.mark.costly
 def test_table_upkeep_erases_what_format_6_and_many_updates_have_left():
     chance = random.Random(1)
 
@@ -272,6 +277,7 @@ def test_table_upkeep_erases_what_format_6_and_many_updates_have_left():
                 assert file.read(56)[52:] != bytes(4)  # it has pointer maps
 
 
+@pytest.mark.costly
 def test_table_upkeep_goes_on_after_kills_in_a_backup_and_from_the_archive():
     def check(server):
         assert server.sql(SUMS) == [[40_000, sum(range(40_000)), 400_000, 7 * 39_999]]
@@ -324,6 +330,7 @@ def test_table_upkeep_replays_a_join_with_a_dropped_column():
         check_doctor(server)
 
 
+@pytest.mark.costly
 def test_table_upkeep_leaves_the_same_rows_on_a_killed_and_a_copied_node():
     with Cluster() as cluster:
         cluster.start()
@@ -359,6 +366,7 @@ def test_table_upkeep_says_how_long_other_flows_wait():
         assert warning in str(answer), answer
 
 
+@pytest.mark.costly
 def test_table_upkeep_says_how_long_a_topic_column_and_a_delete_in_a_view_take():
     with Server() as server:
         server.sql("CREATE STREAM s (id INTEGER) PARTITIONS 1 BY id")

@@ -23,6 +23,7 @@ def at(server, hour, g, n, stream="s"):
     send(server, stream, {"g": g, "h": n % 3, "n": n, "ts": START + hour * HOUR + 1})
 
 
+@pytest.mark.hurried
 def test_view_columns_a_filter_in_front_needs_a_clause_when_events_are_gone():
     script = (TIMED_EVENTS.format("s") + "; CREATE MATERIALIZED VIEW daily AS SELECT window_start, count(*) AS n, "
               "sum(n) AS total, max(n) AS most FROM TUMBLE(s, 1h) GROUP BY window_start")
@@ -144,6 +145,7 @@ def test_view_columns_equal_a_view_that_had_them_from_the_start():
         assert server.sql("SELECT count(*) FROM closed_late") == server.sql("SELECT count(*) FROM closed_all_late")
 
 
+@pytest.mark.hurried
 def test_view_columns_are_null_in_windows_whose_events_are_gone():
     with Server() as server:
         server.sql(TIMED_EVENTS.format("s"))
@@ -181,6 +183,7 @@ def test_view_columns_are_null_in_windows_whose_events_are_gone():
         assert server.sql("SELECT count(*) FROM v") == [[0]]
 
 
+@pytest.mark.hurried
 def test_view_columns_count_from_now_without_windows_and_create_no_group():
     with Server() as server:
         server.sql(EVENTS.format("s"))
@@ -258,6 +261,7 @@ def test_view_columns_readers_follow_a_new_name():
         assert server.sql("SELECT * FROM overall, deep") == [[5, 5]]
 
 
+@pytest.mark.hurried
 def test_view_columns_of_sessions_change_only_while_all_events_are_there():
     with Server() as server:
         server.sql(TIMED_EVENTS.format("s"))
@@ -375,6 +379,7 @@ def test_view_columns_apply_keeps_the_totals_of_expired_events_on_three_nodes():
                     getattr(node, step)()
 
 
+@pytest.mark.hurried
 def test_view_columns_doctor_passes_flows_whose_events_have_all_expired():
     with Server() as server:
         server.sql("CREATE STREAM e (ts TIMESTAMP, v INTEGER, EVENT TIME ts) PARTITIONS 1 RETAIN 1s")
@@ -396,6 +401,7 @@ def test_view_columns_doctor_passes_flows_whose_events_have_all_expired():
             server, "CREATE OR REPLACE TABLE latest AS SELECT v, ts FROM e WHERE v > 0 PRIMARY KEY (v)")
 
 
+@pytest.mark.hurried
 def test_view_columns_a_loss_reaches_standard_error_once_in_every_format():
     formats = ("table", "csv", "ndjson", "json", "parquet")
     with Server() as server:

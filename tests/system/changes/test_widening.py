@@ -1,6 +1,8 @@
 """A wider type under flows and sinks."""
 import random
 
+import pytest
+
 from support.connectors import stops
 from support.evolving import doctor, send, warnings_of
 from support.harness import Server
@@ -64,6 +66,7 @@ def assert_alike(rows_of):
             assert widened and widened == born, (name, widened[:3], born[:3])
 
 
+@pytest.mark.costly
 def test_widening_flows_keep_their_state_and_widen_in_turn():
     chance = random.Random(1)
     with Server() as server:
@@ -144,6 +147,7 @@ def test_widening_sinks_follow_or_stop():
         assert "from INTEGER to REAL" in stops(server, "ice")
 
 
+@pytest.mark.costly
 def test_widening_on_three_nodes_with_a_restart():
     chance = random.Random(2)
     with Cluster() as cluster:

@@ -243,6 +243,7 @@ def ages(steps, seed):
                 raise AssertionError(f"with SEED={seed} STEPS={done}") from error
 
 
+@pytest.mark.costly
 def test_ageing_each_step_once():
     ages(STEPS, int(os.environ.get("SEED", 1)))
 

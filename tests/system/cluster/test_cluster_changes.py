@@ -110,6 +110,7 @@ def test_cluster_of_five_is_founded_and_compresses_its_links():
         wait_for(lambda: "three of the five" in followers[-1].state()["outlook"], "writes stop")
 
 
+@pytest.mark.costly
 def test_cluster_the_last_node_is_forced_to_continue_with_its_whole_log():
     with Cluster() as cluster:
         cluster.start()
@@ -262,6 +263,7 @@ def test_cluster_tells_a_replacement_at_a_new_address_how_to_be_found():
         wait_for(n3.is_ready, "the node at its new address")
 
 
+@pytest.mark.costly
 def test_cluster_replaces_its_secret_node_by_node():
     old, new = "0123456789abcdef0123456789", "abcdefghijklmnopqrstuvwxyz"
     with Cluster({"WEIR_CLUSTER_SECRET": old}) as cluster:

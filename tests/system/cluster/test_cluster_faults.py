@@ -25,6 +25,7 @@ def refuses_writes(load, node, missing):
     assert not node.is_ready()
 
 
+@pytest.mark.costly
 def test_cluster_a_suspended_leader_does_not_answer_from_the_past():
     with Cluster() as cluster:
         cluster.start()
@@ -124,6 +125,7 @@ def test_cluster_a_minority_reads_and_says_who_is_missing():
         load.check()
 
 
+@pytest.mark.costly
 def test_cluster_a_hung_disk_stops_only_its_node():
     with Cluster(with_faults=True) as cluster:
         cluster.start()

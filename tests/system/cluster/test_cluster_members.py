@@ -13,6 +13,7 @@ from support.released import RELEASED, gives_the_recorded_answers, knows_its_eve
 from support.three_nodes import VIEW, Cluster, Load
 
 
+@pytest.mark.costly
 def test_cluster_is_not_founded_by_mistake():
     with Cluster() as cluster:
         n1, n2, n3 = cluster.nodes
@@ -63,6 +64,7 @@ def test_cluster_is_not_founded_by_mistake():
         assert cluster.same_rows("SELECT count(*) FROM of_n2") == [[1]]
 
 
+@pytest.mark.costly
 def test_cluster_grows_from_released_data_while_it_takes_writes():
     with Cluster(with_faults=True) as cluster:
         n1, founder, n3 = cluster.nodes

@@ -10,6 +10,8 @@ import tempfile
 from collections.abc import Iterator
 from typing import Any
 
+import pytest
+
 from support import harness
 from support.harness import PATIENCE, wait_for
 from support.sharded import Sharded
@@ -184,6 +186,7 @@ def test_without_shard_0_the_others_take_writes_and_new_names_wait() -> None:
         assert second.sql("SELECT sum(n) FROM far") == [[3]]
 
 
+@pytest.mark.costly
 def test_shard_add_goes_on_wherever_it_is_killed() -> None:
     with killable(1) as cluster:
         home, = cluster.nodes

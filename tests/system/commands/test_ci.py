@@ -3,6 +3,8 @@ import os
 import re
 import subprocess
 
+import pytest
+
 from support.harness import ROOT, Skip
 from support.stand_ins import PASSES, Checkout
 
@@ -51,6 +53,7 @@ def summary(said):
     return re.findall(r"^ *\d+ s +\d+ CPU s  (.*)$", said, re.M)
 
 
+@pytest.mark.costly
 def test_ci_runs_all_and_the_linters_and_times_the_builds_apart():
     with checkout() as tree:
         code, said = tree.run(".ci/run")
@@ -61,6 +64,7 @@ def test_ci_runs_all_and_the_linters_and_times_the_builds_apart():
         assert tree.calls("pytest")[-1].endswith(" -m not slow")
 
 
+@pytest.mark.costly
 def test_ci_plain_run_installs_less_and_says_what_it_left_out():
     with checkout() as tree:
         code, said = tree.run("tests/run.sh")
@@ -82,6 +86,7 @@ def test_ci_and_the_weekly_workflow_together_run_all_of_deep():
     assert words("tests/run.sh", r"^deep=\((.*)\)") == words("tests/run.sh", r"--ci\) wanted=\((.*)\)") | weekly
 
 
+@pytest.mark.costly
 def test_ci_counts_what_pytest_reports():
     for script, want in [('echo "7 passed, 3 deselected in 61.20s (0:01:01)"', "7 passed, 0 failed"),
                          ('echo "2 failed, 7 passed, 1 skipped, 1 error in 0.50s"; exit 1', "7 passed, 3 failed"),
@@ -92,6 +97,7 @@ def test_ci_counts_what_pytest_reports():
             assert said.endswith(f"\n{want}\n") and (code == 0) == want.endswith(" 0 failed"), said
 
 
+@pytest.mark.costly
 def test_ci_ends_a_hanging_part_at_the_deadline_with_all_its_processes():
     with checkout(slow=HANGS + 'echo "ok      test_one"; echo "5 passed, 0 failed"' + DEADLINE_PASSES + WAITS) as tree:
         code, said = tree.run(*WITH_DEADLINE)
@@ -119,6 +125,7 @@ def test_ci_unmounts_the_disks_of_a_part_that_it_ends():
         assert not lingers and not os.path.exists(point), said
 
 
+@pytest.mark.costly
 def test_ci_counts_what_a_part_had_failed_before_the_deadline():
     # The deadline passes only once the run has the line.
     reports = 'echo "FAILED  test_one"; until grep -qs test_one "$TOP"/tmp/*/running; do :; done'
@@ -128,6 +135,7 @@ def test_ci_counts_what_a_part_had_failed_before_the_deadline():
         assert said.endswith(f"\n{REQUIRED + 1} passed, 1 failed\n"), said
 
 
+@pytest.mark.costly
 def test_ci_fails_if_an_optional_part_fails():
     for script in 'echo "0 passed, 1 failed"; exit 1', "exit 124":
         with checkout(slow=script) as tree:
@@ -135,6 +143,7 @@ def test_ci_fails_if_an_optional_part_fails():
             assert code == 1 and "Left out" not in said and said.endswith(" passed, 1 failed\n"), said
 
 
+@pytest.mark.costly
 def test_ci_runs_only_the_required_parts_after_the_deadline():
     with checkout() as tree:
         code, said = tree.run("tests/run.sh", "--ci", "--part", "asan-sim", "--deadline", "0")

@@ -70,6 +70,7 @@ def test_demo_goes_on_from_its_own_data_and_refuses_that_of_others():
         assert ran.returncode == 6 and "holds the stream mine" in ran.stderr and "try: weir demo --data" in ran.stderr, ran
 
 
+@pytest.mark.costly
 def test_demo_whose_server_dies_says_so():
     with Demo() as demo:
         os.kill(demo.processes()[1], signal.SIGKILL)
@@ -91,12 +92,14 @@ def test_a_terminal_that_is_closed_ends_a_demo_and_its_folder():
         wait_for(lambda: received() > first + 200, "a demo that goes on")
 
 
+@pytest.mark.costly
 def test_the_server_of_a_demo_has_its_port_by_the_name_of_weir():
     with Demo() as demo:
         ran = subprocess.run([WEIR, "serve", "--data", demo.folder + "/d", "--http", demo.server()[len("http://"):]], capture_output=True, text=True, timeout=60)
         assert f" is in use by weir (pid {demo.processes()[1]})" in ran.stderr, ran
 
 
+@pytest.mark.costly
 def test_a_demo_that_is_killed_takes_its_server_with_it():
     with Demo() as demo:
         below = demo.processes()

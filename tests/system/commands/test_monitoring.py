@@ -11,6 +11,8 @@ import urllib.request
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from support.harness import ROOT, Server, wait_for
 from support.kafka_port import KafkaServer, Wire
 from support.keys import Client
@@ -61,6 +63,7 @@ def promtool(*words: str) -> None:
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+@pytest.mark.costly
 def test_monitoring_each_rule_fires_on_its_fault_and_none_without_one() -> None:
     def case(series: dict[str, str], firing: list[str]) -> dict[str, Any]:
         want = [{"labels": f'{{alertname="{name}"}}', "value": 1} for name in firing]
@@ -80,6 +83,7 @@ def test_monitoring_each_rule_fires_on_its_fault_and_none_without_one() -> None:
         promtool("test", "rules", file.name)
 
 
+@pytest.mark.costly
 def test_monitoring_each_query_of_the_dashboard_has_data_in_prometheus() -> None:
     def ask(path: str, **parameters: str) -> Any:
         url = f"http://127.0.0.1:{port}/api/v1/{path}?{urllib.parse.urlencode(parameters)}"

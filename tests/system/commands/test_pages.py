@@ -5,6 +5,8 @@ import shutil
 import subprocess
 import tempfile
 
+import pytest
+
 from support.harness import WEIR, Server, Skip
 
 
@@ -48,6 +50,7 @@ def test_completion_in_bash():
     assert completed(None, "weir", "tail", "vis") == []
 
 
+@pytest.mark.costly
 def test_completion_in_zsh_sourced_and_installed():
     if not shutil.which("zsh"):
         raise Skip("zsh is not here")

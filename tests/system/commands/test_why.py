@@ -3,6 +3,8 @@ import json
 import re
 from pathlib import Path
 
+import pytest
+
 from support import keys, postgres
 from support.databases import LogicalPostgres
 from support.harness import Server, problem, wait_for, wait_live
@@ -40,6 +42,7 @@ def create(server, *statements):
     becomes(lambda: server.sql("SELECT name FROM sys.views WHERE state <> 'live'"), [], "the builds")
 
 
+@pytest.mark.costly
 def test_why_names_five_mistakes_in_the_example_pipeline_on_any_node():
     text = re.sub(r"--.*| SCHEMA 'orders-value'", "", SHOP.read_text())
     shop = [one for one in text.split(";") if one.strip() and not re.search(r"mongodb|redis|lake|ALERT", one)]
@@ -217,6 +220,7 @@ def test_why_does_not_take_another_event_for_this_one_after_a_change():
         says(server, "s 0:4", totals="counted", keys="stored: 0:4")
 
 
+@pytest.mark.hurried
 def test_why_finds_a_masked_id_and_a_row_whose_changes_have_expired():
     with Server() as server:
         create(server, "CREATE TABLE t (id INTEGER PRIMARY KEY) RETAIN 1s", "INSERT INTO t VALUES (1)",

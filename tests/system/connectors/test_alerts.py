@@ -9,6 +9,8 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
+import pytest
+
 from support.alerts import LEVELS, QUICK, alert_row, create_levels, send, wait_for_checks
 from support.harness import Server, becomes_true, preloaded, problem, wait_for
 from support.kafka_port import KafkaServer, Wire
@@ -167,6 +169,7 @@ def test_alerts_keep_the_scope_of_their_key_and_have_their_own_worker() -> None:
             wait_for_checks(server, 3)
 
 
+@pytest.mark.costly
 def test_alerts_survive_a_failover_and_report_nodes() -> None:
     with Chat() as chat, Cluster(env={**chat.env(), **QUICK}) as cluster:
         cluster.start()

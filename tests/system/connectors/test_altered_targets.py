@@ -1,6 +1,8 @@
 """A PostgreSQL table that its owner alters, or gives other types. tests/interop/altered_tables.py has other systems."""
 import json
 
+import pytest
+
 from support.altered_targets import follows_its_owner, keeps_meanings, notes_of
 from support.databases import LogicalPostgres
 from support.harness import Server
@@ -42,6 +44,7 @@ def serving(postgres):
     return Server(env=settings(None, out=postgres.url))
 
 
+@pytest.mark.costly
 def test_postgres_sink_follows_the_owner_of_its_table():
     with PostgresTarget() as postgres:
         follows_its_owner(postgres, PostgresOwner(postgres))

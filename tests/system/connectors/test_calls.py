@@ -5,6 +5,8 @@ import gzip
 import json
 import threading
 
+import pytest
+
 from support.applying import applies
 from support.calls import ANSWERED, LETTERS, PAYMENTS, SCORE, connection, doubled, has, payments, refusal, sink
 from support.harness import PATIENCE, Server, wait_for, wait_live
@@ -255,6 +257,7 @@ def test_a_file_declares_a_sink_that_calls_and_changes_its_limits():
         has(server, ANSWERED, range(9))
 
 
+@pytest.mark.costly
 def test_each_event_gets_one_answer_while_leaders_die_and_connections_fail():
     count, seen = 1500, collections.Counter()
 

@@ -10,6 +10,8 @@ lacks. It also has `extra`, and is partitioned by `g`. These are the calls of su
 """
 import json
 
+import pytest
+
 from support.harness import Server
 from support.released import server_of_format_5
 from support.restores import warnings_of
@@ -40,6 +42,7 @@ class PostgresTable:
         return lambda: self.run("TRUNCATE theirs; INSERT INTO theirs TABLE saved")
 
 
+@pytest.mark.costly
 def test_existing_table_of_postgres_is_respected():
     with PostgresTarget() as postgres:
         respects_its_table(postgres, PostgresTable(postgres))

@@ -6,6 +6,8 @@ import tempfile
 import threading
 import urllib.parse
 
+import pytest
+
 from support.applying import applies
 from support.calls import LETTERS, connection, has, refusal, sink
 from support.harness import PATIENCE, Server, wait_for
@@ -26,6 +28,7 @@ def numbers_in(request):
     return [event["n"] for event in (request.json if isinstance(request.json, list) else [request.json])]
 
 
+@pytest.mark.costly
 def test_http_sinks_get_past_an_event_that_always_fails():
     ended, accepted = threading.Event(), collections.defaultdict(list)
 

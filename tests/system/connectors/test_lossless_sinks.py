@@ -6,6 +6,8 @@ import json
 import os
 import tempfile
 
+import pytest
+
 from support.applying import applies
 from support.archives import Vault
 from support.connectors import state_of, stops
@@ -59,6 +61,7 @@ def test_lossless_other_sinks_name_the_fields_that_they_leave_out():
         assert state_of(server, "a", "left_out") == ["geo.zip, _key"]
 
 
+@pytest.mark.costly
 def test_lossless_sink_outlasts_an_outage_and_its_leader():
     """rule: a lossless sink misses no event: an outage of the bucket is longer than RETAIN, and the leader is killed"""
     with tempfile.TemporaryDirectory() as folder, Store() as store:
@@ -158,6 +161,7 @@ def test_lossless_sink_does_not_wait_for_its_interval_near_its_limit():
         assert "gives up at most 3 events of s that sink cold has not written" in warnings(server, "DROP STREAM s")
 
 
+@pytest.mark.hurried
 def test_lossless_statements_say_how_many_events_they_give_up():
     with Folder() as lake, KafkaServer(env=settings(None, lake=lake.url)) as server:
         server.sql("CREATE STREAM s (n INTEGER) PARTITIONS 1")

@@ -505,6 +505,7 @@ def test_mirror_migrations_know_a_new_column_although_the_next_table_ends_the_ru
         becomes(lambda: columns_of(t, "a"), ["id", "total", "second_name"], "the renamed column")
 
 
+@pytest.mark.costly
 def test_mirror_migrations_know_their_columns_after_a_kill_right_after_the_alter():
     with LogicalPostgres() as postgres, Server(env=settings(None, pg=postgres.url)) as server:
         t = Case(postgres, server, "shop")
@@ -524,6 +525,7 @@ def test_mirror_migrations_know_their_columns_after_a_kill_right_after_the_alter
         has_sum(t, "sum", 16)
 
 
+@pytest.mark.costly
 def test_mirror_migrations_match_columns_by_name_after_a_dump_and_restore():
     with LogicalPostgres() as postgres, Server(env=settings(None, pg=postgres.url)) as server:
         t = Case(postgres, server, "shop")

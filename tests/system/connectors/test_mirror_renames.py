@@ -2,6 +2,8 @@
 import re
 import tempfile
 
+import pytest
+
 from support.databases import LogicalPostgres
 from support.mirrors import (CHANGES, EQUAL, ORDERS, Case, begin, begin_with_view, columns_of, has_sum, side_by_side,
                              table_is, table_of, verified, warnings_of)
@@ -82,6 +84,7 @@ def dropped(t):
     table_is(t, "a", "stopped", "was replaced")
 
 
+@pytest.mark.costly
 def test_mirror_renames_of_tables_are_followed_and_dropped_ones_retire():
     side_by_side(renamed, renamed_away, renamed_with_into, alone=[dropped])
 
@@ -155,6 +158,7 @@ def composite(t):
         becomes(lambda: t.here("SELECT v FROM @_a"), [t.there("SELECT v FROM @.a")], change)
 
 
+@pytest.mark.costly
 def test_mirror_renames_of_columns_warn_the_readers_whose_name_is_taken():
     side_by_side(swap_at_once, swap_in_steps, swap_under_a_plain_view, swap_under_a_saved_query, swap_in_an_own_table,
                  composite)

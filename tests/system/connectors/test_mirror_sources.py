@@ -274,6 +274,7 @@ def locked_without_a_key(t):
     agrees(t, "b")
 
 
+@pytest.mark.costly
 def test_mirror_sources_share_a_slot_in_the_order_of_commits():
     side_by_side(whole_transactions, own_positions, refusing_stream, locked_without_a_key)
 

@@ -385,14 +385,17 @@ def copy_is_older_than_changes(t):
     assert t.here(f"SELECT count(*) FROM @ WHERE op = 'r' AND _value ->> 'ts_ms' < {waiting_ms}") == [[2]]
 
 
+@pytest.mark.costly
 def test_mirrors_never_make_the_applications_statements_fail():
     side_by_side(loses_its_key, gains_a_partition_without_a_key, generated_columns, waits_for_no_lock)
 
 
+@pytest.mark.costly
 def test_mirrors_copy_again_only_if_they_must_and_then_keep_their_rows():
     side_by_side(harmless_migrations, new_partitions, masked_key, from_now, alone=[copy_is_older_than_changes])
 
 
+@pytest.mark.costly
 def test_mirrors_follow_a_promoted_standby_only_if_it_has_all_commits():
     with LogicalPostgres() as postgres, Server(env=settings(None, pg=postgres.url)) as server:
         t, data = Case(postgres, server, "t"), os.path.join(postgres.folder, "data")
@@ -442,6 +445,7 @@ def test_mirrors_are_placed_as_tables_are_whichever_node_is_asked():
                 "the shards")
 
 
+@pytest.mark.costly
 def test_mirrors_watch_the_wal_and_notice_a_restore():
     with LogicalPostgres("replica") as postgres, \
             Server(env={"WEIR_ALERTS_EVERY": "200ms", **settings(

@@ -205,6 +205,7 @@ def mirrors_a_database(rights, clauses):
             'changed public.branches {"id":1}', 'extra public.branches {"id":99}'], verified
 
 
+@pytest.mark.costly
 def test_mirrors_under_load_with_a_role_that_only_reads():
     mirrors_a_database("CREATE ROLE weir LOGIN REPLICATION; GRANT SELECT ON ALL TABLES IN SCHEMA public TO weir;"
                        "ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO weir; GRANT USAGE ON SCHEMA staging TO weir;"

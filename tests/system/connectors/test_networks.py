@@ -7,6 +7,8 @@ import tempfile
 import threading
 import time
 
+import pytest
+
 from support.alerts import alert_row
 from support.databases import LogicalPostgres
 from support.harness import Server, wait_for
@@ -116,6 +118,7 @@ def test_networks_changing_rows_pass_a_flaky_proxy_into_iceberg():
         assert proxy.met and shown(server, "lake", "warning") == [None]
 
 
+@pytest.mark.costly
 def test_networks_databases_and_kafka_pass_a_flaky_proxy():
     with LogicalPostgres() as postgres, Redis() as redis, FlakyTcp(("127.0.0.1", redis.port)) as to_redis, \
             FlakyTcp(postgres.folder + "/.s.PGSQL.5432") as to_postgres, \

@@ -127,6 +127,7 @@ def test_old_events_wait_for_their_format():
             assert verify(server, "cold") == {} and load_back(server) == once(range(12))
 
 
+@pytest.mark.costly
 def test_old_events_verify_finds_a_removed_and_a_changed_file_while_the_sink_writes():
     for form in "RECORDS", "PARQUET":
         with sink_into_bucket(sink=SINK.format("cold").replace("RECORDS", form)) as (server, store):

@@ -92,6 +92,7 @@ def test_silence_shows_as_lag_and_each_kind_of_connector_recovers() -> None:
         becomes(lambda: server.sql("SELECT lag_ms FROM sys.archive"), [[0]], "the archive's lag")
 
 
+@pytest.mark.costly
 def test_silence_of_a_busy_or_quiet_postgresql_is_no_failure() -> None:
     """Each of these takes longer than the ten seconds after which a silent connection is probed."""
     with LogicalPostgres() as postgres, postgres_relay(postgres) as relay, \

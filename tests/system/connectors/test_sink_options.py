@@ -13,6 +13,8 @@ import tempfile
 import threading
 import urllib.parse
 
+import pytest
+
 from support import harness
 from support.harness import Server, problem, wait_for
 from support.sinks import (ROWS, ROWS_STREAM, connections, has_written, iceberg_summaries, measured_verify,
@@ -53,6 +55,7 @@ def test_verify_finds_a_changed_a_missing_and_an_extra_row():
         assert server.cli("sink", "verify", "nothing").returncode == 5
 
 
+@pytest.mark.costly
 def test_verify_works_after_the_target_of_a_quiet_sink_was_restarted():
     for kind in PostgresTarget, Redis:
         with kind() as target:

@@ -5,6 +5,8 @@ import subprocess
 import tempfile
 import time
 
+import pytest
+
 from support import harness
 from support.connectors import state_of, stops
 from support.harness import Server, problem, wait_for
@@ -36,6 +38,7 @@ def numbers(postgres, table):
     return [int(n) for n in postgres.rows(f"SELECT n FROM {table} ORDER BY 1")]
 
 
+@pytest.mark.costly
 def test_sink_refusals_are_kept_through_kills_and_written_again_once():
     """rule: a sink skips no row unless it keeps it: the leader is killed while it keeps rows, and while it resends"""
     with PostgresTarget() as postgres, Cluster(env=settings(None, pg=postgres.url)) as cluster:

@@ -9,6 +9,8 @@ import urllib.parse
 import urllib.request
 from pathlib import Path
 
+import pytest
+
 from support.alerts import QUICK
 from support.foreign import START_NS, field, label_fields, loki_stream, prometheus, series, snappy
 from support.harness import Server, counters, peak_memory, wait_for
@@ -128,6 +130,7 @@ def test_agents_a_percentile_counts_only_whole_scrapes():
         assert percentiles() == [2, 50, 50]
 
 
+@pytest.mark.costly
 def test_agents_prometheus_loses_and_doubles_nothing_through_a_killed_leader():
     def ask(expression, at_ms):
         parameters = urllib.parse.urlencode({"query": expression, "time": at_ms / 1000})

@@ -7,6 +7,8 @@ import random
 import re
 import threading
 
+import pytest
+
 from support.harness import Server, counters, example_lines, problem, wait_for
 
 
@@ -160,6 +162,7 @@ def test_contract_the_partition_is_murmur2_of_the_by_columns_text_as_kafkas_java
         assert {p[0]["partition"] for p in used} == {0, 1, 2, 3}, used
 
 
+@pytest.mark.hurried
 def test_contract_retain_and_within_count_append_time():
     """Event time has no lower bound and expires nothing. Dead letters and late rows go with their events; a view's rows stay and are
     not recomputed; an id is new again after WITHIN, and offsets go on."""

@@ -8,6 +8,8 @@ import socket
 import subprocess
 import threading
 
+import pytest
+
 from support import harness
 from support.harness import Server, Skip, children_of, wait_for
 
@@ -126,6 +128,7 @@ def test_hostile_a_start_with_too_few_files_says_so():
     assert process.returncode == 1 and "may have 48 files open and needs 64" in process.stderr, process
 
 
+@pytest.mark.costly
 def test_hostile_ten_thousand_connections_stay_within_memory_and_hold_up_nobody():
     raise_open_files(11_000)
     with Server() as server:
@@ -215,6 +218,7 @@ def test_hostile_requests_that_two_readers_would_cut_differently_end_the_connect
         assert "smuggled" not in names, names
 
 
+@pytest.mark.costly
 def test_hostile_clients_of_the_live_server_cost_no_memory():
     with Server() as server:
         for i in range(300):

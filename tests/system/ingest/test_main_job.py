@@ -14,6 +14,8 @@ import tempfile
 import threading
 import time
 
+import pytest
+
 from support.disks import fill, is_allocated, small_disk, turned_away, wait_until_full
 from support.harness import (ACCESS_SQL, EVENTS, WEIR, Server, Skip, Work, children_of, counters, cpu_ticks,
                              example_lines, is_running, send_all, truth, view_table, wait_for, wait_live)
@@ -184,6 +186,7 @@ def test_restart_keeps_everything_and_sigterm_ends_with_0():
         assert counters(server)["stored"] == stored and view_table(server) == table
 
 
+@pytest.mark.costly
 def test_sigterm_does_not_wait_for_a_long_query():
     with Server() as server:
         server.post("t", '{"a":1}')
@@ -288,6 +291,7 @@ def test_events_page_through_a_stream_by_cursor():
         assert sum(p["end_offset"] for p in info["partitions"]) == 300, info
 
 
+@pytest.mark.costly
 def test_hostile_requests_get_a_clear_answer_and_the_server_lives():
     with Server() as server:
         server.create_access()
@@ -444,6 +448,7 @@ def test_a_disk_that_others_fill_during_a_checkpoint_does_not_end_the_node():
         assert sorted(server.sql("SELECT event_id FROM t")) == [["a"], ["b"]]
 
 
+@pytest.mark.costly
 def test_views_that_need_more_than_the_disk_has_wait_for_it():
     with small_disk("320m") as point, Server(data=point) as server:
         server.sql("CREATE STREAM t (k TEXT, a TEXT)")

@@ -5,6 +5,8 @@ import os
 import threading
 from urllib.parse import quote
 
+import pytest
+
 from support.harness import Server, wait_for
 
 
@@ -44,6 +46,7 @@ def names(server, query):
     return [s["name"] for s in told["streams"]], told["next"]
 
 
+@pytest.mark.costly
 def test_many_streams_cost_no_open_files_and_are_all_there_after_a_crash():
     """Each stream has files of its own; how many may be open is the system's to say, and less than there are streams."""
     count = 800

@@ -5,6 +5,8 @@ import json
 import os
 from typing import Any
 
+import pytest
+
 from support.connectors import put_file
 from support.deletions import unpacked
 from support.harness import Server, wait_for
@@ -121,6 +123,7 @@ def test_mask_changes_for_later_events_and_refuses_what_it_cannot_do() -> None:
         assert "Avro" in refusal(server, "CREATE STREAM a (id TEXT)" + MASK, 400)
 
 
+@pytest.mark.costly
 def test_mask_is_the_same_on_every_node_and_shard() -> None:
     with Sharded((3, 1)) as cluster:
         cluster.start()

@@ -105,6 +105,7 @@ def test_memory_an_upload_that_is_refused_gets_its_answer_however_long_it_goes_o
             assert answer.startswith(b"http/1.1 503") and b"retry-after:" in answer, answer
 
 
+@pytest.mark.costly
 def test_memory_events_of_ten_megabytes_at_once_are_stored_or_answered_503():
     check_stays_within([large_events(i, 6) for i in range(8)], {}, 6)
 
@@ -204,6 +205,7 @@ def test_memory_large_rows_of_a_view_reach_all_who_follow_it_in_turn():
         assert peak < min(LIMIT, before + (64 << 20)), f"{before >> 20} MiB, then {peak >> 20}"
 
 
+@pytest.mark.costly
 def test_memory_groups_of_many_views_stay_within_what_all_views_have():
     with Server() as server:
         server.sql("CREATE STREAM t (event_id TEXT, u TEXT, DEDUP KEY (event_id) WITHIN 1h)")
@@ -217,6 +219,7 @@ def test_memory_groups_of_many_views_stay_within_what_all_views_have():
         assert peak < LIMIT, f"{peak >> 20} MiB"
 
 
+@pytest.mark.costly
 def test_memory_a_view_of_many_wide_groups_is_made_and_dropped_within_the_limit():
     count, body_events = 400_000, 40_000
     order = list(range(count))
@@ -236,6 +239,7 @@ def test_memory_a_view_of_many_wide_groups_is_made_and_dropped_within_the_limit(
         assert peak < LIMIT, f"{peak >> 20} MiB"
 
 
+@pytest.mark.costly
 def test_memory_one_request_may_bring_any_state_to_any_number_of_views():
     events, views = 15_000, 3
     with Server() as server:
@@ -285,6 +289,7 @@ def test_memory_old_events_share_a_new_default_and_wide_groups_come_in_steps():
         assert peak < LIMIT, f"{peak >> 20} MiB"
 
 
+@pytest.mark.costly
 def test_memory_a_view_over_large_events_keeps_none_of_them_for_each_partition():
     events = 40
     text = "%x" % random.Random(1).getrandbits(39_600_000)  # 9.9 MB, in the log as many
@@ -300,6 +305,7 @@ def test_memory_a_view_over_large_events_keeps_none_of_them_for_each_partition()
         assert peak < before + (96 << 20), f"{before >> 20} MiB, then {peak >> 20}"
 
 
+@pytest.mark.costly
 def test_memory_definitions_have_a_bound_together():
     columns = ", ".join("c%03d_%s TEXT" % (i, "x" * 230) for i in range(195))
     with Server() as server:
@@ -317,6 +323,7 @@ def test_memory_definitions_have_a_bound_together():
             assert server.sql_answer(statement)[0] == 200, statement
 
 
+@pytest.mark.costly
 def test_memory_everything_at_once_stays_below_it_and_each_body_gets_in():
     events = [300_000, 490_000, 5, 5]  # of each body
     bodies = [(small_events(0, events[0]), {}), (gzip.compress(small_events(1, events[1]), 1), {"Content-Encoding": "gzip"}),
@@ -347,6 +354,7 @@ def test_memory_everything_at_once_stays_below_it_and_each_body_gets_in():
             client.close()
 
 
+@pytest.mark.costly
 def test_memory_a_view_of_wide_rows_beside_everything_else():
     """Its rows have 15 MB of text. Who follows it, queries, pages and uploads are there at once, and come again."""
     query = b"WITH x AS MATERIALIZED (SELECT replace(hex(zeroblob(7900000)), '0', char(1)) AS t) SELECT t, t AS u FROM x"
@@ -393,6 +401,7 @@ def test_memory_a_view_of_wide_rows_beside_everything_else():
         assert peak < LIMIT, f"{peak >> 20} MiB"
 
 
+@pytest.mark.costly
 def test_memory_ids_beyond_their_budget_are_still_found_and_the_log_names_the_size_needed():
     def ids(part):
         return b"".join(b'{"event_id":"%d-%d"}\n' % (part, i) for i in range(10_000))
@@ -406,6 +415,7 @@ def test_memory_ids_beyond_their_budget_are_still_found_and_the_log_names_the_si
         assert [server.post("t", ids(part))[1]["duplicates"] for part in (0, 45, 89)] == [10_000] * 3
 
 
+@pytest.mark.costly
 def test_memory_sessions_and_joins_may_hold_more_than_it():
     events = 15_000
     with Server() as server:

@@ -4,6 +4,8 @@ import collections
 import json
 import os
 
+import pytest
+
 from support.harness import ROOT, Server, noise, wait_for, wait_live
 from support.hooks import FIREFOX, KEYS, OPS, SHOP, beacon, otlp_logs, public_key, rows
 from support.three_nodes import Cluster
@@ -50,6 +52,7 @@ def create_analytics(server):
     wait_for(lambda: rows(server, "SELECT DISTINCT state FROM sys.views") == [["live"]], "the views")
 
 
+@pytest.mark.costly
 def test_one_sender_of_malformed_huge_and_future_events_leaves_other_customers_exact():
     with Server(env=BEHIND_PROXY) as server:
         create_analytics(server)
@@ -195,6 +198,7 @@ def test_one_sender_with_a_wrong_clock_makes_no_event_late():
         assert warnings(server, "ALTER STREAM trusting SET CLOCKS UNTRUSTED") == key_warning("b") == ""
 
 
+@pytest.mark.costly
 def test_one_sender_with_a_large_group_loses_only_its_own_value():
     views = {
         "joined": "SELECT g, count(*) + 0 AS n, length(string_agg(text, '')) AS v FROM t GROUP BY g",
@@ -232,6 +236,7 @@ def test_one_sender_with_a_large_group_loses_only_its_own_value():
         check([["bad", 1], ["ok", 2]])
 
 
+@pytest.mark.costly
 def test_one_sender_with_large_first_rows_gets_those_that_fit():
     with Server() as server:
         server.sql("CREATE TABLE t (k INTEGER PRIMARY KEY, g INTEGER, text TEXT)")

@@ -7,6 +7,8 @@ import subprocess
 import tempfile
 import threading
 
+import pytest
+
 from support.harness import Server, Skip
 from support.manual import MANUAL, blocks
 
@@ -68,6 +70,7 @@ def check_program(language, name, command):
         assert counted.splitlines()[1] == b"1200,1200", counted
 
 
+@pytest.mark.costly
 def test_programs_javascript_batches_retries_and_stores_once():
     check_program("js", "send.mjs", ["node"])
 
@@ -76,5 +79,6 @@ def test_programs_python_batches_retries_and_stores_once():
     check_program("python", "send.py", ["python3"])
 
 
+@pytest.mark.costly
 def test_programs_go_batches_retries_and_stores_once():
     check_program("go", "send.go", ["go", "run"])

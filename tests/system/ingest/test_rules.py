@@ -143,6 +143,10 @@ def test_rule_queues_full():
     with GatedServer(env={"WEIR_STORAGE_APPLY_LAG_BYTES": str(lag)}) as server:
         server.sql("CREATE STREAM s (event_id TEXT, ts TIMESTAMP FROM '$.timestamp', pad TEXT, EVENT TIME ts, DEDUP KEY (event_id) WITHIN 1h)")
         server.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start, count(*) AS n, sum(length(pad)) AS bytes FROM TUMBLE(s, 1h) GROUP BY window_start")
+        # Until the view's cost is measured on so many events, each request behind a backlog is held for 20 seconds.
+        first = 64
+        server.post("s", "\n".join(json.dumps({"event_id": f"first {i}", "timestamp": "2024-01-01T00:00:00Z", "pad": ""}) for i in range(first)))
+        assert server.sql("SELECT sum(n) FROM v") == [[first]]
         server.close_gate()
         sent = 0
         while server.metric("weir_entry_bytes_total") <= lag:
@@ -182,10 +186,11 @@ def test_rule_queues_full():
         assert all(a[0] == 200 and json.loads(a[2])["accepted"] == 1 for _, a in answers), [a[0] for _, a in answers]
         status, answer = server.post("s", line(again), "application/json")
         assert status == 200 and answer["accepted"] == 1 and answer["duplicates"] == 0, answer     # nothing of it had been taken
-        total = sent + len(threads)
+        large = sent + len(threads)
+        total = first + large
         wait_for(lambda: server.metric("weir_apply_queue_bytes") == 0, "apply to catch up: a query waits a second for it")
-        assert server.sql("SELECT count(*), count(DISTINCT event_id), sum(length(pad)) FROM s") == [[total, total, total * size]]
-        assert server.sql("SELECT sum(n), sum(bytes) FROM v") == [[total, total * size]]
+        assert server.sql("SELECT count(*), count(DISTINCT event_id), sum(length(pad)) FROM s") == [[total, total, large * size]]
+        assert server.sql("SELECT sum(n), sum(bytes) FROM v") == [[total, large * size]]
         assert counters(server, "s") == {"received": total, "stored": total, "duplicate": 0, "dead_lettered": 0, "refused": 0}
         assert server.metric('weir_events_total{result="stored"}') == total
         assert server.metric("weir_apply_entries_from_wal_total") > 0 and server.metric("weir_apply_records_decoded_again_total") > 0

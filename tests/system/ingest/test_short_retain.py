@@ -1,7 +1,10 @@
 """An undeclared stream can keep its events for less than the day for which it remembers their ids."""
+import pytest
+
 from support.harness import Server, wait_for
 
 
+@pytest.mark.hurried
 def test_short_retain_of_an_undeclared_stream_keeps_the_ids():
     with Server() as server:
         server.post("s", '{"event_id": "a"}')

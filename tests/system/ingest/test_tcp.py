@@ -8,6 +8,8 @@ import subprocess
 import tempfile
 import threading
 
+import pytest
+
 from support.harness import Server, counters, wait_for
 from support.neighbours import HOST, certificate, curl, free_port, nginx, program, running
 from support.tcp import connect, events, listeners, port_of, wait_for_lines
@@ -75,6 +77,7 @@ def test_tcp_bad_lines_are_dead_letters_and_count_as_received():
         assert server.sql("SELECT reason FROM lines_dead_letters ORDER BY 1") == [["malformed_json"], ["too_large"]]
 
 
+@pytest.mark.costly
 def test_tcp_a_client_that_never_reads_is_served_and_so_are_others():
     with Server(env=listeners("lines")) as server, socket.socket() as deaf:
         # The smallest buffer holds less than its window, and Linux 6.18 then stops sending from that socket too.

@@ -3,6 +3,8 @@ import contextlib
 import json
 from typing import Any
 
+import pytest
+
 from support import kafka_port as kafka
 from support.harness import wait_for
 from support.kafka import (CREATE_ACLS, DELETE_ACLS, DESCRIBE_ACLS, DESCRIBE_GROUPS, PRODUCE, batch, consume, logged_in,
@@ -108,6 +110,7 @@ def test_kafka_faults_keys_neither_see_nor_delete_more_of_a_group_than_over_http
         assert len(shop.sql("SELECT * FROM sys.changes")) == 1
 
 
+@pytest.mark.costly
 def test_kafka_faults_each_key_has_a_share_of_streams_and_schemas() -> None:
     keys = keys_variable()
     keys["WEIR_AUTH_KEYS"] = keys["WEIR_AUTH_KEYS"].replace("analyst:reader", "analyst:writer")

@@ -3,6 +3,8 @@ import json
 from collections.abc import Callable
 from typing import Any
 
+import pytest
+
 from support import kafka_port as kafka
 from support.harness import Server, becomes_true, wait_for
 from support.kafka import batch, confluent_kafka, produce
@@ -101,6 +103,7 @@ def test_kafka_a_group_survives_a_crash_and_its_offsets_go_with_their_stream() -
         assert wire.committed("g") == {} and server.sql("SELECT * FROM sys.group_offsets") == []
 
 
+@pytest.mark.hurried
 def test_kafka_a_group_learns_of_the_records_that_it_has_missed() -> None:
     with KafkaServer(env={"WEIR_ALERTS_EVERY": "100ms"}) as server:
         def missed() -> Any:
@@ -130,6 +133,7 @@ def test_kafka_a_group_learns_of_the_records_that_it_has_missed() -> None:
         wait_for(lambda: conditions() == [["slow/s"]], "the end of one")
 
 
+@pytest.mark.hurried
 def test_kafka_a_group_also_misses_records_in_a_partition_without_a_commit() -> None:
     with KafkaServer(env={"WEIR_ALERTS_EVERY": "100ms"}) as server:
         def missed() -> Any:

@@ -2,6 +2,8 @@
 import collections
 import random
 
+import pytest
+
 from laws import pipeline
 from laws.choices import Choices
 from laws.functions import functions_of
@@ -34,6 +36,7 @@ def check_shown_row(twin, step):
         assert bool(rows(twin, step.query)) == (step.outcome != "no row"), step
 
 
+@pytest.mark.costly
 def test_why_agrees_with_each_kind_of_flow():
     """The partners change between the clicks, and some accounts come only after their first clicks."""
     traffic, rng, outcomes = pipeline.Traffic(1), random.Random(1), collections.Counter()

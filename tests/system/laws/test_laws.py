@@ -30,14 +30,17 @@ def holds(*parts, seed=1):
     assert not faults, "\n\n".join(faults)
 
 
+@pytest.mark.costly
 def test_laws_declared_or_not():
     holds("statements")
 
 
+@pytest.mark.costly
 def test_laws_a_view_is_its_query():
     holds("views", "undeclared-views", "cluster-views")
 
 
+@pytest.mark.costly
 def test_laws_a_parameter_is_its_literal():
     holds("parameters")
 
@@ -50,10 +53,12 @@ def test_laws_a_plain_view_changes_nothing():
     holds("wrapping")
 
 
+@pytest.mark.costly
 def test_laws_neighbours():
     holds("neighbours")
 
 
+@pytest.mark.costly
 def test_laws_interruptions_are_invisible():
     holds("interruptions", "leaders")
 
@@ -139,6 +144,7 @@ def test_laws_notice_a_row_that_a_sink_has_lost_for_a_while():
         assert comparison.ask(subject, reference).verdict == BROKEN
 
 
+@pytest.mark.costly
 def test_laws_shrink_a_history_to_a_file_that_fails():
     rows = tuple({"id": number, "n": number} for number in range(4))
     history = (Declare(USERS), Sql("SELECT 1"), Send("users", rows),

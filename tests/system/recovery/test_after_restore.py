@@ -2,6 +2,8 @@
 import contextlib
 import shutil
 
+import pytest
+
 from support.archived_streams import COUNT, begin, refused_start, send
 from support.archives import Vault, wait_for_alert, wait_for_state
 from support.dashboards import BOARD, ask
@@ -30,6 +32,7 @@ class OwnKafka(KafkaServer):
         return [number for number, in self.sql("SELECT n FROM events ORDER BY n")]
 
 
+@pytest.mark.costly
 def test_after_restore_each_sink_goes_on_without_a_gap():
     with PostgresTarget() as pg, Redis() as redis, Receiver() as hook, Folder() as files, OwnKafka() as kafka:
         go_on_without_a_gap(["hook", "files", "kafka"], pg=pg, redis=redis, hook=hook, files=files, kafka=kafka)
@@ -72,6 +75,7 @@ def test_after_restore_a_revoked_dashboard_link_stays_revoked():
             assert opened() == ["stays"]
 
 
+@pytest.mark.costly
 def test_after_restore_a_copy_leaves_the_slot_of_the_original_alone():
     slots = "SELECT slot_name, active_pid FROM pg_replication_slots WHERE slot_name = '{}'"
     published = "SELECT tablename FROM pg_publication_tables WHERE pubname = '{}' ORDER BY 1"
@@ -111,6 +115,7 @@ def test_after_restore_a_copy_leaves_the_slot_of_the_original_alone():
         assert postgres.table("SELECT count(*) FROM pg_replication_slots") == [[1]]
 
 
+@pytest.mark.costly
 def test_after_restore_an_empty_node_follows_its_line_of_histories():
     with Vault() as vault:
         with Server(env=vault.env) as server:

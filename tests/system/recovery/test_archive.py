@@ -101,6 +101,7 @@ def test_archive_never_restores_a_flipped_bit_or_a_missing_object():
         assert copy.cli("doctor", "--data", interrupted + "/d").returncode == 0
 
 
+@pytest.mark.costly
 def test_archive_that_is_away_gets_the_kept_log_or_a_gap_and_a_new_base():
     with Vault() as vault, Server(env=vault.env | {"WEIR_STORAGE_WAL_KEEP": "1MiB"}) as server:
         def send_while_away(numbers):
@@ -172,6 +173,7 @@ def test_archive_makes_a_new_base_when_its_pieces_are_gone():
         assert vault.restored(COUNT) == [[10]]
 
 
+@pytest.mark.costly
 def test_archive_of_a_leader_without_the_setting_fails_and_leaves_no_gap():
     with Vault() as vault, Cluster(env=vault.env) as cluster:
         first, _, bare = cluster.nodes
@@ -544,6 +546,8 @@ def test_archive_takes_no_base_of_damaged_files():
             assert not vault.objects("bases")
 
 
+@pytest.mark.costly
+@pytest.mark.hurried
 def test_archive_gives_up_its_log_on_a_full_disk():
     with Vault() as vault, small_disk("400m") as point, Server(data=point, env=vault.env) as server:
         begin(vault, server)

@@ -92,6 +92,7 @@ def test_conditions_a_frozen_single_node_is_not_ready_alerts_and_recovers() -> N
         assert servers["busy"].sql("SELECT count(*) FROM s") == [[3]]
 
 
+@pytest.mark.hurried
 def test_conditions_are_sent_although_the_log_is_frozen_too() -> None:
     with Chat() as chat, loop_disk() as point:
         with mock.patch("tempfile.tempdir", point):  # for the data and the log
@@ -198,6 +199,7 @@ def test_conditions_of_many_wrong_keys() -> None:
         chat.resolves("sys.keys_refused", "n1")
 
 
+@pytest.mark.costly
 def test_conditions_a_full_disk_is_not_an_overload() -> None:
     with Chat() as chat, small_disk("320m") as point, Server(point, env={**chat.env(), **QUICK}) as server:
         def is_overloaded() -> bool:

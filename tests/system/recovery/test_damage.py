@@ -5,6 +5,8 @@ import re
 import shutil
 import tempfile
 
+import pytest
+
 from support import harness
 from support.damage import refusal, scrub
 from support.disks import flip, flip_text, segments
@@ -118,6 +120,7 @@ def test_damage_in_a_cluster_heals():
         assert "copy_installed" in n3.output() and cluster.same_rows(TOTALS) == totals
 
 
+@pytest.mark.costly
 def test_damage_at_the_end_of_a_log_elects_no_leader_without_its_events():
     with Cluster() as cluster:
         cluster.start()

@@ -150,6 +150,7 @@ def test_disk_cuts_follow_a_build_that_ends_on_a_full_disk():
         becomes(lambda: server.sql("SELECT n FROM v"), [[8 * 12]], "all events")
 
 
+@pytest.mark.costly
 def test_disk_cuts_wait_for_a_majority_and_are_equal_on_all_nodes():
     with contextlib.ExitStack() as stack:
         points = [stack.enter_context(small_disk("400m")) for _ in range(3)]

@@ -110,6 +110,7 @@ def who_looks(data):
     return [["doctor", "--data", data], *(["inspect", kind, "--data", data] for kind in ("wal", "checkpoint", "state")), ["inspect", "segment", segment]]
 
 
+@pytest.mark.costly
 def test_who_looks_changes_no_byte():
     with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:
         stopped, killed, temporary = filled(folder), os.path.join(folder, "killed", "d"), os.path.join(folder, "temporary")
@@ -230,6 +231,7 @@ def test_an_event_that_can_be_saved_stays_where_it_is():
         assert end["result"] == "failed" and path in end["found"] and "keep a copy" in end["advice"], end
 
 
+@pytest.mark.costly
 def test_doctor_compares_the_tables_of_the_database_with_the_checkpoint():
     late = [{"id": str(n), "ts": "2025-01-%02dT00:00:00Z" % day} for n, day in enumerate((1, 2, 20, 1, 2))]
     with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:

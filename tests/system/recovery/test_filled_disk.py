@@ -56,6 +56,7 @@ def fills(disk, statements, text, sizes, counted, drop):
         wait_for(lambda: server.post("other", '{"a": 1}')[0] == 200, "an accepted event", PATIENCE)
 
 
+@pytest.mark.costly
 def test_filled_disk_table_of_wide_rows_in_large_requests():
     fills("440m", TABLE, "x" * 6000, [7000, 500], "t", "DROP TABLE t")
 
@@ -64,6 +65,7 @@ def test_filled_disk_table_of_rows_that_overflow_a_page():
     fills("260m", TABLE, noise(1100), [8000, 200], "t", "DROP TABLE t")
 
 
+@pytest.mark.costly
 def test_filled_disk_views_of_wide_rows():
     fills("420m", [STREAM] + [view(f"v{n}") for n in range(4)], "x" * 3000, [2000, 100], "v3", "DROP STREAM t CASCADE")
 
@@ -72,6 +74,7 @@ def test_filled_disk_view_that_multiplies_small_requests():
     fills("320m", [STREAM, view("v", "HOP(t, 20d, 1d)")], "x" * 3000, [20], "v", "DROP VIEW v")
 
 
+@pytest.mark.costly
 def test_filled_disk_derived_streams_and_their_readers():
     derived = [STREAM, "CREATE STREAM d AS SELECT k, a FROM t", "CREATE STREAM e AS SELECT k, a FROM d",
                view("v", "TUMBLE(e, 30d)")]
@@ -127,6 +130,7 @@ def test_filled_disk_counts_only_the_members_that_views_and_joins_read():
         wait_for(lambda: server.sql("SELECT sum(n) FROM v0") == [[201]], "all events")
 
 
+@pytest.mark.costly
 def test_filled_disk_refuses_a_new_type_for_which_the_table_is_too_large():
     with small_disk("700m") as point, Server(data=point) as server:
         server.sql("CREATE TABLE t (k INTEGER PRIMARY KEY, n INTEGER, a TEXT)")
@@ -161,6 +165,7 @@ def test_filled_disk_view_that_multiplies_one_request_can_be_dropped():
         assert server.sql("SELECT count(*) FROM t") == [[1000]]
 
 
+@pytest.mark.costly
 def test_filled_disk_build_leaves_room_for_its_drop():
     with small_disk("250m") as point, Server(data=point) as server:
         server.sql(STREAM)

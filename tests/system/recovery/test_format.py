@@ -8,6 +8,8 @@ import subprocess
 import tempfile
 from pathlib import Path
 
+import pytest
+
 from support import harness
 from support.harness import FORMAT, Server, preloaded, wait_for
 from support.released import (CLOCK_SOURCE, WITH_JOINED_REFRESHES, WITH_REFRESHED_VIEWS, gives_the_recorded_answers,
@@ -92,6 +94,7 @@ def stays_while_it_is_held_and_is_then_raised(release: str, its_format: int) -> 
             assert directory_format(data) == wanted and f"data format {wanted}" in doctor_says(data)
 
 
+@pytest.mark.costly
 def test_format_7_of_released_data_stays_while_it_is_held_and_is_then_raised() -> None:
     stays_while_it_is_held_and_is_then_raised(WITH_REFRESHED_VIEWS, 7)
 
@@ -114,6 +117,7 @@ def test_cascade_into_a_refreshed_view_that_a_flow_joins_waits_for_the_format() 
             assert held.sql("SELECT id FROM v") == [[2]]
 
 
+@pytest.mark.costly
 def test_format_of_a_cluster_waits_for_a_node_that_holds_it_or_is_away() -> None:
     with Cluster() as cluster:
         n1, n2, n3 = cluster.nodes

@@ -186,6 +186,7 @@ def stop_when_shrunk(server):
     raise AssertionError("view.db does not shrink")
 
 
+@pytest.mark.costly
 def test_large_tables_with_damage_give_no_wrong_row():
     with Server(env=SMALL) as server:
         people = People(server)

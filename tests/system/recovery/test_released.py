@@ -76,6 +76,7 @@ def continues_its_flows(server, release):
     gives_the_recorded_answers(server, recorded("answers.after.json.gz", release))
 
 
+@pytest.mark.costly
 def test_released_clean_data_open_with_the_same_answers():
     opens(RELEASED, "clean", "0:81")
     opens(WITH_CLUSTERS, "clean", "0:87")
@@ -87,6 +88,7 @@ def test_released_clean_data_open_with_the_same_answers():
     opens(WITH_JOINED_REFRESHES, "clean", "0:101")
 
 
+@pytest.mark.costly
 def test_released_killed_data_open_with_the_same_answers():
     """Another SQLite refuses only entries after a checkpoint. These have no checkpoint, or nothing after it."""
     opens(RELEASED, "killed", "0:81")
@@ -126,6 +128,7 @@ def starts_as_a_cluster(release, keyed_at):
             check_health(node.data)
 
 
+@pytest.mark.costly
 def test_released_backup_is_restored_with_the_same_answers():
     restores(WITH_CLUSTERS, "0:92")
     restores(WITH_FLOWS, "0:101")
@@ -144,6 +147,7 @@ def restores_its_archive(release, keyed_at):
         serves(release, folder, age, recorded("answers.archive.json.gz", release), keyed_at, is_held=True)
 
 
+@pytest.mark.costly
 def test_released_archive_is_restored_with_the_same_answers():
     restores_its_archive(WITH_ARCHIVE, "0:100")
     restores_its_archive(WITH_STORED_TABLES, "0:101")

@@ -74,6 +74,7 @@ def test_room_sizes_add_up_and_include_the_state_of_flows():
         assert server.metric('weir_object_bytes{kind="view",object="v"}') == shown["v"]
 
 
+@pytest.mark.costly
 def test_room_of_a_view_comes_back_although_no_copy_of_the_others_fits():
     with small_disk("700m") as point, Server(data=point, env=QUICK) as server:
         for statement in STREAM, HOPS.format("dropped"), HOPS.format("stays").replace("20d", "18d"):

@@ -274,6 +274,7 @@ def test_undo_names_the_mistake_before_the_last_one():
         assert f"add --to {vault.rows('drop')[0]['index']}." in said
 
 
+@pytest.mark.hurried
 def test_undo_a_delete_skips_keys_that_were_written_since():
     with Vault() as vault, KafkaServer(env=vault.env) as server:
         wait_for_state(server, "running")
@@ -318,6 +319,7 @@ def test_undo_brings_back_a_plain_view():
         assert server.sql("SELECT d FROM doubled") == server.sql("SELECT d FROM second") == [[8]]
 
 
+@pytest.mark.hurried
 def test_undo_stops_before_it_loses_or_revives_anything():
     with Vault() as vault, Server(env=vault.env) as server:
         wait_for_state(server, "running")

@@ -9,6 +9,8 @@ import re
 import subprocess
 import threading
 
+import pytest
+
 from support.archives import Vault, wait_for_state
 from support.harness import PATIENCE, Server, wait_for
 from support.kafka import batch, delete_records, produce, retried
@@ -120,6 +122,7 @@ class Relation:
             assert self.server.sql(f"SELECT n FROM {self.name}_sum") == [[sum(rows.values())]]
 
 
+@pytest.mark.costly
 def test_undo_of_generated_removals_on_every_port():
     chance = random.Random(int(os.environ.get("SEED", 1)))
     of_some = {True: ["erase", "keep_history", "returning", "postgres", "transaction", "event"],
@@ -146,6 +149,7 @@ def test_undo_of_generated_removals_on_every_port():
         assert "is intact" in vault.run("verify")
 
 
+@pytest.mark.costly
 def test_undo_of_generated_statements_never_guesses():
     chance = random.Random(int(os.environ.get("SEED", 1)))
     cases = [(True, way, blur) for way in ("erase", "keep_history") for blur in ("update", "repeat", "nothing")]
@@ -313,6 +317,7 @@ def test_undo_lists_every_reader_and_stops_for_wrong_values():
                 assert server.sql(f"SELECT status FROM {name}_now") == [["shipped"]]
 
 
+@pytest.mark.hurried
 def test_undo_a_shorter_retain_of_a_renamed_stream():
     with Vault() as vault, Server(env=vault.env) as server:
         wait_for_state(server, "running")
@@ -324,6 +329,7 @@ def test_undo_a_shorter_retain_of_a_renamed_stream():
         assert server.sql("SELECT n FROM s") == [[1]]
 
 
+@pytest.mark.costly
 def test_undo_a_drop_under_a_running_sender_through_a_follower():
     with Vault() as vault, Cluster(env=vault.env) as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
         cluster.start()

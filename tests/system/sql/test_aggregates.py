@@ -3,6 +3,8 @@ import json
 import math
 import random
 
+import pytest
+
 from support.decimals import wait_for_column_files
 from support.harness import Server, wait_for, wait_live
 
@@ -39,6 +41,7 @@ def as_shown(value, argument):
     return json.loads(value) if argument == "j" and isinstance(value, str) else value
 
 
+@pytest.mark.costly
 def test_aggregates_are_the_same_in_all_five_engines():
     with Server() as server:
         server.sql(STREAM)

@@ -7,6 +7,8 @@ import random
 import tempfile
 from typing import Any
 
+import pytest
+
 from support.harness import Server, preloaded, wait_for
 from support.released import CLOCK_SOURCE, WITH_STORED_TABLES, gives_the_recorded_answers, recorded, unpack
 from support.scans import files
@@ -92,6 +94,7 @@ def test_column_files_serve_the_members_of_a_bare_name() -> None:
         assert server.sql("SELECT count(*) FROM s WHERE line ->> 'id' = 7.5") == [[EVENTS // len(texts)]]
 
 
+@pytest.mark.costly
 def test_column_files_derive_values_from_format_7_on_and_older_ones_stay() -> None:
     release, events = WITH_STORED_TABLES, events_of(0)
     with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:

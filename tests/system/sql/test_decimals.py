@@ -7,6 +7,8 @@ import re
 import tempfile
 from decimal import Decimal
 
+import pytest
+
 from support.databases import Postgres
 from support.decimals import (HELD, answer_to, are_alike, calls_of_all_functions, comes_to, refusal, send, shown,
                               stored_part_of_tail, wait_for_column_files)
@@ -164,6 +166,7 @@ QUERIES = [
 ]
 
 
+@pytest.mark.costly
 def test_decimal_passes_through_every_function_and_operator_as_a_real_of_its_value_does():
     with Server() as server:
         def rows_of(query, column):
@@ -361,6 +364,7 @@ def test_decimal_columns_of_version_0_3_keep_their_values_until_they_are_altered
 
 # -- Only the binder converts --
 
+@pytest.mark.costly
 def test_join_keys_of_two_types_match_in_flows_as_in_a_query():
     values = {"DATE": ['"2026-03-05"', '"2026-03-06"'],
               "TIMESTAMP": ['"2026-03-05T00:00:00Z"', '"2026-03-06T00:00:01Z"'],

@@ -278,6 +278,7 @@ def test_tail_a_thousand_idle_ones_are_woken_by_one_event():
         wait_for(lambda: server.sql("SELECT 1") and "\nweir_tails 0\n" in server.request("GET", "/metrics")[2].decode(), "the tails to be gone")
 
 
+@pytest.mark.costly
 def test_tail_a_slow_reader_lags_costs_no_memory_and_misses_nothing():
     with Server() as server:
         server.sql("CREATE STREAM s (event_id TEXT, n INTEGER) PARTITIONS 2")

@@ -6,6 +6,8 @@ import os
 import random
 from decimal import Decimal
 
+import pytest
+
 from support.databases import Postgres
 from support.decimals import (answer_to, are_alike, calls_of_all_functions, comes_to, refusal, send, shown,
                               stored_part_of_tail, wait_for_column_files)
@@ -125,6 +127,7 @@ SHOW_THE_FORM = ("typeof(", "quote(", "hex(")
 CHOOSE = "coalesce greatest if ifnull iif lag lead least max min nullif"
 
 
+@pytest.mark.costly
 def test_microseconds_pass_through_every_function_and_operator_as_a_timestamp_does():
     with Server() as server:
         def rows_of(query, column):

@@ -4,6 +4,8 @@ import json
 from collections.abc import Iterator
 from typing import Any
 
+import pytest
+
 from support.databases import Postgres
 from support.harness import Server
 from support.postgres import driver
@@ -68,6 +70,7 @@ def is_refused(session: Any, statement: str) -> bool:
     return False
 
 
+@pytest.mark.costly
 def test_operand_types_that_postgres_refuses_are_documented_or_doubted() -> None:
     table = ", ".join(f"{name} {kind}" for name, (kind, _) in COLUMNS.items())
     row = ", ".join(value for _, value in COLUMNS.values())

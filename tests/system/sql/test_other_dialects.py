@@ -1,4 +1,6 @@
 """Statements as people write them for other systems: each refusal or notice names a way out, and that way works."""
+import pytest
+
 from support.harness import Server, wait_for
 from support.postgres import PostgresServer, connect, failure, notices_of
 
@@ -49,6 +51,7 @@ def test_other_dialects_are_refused_with_a_way_out() -> None:
         server.sql(VIEW + " AS SELECT window_start, count(*) FROM HOP(trips, 15m, 5m) GROUP BY window_start")
 
 
+@pytest.mark.hurried
 def test_other_dialects_advice_after_expiry_keeps_the_rows() -> None:
     with Server() as server:
         server.sql(TRIPS + " RETAIN 1s")

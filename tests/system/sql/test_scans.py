@@ -8,6 +8,8 @@ import subprocess
 import tempfile
 from typing import Any
 
+import pytest
+
 from support.harness import ROOT, Server, wait_for
 from support.scans import files, send
 
@@ -100,6 +102,7 @@ def test_scans_keep_json_that_is_built_from_json() -> None:
             assert server.sql(query.format("s")) == server.sql(query.format("s NOT INDEXED")), query
 
 
+@pytest.mark.costly
 def test_scans_for_a_word_ask_for_an_index_that_forgets_deleted_events() -> None:
     search = "SELECT n FROM s WHERE search('zeppelin')"
     with tempfile.TemporaryDirectory(prefix="weir-scans-") as folder, Server(folder) as server:
@@ -132,6 +135,7 @@ def read_parquet(file: bytes) -> Any:
     return json.loads(subprocess.check_output(["node", "read.mjs"], input=file, cwd=folder))
 
 
+@pytest.mark.costly
 def test_result_as_parquet() -> None:
     with Server() as server:
         server.sql("CREATE STREAM t (n INTEGER, ok BOOLEAN, ts TIMESTAMP)")

@@ -7,6 +7,8 @@ import sqlite3
 import threading
 from urllib.parse import quote
 
+import pytest
+
 from support.harness import Server, children_of, is_running, peak_memory, wait_for, wait_live
 from support.statements import DEAF
 
@@ -57,6 +59,7 @@ HOSTILE = [
 ]
 
 
+@pytest.mark.costly
 def test_sql_a_hostile_query_costs_its_own_process_and_nothing_else():
     """rule: user SQL runs in worker processes: each of the worst answers a clear error, ingest goes on, memory stays"""
     with Server() as server:
@@ -252,6 +255,7 @@ def test_sql_the_command_line_shows_events_as_they_were_sent():
         assert told.returncode == 0 and all(e in told.stdout.decode() for e in events), told
 
 
+@pytest.mark.costly
 def test_sql_the_command_line_prints_rows_as_they_come():
     """The server's own bytes, whatever their number; cut and broken results are told."""
     with Server() as server:
@@ -365,6 +369,7 @@ def test_sql_a_timestamp_is_compared_in_time_however_the_time_is_written():
         assert len(json.loads(answer[2])["events"]) == 30
 
 
+@pytest.mark.costly
 def test_sql_a_page_of_a_view_is_the_same_in_the_server_and_in_a_worker():
     """Whatever its columns, literals and order are: status, fields, rows and errors are a worker's."""
     with Server() as server:

@@ -1,6 +1,8 @@
 """Buckets with an offset, an origin or a zone, in queries, in views and on the PostgreSQL port."""
 import json
 
+import pytest
+
 from support.harness import Server, wait_for
 from support.postgres import PostgresServer, connect
 from support.statements import settled
@@ -50,6 +52,7 @@ def test_time_buckets_with_offset_origin_or_zone():
             assert text_of(server.sql(SHOWN.format(f"SELECT * FROM v{number}"))) == right, ours
 
 
+@pytest.mark.hurried
 def test_time_buckets_new_column_after_expiry():
     with Server() as server:
         server.sql("CREATE STREAM readings (n INTEGER, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1 RETAIN 1s")

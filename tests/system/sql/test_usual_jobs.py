@@ -1,6 +1,8 @@
 """Jobs that people bring from PostgreSQL, TimescaleDB and ksqlDB. PostgreSQL gives the right value where it can."""
 import json
 
+import pytest
+
 from support.evolving import doctor, send, warnings_of
 from support.harness import Server, wait_for
 from support.postgres import PostgresServer, connect, notices_of
@@ -55,6 +57,7 @@ def test_usual_jobs_clauses_of_views_and_joins():
                     within)
 
 
+@pytest.mark.hurried
 def test_usual_jobs_buckets_keep_their_history():
     def view(more="", where=""):
         return ("CREATE OR REPLACE MATERIALIZED VIEW v AS SELECT car, time_bucket('1 hour', ts) AS hour, "

@@ -9,6 +9,7 @@ import zlib
 from collections.abc import Callable, Iterator
 from typing import Any
 
+from support import harness
 from support.harness import Server, wait_for
 
 ANN = "ann.q7@example.com"
@@ -73,8 +74,8 @@ def check_doctor(server: Server) -> None:
 
 
 def wait_slowly(condition: Callable[[], Any], what: str) -> None:
-    """For a condition that is expensive to check."""
-    wait_for(lambda: condition() or threading.Event().wait(1), what)
+    """For a condition that is expensive to check. In a hurried test, each poll skips a second instead."""
+    wait_for(lambda: condition() or threading.Event().wait(0 if harness.ON_LONG_WAIT else 1), what)
 
 
 def log_of(server: Server) -> str:

@@ -24,6 +24,9 @@ ACCESS_SQL = os.path.join(ROOT, "examples", "access.sql")
 WEIR = None
 PAUSE_MAX = 0.005  # the longest pause between two polls, in seconds
 RUN_FOLDER = None  # for what the tests of one run make only once
+# hurry.py sets these two.
+SERVER_ENV = {}
+ON_LONG_WAIT = None  # called between two polls, from the second second of a wait on
 
 FORMAT = 10  # the newest data format
 PATIENCE = 120  # seconds; only a test that fails waits this long
@@ -62,7 +65,7 @@ class Server:
         self.own = data is None
         self.data = data or tempfile.mkdtemp(prefix="weir-test-")
         self.extra = list(extra)
-        self.env = dict(os.environ, **(env or {}))
+        self.env = os.environ | SERVER_ENV | (env or {})
         self.prefix = list(prefix)
         self.open_files = open_files
         self.listen = "127.0.0.1:0"
@@ -242,6 +245,8 @@ def becomes_true(condition, seconds, backs_off=True):
         passed = time.monotonic() - begin
         if passed > seconds:
             return False
+        if passed > 1 and ON_LONG_WAIT:
+            ON_LONG_WAIT()
         time.sleep(max(0.005, min(passed / 10, PAUSE_MAX) if backs_off else 0))
     return True
 

@@ -90,6 +90,7 @@ def test_a_heavy_flow_slows_only_its_senders() -> None:
         overload_one_view(server, [server])
 
 
+@pytest.mark.costly
 def test_inserts_beside_a_heavy_flow_do_not_run_out_of_time() -> None:
     def update(seed: int) -> None:
         chance = random.Random(seed)

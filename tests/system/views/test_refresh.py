@@ -3,6 +3,8 @@ import datetime
 import json
 import threading
 
+import pytest
+
 from support.applying import applies, definitions, refuses
 from support.archived_streams import ahead
 from support.archives import Vault, wait_for_state
@@ -134,6 +136,7 @@ def test_refresh_of_dead_letters_is_erased_by_cascade():
         assert files_with(server) == []
 
 
+@pytest.mark.costly
 def test_refresh_that_races_a_cascade_brings_nothing_back():
     # The query reads the clock and takes longer than its interval, so a run is always under way.
     query = ("WITH RECURSIVE r(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM r WHERE i < 500000) "
@@ -257,6 +260,7 @@ REDIS_STATE = """
     return (all[1] or '') .. ' ' .. (all[#all] or '') .. ' ' .. #all"""
 
 
+@pytest.mark.costly
 def test_refresh_of_several_batches_is_one_transaction():
     # Each result removes 500 rows, adds 500, and changes the others. The small budget makes batches small.
     query = ("WITH RECURSIVE r(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM r WHERE i < 2500) "

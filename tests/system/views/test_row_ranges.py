@@ -5,6 +5,8 @@ The generated views of laws/ compare their rows with queries.
 import datetime
 import json
 
+import pytest
+
 from support import row_joins, row_steps
 from support.harness import Server
 from support.row_views import create, refusal, send
@@ -30,6 +32,7 @@ def define(server):
         server.sql(statement)
 
 
+@pytest.mark.costly
 def test_row_ranges_convert_values_as_their_conditions_do():
     times = ["{}.at", "{}.fine", "{}.d", "{}.j ->> 'at'", "CAST({}.at AS TEXT)"]
     numbers = ["{}.n", "{}.m", "{}.n / 2.0", "{}.j ->> 'a'", "CAST({}.k AS TEXT)"]

@@ -1,4 +1,6 @@
 """Window functions, UNION ALL, json_each and the clock in views, each against its own SELECT run as a query."""
+import pytest
+
 from support import row_joins
 from support.harness import Server, wait_for, wait_live
 from support.keys import Client, keys_variable
@@ -53,6 +55,7 @@ def test_row_steps_other_spellings_equal_their_queries():
     follow_changes(SPELLINGS)
 
 
+@pytest.mark.costly
 def test_row_steps_are_the_same_on_three_nodes_over_a_leader_change():
     with Cluster() as cluster:
         cluster.start()

@@ -1,6 +1,8 @@
 """Views over tables and views, top-N, and joins that follow both sides, each against its own SELECT run as a query."""
 import random
 
+import pytest
+
 from support.harness import Server, wait_for
 from support.keys import Client, keys_variable
 from support.listeners import Tail
@@ -112,6 +114,7 @@ def test_row_views_equal_their_queries_for_any_request_size_over_kills_and_when_
             assert doctor.returncode == 0 and b"not compared" not in doctor.stdout, doctor.stdout + doctor.stderr
 
 
+@pytest.mark.costly
 def test_row_views_are_the_same_on_three_nodes_over_a_leader_change():
     changes = random_changes(3)
     with Cluster() as cluster:

@@ -3,6 +3,8 @@ import ipaddress
 import json
 import random
 
+import pytest
+
 from support.harness import Server, problem, wait_for
 from support.keys import Client, keys_variable
 from support.listeners import Tail
@@ -80,6 +82,7 @@ def check_flows(ask, suffix=""):
     assert times == sorted(times)
 
 
+@pytest.mark.costly
 def test_stream_steps_equal_their_queries_for_any_request_size_over_kills_and_when_built():
     for size in (3, 70):
         events = random_events(size)

@@ -71,6 +71,7 @@ def test_time_a_quiet_partition_is_shown_idle_though_no_window_closes():
         assert "00:00:00.000Z, idle" in str(server.sql("EXPLAIN VIEW v"))
 
 
+@pytest.mark.costly
 def test_time_a_view_is_built_in_the_background_and_a_restart_goes_on():
     count = 200_000
     with Server() as server:

@@ -3,6 +3,8 @@ import collections
 import datetime
 import random
 
+import pytest
+
 from support.harness import Server, problem, wait_for
 from support.listeners import Tail
 from support.row_views import send
@@ -178,6 +180,7 @@ def test_windows_of_new_kinds_and_sessions_reach_their_tails():
             tail.close()
 
 
+@pytest.mark.hurried
 def test_windows_are_replaced_from_retained_events_only_when_the_statement_says_so():
     view = "CREATE OR REPLACE MATERIALIZED VIEW v AS SELECT sum({}) AS x FROM HOP(s, 2d, 1d) GROUP BY window_start"
     with Server() as server:
