@@ -153,7 +153,7 @@ system_tests() {
   local -x QUICKSTART_IS_BUILT=1 WEIR=build/release/weir
   # This also compiles the test files once, for all workers.
   local -x PYTHONDONTWRITEBYTECODE=
-  "$pytest" tests/system --collect-only -q -m "costly and not slow" >"$logs/costly" || { cat "$logs/costly"; return 1; }
+  "$pytest" tests/system --collect-only -q -m "costly and not slow" >"$logs/costly"
   "$pytest" tests/system -q -n auto -m "$1"
 }
 
