@@ -68,6 +68,9 @@ skipped_cases() {
   awk '/: SKIPPED:$/ { place = $1; getline; getline; sub(/^ +/, ""); print "SKIPPED " place " " $0 }'
 }
 
+# How many unit tests, or files of the page's tests, run at a time. They wait less than the system tests.
+busy_jobs() { echo $((($(packaging/compile.sh --test-jobs) + 1) / 2)); }
+
 # Prints the programs that have these entries of ctest. An entry is named after its room, and a program after its group.
 programs_of() {
   local entry room
@@ -82,12 +85,11 @@ build_tests() { build "$1" $(programs_of "${@:2}"); } # preset entries...
 
 unit_tests() { # preset entries...
   local preset=$1 log=$logs/running
-  local jobs=$((($(packaging/compile.sh --test-jobs) + 1) / 2))  # They wait less than the system tests.
   shift
   say "unit tests, $preset"
   # Each ctest entry counts as one test. Where each block was allocated takes ASan an eighth of the time:
   # that is for whoever failed, who runs again.
-  ASAN_OPTIONS=malloc_context_size=2 ctest --test-dir "build/$preset" --output-on-failure -j "$jobs" -R "^($(IFS='|'; echo "$*"))([.][0-9])?\$" >"$log" 2>&1
+  ASAN_OPTIONS=malloc_context_size=2 ctest --test-dir "build/$preset" --output-on-failure -j "$(busy_jobs)" -R "^($(IFS='|'; echo "$*"))([.][0-9])?\$" >"$log" 2>&1
   local code=$?
   skipped_cases <"build/$preset/Testing/Temporary/LastTest.log" | tee "$logs/skips"
   if [ "$code" != 0 ]; then
@@ -158,7 +160,8 @@ system_tests() {
 }
 
 page_tests() {
-  (cd web-ui && npm ci --ignore-scripts --no-audit --no-fund --loglevel=error) && WEIR=build/release/weir node web-ui/test/run.mjs
+  (cd web-ui && npm ci --ignore-scripts --no-audit --no-fund --loglevel=error) &&
+    JOBS=${JOBS:-$(busy_jobs)} WEIR=build/release/weir node web-ui/test/run.mjs
 }
 
 # What these need from PyPI and npm is installed into build/interop, and the servers that Debian lacks into build/servers.

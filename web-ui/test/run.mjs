@@ -11,7 +11,9 @@ import { delaySeed, how } from "./browser.mjs";
 const here = path.dirname(fileURLToPath(import.meta.url));
 const files = process.argv.length > 2 ? process.argv.slice(2) : fs.readdirSync(here).filter((f) => f.endsWith(".test.mjs")).sort().map((f) => path.join(here, f));
 const timed = files.filter((f) => path.basename(f) === "demo.test.mjs");
-const others = files.filter((f) => !timed.includes(f));
+// The longest come first, so that no core waits for one at the end. Two small files go through every screen or page.
+const length = (f) => (["states.test.mjs", "manual.test.mjs"].includes(path.basename(f)) ? Number.MAX_SAFE_INTEGER : fs.statSync(f).size);
+const others = files.filter((f) => !timed.includes(f)).sort((a, b) => length(b) - length(a));
 const server = await chromium.launchServer(how);
 let passed = 0;
 let failed = 0;
