@@ -19,10 +19,7 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 LISTS = tomllib.loads((HERE / "last-release.toml").read_text())
 # Files of the release's tests that have a fault of their own. The present ones take their place.
-MENDED = (
-    "system/support/networks.py",  # Its imitation of S3 confirms a PUT without an ETag, which no real one does.
-    "system/ingest/test_tcp.py",  # On Linux 6.18, its client with the smallest receive buffer stops sending.
-)
+MENDED: tuple[str, ...] = ()
 NEWEST_FORMAT = re.compile(r"^FORMAT = \d+", re.M)
 RESULT = re.compile(r"^(ok|FAILED|SKIPPED) +(test_\w+)", re.M)
 

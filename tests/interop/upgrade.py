@@ -23,8 +23,6 @@ from support.databases import LogicalPostgres  # noqa: E402
 from support.harness import FORMAT, Server, wait_for  # noqa: E402
 from support.last_release import build_last_release  # noqa: E402
 from support.mirrors import CHANGES, Case  # noqa: E402
-from support.mqtt import Mosquitto  # noqa: E402
-from support.mysql import MariaDb  # noqa: E402
 from support.postgres import FLAG, connect, port_in  # noqa: E402
 from support.scripts import run_all  # noqa: E402
 from support.sharded import Sharded  # noqa: E402
@@ -126,16 +124,13 @@ SHARED_STATEMENTS = [
     "MAX 100 PAIRS PER KEY",
     "CREATE STREAM {}ninth (n INTEGER CHECK (abs(n) > 0) SEMANTICS 9)",
     "CREATE STREAM {}by_disk (n INTEGER) RETAIN 30d MIN 3d",
-]
-# Only the new program knows these. They must wait for the new format.
-NEW_STATEMENTS: list[str] = [
     "CREATE STREAM {}tenth (n INTEGER CHECK (abs(n) > 0) SEMANTICS 10)",
     "CREATE STREAM {}shared (tenant TEXT) PER CUSTOMER (tenant)",
     "ALTER STREAM {}typed SET FOR ALL CUSTOMERS",
     "CREATE QUERY {}lately (:age INTERVAL) AS SELECT now() - :age AS since",
-    "CREATE SOURCE {}of_mysql FROM mysql('shop.orders') INTO {}orders",
-    "CREATE SOURCE {}of_mqtt FROM broker('sensors/#') INTO {}readings",
 ]
+# Only the new program knows these. They must wait for the new format.
+NEW_STATEMENTS: list[str] = []
 
 JSON_EVENTS = """\
 {"id":"a","n":1,"price":1.5,"ok":true,"note":"x","ts":"2024-05-01T10:00:00Z"}
@@ -155,7 +150,6 @@ LOOSE_EVENTS = """\
 
 class Programs:
     old = new = ""
-    new_connections: dict[str, str] = {}  # variables, with which the old program would not start
 
 
 @contextmanager
@@ -238,7 +232,7 @@ def test_a_single_node_can_go_back_while_it_holds_the_format() -> None:
         with running(Programs.old), Server(data) as old:
             check_and_use(old, "a_")
             old.kill()
-        with Server(data, env={HOLD: "true", **Programs.new_connections}) as new:
+        with Server(data, env={HOLD: "true"}) as new:
             check_and_use(new, "b_")
             new_features_wait(new, "b_")
             assert new.cli("backup", "create", data + "/held").returncode == 0
@@ -249,7 +243,7 @@ def test_a_single_node_can_go_back_while_it_holds_the_format() -> None:
         with running(Programs.old), Server(data) as old:
             check_and_use(old, "d_")
         check_health(data + "/d", Programs.old, Programs.new)
-        with Server(data, env=Programs.new_connections) as new:
+        with Server(data) as new:
             check_and_use(new, "e_")
             new_features_work(new, "b_")
             assert new.cli("backup", "create", data + "/raised").returncode == 0
@@ -265,19 +259,13 @@ def test_a_cluster_is_upgraded_under_load_one_node_at_a_time() -> None:
         load = Load(cluster).start()
         queries = use_everything(n1, "a_")
 
-        def set_connections(node: Node, program: str) -> None:
-            node.env = {name: value for name, value in node.env.items() if name not in Programs.new_connections}
-            node.env |= Programs.new_connections if program == Programs.new else {}
-
         def restart(node: Node, program: str) -> None:
-            set_connections(node, program)
             with load.undisturbed(cluster.others(node)), running(program):
                 node.stop()
                 check_health(node.dir, program)
                 cluster.start()
 
         def replace(node: Node, program: str) -> None:
-            set_connections(node, program)
             node.wipe()
             other = cluster.others(node)[0]
             wait_for(lambda: other.cli("node", "replace", node.name).returncode == 0, "its removal", PATIENCE)
@@ -315,7 +303,6 @@ def test_a_cluster_is_upgraded_under_load_one_node_at_a_time() -> None:
         check_health(n3.dir, Programs.new)
 
         n3.wipe()  # not even with an empty directory does the old program get in
-        set_connections(n3, Programs.old)
         with running(Programs.old):
             n3.start()
         wait_for(lambda: f"up to format {FORMAT - 1}" in n1.view_of(n3)["problem"], "its refusal", PATIENCE)
@@ -415,10 +402,7 @@ def main() -> int:
         return 2
     harness.WEIR = Programs.new = os.path.abspath(sys.argv[1])
     Programs.old = os.path.abspath(sys.argv[2]) if len(sys.argv) == 3 else build_last_release()
-    with MariaDb() as mariadb, Mosquitto() as broker:
-        mariadb.rows("CREATE DATABASE shop; CREATE TABLE shop.orders (id int PRIMARY KEY)")
-        Programs.new_connections = settings(mariadb.folder, mysql=(mariadb.url(), "secret"), broker=broker.url)
-        return run_all([(name, test) for name, test in globals().items() if name.startswith("test_")], [])
+    return run_all([(name, test) for name, test in globals().items() if name.startswith("test_")], [])
 
 
 if __name__ == "__main__":

@@ -12,8 +12,8 @@ import pytest
 
 from support import harness
 from support.harness import FORMAT, Server, preloaded, wait_for
-from support.released import (CLOCK_SOURCE, WITH_JOINED_REFRESHES, WITH_REFRESHED_VIEWS, gives_the_recorded_answers,
-                              recorded, unpack)
+from support.released import (CLOCK_SOURCE, WITH_CUSTOMERS, WITH_JOINED_REFRESHES, WITH_REFRESHED_VIEWS,
+                              gives_the_recorded_answers, recorded, unpack)
 from support.three_nodes import PATIENCE, Cluster, Load
 
 HOLD = "WEIR_STORAGE_HOLD_FORMAT"
@@ -101,6 +101,10 @@ def test_format_7_of_released_data_stays_while_it_is_held_and_is_then_raised() -
 
 def test_format_8_of_released_data_stays_while_it_is_held_and_is_then_raised() -> None:
     stays_while_it_is_held_and_is_then_raised(WITH_JOINED_REFRESHES, 8)
+
+
+def test_format_9_of_released_data_stays_while_it_is_held_and_is_then_raised() -> None:
+    stays_while_it_is_held_and_is_then_raised(WITH_CUSTOMERS, 9)
 
 
 def test_cascade_into_a_refreshed_view_that_a_flow_joins_waits_for_the_format() -> None:

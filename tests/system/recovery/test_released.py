@@ -17,8 +17,8 @@ import pytest
 from support import harness
 from support.applying import matches_its_definitions
 from support.harness import Server, preloaded
-from support.released import (CLOCK_SOURCE, RELEASED, WITH_ARCHIVE, WITH_CLUSTERS, WITH_DELETIONS, WITH_FLOWS,
-                              WITH_JOINED_REFRESHES, WITH_REFRESHED_VIEWS, WITH_STORED_TABLES,
+from support.released import (CLOCK_SOURCE, RELEASED, WITH_ARCHIVE, WITH_CLUSTERS, WITH_CUSTOMERS, WITH_DELETIONS,
+                              WITH_FLOWS, WITH_JOINED_REFRESHES, WITH_REFRESHED_VIEWS, WITH_STORED_TABLES,
                               gives_the_recorded_answers, knows_its_events, recorded, unpack)
 from support.targets import settings
 from support.three_nodes import Cluster
@@ -86,6 +86,7 @@ def test_released_clean_data_open_with_the_same_answers():
     opens(WITH_STORED_TABLES, "clean", "0:99")
     opens(WITH_REFRESHED_VIEWS, "clean", "0:99")
     opens(WITH_JOINED_REFRESHES, "clean", "0:101")
+    opens(WITH_CUSTOMERS, "clean", "0:99")
 
 
 @pytest.mark.costly
@@ -99,6 +100,7 @@ def test_released_killed_data_open_with_the_same_answers():
     opens(WITH_STORED_TABLES, "killed", "0:100", "answers.killed.json.gz")
     opens(WITH_REFRESHED_VIEWS, "killed", "0:99", "answers.killed.json.gz")
     opens(WITH_JOINED_REFRESHES, "killed", "0:99", "answers.killed.json.gz")
+    opens(WITH_CUSTOMERS, "killed", "0:100", "answers.killed.json.gz")
 
 
 def restores(release, keyed_at):
@@ -137,6 +139,7 @@ def test_released_backup_is_restored_with_the_same_answers():
     restores(WITH_STORED_TABLES, "0:104")
     restores(WITH_REFRESHED_VIEWS, "0:103")
     restores(WITH_JOINED_REFRESHES, "0:104")
+    restores(WITH_CUSTOMERS, "0:104")
 
 
 def restores_its_archive(release, keyed_at):
@@ -153,6 +156,7 @@ def test_released_archive_is_restored_with_the_same_answers():
     restores_its_archive(WITH_STORED_TABLES, "0:101")
     restores_its_archive(WITH_REFRESHED_VIEWS, "0:100")
     restores_its_archive(WITH_JOINED_REFRESHES, "0:101")
+    restores_its_archive(WITH_CUSTOMERS, "0:100")
 
 
 @pytest.mark.slow
@@ -164,11 +168,12 @@ def test_released_cluster_starts_with_the_same_answers():
     starts_as_a_cluster(WITH_STORED_TABLES, "0:104")
     starts_as_a_cluster(WITH_REFRESHED_VIEWS, "0:103")
     starts_as_a_cluster(WITH_JOINED_REFRESHES, "0:104")
+    starts_as_a_cluster(WITH_CUSTOMERS, "0:104")
 
 
 def test_released_commands_and_flags_are_still_known():
     now = {command["name"]: command for command in json.loads(subprocess.run([harness.WEIR, "--help=json"], capture_output=True, check=True).stdout)["commands"]}
-    for command in (command for release in (RELEASED, WITH_CLUSTERS, WITH_FLOWS, WITH_DELETIONS, WITH_ARCHIVE, WITH_STORED_TABLES, WITH_REFRESHED_VIEWS, WITH_JOINED_REFRESHES) for command in recorded("help.json.gz", release)["commands"]):
+    for command in (command for release in (RELEASED, WITH_CLUSTERS, WITH_FLOWS, WITH_DELETIONS, WITH_ARCHIVE, WITH_STORED_TABLES, WITH_REFRESHED_VIEWS, WITH_JOINED_REFRESHES, WITH_CUSTOMERS) for command in recorded("help.json.gz", release)["commands"]):
         assert command["name"] in now, command["name"]
         options = {name: option for option in now[command["name"]]["options"] for name in option["names"]}
         for option in command["options"]:

@@ -16,6 +16,7 @@ WITH_ARCHIVE = os.path.join(harness.ROOT, "tests", "system", "released", "14ec06
 WITH_STORED_TABLES = os.path.join(harness.ROOT, "tests", "system", "released", "44fb55e")
 WITH_REFRESHED_VIEWS = os.path.join(harness.ROOT, "tests", "system", "released", "2e4600a")
 WITH_JOINED_REFRESHES = os.path.join(harness.ROOT, "tests", "system", "released", "31b3334")
+WITH_CUSTOMERS = os.path.join(harness.ROOT, "tests", "system", "released", "2f5c8f7")
 
 # Answers that a later change altered on purpose: statement -> (the rows now, why).
 CHANGED = {}
