@@ -189,10 +189,7 @@ struct MailSender::Exchange {
 
     // A server may quote the login that it refuses.
     std::string shown(const Reply& reply) const {
-        const connection::Connection& via = sender.connection_;
-        const std::string text = connection::without_texts(
-            reply.text,
-            {to_base64(concat('\0', via.parts.user, '\0', via.secret)), to_base64(via.secret), via.secret, token});
+        const std::string text = connection::without_texts(reply.text, {sender.connection_.secret, token});
         return concat(printable(cut_utf8(text, reply_bytes_max)), reply.to.empty() ? "" : " (for " + reply.to + ')');
     }
 

@@ -2,7 +2,6 @@
 
 #include "base/ascii.h"
 #include "base/encodings.h"
-#include "base/json_text.h"
 #include "base/number_text.h"
 #include "base/text.h"
 #include "connection/mqtt_address.h"
@@ -313,28 +312,18 @@ std::string Connection::address() const {
 
 std::string Connection::without_secrets(std::string text) const {
     const bool has_token = kind == Kind::webhook && parts.path.size() > 1;
-    std::string quoted;  // as a body has the token
-    append_json_text(quoted, token, JsonStyle::stored);
+    const std::string registry_password = registry_secret.substr(registry_secret.find(':') + 1);
+    std::vector<std::string> secrets{secret,          storage_secret,    reader_secret,
+                                     registry_secret, registry_password, oauth.secret,
+                                     token,           parts.query,       has_token ? parts.path : ""};
     // A request has no token_file, so its tokens stand in the headers: "Authorization: Bearer TOKEN".
     constexpr std::size_t token_bytes_min = 6;
     for (const std::string& header : headers) {
         const std::string_view value = trimmed(std::string_view(header).substr(header.find(':') + 1));
         for (const std::string_view part : {value, value.substr(value.rfind(' ') + 1)})
-            if (is_requested() && part.size() >= token_bytes_min)
-                text = without_texts(std::move(text), {std::string(part)});
+            if (is_requested() && part.size() >= token_bytes_min) secrets.emplace_back(part);
     }
-    return without_texts(std::move(text), {secret, storage_secret, registry_secret, oauth.secret, token, quoted,
-                                           parts.query, has_token ? parts.path : ""});
-}
-
-std::string without_texts(std::string text, const std::vector<std::string>& secrets) {
-    constexpr std::string_view mask = "(hidden)";
-    for (const std::string& hidden : secrets) {
-        if (hidden.empty()) continue;
-        for (std::size_t at = text.find(hidden); at != std::string::npos; at = text.find(hidden, at + mask.size()))
-            text.replace(at, hidden.size(), mask);
-    }
-    return text;
+    return without_texts(std::move(text), secrets);
 }
 
 std::string Connection::options() const {

@@ -53,7 +53,8 @@ struct OAuthClient {
     bool operator==(const OAuthClient&) const = default;
 };
 
-// Replaces each of `secrets` by "(hidden)".
+// secrets.cc. Replaces each of `secrets` by "(hidden)", also where it is escaped for JSON or a URL, or is part of
+// something in base64.
 std::string without_texts(std::string text, const std::vector<std::string>& secrets);
 
 struct Connection {

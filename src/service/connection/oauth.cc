@@ -80,8 +80,7 @@ Result<std::string> AccessTokens::token() {
     if (!response.is_success()) {
         std::string why = scalar_member(response.body, "error_description");
         if (why.empty()) why = scalar_member(response.body, "error");
-        why = without_texts(why.empty() ? response.body : why,
-                            {client_.secret, percent_encoded(client_.secret), basic_credentials(client_)});
+        why = without_texts(why.empty() ? response.body : why, {client_.secret});
         return make_error(Errc::io, "the OAuth2 server answered ", response.status, ": ",
                           printable(cut_utf8(why, token_error_bytes_max)));
     }

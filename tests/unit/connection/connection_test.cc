@@ -1,5 +1,7 @@
 #include "connection/connection.h"
 
+#include "base/concat.h"
+#include "base/encodings.h"
 #include "connection/mqtt_address.h"
 #include "connection/webhook.h"
 #include "support/ok.h"
@@ -112,6 +114,35 @@ TEST_CASE("secrets are taken out of other programs' texts") {
     Connection hook = test::ok(make_connection("c", "https://hooks.example/T0/token?key=1"));
     hook.secret = "hid";
     CHECK(hook.without_secrets("no /T0/token?key=1 for hid, hid") == "no (hidden)?(hidden) for (hidden), (hidden)");
+}
+
+TEST_CASE("a secret is hidden in each form in which it is sent") {
+    Connection house = test::ok(make_connection("c", "clickhouse://ann@db.example/shop"));
+    house.secret = "s3>>>cret ???\"";
+    const auto f = [&house](const std::string& form) {
+        CAPTURE(form);
+        CHECK(house.without_secrets("got: " + form + ", sorry") == "got: (hidden), sorry");
+    };
+    for (const std::string before : {"", "ann:", "bobby:", "default:", "user=ann\1auth=Bearer "}) {
+        const std::string sent = to_base64(before + house.secret);
+        f(sent);
+        f("Basic%20" + percent_encoded(sent));
+        std::string in_json;
+        for (const char c : sent)
+            in_json += c == '/' ? "\\/" : std::string(1, c);
+        f(in_json);
+        f(sent.substr(0, sent.size() - 7));
+    }
+    f(to_base64(concat('\0', "ann", '\0', house.secret)));
+    f(to_base64("id:" + percent_encoded(house.secret)));
+    f(percent_encoded(house.secret));
+    const std::string harmless = "Code: 516. /var/lib/a+b 100% \\ " + to_base64("ann:another");
+    CHECK(house.without_secrets(harmless) == harmless);
+
+    Connection topics = test::ok(make_connection("c", "kafka://broker.example:9092"));
+    topics.registry_secret = "ann:registry-word";
+    CHECK(topics.without_secrets("Basic " + to_base64(topics.registry_secret) + " or registry-word") ==
+          "Basic (hidden) or (hidden)");
 }
 
 TEST_CASE("a webhook's signature is the one that openssl computes") {
