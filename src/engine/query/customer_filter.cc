@@ -6,6 +6,7 @@
 #include "query/catalog_reader.h"
 #include "query/view_db.h"
 #include "record/exact_number.h"
+#include "record/subtypes.h"
 #include "sql/row_plan.h"
 
 #include <algorithm>
@@ -30,12 +31,17 @@ CustomerFilter CustomerFilter::of(std::size_t column, sql::CustomerType type,
                                   const std::vector<std::string>& customers) {
     CustomerFilter filter{column};
     for (const std::string& customer : customers) {
-        if (type != sql::CustomerType::integer)
+        if (type == sql::CustomerType::uuid)  // as the column reads an event
+            filter.values.push_back({store::ValueType::text, 0, 0, record::uuid_of_text(customer).value_or(customer)});
+        else if (type == sql::CustomerType::text)
             filter.values.push_back({store::ValueType::text, 0, 0, customer});
         else if (const auto number = number_from<std::int64_t>(customer); number && concat(*number) == customer)
             filter.values.push_back(number_or_null(number));
     }
-    std::ranges::sort(filter.values, {}, [](const OwnedValue& value) { return std::tie(value.integer, value.text); });
+    const auto key = [](const OwnedValue& value) { return std::tie(value.integer, value.text); };
+    std::ranges::sort(filter.values, {}, key);
+    // Two spellings of one UUID would otherwise find its rows twice.
+    filter.values.erase(std::ranges::unique(filter.values, {}, key).begin(), filter.values.end());
     return filter;
 }
 
@@ -66,9 +72,9 @@ Result<std::optional<CustomerFilter>> CatalogReader::customer_filter(const Table
         for (OwnedValue& member : row)
             body.push_back(std::move(member.text));
     if (body.empty())
-        return closed(table.object.is_view || table.stream->is_derived
-                          ? "it reads nothing that is PER CUSTOMER or FOR ALL CUSTOMERS"
-                          : "it needs the clause PER CUSTOMER or FOR ALL CUSTOMERS");
+        return closed(concat(table.object.is_view || table.stream->is_derived ? "what it reads" : "it",
+                             " needs the clause PER CUSTOMER (column). Use FOR ALL CUSTOMERS only for rows that every "
+                             "customer may see"));
     const apply::CustomerAccess access = apply::CustomerAccess::of(body);
     if (!access.is_open()) return closed(access.why);
     if (access.checksum != crc32c(0, table.object.statement)) return closed("its definition has not been checked");

@@ -16,12 +16,13 @@
 namespace weir::query {
 
 struct CustomerFilter {
-    // A customer must equal the shown value byte for byte, so "007" finds nothing in an INTEGER.
+    // A customer must equal the shown value byte for byte, so "007" finds nothing in an INTEGER. Only a UUID column
+    // also takes the other spellings of a UUID.
     static CustomerFilter of(std::size_t column, sql::CustomerType type, const std::vector<std::string>& customers);
     bool keeps(const store::Value& value) const;
 
     std::size_t column = 0;
-    std::vector<OwnedValue> values = {};  // sorted, and of one type. There may be none
+    std::vector<OwnedValue> values = {};  // sorted, distinct and of one type. There may be none
 };
 
 }  // namespace weir::query

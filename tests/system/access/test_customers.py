@@ -94,7 +94,7 @@ def test_customers_are_compared_as_shown_and_everything_else_is_closed() -> None
         send(server, "t", [{"org": one} for one in (7, "007", "Acme", "acme")])
         send(server, "u", [{"org": uuid.upper()}])
         assert preview(server, "SELECT org FROM t ORDER BY 1", "7", "acme") == [["7"], ["acme"]]
-        assert [preview(server, "SELECT * FROM u", one) for one in (uuid, uuid.upper())] == [[[uuid]], []]
+        assert [preview(server, "SELECT * FROM u", one) for one in (uuid, uuid.upper())] == [[[uuid]]] * 2
         sql(server, "CREATE STREAM private (org INTEGER)")
         for query in ["SELECT * FROM private", "SELECT * FROM events_dead_letters", "SELECT * FROM pages_late",
                       'SELECT * FROM "users (changes)"', 'SELECT * FROM "pages (keys)"', "SELECT * FROM sys.streams",
