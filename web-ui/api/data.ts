@@ -29,7 +29,7 @@ const sqlOptions = [
   query("min_index", "Waits until the server has applied this applied_index. A JSON body has it as a member instead."),
   query("require_current", "Fails with 409 instead of warning if the rows are not current.", flag()),
   query("careful", "Refuses a change or a definition that has a doubt.", flag()),
-  query("customer", "Runs the query for this customer, as a token would. It can be repeated."),
+  query("customer", "Runs the query for this customer, as a token would. It can be repeated. A per-customer key needs it."),
   query("time_zone", "The zone of days, hours and times without an offset, such as Europe/Berlin. The default is UTC."),
 ];
 const sqlResult = {
@@ -53,7 +53,7 @@ const runOptions = [
   query("weir.timeout_ms", "The time limit, instead of the query's TIMEOUT. Not with a token.", count(1)),
   query("weir.max_rows", "Cuts the result after so many rows. Not with a token.", count(1)),
   query("weir.time_zone", "The time zone of the query. Not with a token.", text(), "Europe/Berlin"),
-  query("weir.customer", "Runs the query for this customer, as a token would. Not with a token."),
+  query("weir.customer", "Runs the query for this customer, as a token would. A per-customer key needs it. Not with a token."),
 ];
 
 export const dataPaths: Paths = {
@@ -381,9 +381,10 @@ export const dataPaths: Paths = {
     post: saved({
       id: "shareDashboard",
       summary: "Create or replace a dashboard's link",
+      about: "A link shows the rows of all customers, so a request that names a customer is refused.",
       role: "admin",
       parameters: [dashboard],
-      responses: ok(object({ name: text(), link: text("The link's secret."), applied_index: appliedIndex })),
+      responses: ok(object({ name: text(), link: text("The link's secret."), applied_index: appliedIndex, "warnings?": list(text()) })),
       fails: [404, 409, 504],
     }),
     delete: saved({ id: "unshareDashboard", summary: "Revoke a dashboard's link", role: "admin", parameters: [dashboard], responses: ok(ref("Changed")), fails: [404, 504] }),

@@ -67,15 +67,24 @@ query::ServerTable keys_table(std::function<std::shared_ptr<const login::InForce
             const auth::ApiKey& key = one.key;
             rows.push_back({text_value(key.name),
                             text_value(one.as_public ? std::string(auth::public_role) : auth::role_name(key.role)),
-                            text_or_null(key.streams.text(",")), text_or_null(key.groups.text(",")),
-                            unless_zero(key.limit.events_per_second), unless_zero(key.limit.bytes_per_second),
-                            text_value(one.origin), text_value(one.state_text()), text_or_null(one.user),
-                            unless_zero(one.created_at_ms), unless_zero(one.expires_at_ms), number_value(one.logins),
-                            text_or_null(one.made_by), number_value(key.scram.empty() ? 0 : 1),
+                            text_or_null(key.streams.text(",")),
+                            text_or_null(key.groups.text(",")),
+                            unless_zero(key.limit.events_per_second),
+                            unless_zero(key.limit.bytes_per_second),
+                            text_value(one.origin),
+                            text_value(one.state_text()),
+                            text_or_null(one.user),
+                            unless_zero(one.created_at_ms),
+                            unless_zero(one.expires_at_ms),
+                            number_value(one.logins),
+                            text_or_null(one.made_by),
+                            number_value(key.scram.empty() ? 0 : 1),
                             text_or_null(one.as_public ? join_with(one.as_public->origins, ",") : ""),
                             unless_zero(one.as_public ? one.as_public->per_address : 0),
-                            number_value(key.is_strict ? 1 : 0), number_value(key.is_careful ? 1 : 0),
-                            number_value(key.needs_customer ? 1 : 0)});
+                            number_value(key.is_strict ? 1 : 0),
+                            number_value(key.is_careful ? 1 : 0),
+                            number_value(key.needs_customer ? 1 : 0),
+                            number_value(key.is_per_customer ? 1 : 0)});
         }
         return rows;
     };
@@ -85,7 +94,7 @@ query::ServerTable keys_table(std::function<std::shared_ptr<const login::InForce
                 "name TEXT, role TEXT, streams TEXT, groups TEXT, events_per_second INTEGER, bytes_per_second INTEGER, "
                 "origin TEXT, state TEXT, user_name TEXT, created_at TIMESTAMP, expires_at TIMESTAMP, logins INTEGER, "
                 "made_by TEXT, scram BOOLEAN, origins TEXT, per_address INTEGER, strict BOOLEAN, careful BOOLEAN, "
-                "needs_customer BOOLEAN"),
+                "needs_customer BOOLEAN, per_customer BOOLEAN"),
             rows_now,
             {},
             true};

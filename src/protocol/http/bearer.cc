@@ -95,7 +95,7 @@ std::optional<Problem> check_bearer(auth::Authenticator& keys, const RequestHead
     caller.role = keys.has_keys() ? auth::Role::reader : auth::Role::admin;
     caller.streams = caller.groups = {};
     caller.careful.reset();
-    caller.only_reads = false;
+    caller.only_reads = caller.is_per_customer = caller.needs_customer = false;
     caller.meter = nullptr;
     if (!keys.has_keys() || needs == Permission::open) return std::nullopt;
     if (login != nullptr) {
@@ -104,12 +104,18 @@ std::optional<Problem> check_bearer(auth::Authenticator& keys, const RequestHead
     } else if (auto problem = identify(keys, head, route, caller)) {
         return problem;
     }
-    if (needs == Permission::any_key) return std::nullopt;
+    if (needs == Permission::any_key) {
+        const Status allowed = keys.check_any_role(caller, route);
+        return allowed ? std::nullopt : std::optional(problem_of(allowed.error()));
+    }
     // Other keys may use every route that their role allows.
-    const bool is_narrow = caller.role == auth::Role::sender || caller.streams.is_limited();
+    const bool is_narrow = caller.role == auth::Role::sender || caller.streams.is_limited() || caller.is_per_customer;
     const Match match = is_narrow ? match_route(head.method, head.path()) : Match();
     const bool sends = match.route != nullptr && match.route->place == Place::ingest;
-    const Status allowed = sends ? keys.check_sends(caller, route) : keys.check_role(caller, role_for(needs), route);
+    const bool is_checked_later = caller.is_per_customer && match.route != nullptr && takes_customers(match.route->id);
+    const Status allowed = is_checked_later ? Status()
+                           : sends          ? keys.check_sends(caller, route)
+                                            : keys.check_role(caller, role_for(needs), route);
     if (!allowed) return role_problem(allowed.error(), role_for(needs));
     if (const Status within = check_scope(keys, caller, match); !within) return problem_of(within.error());
     return std::nullopt;

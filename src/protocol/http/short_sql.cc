@@ -97,6 +97,7 @@ Result<Answer> ShortSql::read(const Call& call, const BoundQuery& query) {
 }
 
 Result<query::QuerySummary> ShortSql::read_page(const Call& call, SqlRequest request, TextSink& sink) {
+    if (call.caller.lacks_customer()) return for_a_worker();  // only statements refuse that, or warn of it
     if (parts_.activity != nullptr && parts_.activity->audits_reads()) return for_a_worker();
     const shard::Handle& shard = parts_.catalog.home();
     const bool is_current = shard.ready() && shard.knows_read_index() && is_visible(call, request, shard);

@@ -33,10 +33,11 @@ struct ApiKey {
     sql::StreamScope streams = {};
     sql::StreamScope groups = {};  // the consumer groups that it may use
     RateLimit limit = {};
-    std::string scram = {};       // its verifier (scram.h); "": it cannot log in with SCRAM
-    bool is_strict = false;       // its PostgreSQL sessions begin with weir.strict on
-    bool is_careful = false;      // every doubt is an error for it (statement/doubts.h)
-    bool needs_customer = false;  // each token that it creates must name customers
+    std::string scram = {};        // its verifier (scram.h); "": it cannot log in with SCRAM
+    bool is_strict = false;        // its PostgreSQL sessions begin with weir.strict on
+    bool is_careful = false;       // every doubt is an error for it (statement/doubts.h)
+    bool needs_customer = false;   // each token that it creates must name customers
+    bool is_per_customer = false;  // see Caller::is_per_customer. Only a reader or a writer. Needs format 10
     bool operator==(const ApiKey&) const = default;
 };
 

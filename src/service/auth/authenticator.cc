@@ -3,6 +3,7 @@
 #include "auth/activity.h"
 #include "auth/public_key.h"
 #include "auth/token.h"
+#include "base/check.h"
 #include "base/utf8.h"
 #include "obs/log.h"
 
@@ -18,6 +19,16 @@ constexpr std::array failure_names{"missing", "malformed", "wrong_key", "role", 
 
 std::string limit_text(const Caller& caller) {
     return concat("; this key (", caller.name, ") is limited to the streams ", caller.streams.text(", "));
+}
+
+void take_rights(const ApiKey& key, Caller& caller) {
+    caller.name = key.name;
+    caller.role = key.role;
+    caller.streams = key.streams;
+    caller.groups = key.groups;
+    caller.careful = key.is_careful ? std::optional(true) : std::nullopt;
+    caller.is_per_customer = key.is_per_customer;
+    caller.needs_customer = key.needs_customer;
 }
 
 std::optional<ExpiredKey> find_expired(const Activity& activity, os::Sha256& sha256, std::string_view secret) {
@@ -55,19 +66,13 @@ void Authenticator::change(std::vector<ApiKey> keys) {
 
 Status Authenticator::identify(std::string_view secret, std::string_view what, Caller& caller) {
     const ApiKey* key = has_keys() ? find(secret) : nullptr;
-    caller.careful = key != nullptr && key->is_careful ? std::optional(true) : std::nullopt;
     if (key != nullptr) {
-        caller.name = key->name;
-        caller.role = key->role;
-        caller.streams = key->streams;
-        caller.groups = key->groups;
+        take_rights(*key, caller);
         caller.meter = meters_[static_cast<std::size_t>(key - keys_.data())];
         return {};
     }
-    caller.name.clear();
+    take_rights({.name = {}, .role = has_keys() ? Role::reader : Role::admin}, caller);
     caller.meter = nullptr;
-    caller.role = has_keys() ? Role::reader : Role::admin;
-    caller.streams = caller.groups = {};
     if (!has_keys()) return {};
     TRY(check_loaded());
     if (const auto expired = find_expired(activity_, sha256_, secret)) {
@@ -90,12 +95,8 @@ const ApiKey* Authenticator::key_named(std::string_view name) const {
 }
 
 void Authenticator::admit(const ApiKey& key, Caller& caller) {
-    caller.name = key.name;
-    caller.role = key.role;
-    caller.streams = key.streams;
-    caller.groups = key.groups;
+    take_rights(key, caller);
     caller.meter = &activity_.meter(key.name);
-    caller.careful = key.is_careful ? std::optional(true) : std::nullopt;
 }
 
 Status Authenticator::check_loaded() const {
@@ -104,7 +105,23 @@ Status Authenticator::check_loaded() const {
                  "this node is still loading the stored keys, from its log or from shard 0; try again"};
 }
 
+Error Authenticator::refuse_per_customer(const Caller& caller, std::string_view what) {
+    CHECK(caller.is_per_customer);
+    note(Failure::role, caller, what);
+    return make_error(Errc::forbidden, what, " is not allowed, because this key (", caller.name,
+                      ") is per customer. It can only ",
+                      caller.role == Role::writer ? "send events, also with a plain INSERT ... VALUES, " : "",
+                      "create tokens with customers, and run a query for a customer: add customer=ID to the URL of "
+                      "/v1/sql, or weir.customer=ID to that of a saved query");
+}
+
+Status Authenticator::check_any_role(const Caller& caller, std::string_view what) {
+    return caller.is_per_customer ? check_sends(caller, what) : Status();
+}
+
 Status Authenticator::check_role(const Caller& caller, Role needed, std::string_view what) {
+    if (caller.is_per_customer && (needed != Role::reader || !caller.streams.has_customers()))
+        return refuse_per_customer(caller, what);
     if (caller.role >= needed) return {};
     note(Failure::role, caller, what);
     return make_error(Errc::forbidden, what, " needs the role ", role_name(needed), "; this key (", caller.name,
@@ -112,7 +129,8 @@ Status Authenticator::check_role(const Caller& caller, Role needed, std::string_
 }
 
 Status Authenticator::check_sends(const Caller& caller, std::string_view what) {
-    return caller.role == Role::sender ? Status() : check_role(caller, Role::writer, what);
+    return caller.role == Role::sender || caller.role == Role::writer ? Status()
+                                                                      : check_role(caller, Role::writer, what);
 }
 
 Status Authenticator::check_changes(const Caller& caller, std::string_view what) {

@@ -37,7 +37,15 @@ struct Caller {
     Meter* meter = nullptr;                // of its key; null: it has none
     std::optional<os::Digest> login = {};  // Login::token, if it came with a cookie; other nodes are not told
     std::optional<bool> careful = {};      // as its key, session or request says. Nothing: as the settings say
+    // Its key may only read the rows of the customers in `streams`, create tokens for customers and, if it is a
+    // writer, do what a sender does. check_role() refuses all else, so a new route or request is closed to it.
+    bool is_per_customer = false;
+    // These two limit nothing. A query that reads the rows of all customers gets a warning (statement/customers.h).
+    bool needs_customer = false;        // as in its key
+    bool has_customer_setting = false;  // its PostgreSQL session has set weir.customer; other nodes are not told
 
+    // Whether its key expects a customer, and the request names none.
+    bool lacks_customer() const { return (is_per_customer || needs_customer) && !streams.has_customers(); }
     // The key whose share of streams and schemas this caller uses; "": an admin, who has no such limit.
     std::string owner() const { return role == Role::admin ? std::string() : name; }
     bool manages_keys() const { return role == Role::admin && !streams.is_limited() && !groups.is_limited(); }
@@ -69,7 +77,8 @@ class Authenticator {
     void note_sign_on(const Caller& caller, std::string_view user, std::string_view why);
     void note_protected(const Caller& caller, std::string_view relation);  // counts and audits a refusal by PROTECTED
 
-    // Errors of these five: forbidden.
+    // Errors of these six: forbidden.
+    Status check_any_role(const Caller& caller, std::string_view what);  // for what both senders and readers may do
     Status check_role(const Caller& caller, Role needed, std::string_view what);
     Status check_sends(const Caller& caller, std::string_view what);      // a sender, a writer or an admin
     Status check_changes(const Caller& caller, std::string_view what);    // not a read-only page
@@ -94,6 +103,7 @@ class Authenticator {
     };
 
     const ApiKey* find(std::string_view secret);
+    Error refuse_per_customer(const Caller& caller, std::string_view what);
 
     std::vector<ApiKey> keys_;
     std::vector<Meter*> meters_;  // of `keys_`

@@ -300,6 +300,8 @@ Result<std::string> Keyring::add_key(const auth::Caller& by, auth::ApiKey key, s
     if (key.is_careful) TRY(require_format(lowest_format(parts_), Format::v8, "a careful key"));
     if (key.needs_customer)
         TRY(require_format(lowest_format(parts_), Format::v9, "a key whose tokens need a customer"));
+    // An older node would ignore the limit.
+    if (key.is_per_customer) TRY(require_format(lowest_format(parts_), Format::v10, "a per-customer key"));
     return store_key(key, expires_at_ms, by.name);
 }
 

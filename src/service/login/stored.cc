@@ -42,7 +42,8 @@ std::optional<auth::ApiKey> key_of(const std::string& name, const apply::ObjectB
                         key_detail(body, "scram"),
                         key_detail(body, "strict") == "on",
                         key_detail(body, "careful") == "on",
-                        key_detail(body, "needs_customer") == "on"};
+                        key_detail(body, "needs_customer") == "on",
+                        key_detail(body, "per_customer") == "on"};
 }
 
 std::string digest_of_rights(const std::string& origin, const auth::ApiKey& key) {
@@ -175,7 +176,8 @@ apply::ObjectBody key_body(const auth::ApiKey& key, std::int64_t expires_at_ms, 
                                                 {"scram", key.scram},
                                                 JsonMember("strict", "on").only_if(key.is_strict),
                                                 JsonMember("careful", "on").only_if(key.is_careful),
-                                                JsonMember("needs_customer", "on").only_if(key.needs_customer)})
+                                                JsonMember("needs_customer", "on").only_if(key.needs_customer),
+                                                JsonMember("per_customer", "on").only_if(key.is_per_customer)})
                                  : ""};
 }
 

@@ -1,12 +1,22 @@
 #include "statement/customers.h"
 
+#include "base/ascii.h"
 #include "base/text.h"
+#include "binder/companions.h"
+#include "binder/reads.h"
+#include "catalog/health.h"
+#include "cluster/shard_calls.h"
 #include "definitions/customer_access.h"
 #include "sql/customer_clause.h"
+#include "statement/detail/run.h"
 #include "statement/visible.h"
+#include "statement/warnings/customer_clocks.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
+#include <set>
+#include <utility>
 #include <variant>
 
 namespace weir::statement {
@@ -36,7 +46,147 @@ std::optional<CustomerAccess> access_of_name(const apply::Definitions& present, 
     return relation == nullptr ? std::nullopt : CustomerAccess::find(*present.objects, relation->id);
 }
 
+// A relation that is open to customers.
+struct OpenRelation {
+    std::string name;
+    std::string customer_column;  // empty: it is common
+    // Empty for a flow whose steps were checked, because it can only repeat a mistake of its inputs.
+    std::vector<std::string> columns = {};
+};
+using OpenRelations = std::vector<OpenRelation>;
+
+OpenRelations open_relations_here(const apply::Definitions& present) {
+    OpenRelations all;
+    const auto add = [&](const record::Stream& relation, const std::string& name, bool is_flow) {
+        const std::optional<CustomerAccess> access = CustomerAccess::find(*present.objects, relation.id);
+        if (!access || !access->is_open()) return;
+        all.push_back({name, access->kind == CustomerAccess::Kind::common ? "" : access->column});
+        if (is_flow && !access->allows_mixing) return;
+        for (const record::Column& column : relation.schema.columns)
+            all.back().columns.push_back(column.name);
+    };
+    for (const auto& stream : present.streams)
+        add(*stream.value, stream.name, stream.value->is_derived);
+    for (const auto& flow : present.views)
+        if (flow.value->kind == apply::FlowKind::view && flow.value->as_table != nullptr)
+            add(*flow.value->as_table, flow.name, true);
+    return all;
+}
+
+OpenRelations open_relations_elsewhere(const Context& context, bool with_columns) {
+    constexpr std::int64_t patience_ms = 2'000;
+    OpenRelations all;
+    if (!cluster::is_sharded(context.shards) || context.catalog.snapshot()->format < Format::v9) return all;
+    const Request request{
+        .text = with_columns ? "SELECT a.name, a.customer_column, c.\"column\" FROM sys.customer_access a "
+                               "LEFT JOIN sys.columns c ON c.\"table\" = a.name AND (a.allows_mixing OR a.name NOT IN "
+                               "(SELECT name FROM sys.views WHERE name <> stream)) "
+                               "WHERE a.access <> 'closed' ORDER BY a.name, c.position"
+                             : "SELECT name, customer_column, NULL FROM sys.customer_access WHERE access <> 'closed'",
+        .timeout_ms = patience_ms,
+        .rows_max = INT32_MAX,
+        .arrived_us = context.clock.monotonic_us(),
+        .worst_health = std::nullopt};
+    const auto present = context.catalog.snapshot();
+    EachRow each([&](const std::vector<store::Value>& row) {
+        if (row.size() != 3 || present->source(row[0].text) != nullptr) return;
+        if (all.empty() || all.back().name != row[0].text)
+            all.push_back({std::string(row[0].text), std::string(row[1].text)});
+        if (!row[2].text.empty()) all.back().columns.emplace_back(row[2].text);
+    });
+    const auth::Caller unlimited;
+    (void)read_rows({context, unlimited, request, each}, context.own_queries, request.text, each);
+    return all;
+}
+
+// Returns the warning for each relation and column that its clause ignores, although others are per customer by it.
+using IgnoredColumns = std::map<std::pair<std::string, std::string>, Warning>;
+IgnoredColumns ignored_customer_columns(const apply::Definitions& present, const OpenRelations& elsewhere) {
+    OpenRelations all = open_relations_here(present);
+    all.insert(all.end(), elsewhere.begin(), elsewhere.end());
+    std::set<std::string> customer_columns;
+    for (const OpenRelation& relation : all)
+        customer_columns.insert(lower_ascii(relation.customer_column));
+    // The table of the customers is often PER CUSTOMER (id), and the id of any other table means something else.
+    customer_columns.erase("id");
+    IgnoredColumns found;
+    for (const OpenRelation& relation : all) {
+        for (const std::string& column : relation.columns) {
+            if (sql::same_word(column, relation.customer_column) || !customer_columns.contains(lower_ascii(column)))
+                continue;
+            const std::string clause = relation.customer_column.empty()
+                                           ? "FOR ALL CUSTOMERS"
+                                           : concat("PER CUSTOMER (", relation.customer_column, ')');
+            found.try_emplace({relation.name, column}, WarningCode::customers,
+                              concat(relation.name, " is ", clause, ", but it also has the column ", column,
+                                     ", by which other relations are per customer. If ", column,
+                                     " names the customer, customers can read each other's rows: give ", relation.name,
+                                     " the clause PER CUSTOMER (", sql::quoted_if_needed(column), ')'));
+        }
+    }
+    return found;
+}
+
+bool is_in_sight(const apply::Definitions& present, const apply::Definitions& visible, const sql::StreamScope& scope,
+                 const std::string& name) {
+    return present.source(name) != nullptr ? visible.source(name) != nullptr : scope.has(name);
+}
+
+void warn_of_new_clauses(const Context& context, const apply::Definitions& before, const apply::Definitions& after,
+                         const apply::Definitions& visible, const sql::StreamScope& scope, Warnings& warnings) {
+    if (open_relations_here(after).empty()) return;
+    const OpenRelations elsewhere = open_relations_elsewhere(context, true);
+    const IgnoredColumns known = ignored_customer_columns(before, elsewhere);
+    std::size_t count = 0;
+    for (const auto& [column, warning] : ignored_customer_columns(after, elsewhere)) {
+        const auto old = known.find(column);
+        const bool is_new = old == known.end() || old->second != warning;
+        if (is_new && is_in_sight(after, visible, scope, column.first) && ++count <= named_flows_max)
+            warnings.push_back(warning);
+    }
+}
+
+// Returns the relations that the queries read. For each flow of this shard that `looks_into` accepts, it also returns
+// those that the flow reads. Dead letters, late rows and changes count as their relation.
+std::vector<std::string> relations_behind(const apply::Definitions& present, const std::vector<std::string>& queries,
+                                          bool (*looks_into)(const CustomerAccess&)) {
+    std::vector<std::string> names;
+    const auto add = [&](std::string_view name) {
+        if (sql::find_named(names, name) == nullptr) names.push_back(present.declared_name(name));
+    };
+    for (const std::string& query : queries) {
+        for (const std::string& table : tables_behind(query, *present.objects)) {
+            std::string_view name = table;
+            if (present.source(name) == nullptr) name = catalog::relation_of_table(name);
+            if (present.source(name) == nullptr) name.remove_suffix(sql::companion_suffix(name).size());
+            if (!lower_ascii(name).starts_with("sys.")) add(name);
+        }
+    }
+    for (std::size_t i = 0; i < names.size(); ++i) {
+        const apply::ViewPtr flow = present.flow(names[i]);
+        if (flow == nullptr || !looks_into(access_of_name(present, names[i]).value_or(CustomerAccess()))) continue;
+        const auto is_source = [&flow](ObjectId id) { return std::ranges::count(flow->sources, id) > 0; };
+        for (const auto& stream : present.streams)
+            if (is_source(stream.value->id)) add(stream.name);
+        for (const auto& view : present.views)
+            if (is_source(view.value->id)) add(view.name);
+    }
+    return names;
+}
+
 }  // namespace
+
+bool only_sends_events(const sql::Statement& statement) {
+    const auto* insert = std::get_if<sql::Insert>(&statement);
+    if (insert == nullptr || insert->on_conflict || !insert->returning.empty()) return false;
+    if (!sql::same_word(sql::first_word(insert->query), "VALUES")) return false;
+    if (std::ranges::any_of(sql::names_in(insert->query),
+                            [](const sql::Token& word) { return word.is_word("select"); }))
+        return false;
+    // `x IN relation` needs no SELECT.
+    const Result<sql::Reads> reads = sql::query_reads(insert->query, [](std::string_view) { return nullptr; });
+    return reads && reads.value().tables.empty();
+}
 
 bool uses_allow_mixing(const apply::Definitions& present, const sql::Statement& statement) {
     if (const auto* create = std::get_if<sql::CreateStream>(&statement)) return create->customers.allows_mixing;
@@ -49,10 +199,11 @@ bool uses_allow_mixing(const apply::Definitions& present, const sql::Statement& 
     return !alter->added.empty() && access_of_name(present, alter->name).value_or(CustomerAccess()).allows_mixing;
 }
 
-Warnings customer_warnings(const apply::Definitions& before, const apply::Definitions& after,
-                           const apply::Definitions& visible) {
-    Warnings warnings;
+Warnings customer_warnings(const Context& context, const apply::Definitions& before, const apply::Definitions& after,
+                           const apply::Definitions& visible, const sql::StreamScope& scope) {
+    Warnings warnings = customer_clock_warnings(before, visible);
     if (before.objects == after.objects) return warnings;
+    warn_of_new_clauses(context, before, after, visible, scope, warnings);
     for (const auto& stream : visible.streams) {
         const auto now =
             stream.value->is_derived ? std::nullopt : CustomerAccess::find(*after.objects, stream.value->id);
@@ -93,12 +244,51 @@ Warnings customer_warnings(const apply::Definitions& before, const apply::Defini
     return warnings;
 }
 
-std::vector<std::string> per_customer_tables(const apply::Definitions& present, const std::string& query) {
-    std::vector<std::string> names = tables_behind(query, *present.objects);
-    std::erase_if(names, [&present](const std::string& name) {
-        return access_of_name(present, name).value_or(CustomerAccess()).kind != CustomerAccess::Kind::per_customer;
+Warnings clause_warnings(const Context& context, const sql::StreamScope& scope,
+                         const std::vector<std::string>& queries) {
+    const auto present = context.catalog.snapshot();
+    const std::vector<std::string> names =
+        relations_behind(*present, queries, [](const CustomerAccess& access) { return !access.allows_mixing; });
+    Warnings warnings;
+    for (const auto& [column, warning] : ignored_customer_columns(*present, open_relations_elsewhere(context, true)))
+        if (sql::find_named(names, column.first) != nullptr &&
+            is_in_sight(*present, *catalog::within(present, scope), scope, column.first))
+            warnings.push_back(warning);
+    return warnings;
+}
+
+std::vector<std::string> per_customer_tables(const Context& context, const std::vector<std::string>& queries) {
+    const auto present = context.catalog.snapshot();
+    std::vector<std::string> names =
+        relations_behind(*present, queries, [](const CustomerAccess& access) { return !access.is_open(); });
+    const auto is_here = [&present](const std::string& name) { return present->source(name) != nullptr; };
+    const OpenRelations elsewhere =
+        std::ranges::all_of(names, is_here) ? OpenRelations() : open_relations_elsewhere(context, false);
+    std::erase_if(names, [&](const std::string& name) {
+        if (const OpenRelation* other = sql::find_named(elsewhere, name, &OpenRelation::name))
+            return other->customer_column.empty();
+        return access_of_name(*present, name).value_or(CustomerAccess()).kind != CustomerAccess::Kind::per_customer;
     });
     return names;
+}
+
+void adjust_for_customers(const Context& context, const auth::Caller& caller, const std::string& query,
+                          Warnings& warnings) {
+    if (caller.streams.has_customers()) {
+        // These come from a sample of all customers' events.
+        std::erase_if(warnings, [](const Warning& warning) {
+            return warning.code == WarningCode::unknown_member || warning.code == WarningCode::hidden_member;
+        });
+        return;
+    }
+    if (!caller.needs_customer && !caller.has_customer_setting) return;
+    const std::vector<std::string> tables = per_customer_tables(context, {query});
+    if (tables.empty()) return;
+    const char* const why = caller.has_customer_setting
+                                ? "weir.customer filters nothing on the PostgreSQL port"
+                                : "the request names no customer. A key with --per-customer refuses such a query";
+    add_once(warnings, {WarningCode::customers, concat("this query can read the rows of all customers in ",
+                                                       join_with(tables, ", "), ", because ", why)});
 }
 
 }  // namespace weir::statement

@@ -55,7 +55,13 @@ std::optional<Outcome> check_role(const Run& run, const sql::Statement& statemen
     const auto as_admin = [&](std::string_view what) {
         return refusal(keys.check_role(run.caller, auth::Role::admin, what), Cause::role);
     };
-    if (auto refused = refusal(keys.check_role(run.caller, auth::Role::reader, "SQL"), Cause::access)) return refused;
+    const bool is_sending = run.caller.is_per_customer && only_sends_events(statement);
+    const std::string_view asked = !run.caller.is_per_customer                      ? "SQL"
+                                   : std::holds_alternative<sql::Select>(statement) ? "a query without a customer"
+                                                                                    : "this statement";
+    const Status may_run =
+        is_sending ? keys.check_sends(run.caller, asked) : keys.check_role(run.caller, auth::Role::reader, asked);
+    if (auto refused = refusal(may_run, Cause::access)) return refused;
     if (run.caller.streams.has_customers()) {
         if (!std::holds_alternative<sql::Select>(statement))
             return Outcome{Error{Errc::forbidden, "a customer can only run a SELECT"}, Cause::access};
@@ -72,7 +78,8 @@ std::optional<Outcome> check_role(const Run& run, const sql::Statement& statemen
         if (auto refused = refusal(keys.check_changes(run.caller, what), Cause::access)) return refused;
         const std::string_view verb = verb_of_writer(run.request, statement);
         if (verb.empty()) return as_admin(what);
-        if (auto refused = refusal(keys.check_role(run.caller, auth::Role::writer, verb), Cause::role)) return refused;
+        const Status may_write = is_sending ? Status() : keys.check_role(run.caller, auth::Role::writer, verb);
+        if (auto refused = refusal(may_write, Cause::role)) return refused;
     }
     for (const query::StoredTable& table : query::stored_tables()) {
         if (table.access != query::StoredTable::Access::admin || !query::mentions_table(run.request.text, table.name))
@@ -152,7 +159,8 @@ void announce(const Run& run, const catalog::CatalogSnapshot& before, const sql:
     warn_of_protected_alias(run, statement, warnings);
     if (verb_of_writer(run.request, statement).empty()) {
         const auto after = run.context.catalog.snapshot();
-        add_all(warnings, customer_warnings(before, *after, *catalog::within(after, run.caller.streams)));
+        add_all(warnings, customer_warnings(run.context, before, *after, *catalog::within(after, run.caller.streams),
+                                            run.caller.streams));
     }
     // A loss is also a warning, because some formats have no notice. A port that shows notices removes the warning.
     if (fate.kind == RowFate::Kind::lost) warnings.emplace_back(WarningCode::lost_rows, outcome.notice);

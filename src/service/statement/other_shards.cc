@@ -20,6 +20,8 @@ namespace {
 constexpr std::chrono::seconds change_patience{40};  // longer than the catalog's own
 // The flags of a caller. The last two need format 8, because an older node takes any set bit for the first.
 constexpr int only_reads_bit = 1, careful_bit = 2, careless_bit = 4;
+// No key has these before formats 10 and 9, and the nodes of format 9 ignore bits that they do not know.
+constexpr int per_customer_bit = 8, needs_customer_bit = 16;
 
 class NoRows final : public query::ResultSink {
   public:
@@ -75,9 +77,10 @@ void write_caller(WireWriter& out, const auth::Caller& caller) {
     out.bytes(caller.peer);
     out.bytes(caller.name);
     out.bytes(auth::role_name(caller.role));
-    out.u8(static_cast<std::uint8_t>((caller.only_reads ? only_reads_bit : 0) | (!caller.careful   ? 0
-                                                                                 : *caller.careful ? careful_bit
-                                                                                                   : careless_bit)));
+    const int careful = !caller.careful ? 0 : *caller.careful ? careful_bit : careless_bit;
+    out.u8(static_cast<std::uint8_t>((caller.only_reads ? only_reads_bit : 0) | careful |
+                                     (caller.is_per_customer ? per_customer_bit : 0) |
+                                     (caller.needs_customer ? needs_customer_bit : 0)));
     write_scope(out, caller.streams);
     write_scope(out, caller.groups);
 }
@@ -91,6 +94,8 @@ Result<auth::Caller> read_caller(WireReader& in) {
     caller.role = *role;
     const std::uint8_t bits = in.u8();
     caller.only_reads = (bits & only_reads_bit) != 0;
+    caller.is_per_customer = (bits & per_customer_bit) != 0;
+    caller.needs_customer = (bits & needs_customer_bit) != 0;
     if ((bits & (careful_bit | careless_bit)) != 0) caller.careful = (bits & careful_bit) != 0;
     caller.streams = TRY(read_scope(in));
     caller.groups = TRY(read_scope(in));

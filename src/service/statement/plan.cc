@@ -299,7 +299,7 @@ class Planner {
             warn_of_wait({running_, caller_, request, none}, *before, *context_.catalog.snapshot(), parsed,
                          outcome.summary.value().warnings);
         if (const auto after = context_.catalog.snapshot(); outcome.summary)
-            add_all(outcome.summary.value().warnings, customer_warnings(*before, *after, *after));
+            add_all(outcome.summary.value().warnings, customer_warnings(running_, *before, *after, *after));
         if (const auto* alter = std::get_if<sql::AlterStream>(&parsed); alter != nullptr && outcome.summary)
             for (Warning& warning : warnings_of_new_paths({running_, caller_, request, none}, *alter))
                 outcome.summary.value().warnings.push_back(std::move(warning));

@@ -31,6 +31,29 @@ TEST_CASE("roles have names, and each may what the ones before it may") {
     CHECK(Role::writer < Role::admin);
 }
 
+TEST_CASE("a per-customer key reads only for a customer, and otherwise does at most what a sender does") {
+    os::RealClock clock;
+    obs::Metrics metrics;
+    std::vector<ApiKey> all{key_of("reads", Role::reader), key_of("writes", Role::writer), key_of("bi", Role::reader)};
+    all[0].is_per_customer = all[1].is_per_customer = true;
+    Authenticator keys(all, metrics, clock);
+    Caller caller;
+    for (const bool writes : {false, true}) {
+        REQUIRE(keys.identify(writes ? "writes-secret" : "reads-secret", "login", caller));
+        CHECK(caller.lacks_customer());
+        for (const Role role : roles)
+            CHECK_FALSE(keys.check_role(caller, role, "this"));
+        CHECK(keys.check_sends(caller, "this").has_value() == writes);
+        CHECK(keys.check_any_role(caller, "this").has_value() == writes);
+        caller.streams = caller.streams.for_customers({"7"}).value();
+        for (const Role role : roles)
+            CHECK(keys.check_role(caller, role, "this").has_value() == (role == Role::reader));
+    }
+    // The next request of a connection can have another key.
+    REQUIRE(keys.identify("bi-secret", "login", caller));
+    CHECK(verdict(keys.check_role(caller, Role::reader, "this")) == "ok");
+}
+
 TEST_CASE("a secret gives the caller its key's name, role and scope") {
     os::RealClock clock;
     obs::Metrics metrics;

@@ -381,6 +381,13 @@ constexpr bool takes_tokens(RouteId id) {
     return id == RouteId::query_rows || id == RouteId::embedded_dashboard || id == RouteId::openapi;
 }
 
+// The routes on which a request can name its customers. A per-customer key gets past their check of the role, and
+// statement::execute() checks it once the customers are known. Everywhere else, it can do at most what a sender can.
+constexpr bool takes_customers(RouteId id) {
+    return id == RouteId::sql || id == RouteId::get_sql || id == RouteId::query_rows || id == RouteId::make_token ||
+           id == RouteId::openapi;
+}
+
 // What a request's line leads to.
 struct Match {
     const Route* route = nullptr;  // null: no such path, or not with this method

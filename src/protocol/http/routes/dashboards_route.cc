@@ -1,6 +1,7 @@
 // What /v1/dashboards has beyond other catalog objects (objects_route.cc): the views that tiles read, and the links
 // that open a dashboard without a key.
 #include "base/json.h"
+#include "base/text.h"
 #include "binder/tokens.h"
 #include "cluster/shard_calls.h"
 #include "definitions/archive_objects.h"
@@ -8,9 +9,11 @@
 #include "definitions/stored_sql.h"
 #include "http/detail/call.h"
 #include "http/detail/read_wait.h"
+#include "http/detail/result_writer.h"
 #include "os/digest.h"
 #include "query/query_log.h"
 #include "record/time.h"
+#include "statement/customers.h"
 #include "statement/visible.h"
 
 #include <cstdint>
@@ -19,6 +22,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace weir::http {
 namespace {
@@ -81,12 +85,30 @@ std::set<std::string> views_read_by(const std::string& text, const catalog::Cata
     return names;
 }
 
+// Returns the relations of which a link shows the rows of all customers. A link runs only the tiles.
+std::vector<std::string> shared_customer_tables(const RouteContext& context, const StoredDashboard& stored) {
+    std::vector<std::string> queries;
+    for (const Json& tile : stored.tiles())
+        queries.push_back(tile.value("sql", ""));
+    return statement::per_customer_tables(context.statements, queries);
+}
+
+constexpr std::string_view customer_link_advice =
+    "To show one customer its own rows, create a token with \"dashboard\" and \"customers\" (POST /v1/tokens), and "
+    "open /embed/NAME?token=TOKEN";
+
+Status check_names_no_customer(const Parameters& parameters) {
+    for (const char* name : {"customer", "customers", "weir.customer"})
+        if (parameter(parameters, name))
+            return bad_input(concat("a link cannot be limited to a customer. ", customer_link_advice));
+    return {};
+}
+
 Answer dashboard_answer(const Json& json) {
     return {.headers = "Cache-Control: no-store\r\n", .body = json_text(json) + '\n'};
 }
 
-Answer whole_dashboard(const RouteContext& context, const std::string& name, const StoredDashboard& stored,
-                       bool with_bindings = false) {
+Json whole_dashboard(const RouteContext& context, const std::string& name, const StoredDashboard& stored) {
     Json out = Json::object();
     out["name"] = name;
     out["title"] = stored.object->body[0];
@@ -105,9 +127,8 @@ Answer whole_dashboard(const RouteContext& context, const std::string& name, con
         views.push_back(Json(named));
     }
     out["tiles"] = tiles;
-    if (with_bindings) out["bindings"] = stored.texts().bindings();
     out["views"] = std::move(views);
-    return dashboard_answer(out);
+    return out;
 }
 
 Answer dashboard_changed(const RouteContext& context, const Call& call, const catalog::Changed& changed,
@@ -157,7 +178,11 @@ Result<std::string> tile_request(const StoredDashboard& stored, const std::strin
 
 Result<Answer> handle_dashboard(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
     const bool with_bindings = TRY(flag_parameter(parameters, "bindings"));
-    return whole_dashboard(context, call.parameter, TRY(called_dashboard(context, call)), with_bindings);
+    const StoredDashboard stored = TRY(called_dashboard(context, call));
+    Json out = whole_dashboard(context, call.parameter, stored);
+    if (with_bindings) out["bindings"] = stored.texts().bindings();
+    if (const auto tables = shared_customer_tables(context, stored); !tables.empty()) out["per_customer"] = tables;
+    return dashboard_answer(out);
 }
 
 Result<Answer> handle_drop_dashboard(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
@@ -167,13 +192,22 @@ Result<Answer> handle_drop_dashboard(const RouteContext& context, const Call& ca
                              TRY(context.parts.catalog.drop_object(kind_of_dashboards(), call.parameter)));
 }
 
-Result<Answer> handle_share_dashboard(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
-    TRY(called_dashboard(context, call));
+Result<Answer> handle_share_dashboard(const RouteContext& context, const Call& call, const Parameters& parameters,
+                                      Reply&) {
+    TRY(check_names_no_customer(parameters));
+    const StoredDashboard stored = TRY(called_dashboard(context, call));
     TRY(statement::check_disk_space(context.statements));
     const std::string secret = os::random_secret();
     const apply::ObjectBody body{os::hex_of(os::Sha256().of(secret))};
     const catalog::Changed changed = TRY(context.parts.catalog.put_object(kind_of_links(), call.parameter, body));
-    return dashboard_changed(context, call, changed, Json::object({{"link", secret}}));
+    Json out = Json::object({{"link", secret}});
+    if (const auto tables = shared_customer_tables(context, stored); !tables.empty()) {
+        const Warnings warnings{{WarningCode::customers, concat("this link shows the rows of all customers in ",
+                                                                join_with(tables, ", "), ". ", customer_link_advice)}};
+        out["warnings"] = texts_of(warnings);
+        out["warning_codes"] = json_or_discarded<Json>(json_warning_codes(warnings));
+    }
+    return dashboard_changed(context, call, changed, std::move(out));
 }
 
 Result<Answer> handle_unshare_dashboard(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
@@ -183,6 +217,7 @@ Result<Answer> handle_unshare_dashboard(const RouteContext& context, const Call&
 // The caller has no key. It gets the dashboard, or with `tile` the result of that tile's stored query.
 Result<Answer> handle_shared_dashboard(const RouteContext& context, const Call& call, const Parameters& parameters,
                                        Reply& reply) {
+    TRY(check_names_no_customer(parameters));
     TRY(check_known(parameters, {"link", "tile", "time_zone"}));
     TRY(statement::check_ready(context.statements));
     const os::Digest presented = os::Sha256().of(parameter(parameters, "link").value_or(""));
@@ -193,7 +228,7 @@ Result<Answer> handle_shared_dashboard(const RouteContext& context, const Call& 
     if (!known || !os::same_digest(*known, presented) || apply::is_held(*stored.value().snapshot->objects))
         return Error{Errc::not_found, "this link opens no dashboard; it may have been revoked or replaced"};
     const auto number = parameter(parameters, "tile");
-    if (!number) return whole_dashboard(context, call.parameter, stored.value());
+    if (!number) return dashboard_answer(whole_dashboard(context, call.parameter, stored.value()));
     const Json tiles = stored.value().tiles();
     const auto tile = parse_unsigned(*number, INT32_MAX);
     if (!tile || static_cast<std::size_t>(*tile) >= tiles.size())

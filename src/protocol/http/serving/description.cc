@@ -47,8 +47,11 @@ OrderedJson described_parameter(const apply::DeclaredParameter& parameter) {
 
 // Returns the name and the type of each column, as its values are written.
 Result<TextRows> result_columns(const RouteContext& context, const Call& call, const Endpoint& endpoint) {
+    auth::Caller caller = call.caller;
+    // DESCRIBE reads no rows, and all customers get the same columns.
+    if (caller.is_per_customer && caller.lacks_customer()) caller.streams = TRY(caller.streams.for_customers({"any"}));
     const auto describe = [&](std::string_view verb) -> Result<TextRows> {
-        TextRows rows = TRY(read_texts(context, call,
+        TextRows rows = TRY(read_texts(context, call, caller,
                                        {.text = concat(verb, endpoint.sql),
                                         .parameters = default_values(endpoint),
                                         .pool = &context.statements.queries}));

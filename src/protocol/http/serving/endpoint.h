@@ -76,7 +76,8 @@ Answer run_bound(const RouteContext& context, const Call& call, const BoundQuery
 using TextRows = std::vector<std::vector<std::string>>;
 // Blocks. Runs a small statement for the call, without waiting for earlier writes. Returns the text of its values.
 // Errors: those of statement::execute().
-Result<TextRows> read_texts(const RouteContext& context, const Call& call, statement::Request request);
+Result<TextRows> read_texts(const RouteContext& context, const Call& call, const auth::Caller& caller,
+                            statement::Request request);
 // Blocks. Compiles the query for `caller` without running it. Errors: those of statement::execute().
 Result<Warnings> doubts_of_text(const RouteContext& context, const Call& call, const auth::Caller& caller,
                                 const Endpoint& endpoint);

@@ -122,12 +122,13 @@ std::vector<std::uint32_t> fixed_numbers(const Endpoint& endpoint, const auth::G
 
 }  // namespace
 
-Result<TextRows> read_texts(const RouteContext& context, const Call& call, statement::Request request) {
+Result<TextRows> read_texts(const RouteContext& context, const Call& call, const auth::Caller& caller,
+                            statement::Request request) {
     request.min_index = {{context.parts.catalog.home().id(), LogIndex()}};
     request.arrived_us = call.arrived_us;
     request.worst_health = std::nullopt;
     KeptTexts kept(call);
-    TRY(statement::execute(context.statements, call.caller, request, kept).summary);
+    TRY(statement::execute(context.statements, caller, request, kept).summary);
     return std::move(kept.rows);
 }
 
@@ -167,9 +168,17 @@ Answer run_bound(const RouteContext& context, const Call& call, const BoundQuery
     const std::int64_t timeout_ms =
         query.timeout_ms > 0 ? std::min(query.timeout_ms, (call.query_deadline_us - call.arrived_us) / 1000)
                              : std::min(waited_ms + query.endpoint->timeout_ms, limits::sql_timeout_ms_default);
+    auth::Caller caller = call.caller;
+    Result<sql::StreamScope> scope = scope_for(caller.streams, query.customers);
+    if (!scope) return refused(scope.error());
+    caller.streams = std::move(scope).value();
+    // execute() checks this too, but its error would become a 400, as if the SQL were at fault.
+    if (const Status may = context.statements.auth.check_role(caller, auth::Role::reader, "a query without a customer");
+        !may)
+        return refused(may.error());
     if (const std::string& checks = query.endpoint->checks_sql; !checks.empty()) {
         const Result<TextRows> failed =
-            read_texts(context, call,
+            read_texts(context, call, caller,
                        {.text = checks,
                         .parameters = query.values,
                         .timeout_ms = std::min(timeout_ms, limits::sql_timeout_ms_default),
@@ -196,10 +205,6 @@ Answer run_bound(const RouteContext& context, const Call& call, const BoundQuery
         .query_zone = query.time_zone,
         .wants_buckets = query.is_for_page,
         .binding = query.endpoint->binding};
-    auth::Caller caller = call.caller;
-    Result<sql::StreamScope> scope = scope_for(caller.streams, query.customers);
-    if (!scope) return refused(scope.error());
-    caller.streams = std::move(scope).value();
     std::optional<ServedRows> served(std::in_place, query.format, call);
     statement::Outcome outcome = statement::execute(context.statements, caller, request, *served);
     if (is_holder && !call.grant->fixed.empty() && served->fits() && may_be_by_value(outcome)) {
@@ -222,11 +227,6 @@ Answer run_bound(const RouteContext& context, const Call& call, const BoundQuery
              .detail = "the query was refused because of a warning, which a caller with an API key can see"});
     ResultEnd end{outcome.summary.value().truncated, {}, 0, !read.is_current(), outcome.summary.value().warnings};
     if (!read.faults.empty()) end.health = enum_name(read.faults.front().health);
-    // These warnings come from a sample of all customers' events, so one customer must not see them.
-    if (is_holder && caller.streams.has_customers())
-        std::erase_if(end.warnings, [](const Warning& warning) {
-            return warning.code == WarningCode::unknown_member || warning.code == WarningCode::hidden_member;
-        });
     if (is_holder) end.warnings = warnings_for_holder(end);
     Answer answer = rows_answer(query.format, std::move(rows.text), end);
     answer.headers += freshness_fields(read);

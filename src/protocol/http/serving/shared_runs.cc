@@ -26,6 +26,7 @@ std::string name_of_run(const Call& call, std::uint64_t access_changes) {
     out.i64(query.endpoint->max_age_ms);
     out.bytes(call.caller.name);
     out.u8(static_cast<std::uint8_t>(call.caller.role));
+    out.u8(call.caller.is_per_customer ? 1 : 0);  // an earlier key of this name may have read everything
     for (const std::vector<std::string>& list : {call.caller.streams.entries(), query.customers}) {
         out.u32(static_cast<std::uint32_t>(list.size()));
         for (const std::string& entry : list)

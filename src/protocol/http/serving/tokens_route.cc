@@ -111,7 +111,7 @@ Result<auth::Grant> asked_grant(const Call& call, std::int64_t now_ms) {
     auth::Grant grant{call.caller.name, now_ms + token_lifetime_ms_usual, token_rate_usual};
     for (const auto& item : json.items())
         TRY(read_token_member(item.key(), item.value(), now_ms, grant));
-    if (grant.customers.empty() || json.contains("parameters"))
+    if ((grant.customers.empty() && !call.caller.is_per_customer) || json.contains("parameters"))
         grant.fixed = TRY(fixed_parameters(json.value("parameters", Json())));
     if (grant.targets.empty() || grant.targets.size() > token_targets_max)
         return bad_input(concat("a token must name a dashboard or 1 to ", token_targets_max, " queries"));
@@ -127,14 +127,8 @@ void limit_to_key_expiry(auth::Grant& grant, const login::InForce& in_force, con
 
 // A query that cannot be compiled now is no reason to refuse the token, because its tables may come later.
 Status check_holders_query(const RouteContext& context, const Call& call, const auth::Grant& grant,
-                           const Endpoint& endpoint, Warnings& warnings) {
+                           const Endpoint& endpoint) {
     TRY(check_endpoint_for(grant, endpoint));
-    if (grant.customers.empty())
-        for (const std::string& table : statement::per_customer_tables(*context.parts.catalog.snapshot(), endpoint.sql))
-            add_once(warnings,
-                     {WarningCode::customers, concat(table,
-                                                     " is PER CUSTOMER, but this token has no customers, so only the "
-                                                     "SQL of its queries limits the rows that it gets")});
     if (grant.customers.empty() && !statement::is_careful(context.statements, call.caller)) return {};
     auth::Caller holder = call.caller;
     holder.streams = TRY(scope_for(holder.streams, grant.customers));
@@ -143,16 +137,32 @@ Status check_holders_query(const RouteContext& context, const Call& call, const 
     return statement::check_doubts(context.statements, call.caller, statement::SqlUse::token, doubts.value());
 }
 
+// Adds the SQL of the object's queries to `texts`.
 Result<os::Digest> checked_digest(const RouteContext& context, const Call& call, const auth::Grant& grant,
-                                  bool is_dashboard, const apply::CatalogObject& object, Warnings& warnings) {
+                                  bool is_dashboard, const apply::CatalogObject& object,
+                                  std::vector<std::string>& texts) {
     std::vector<HoldersQuery> queries;
     if (is_dashboard)
         queries = TRY(dashboard_queries(grant, object));
     else
         queries.push_back({"", TRY(Endpoint::of_saved(object))});
-    for (const HoldersQuery& one : queries)
-        TRY(prefixed(check_holders_query(context, call, grant, one.endpoint, warnings), one.part));
+    for (const HoldersQuery& one : queries) {
+        TRY(prefixed(check_holders_query(context, call, grant, one.endpoint), one.part));
+        texts.push_back(one.endpoint.sql);
+    }
     return stored_sql_of(object, is_dashboard).token_digest();
+}
+
+Warnings warnings_of_customers(const RouteContext& context, const Call& call, const auth::Grant& grant,
+                               const std::vector<std::string>& texts) {
+    if (!grant.customers.empty()) return statement::clause_warnings(context.statements, call.caller.streams, texts);
+    Warnings warnings;
+    for (const std::string& table : statement::per_customer_tables(context.statements, texts))
+        warnings.emplace_back(
+            WarningCode::customers,
+            concat(table, " is PER CUSTOMER, but this token has no customers, so only the SQL of its ",
+                   "queries limits the rows that it gets"));
+    return warnings;
 }
 
 // A column without AS is named after its SQL. Programs rely on those names, so we warn instead of hiding them.
@@ -191,21 +201,24 @@ Result<Answer> handle_make_token(const RouteContext& context, const Call& call, 
     auth::Grant grant = TRY(asked_grant(call, context.parts.clock.wall_ms()));
     if (!grant.customers.empty())
         TRY(require_format(context.parts.catalog.snapshot()->format, Format::v9, "a token with customers"));
-    else if (key->needs_customer)
+    else if (call.caller.lacks_customer())
         return make_error(Errc::forbidden, "key ", key->name,
                           " only makes tokens for customers: add \"customers\" to the body");
     if (context.options.keyring != nullptr) limit_to_key_expiry(grant, *context.options.keyring->now(), *key);
-    Warnings warnings;
+    Warnings of_columns;
+    std::vector<std::string> texts;
     for (auth::Grant::Target& target : grant.targets) {
         const auto object = TRY(find_saved(context, call, target.is_dashboard, target.name));
-        const Result<os::Digest> digest = checked_digest(context, call, grant, target.is_dashboard, *object, warnings);
+        const Result<os::Digest> digest = checked_digest(context, call, grant, target.is_dashboard, *object, texts);
         if (!digest)
             return bad_input(
                 concat(target.is_dashboard ? "dashboard " : "query ", target.name, ": ", digest.error().detail));
         target.digest = digest.value();
-        warn_of_unnamed_columns(grant, target, *object, warnings);
+        warn_of_unnamed_columns(grant, target, *object, of_columns);
         context.statements.auth.activity().note_read(call.caller, "make_token", target.name);
     }
+    Warnings warnings = warnings_of_customers(context, call, grant, texts);
+    add_all(warnings, of_columns);
     const std::string token = TRY(auth::sign_token(grant, *key, secret));
     if (token.size() > auth::format6_token_bytes_max)
         TRY(require_format(context.parts.catalog.snapshot()->format, Format::v7, "a token above 4 KiB"));

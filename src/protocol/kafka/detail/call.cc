@@ -38,7 +38,7 @@ void Call::survey_again() {
 Code Call::check(Need need) const {
     const auth::Caller& caller = client->caller;
     const auto has = [&](auth::Role role) { return broker.auth.check_role(caller, role, header.api->name); };
-    const Status allowed = need == Need::any     ? Status()
+    const Status allowed = need == Need::any     ? broker.auth.check_any_role(caller, header.api->name)
                            : need == Need::send  ? broker.auth.check_sends(caller, header.api->name)
                            : need == Need::read  ? has(auth::Role::reader)
                            : need == Need::write ? has(auth::Role::writer)

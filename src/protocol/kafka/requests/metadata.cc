@@ -43,6 +43,7 @@ constexpr std::int32_t acl_read = 1 << 3, acl_write = 1 << 4, acl_create = 1 << 
 std::int32_t cluster_operations(const auth::Caller& caller) {
     std::int32_t may = acl_describe;
     if (caller.role != auth::Role::reader) may |= acl_idempotent_write;
+    if (caller.is_per_customer) return may;
     if (caller.role >= auth::Role::reader) may |= acl_describe_configs;
     if (caller.role >= auth::Role::writer && !caller.streams.is_limited()) may |= acl_create;
     if (caller.role == auth::Role::admin) may |= acl_alter;
@@ -53,6 +54,7 @@ std::int32_t cluster_operations(const auth::Caller& caller) {
 std::int32_t topic_operations(const auth::Caller& caller, const record::Stream& topic) {
     std::int32_t may = acl_describe;
     if (caller.role != auth::Role::reader && !topic.is_derived) may |= acl_write;
+    if (caller.is_per_customer) return may;
     if (caller.role >= auth::Role::reader) may |= acl_read | acl_describe_configs;
     if (caller.role >= auth::Role::writer) may |= acl_create;
     if (caller.role == auth::Role::admin) may |= acl_alter | acl_alter_configs | (topic.is_protected ? 0 : acl_delete);

@@ -4,6 +4,7 @@
 #include "query/sent_rows.h"
 #include "query/tables.h"
 #include "query/view_db.h"
+#include "statement/customers.h"
 #include "statement/detail/run.h"
 #include "statement/other_shards.h"
 #include "statement/reading/plain_views.h"
@@ -131,6 +132,7 @@ Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::st
     warnings.insert(warnings.begin(), freshness.warnings.begin(), freshness.warnings.end());
     for (std::string& why : freshness.missing)
         warnings.emplace_back(WarningCode::left_out, std::move(why));
+    adjust_for_customers(context, run.caller, query.sql, warnings);
     return summary;
 }
 
