@@ -209,7 +209,7 @@ Checked<> Session::run_query(Portal& portal) {
     Answer answer = TRY(std::move(answered));
     began_us_.reset();
     for (const auto& [variable, value] : portal.translation.settings)
-        TRY(variables_.set(variable, value, false));
+        TRY(set_variable(variable, value, false));
     for (const std::string& notice : portal.translation.notices)
         notify(WarningCode::postgres_difference, notice);
     notify("NOTICE", "00000", answer.warnings);
@@ -264,7 +264,7 @@ Checked<> Session::run_fetch(Portal& portal) {
 Checked<> Session::set_variables(const Command& command) {
     if (command.kind == Verb::set && command.variables.empty()) variables_.reset_all();
     for (const auto& [name, value] : command.variables)
-        TRY(variables_.set(name, value, command.is_local));
+        TRY(set_variable(name, value, command.is_local));
     return {};
 }
 

@@ -305,6 +305,7 @@ class Port final : public Server, private net::Protocol {
         put32(key, client.pid);
         put32(key, client.secret);
         put_message(out, 'K', key);
+        client.session->warn_of_initial_settings();
         client.session->put_ready();
         client.application = client.session->application();
         has_changed_ = true;

@@ -312,6 +312,17 @@ bool Session::shows(std::string_view severity) const {
     return least != "error" && (least != "warning" || severity != "NOTICE");
 }
 
+Checked<> Session::set_variable(std::string_view name, const std::optional<std::string>& value, bool is_local) {
+    TRY(variables_.set(name, value, is_local));
+    if (value) notify("WARNING", "01000", unknown_setting_warnings(name));
+    return {};
+}
+
+void Session::warn_of_initial_settings() {
+    for (const Variables::Pair& one : variables_.all())
+        notify("WARNING", "01000", unknown_setting_warnings(one.first));
+}
+
 void Session::notify(WarningCode code, std::string text) {
     notify("NOTICE", "00000", {Warning(code, std::move(text))});
 }
@@ -364,6 +375,7 @@ Checked<Job> Session::begin_job(bool needs_turn) {
     wanted_ = Need::engine;
     if (const bool is_careful = variables_.is_on("weir.careful"); is_careful || caller_.careful)
         caller_.careful = is_careful;
+    caller_.has_customer_setting = !variables_.value("weir.customer").empty();
     return Job{caller_,
                memory_,
                began_us,

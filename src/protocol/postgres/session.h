@@ -59,6 +59,7 @@ class Session {
     // Handles the messages in `input`, and removes them. It runs at most one statement on `engine`, which may be null.
     Need advance(Engine* engine);
     void put_ready();  // ReadyForQuery
+    void warn_of_initial_settings();
 
     bool has_input() const;  // with Need::input: `input` has something to handle
     bool is_copying() const { return copying_.has_value(); }
@@ -143,6 +144,7 @@ class Session {
     void fail(Problem problem);
     bool shows(std::string_view severity) const;  // by client_min_messages
     void notify(const char* severity, const char* state, const Warnings& warnings);
+    Checked<> set_variable(std::string_view name, const std::optional<std::string>& value, bool is_local);
     void notify(WarningCode code, std::string text);                                    // as a NOTICE
     void put_warning(const char* severity, const char* state, const Warning& warning);  // whatever shows() says
     std::int64_t timeout_ms() const;
@@ -213,7 +215,7 @@ class Session {
     void end_copy();
 
     Commons& commons_;
-    auth::Caller caller_;  // only `careful` changes
+    auth::Caller caller_;  // only `careful` and `has_customer_setting` change
     const std::shared_ptr<Backend> backend_;
     Budget memory_;
     Variables variables_;

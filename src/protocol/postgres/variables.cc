@@ -1,6 +1,7 @@
 #include "postgres/variables.h"
 
 #include "base/ascii.h"
+#include "base/text.h"
 #include "binder/tokens.h"
 #include "record/time.h"
 
@@ -189,6 +190,22 @@ std::optional<std::string> settled_value(Rule rule, const std::string& value, co
 }
 
 }  // namespace
+
+Warnings unknown_setting_warnings(std::string_view name) {
+    constexpr std::string_view prefix = "weir.";
+    const std::string key = lower_ascii(name);
+    if (!key.starts_with(prefix) || find_variable(key) != nullptr) return {};
+    if (key == "weir.customer")
+        return {{WarningCode::customers,
+                 "weir.customer filters no rows on the PostgreSQL port. To read only one customer's rows, use a token, "
+                 "or add customer=ID to the URL of /v1/sql"}};
+    std::vector<std::string> ours;
+    for (const Variable& known : known_variables)
+        if (known.name.starts_with(prefix)) ours.emplace_back(known.name.substr(prefix.size()));
+    const std::string meant = nearest(key.substr(prefix.size()), ours);
+    return {{WarningCode::unknown_setting, concat(key, " is not a setting of Weirhouse, so it has no effect",
+                                                  meant.empty() ? "" : concat("; did you mean ", prefix, meant, '?'))}};
+}
 
 Checked<> Variables::set(std::string_view name, const std::optional<std::string>& value, bool is_local) {
     const std::string key = lower_ascii(name);

@@ -4,6 +4,7 @@
 // work_mem, are only remembered.
 #pragma once
 
+#include "base/warning.h"
 #include "postgres/problem.h"
 #include "postgres/values.h"
 
@@ -17,6 +18,10 @@
 #include <vector>
 
 namespace weir::postgres {
+
+// Programs can keep their own values under any name with a dot. Returns a warning if the name begins with "weir." and
+// is no setting of ours, because its sender probably expects an effect.
+Warnings unknown_setting_warnings(std::string_view name);
 
 class Variables {
   public:
