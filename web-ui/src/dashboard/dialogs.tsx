@@ -3,16 +3,17 @@ import { useSignal } from "@preact/signals";
 import { useRef } from "preact/hooks";
 import { parse } from "../base/json.ts";
 import { places } from "../base/prefs.ts";
-import { link } from "../base/router.tsx";
-import { text, useResource } from "../server/api.ts";
+import { Link, link } from "../base/router.tsx";
+import { get, origin, text, useResource } from "../server/api.ts";
 import { hasFormat } from "../server/cluster.ts";
 import { charts, type Display, refreshes } from "../sql/display.ts";
 import { validForm } from "../sql/form.ts";
 import { staysOpen, useAction } from "../ui/action.ts";
-import { Copy } from "../ui/copy.tsx";
+import { Copy, curlOf } from "../ui/copy.tsx";
 import { Dialog } from "../ui/dialog.tsx";
 import { Check, Field, FormDialog, Select, useFields } from "../ui/form.tsx";
 import { Shown } from "../ui/states.tsx";
+import { Says } from "../ui/values.tsx";
 import { rangeLabel } from "./choices.tsx";
 import { conditionFor, filterableIn, lackedBy, withFilter } from "./filters.ts";
 import { type Dashboard, dashboardApi, dashboardPath, ranges, usualRange, variablesMost, withTileMoved, withTiles } from "./model.ts";
@@ -198,28 +199,60 @@ export function SettingsDialog({ of, apply, close }: Editing) {
   );
 }
 
-export function ShareDialog({ name, of, close }: { name: string; of: Dashboard; close: () => void }) {
+const Snippet = ({ of }: { of: string }) => (
+  <div class="snippet">
+    <pre>{of}</pre>
+    <Copy text={of} />
+  </div>
+);
+
+export const AllCustomers = ({ head, of }: { head: string; of: string[] }) => (
+  <Says tone="warn" head={head}>
+    The tiles read rows per customer from {of.join(", ")}. To show each customer its own rows,{" "}
+    <Link to="/manual/serving#a-dashboard-in-your-page">embed the dashboard with a token</Link>.
+  </Says>
+);
+
+// During the preview of a customer, it offers a token instead, because a link would not show what the screen shows.
+export function ShareDialog({ name, of, customer, close }: { name: string; of: Dashboard; customer?: string; close: () => void }) {
   const made = useSignal("");
+  // The screen's copy can be ten seconds old.
+  const now = useResource((signal) => get<Dashboard>(dashboardApi(name), { signal }));
+  const tables = (now.data.value ?? of).per_customer;
   const { attempt, dismiss, failed } = useAction(close);
   const ask = (method: string) => text(`${dashboardApi(name)}/link`, { method });
   const make = async () => {
     made.value = link(`${dashboardPath(name)}?link=${(parse(await ask("POST")) as { link: string }).link}`);
     return staysOpen;
   };
+  const token = JSON.stringify({ dashboard: name, customers: [customer], origins: ["https://YOUR_SITE"] });
   return (
-    <Dialog title="Share with a link" onClose={dismiss}>
+    <Dialog title={customer ? `Share with customer ${customer}` : "Share with a link"} onClose={dismiss}>
       <div class="form">
-        <p>Anyone who has the link sees this dashboard without an API key. The link opens nothing else and changes nothing.</p>
-        {made.value ? (
+        {customer ? (
           <>
-            <div class="snippet">
-              <pre>{made.value}</pre>
-              <Copy text={made.value} />
-            </div>
-            <p class="dim">Copy it now. The server keeps only its hash and cannot show it again.</p>
+            <Says tone="warn" head="A link cannot be limited to a customer.">
+              Embed the dashboard in your page instead. Your backend creates a token for this customer:
+            </Says>
+            <Snippet of={curlOf("/v1/tokens", { data: token })} />
+            <p>
+              Your page shows the dashboard <Link to="/manual/serving#a-dashboard-in-your-page">in a frame</Link>:
+            </p>
+            <Snippet of={`<iframe src="${origin}/embed/${encodeURIComponent(name)}?token=TOKEN"></iframe>`} />
           </>
         ) : (
-          of.shared && <p class="dim">This dashboard has a link. A new link replaces it.</p>
+          <>
+            {tables && <AllCustomers head="A link shows the rows of all customers." of={tables} />}
+            <p>Anyone who has the link sees this dashboard without an API key. The link opens nothing else and changes nothing.</p>
+            {made.value ? (
+              <>
+                <Snippet of={made.value} />
+                <p class="dim">Copy it now. The server keeps only its hash and cannot show it again.</p>
+              </>
+            ) : (
+              of.shared && <p class="dim">This dashboard has a link. A new link replaces it.</p>
+            )}
+          </>
         )}
         {failed.value && (
           <p class="status err" role="alert">
@@ -227,13 +260,13 @@ export function ShareDialog({ name, of, close }: { name: string; of: Dashboard; 
           </p>
         )}
         <div class="row">
-          {made.value ? (
+          {made.value || customer ? (
             <button type="button" class="button primary" onClick={dismiss}>
               Done
             </button>
           ) : (
-            <button type="button" class="button primary" onClick={() => attempt(make)}>
-              Create a link
+            <button type="button" class={tables ? "button" : "button primary"} onClick={() => attempt(make)}>
+              {tables ? "Share the rows of all customers" : "Create a link"}
             </button>
           )}
           {(of.shared || made.value) && (

@@ -8,7 +8,7 @@ import { say } from "../base/say.ts";
 import { recent } from "../dashboard/add.tsx";
 import { withFittingBuckets } from "../dashboard/buckets.ts";
 import { boundsOf, Choices, chosenOf, ChosenText, ignoredBy, keyOf, spanMsOf, valuesOf } from "../dashboard/choices.tsx";
-import { FilterDialog, SettingsDialog, ShareDialog, TileDialog } from "../dashboard/dialogs.tsx";
+import { AllCustomers, FilterDialog, SettingsDialog, ShareDialog, TileDialog } from "../dashboard/dialogs.tsx";
 import { draftOf } from "../dashboard/draft.ts";
 import { exploringOf } from "../dashboard/exploring.tsx";
 import { Handle } from "../dashboard/handle.tsx";
@@ -142,10 +142,12 @@ function Sources() {
 
 // With `link`, everything is read through the dashboard's own route, which needs no key.
 function One({ name, link }: { name: string; link: string | null }) {
+  // The server refuses a link that names a customer. Ignoring the name would show all customers.
+  const named = query.peek().has("customer") ? "&customer=" : "";
   const board = useResource(
     (signal) =>
       get<Dashboard & { views: string[][]; bindings?: Record<string, string> }>(
-        link ? sharedApi(name, link) : `${dashboardApi(name)}?bindings=true`,
+        link ? sharedApi(name, link) + named : `${dashboardApi(name)}?bindings=true`,
         { signal },
       ),
     10_000,
@@ -311,6 +313,9 @@ function One({ name, link }: { name: string; link: string | null }) {
           </>
         )}
       </div>
+      {!wall && stored.shared && stored.per_customer && (
+        <AllCustomers head="This dashboard's link shows the rows of all customers." of={stored.per_customer} />
+      )}
       {isEditing && (
         <div class="row board-editing" role="group" aria-label="Edit the dashboard">
           <button
@@ -375,7 +380,7 @@ function One({ name, link }: { name: string; link: string | null }) {
       )}
       {open.value === "settings" && <SettingsDialog {...editing} />}
       {open.value === "filter" && <FilterDialog {...editing} />}
-      {open.value === "share" && <ShareDialog name={name} of={d} close={() => (close(), board.reload())} />}
+      {open.value === "share" && <ShareDialog name={name} of={d} customer={customer} close={() => (close(), board.reload())} />}
       {open.value === "delete" && (
         <Danger
           title={`Delete ${d.title}?`}

@@ -20,6 +20,7 @@ interface Key {
   expires_at: string | null;
   made_by: string | null;
   origins: string | null;
+  per_customer?: boolean;
 }
 
 const listing = "SELECT * FROM sys.keys ORDER BY name";
@@ -70,6 +71,7 @@ export default function Keys() {
                     <span>
                       {key.role} of {key.streams?.replaceAll(",", ", ") ?? "all streams"}
                       {key.origins && `, from ${key.origins.replaceAll(",", ", ")}`}
+                      {key.per_customer && ", per customer"}
                     </span>
                     <span class="dim">
                       {origins[key.origin]}
@@ -214,7 +216,8 @@ function NewKey({ close, added }: { close: () => void; added: () => void }) {
   const secret = useSignal("");
   const use = useSignal("");
   const warning = useSignal("");
-  const isPublic = useSignal(false);
+  const role = useSignal("reader");
+  const isPublic = role.value === "public";
   const failed = useSignal("");
   const add = async (form: HTMLFormElement) => {
     const said = new URLSearchParams();
@@ -226,7 +229,7 @@ function NewKey({ close, added }: { close: () => void; added: () => void }) {
       secret.value = answer.key;
       warning.value = answer.warning ?? "";
       const stream = encodeURIComponent(said.get("streams")?.split(",")[0]?.trim() ?? "");
-      if (isPublic.value)
+      if (isPublic)
         use.value = `navigator.sendBeacon("${origin}/v1/public/${stream}?key=${secret.value}", JSON.stringify({ url: location.href }));`;
       added();
     } catch (e) {
@@ -255,23 +258,28 @@ function NewKey({ close, added }: { close: () => void; added: () => void }) {
           {field("name", "Name", "who or what uses it")}
           <label>
             <span>Role</span>
-            <select name="role" onChange={(e) => (isPublic.value = e.currentTarget.value === "public")}>
-              {["reader", "writer", "admin", "sender", "public"].map((role) => (
-                <option key={role}>{role}</option>
+            <select name="role" onChange={(e) => (role.value = e.currentTarget.value)}>
+              {["reader", "writer", "admin", "sender", "public"].map((one) => (
+                <option key={one}>{one}</option>
               ))}
             </select>
           </label>
-          {isPublic.value && <p class="dim">A public key stands in a web page, where anybody can read it. It can only send.</p>}
-          {field("streams", "Streams", isPublic.value ? "whole names, such as visits" : "all, or such as shop_*, returns")}
-          {isPublic.value && field("origins", "Origins", "the address of each site, without a path")}
-          {isPublic.value && field("per_address", "Events per second from one address", "20")}
+          {isPublic && <p class="dim">A public key stands in a web page, where anybody can read it. It can only send.</p>}
+          {field("streams", "Streams", isPublic ? "whole names, such as visits" : "all, or such as shop_*, returns")}
+          {isPublic && field("origins", "Origins", "the address of each site, without a path")}
+          {isPublic && field("per_address", "Events per second from one address", "20")}
           {field("expires", "Expires", "never, or such as 90d")}
-          {!isPublic.value && field("groups", "Consumer groups", "named like its streams")}
-          {field("events_per_second", "Events per second", isPublic.value ? "10000" : "no limit")}
-          {field("bytes_per_second", "Bytes per second", isPublic.value ? "10485760" : "no limit")}
-          {!isPublic.value && (
+          {!isPublic && field("groups", "Consumer groups", "named like its streams")}
+          {field("events_per_second", "Events per second", isPublic ? "10000" : "no limit")}
+          {field("bytes_per_second", "Bytes per second", isPublic ? "10485760" : "no limit")}
+          {!isPublic && (
             <label class="check">
               <input type="checkbox" name="strict" value="true" /> Strict PostgreSQL sessions, for an ORM
+            </label>
+          )}
+          {(role.value === "reader" || role.value === "writer") && (
+            <label class="check">
+              <input type="checkbox" name="per_customer" value="true" /> Per customer: refuse to read without a customer
             </label>
           )}
           {failed.value && (
