@@ -84,7 +84,7 @@ def set_up(folder: Path, origins: list[str]) -> None:
     Backend.public_key = weir("key", "add", "sites", "--role", "public", "--streams", "visits",
                               "--origins", ",".join(origins), *admin)
     Backend.backend_key = weir("key", "add", "backend", "--role", "reader", "--streams", "visits",
-                               "--needs-customer", *admin)
+                               "--per-customer", *admin)
 
 
 def main(folder: Path) -> None:

@@ -2,6 +2,7 @@
 import createClient from "openapi-fetch";
 import type { paths } from "./weir.js";
 
+// The query has no filter of its own, so `key` must be per customer. The server then refuses a request without a site.
 export async function topPages(server: string, key: string, site: string): Promise<string[]> {
   const weir = createClient<paths>({ baseUrl: server, headers: { Authorization: `Bearer ${key}` } });
   const { data: result, error } = await weir.GET("/v1/queries/top_pages/rows", {
