@@ -41,7 +41,8 @@ CustomerFilter CustomerFilter::of(std::size_t column, sql::CustomerType type,
     const auto key = [](const OwnedValue& value) { return std::tie(value.integer, value.text); };
     std::ranges::sort(filter.values, {}, key);
     // Two spellings of one UUID would otherwise find its rows twice.
-    filter.values.erase(std::ranges::unique(filter.values, {}, key).begin(), filter.values.end());
+    const auto is_same = [&key](const OwnedValue& a, const OwnedValue& b) { return key(a) == key(b); };
+    filter.values.erase(std::unique(filter.values.begin(), filter.values.end(), is_same), filter.values.end());
     return filter;
 }
 
