@@ -64,6 +64,8 @@ test("sharing says that a link shows all customers, and a preview offers a token
 
   const guest = await tab(`${link}&customer=7`, { expectErrors: true });
   await guest.getByText("a link cannot be limited to a customer").waitFor();
+  await guest.goto(`${link}&weir.customer=7`);
+  await guest.getByText("a link cannot be limited to a customer").waitFor();
   await press("Share");
   await press("Revoke the link");
   await reminder.waitFor({ state: "detached" });
@@ -79,12 +81,19 @@ test("the keys screen adds a per-customer key, and shows it as one", async () =>
   await page.getByLabel("Per customer").check();
   await shot(page, "new-per-customer-key");
   await page.getByRole("button", { name: "Add the key" }).click();
-  const headers = { Authorization: `Bearer ${await page.locator(".access-secret").textContent()}` };
+  const secret = await page.locator(".access-secret").textContent();
+  const headers = { Authorization: `Bearer ${secret}` };
   await page.getByRole("button", { name: "Done" }).click();
   await page.getByText("reader of all streams, per customer").waitFor();
   await shot(page, "per-customer-key");
   const statuses = ["", "&customer=7"].map(async (end) => (await fetch(`${locked.url}/v1/sql?query=SELECT+1${end}`, { headers })).status);
   assert.deepEqual(await Promise.all(statuses), [403, 200]);
   noFaults(page);
-  await page.context().close();
+
+  const backend = await tab(`${locked.url}/streams`, { expectErrors: true });
+  await backend.getByLabel("API key").fill(secret);
+  await backend.keyboard.press("Enter");
+  await backend.locator(".keybox").getByText("is per customer").waitFor();
+  assert.ok(!(await backend.evaluate(() => sessionStorage.getItem("weir.key"))));
+  for (const one of [page, backend]) await one.context().close();
 });

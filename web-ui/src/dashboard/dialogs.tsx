@@ -208,7 +208,7 @@ const Snippet = ({ of }: { of: string }) => (
 
 export const AllCustomers = ({ head, of }: { head: string; of: string[] }) => (
   <Says tone="warn" head={head}>
-    The tiles read rows per customer from {of.join(", ")}. To show each customer its own rows,{" "}
+    The tiles read rows per customer from {of.join(", ")}. To show each customer their own rows,{" "}
     <Link to="/manual/serving#a-dashboard-in-your-page">embed the dashboard with a token</Link>.
   </Says>
 );

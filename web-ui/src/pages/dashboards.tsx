@@ -143,7 +143,7 @@ function Sources() {
 // With `link`, everything is read through the dashboard's own route, which needs no key.
 function One({ name, link }: { name: string; link: string | null }) {
   // The server refuses a link that names a customer. Ignoring the name would show all customers.
-  const named = query.peek().has("customer") ? "&customer=" : "";
+  const named = ["customer", "customers", "weir.customer"].some((one) => query.peek().has(one)) ? "&customer=" : "";
   const board = useResource(
     (signal) =>
       get<Dashboard & { views: string[][]; bindings?: Record<string, string> }>(

@@ -15,7 +15,8 @@ const reloadMs = 5_000; // after this time, assume that the user has cancelled t
 // has begun. If the server cannot store a login now, the key stays in this tab.
 export async function logIn(key: string): Promise<string> {
   const response = await fetch(`${base}/login`, { method: "POST", headers: headersOf(key) }).catch(() => undefined);
-  if (response?.status === 401) return (await problemOf(response)).detail;
+  // The server also challenges a key that it knows, if that key can only send or is per customer.
+  if (response?.status === 401 || response?.headers.has("WWW-Authenticate")) return (await problemOf(response)).detail;
   if (response?.ok && !response.redirected) {
     storeKey("");
     location.reload();
