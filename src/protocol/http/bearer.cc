@@ -6,6 +6,7 @@
 #include "http/detail/media_type.h"
 #include "record/json.h"
 
+#include <algorithm>
 #include <string>
 
 namespace weir::http {
@@ -71,6 +72,11 @@ auth::Role role_for(Permission needs) {
     return needs == Permission::write ? auth::Role::writer : auth::Role::reader;
 }
 
+// A per-customer key skips check_scope() on these routes.
+static_assert(std::ranges::all_of(routes, [](const Route& route) {
+    return !takes_customers(route.id) || route.scope == Scope::filtered;
+}));
+
 Status check_scope(auth::Authenticator& keys, const auth::Caller& caller, const Match& match) {
     if (match.route == nullptr || match.route->scope == Scope::filtered) return {};
     if (match.route->scope == Scope::stream) return keys.check_stream(caller, match.parameter, match.route->pattern);
@@ -112,10 +118,11 @@ std::optional<Problem> check_bearer(auth::Authenticator& keys, const RequestHead
     const bool is_narrow = caller.role == auth::Role::sender || caller.streams.is_limited() || caller.is_per_customer;
     const Match match = is_narrow ? match_route(head.method, head.path()) : Match();
     const bool sends = match.route != nullptr && match.route->place == Place::ingest;
-    const bool is_checked_later = caller.is_per_customer && match.route != nullptr && takes_customers(match.route->id);
-    const Status allowed = is_checked_later ? Status()
-                           : sends          ? keys.check_sends(caller, route)
-                                            : keys.check_role(caller, role_for(needs), route);
+    if (caller.is_per_customer && match.route != nullptr && takes_customers(match.route->id)) return std::nullopt;
+    Status allowed = sends ? keys.check_sends(caller, route) : keys.check_role(caller, role_for(needs), route);
+    if (!allowed && caller.is_per_customer)
+        allowed = make_error(Errc::forbidden, head.method, ' ', allowed.error().detail,
+                             ". It can read only through /v1/sql, saved queries and tokens, for a named customer");
     if (!allowed) return role_problem(allowed.error(), role_for(needs));
     if (const Status within = check_scope(keys, caller, match); !within) return problem_of(within.error());
     return std::nullopt;

@@ -84,7 +84,12 @@ std::string noun_of(const Route& route) {
     return std::string(noun == "query" ? "saved query" : noun);
 }
 
-Problem too_large(std::size_t bytes_max) {
+Problem too_large(const Route& route) {
+    const std::size_t bytes_max = route.body_bytes_max;
+    if (route.id == RouteId::share_dashboard)
+        return problem_of({Errc::too_large,
+                           "this route takes no body. A link shows the rows of all customers; to limit "
+                           "a dashboard to some of them, use POST /v1/tokens"});
     if (bytes_max == 0) return problem_of({Errc::too_large, "this route takes no body"});
     return problem_of({Errc::too_large, concat("the body is larger than ", bytes_max, " bytes; split it")});
 }
@@ -315,7 +320,7 @@ void Loop::on_head(Connection& c) {
     }
     c.plan.owner = c.caller.owner();
     const std::size_t bytes_max = match.route->body_bytes_max;
-    if (head.content_length.value_or(0) > bytes_max) return refuse(c, too_large(bytes_max), Refusal::too_large);
+    if (head.content_length.value_or(0) > bytes_max) return refuse(c, too_large(*match.route), Refusal::too_large);
     if (match.route->place == Place::ingest && !is_guest && (!c.foreign || c.plan.translate)) {
         begin_trace(c);
         if (is_over_limit(c)) return;

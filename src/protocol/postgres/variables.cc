@@ -195,10 +195,10 @@ Warnings unknown_setting_warnings(std::string_view name) {
     constexpr std::string_view prefix = "weir.";
     const std::string key = lower_ascii(name);
     if (!key.starts_with(prefix) || find_variable(key) != nullptr) return {};
-    if (key == "weir.customer")
+    if (key.starts_with("weir.customer"))
         return {{WarningCode::customers,
-                 "weir.customer filters no rows on the PostgreSQL port. To read only one customer's rows, use a token, "
-                 "or add customer=ID to the URL of /v1/sql"}};
+                 key + " filters no rows on the PostgreSQL port. To read only one customer's rows, use a token, "
+                       "or add customer=ID to the URL of /v1/sql"}};
     std::vector<std::string> ours;
     for (const Variable& known : known_variables)
         if (known.name.starts_with(prefix)) ours.emplace_back(known.name.substr(prefix.size()));

@@ -108,11 +108,7 @@ Status Authenticator::check_loaded() const {
 Error Authenticator::refuse_per_customer(const Caller& caller, std::string_view what) {
     CHECK(caller.is_per_customer);
     note(Failure::role, caller, what);
-    return make_error(Errc::forbidden, what, " is not allowed, because this key (", caller.name,
-                      ") is per customer. It can only ",
-                      caller.role == Role::writer ? "send events, also with a plain INSERT ... VALUES, " : "",
-                      "create tokens with customers, and run a query for a customer: add customer=ID to the URL of "
-                      "/v1/sql, or weir.customer=ID to that of a saved query");
+    return make_error(Errc::forbidden, what, " is not allowed, because this key (", caller.name, ") is per customer");
 }
 
 Status Authenticator::check_any_role(const Caller& caller, std::string_view what) {

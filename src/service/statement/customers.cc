@@ -15,7 +15,6 @@
 #include <algorithm>
 #include <map>
 #include <optional>
-#include <set>
 #include <utility>
 #include <variant>
 
@@ -99,51 +98,68 @@ OpenRelations open_relations_elsewhere(const Context& context, bool with_columns
     return all;
 }
 
-// Returns the warning for each relation and column that its clause ignores, although others are per customer by it.
-using IgnoredColumns = std::map<std::pair<std::string, std::string>, Warning>;
-IgnoredColumns ignored_customer_columns(const apply::Definitions& present, const OpenRelations& elsewhere) {
+// A column that a relation's clause ignores, although another relation is per customer by a column of that name.
+struct IgnoredColumn {
+    std::string relation, clause, column;
+    std::string other;
+
+    bool is_same(const IgnoredColumn& as) const {
+        return relation == as.relation && clause == as.clause && column == as.column;
+    }
+};
+
+std::vector<IgnoredColumn> ignored_columns(const apply::Definitions& present, const OpenRelations& elsewhere) {
     OpenRelations all = open_relations_here(present);
     all.insert(all.end(), elsewhere.begin(), elsewhere.end());
-    std::set<std::string> customer_columns;
+    // A relation with a clause of its own is the better one to name.
+    std::ranges::stable_sort(all, {}, [](const OpenRelation& relation) { return relation.columns.empty(); });
+    std::map<std::string, std::string> by_column;
     for (const OpenRelation& relation : all)
-        customer_columns.insert(lower_ascii(relation.customer_column));
+        by_column.try_emplace(lower_ascii(relation.customer_column), relation.name);
     // The table of the customers is often PER CUSTOMER (id), and the id of any other table means something else.
-    customer_columns.erase("id");
-    IgnoredColumns found;
+    by_column.erase("id");
+    std::vector<IgnoredColumn> found;
     for (const OpenRelation& relation : all) {
-        for (const std::string& column : relation.columns) {
-            if (sql::same_word(column, relation.customer_column) || !customer_columns.contains(lower_ascii(column)))
-                continue;
-            const std::string clause = relation.customer_column.empty()
-                                           ? "FOR ALL CUSTOMERS"
-                                           : concat("PER CUSTOMER (", relation.customer_column, ')');
-            found.try_emplace({relation.name, column}, WarningCode::customers,
-                              concat(relation.name, " is ", clause, ", but it also has the column ", column,
-                                     ", by which other relations are per customer. If ", column,
-                                     " names the customer, customers can read each other's rows: give ", relation.name,
-                                     " the clause PER CUSTOMER (", sql::quoted_if_needed(column), ')'));
-        }
+        const std::string& own = relation.customer_column;
+        const std::string clause = own.empty() ? "FOR ALL CUSTOMERS" : concat("PER CUSTOMER (", own, ')');
+        for (const std::string& column : relation.columns)
+            if (const auto other = by_column.find(lower_ascii(column));
+                other != by_column.end() && !sql::same_word(column, own))
+                found.push_back({relation.name, clause, column, other->second});
     }
     return found;
 }
 
-bool is_in_sight(const apply::Definitions& present, const apply::Definitions& visible, const sql::StreamScope& scope,
-                 const std::string& name) {
-    return present.source(name) != nullptr ? visible.source(name) != nullptr : scope.has(name);
+// Names only relations that the scope has. `visible` is what it has of `present`.
+Warnings ignored_column_warnings(const std::vector<IgnoredColumn>& ignored, const apply::Definitions& present,
+                                 const apply::Definitions& visible, const sql::StreamScope& scope) {
+    const auto is_seen = [&](const std::string& name) {
+        return present.source(name) != nullptr ? visible.source(name) != nullptr : scope.has(name);
+    };
+    Warnings warnings;
+    for (const IgnoredColumn& one : ignored) {
+        if (!is_seen(one.relation) || warnings.size() == named_flows_max) continue;
+        const std::string other = is_seen(one.other) ? one.other : "another relation";
+        warnings.emplace_back(
+            WarningCode::customers,
+            concat(
+                one.relation, " is ", one.clause, ", but it also has the column ", one.column, ", and ", other,
+                " is PER CUSTOMER (", one.column, "). If both clauses are meant for the same customers, one of them ",
+                "is wrong, and customers can read each other's rows. Correct the one that does not name the customer"));
+    }
+    return warnings;
 }
 
-void warn_of_new_clauses(const Context& context, const apply::Definitions& before, const apply::Definitions& after,
-                         const apply::Definitions& visible, const sql::StreamScope& scope, Warnings& warnings) {
-    if (open_relations_here(after).empty()) return;
+Warnings new_clause_warnings(const Context& context, const apply::Definitions& before, const apply::Definitions& after,
+                             const apply::Definitions& visible, const sql::StreamScope& scope) {
+    if (open_relations_here(after).empty()) return {};
     const OpenRelations elsewhere = open_relations_elsewhere(context, true);
-    const IgnoredColumns known = ignored_customer_columns(before, elsewhere);
-    std::size_t count = 0;
-    for (const auto& [column, warning] : ignored_customer_columns(after, elsewhere)) {
-        const auto old = known.find(column);
-        const bool is_new = old == known.end() || old->second != warning;
-        if (is_new && is_in_sight(after, visible, scope, column.first) && ++count <= named_flows_max)
-            warnings.push_back(warning);
-    }
+    const std::vector<IgnoredColumn> known = ignored_columns(before, elsewhere);
+    std::vector<IgnoredColumn> ignored = ignored_columns(after, elsewhere);
+    std::erase_if(ignored, [&known](const IgnoredColumn& one) {
+        return std::ranges::any_of(known, [&one](const IgnoredColumn& old) { return old.is_same(one); });
+    });
+    return ignored_column_warnings(ignored, after, visible, scope);
 }
 
 // Returns the relations that the queries read. For each flow of this shard that `looks_into` accepts, it also returns
@@ -203,7 +219,7 @@ Warnings customer_warnings(const Context& context, const apply::Definitions& bef
                            const apply::Definitions& visible, const sql::StreamScope& scope) {
     Warnings warnings = customer_clock_warnings(before, visible);
     if (before.objects == after.objects) return warnings;
-    warn_of_new_clauses(context, before, after, visible, scope, warnings);
+    add_all(warnings, new_clause_warnings(context, before, after, visible, scope));
     for (const auto& stream : visible.streams) {
         const auto now =
             stream.value->is_derived ? std::nullopt : CustomerAccess::find(*after.objects, stream.value->id);
@@ -249,12 +265,15 @@ Warnings clause_warnings(const Context& context, const sql::StreamScope& scope,
     const auto present = context.catalog.snapshot();
     const std::vector<std::string> names =
         relations_behind(*present, queries, [](const CustomerAccess& access) { return !access.allows_mixing; });
-    Warnings warnings;
-    for (const auto& [column, warning] : ignored_customer_columns(*present, open_relations_elsewhere(context, true)))
-        if (sql::find_named(names, column.first) != nullptr &&
-            is_in_sight(*present, *catalog::within(present, scope), scope, column.first))
-            warnings.push_back(warning);
-    return warnings;
+    std::vector<IgnoredColumn> ignored = ignored_columns(*present, open_relations_elsewhere(context, true));
+    std::erase_if(ignored, [&names](const IgnoredColumn& one) { return !sql::find_named(names, one.relation); });
+    return ignored_column_warnings(ignored, *present, *catalog::within(present, scope), scope);
+}
+
+Warnings clause_warnings(const Context& context, const sql::StreamScope& scope) {
+    const auto present = context.catalog.snapshot();
+    return ignored_column_warnings(ignored_columns(*present, open_relations_elsewhere(context, true)), *present,
+                                   *catalog::within(present, scope), scope);
 }
 
 std::vector<std::string> per_customer_tables(const Context& context, const std::vector<std::string>& queries) {

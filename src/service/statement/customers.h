@@ -28,7 +28,9 @@ bool only_sends_events(const sql::Statement& statement);
 Warnings customer_warnings(const Context& context, const apply::Definitions& before, const apply::Definitions& after,
                            const apply::Definitions& visible, const sql::StreamScope& scope = {});
 
-// Warns of each relation behind the queries whose clause ignores a column by whose name others are per customer.
+// Warns of each relation in the scope whose clause ignores a column that another relation's clause names. The second
+// warns only of the relations behind the queries.
+Warnings clause_warnings(const Context& context, const sql::StreamScope& scope);
 Warnings clause_warnings(const Context& context, const sql::StreamScope& scope,
                          const std::vector<std::string>& queries);
 

@@ -49,6 +49,22 @@ std::string_view verb_of_writer(const Request& request, const sql::Statement& st
     return deletion != nullptr && keeps_history(request, *deletion) ? "DELETE" : "";
 }
 
+// For a per-customer key, the error also says what would work.
+Status check_may_query(const Run& run, const sql::Statement& statement) {
+    auth::Authenticator& keys = run.context.auth;
+    if (!run.caller.is_per_customer) return keys.check_role(run.caller, auth::Role::reader, "SQL");
+    const bool is_query = std::holds_alternative<sql::Select>(statement);
+    const Status allowed =
+        keys.check_role(run.caller, auth::Role::reader, is_query ? "a query without a customer" : "this statement");
+    if (allowed) return {};
+    return make_error(
+        Errc::forbidden, allowed.error().detail,
+        is_query ? ". Add customer=ID to the URL of /v1/sql"
+        : run.caller.role == auth::Role::writer
+            ? ". Besides SELECT, it can only run INSERT ... VALUES without a subquery, ON CONFLICT or RETURNING"
+            : ". It can only run a SELECT");
+}
+
 // Nothing: the caller's role is enough for the statement and for its limits.
 std::optional<Outcome> check_role(const Run& run, const sql::Statement& statement) {
     auth::Authenticator& keys = run.context.auth;
@@ -56,15 +72,13 @@ std::optional<Outcome> check_role(const Run& run, const sql::Statement& statemen
         return refusal(keys.check_role(run.caller, auth::Role::admin, what), Cause::role);
     };
     const bool is_sending = run.caller.is_per_customer && only_sends_events(statement);
-    const std::string_view asked = !run.caller.is_per_customer                      ? "SQL"
-                                   : std::holds_alternative<sql::Select>(statement) ? "a query without a customer"
-                                                                                    : "this statement";
-    const Status may_run =
-        is_sending ? keys.check_sends(run.caller, asked) : keys.check_role(run.caller, auth::Role::reader, asked);
+    const Status may_run = is_sending ? keys.check_sends(run.caller, "INSERT") : check_may_query(run, statement);
     if (auto refused = refusal(may_run, Cause::access)) return refused;
     if (run.caller.streams.has_customers()) {
         if (!std::holds_alternative<sql::Select>(statement))
-            return Outcome{Error{Errc::forbidden, "a customer can only run a SELECT"}, Cause::access};
+            return Outcome{
+                Error{Errc::forbidden, "a customer can only run a SELECT; name no customer for other statements"},
+                Cause::access};
         const Status known =
             require_format(run.context.catalog.snapshot()->format, Format::v9, "a query for a customer");
         if (auto refused = refusal(known, Cause::statement)) return refused;

@@ -148,11 +148,15 @@ def test_per_customer_key_is_decided_on_every_route() -> None:
         for key in reader, writer:
             reads_only_for_a_customer(server, key)
         described = json.loads(server.request("GET", "/openapi.json", None, bearer(reader))[2])
-        assert '"page"' in json.dumps(described["paths"]["/v1/queries/top/rows"])
+        operation = described["paths"]["/v1/queries/top/rows"]["get"]
+        assert '"page"' in json.dumps(operation["responses"])
+        assert [one["name"] for one in operation["parameters"] if one.get("required")] == ["weir.customer"]
+        assert "weir.customer" in refusal(ask(server, reader, "top", "customer=7"))[1]
+        assert b"--customer ID" in server.cli("query", "run", "top", "--api-key", reader).stderr
         assert server.post("events", '{"org": 9}', headers=bearer(writer))[1]["accepted"] == 1
         ran = server.cli("query", "run", "top", "--customer", "7", "-o", "json", "--api-key", reader)
         assert json.loads(ran.stdout)["rows"] == OWN, ran
-        for words in ("query", "run", "top"), ("why", "events", "org = 8"), ("tail", "events"):
+        for words in ("why", "events", "org = 8"), ("tail", "events"):
             ran = server.cli(*words, "--api-key", reader)
             assert ran.returncode != 0 and b"is per customer" in ran.stderr, ran
 

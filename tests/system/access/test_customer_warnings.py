@@ -46,6 +46,8 @@ def test_links_say_that_they_show_all_customers() -> None:
                 ("GET", shared + "&customer=7"):
             status, detail = refusal(call(method, end))
             assert status == 400 and "POST /v1/tokens" in detail, (end, detail)
+        with_body = server.request("POST", "/v1/dashboards/board/link", '{"customers": [7]}', bearer("ops"))
+        assert "POST /v1/tokens" in refusal(with_body)[1]
         assert "per_customer" not in json.loads(call("GET", shared)[2])
         assert json.loads(call("GET", shared + "&tile=0")[2])["rows"] == [[2]]
         assert texts_with(json.loads(call("POST", "/link")[2]), "shows the rows of all customers in rides.")
@@ -64,7 +66,7 @@ def test_clauses_that_ignore_a_customers_column_get_a_warning() -> None:
             for first, second in (RIDES, NOTES + clause), (NOTES + clause, RIDES):
                 assert not warned(server, first, words)
                 [text] = warned(server, second, words)
-                assert text.startswith("notes is " + clause) and text.endswith("PER CUSTOMER (fleet)"), text
+                assert text.startswith("notes is " + clause) and "rides is PER CUSTOMER (fleet)" in text, text
                 sql(server, "DROP STREAM rides")
                 sql(server, "DROP TABLE notes")
         plan = server.cli("apply", "-", "--dry-run", "--api-key", "ops",
@@ -81,6 +83,9 @@ def test_clauses_that_ignore_a_customers_column_get_a_warning() -> None:
             sql(server, f"CREATE QUERY {name} AS SELECT count(*) AS n FROM {name}")
             made = json.loads(mint(server, queries=[name], customers=[7], parameters=None)[2])
             assert len(texts_with(made, words)) == (name != "rides"), made
+        path = "/v1/keys/backend?role=reader&per_customer=true&streams=notes"
+        text = json.loads(server.request("POST", path, "", bearer("ops"))[2])["warning"]
+        assert words + ", and another relation is" in text and "rides" not in text, text
         sql(server, "DROP MATERIALIZED VIEW bodies")
         assert not warned(server, "ALTER TABLE notes SET PER CUSTOMER (fleet)", "also has")
         for statement in ("CREATE TABLE fleets (id INTEGER PRIMARY KEY) PER CUSTOMER (id)",
@@ -99,7 +104,8 @@ def test_flows_that_trust_the_clocks_of_customers_get_a_warning() -> None:
             return [text.partition(" late in ")[2] for text in warned(server, statement, "trusts its senders' clocks")]
 
         def cure(flows: str, stream: str = "s") -> list[str]:
-            return [f"{flows}. Run ALTER STREAM {stream} SET CLOCKS UNTRUSTED"]
+            return [f"{flows}. Add CLOCKS UNTRUSTED to its definition, or run ALTER STREAM {stream} SET CLOCKS "
+                    "UNTRUSTED"]
 
         assert not cures("CREATE STREAM s (org INTEGER, n INTEGER, ts TIMESTAMP, EVENT TIME ts)")
         assert not cures("CREATE " + hourly.format("a", "s") + "LATENESS 1m")

@@ -130,8 +130,8 @@ Exit run_query(const Console& console, Client& client, const std::string& name, 
                std::span<const std::string> arguments) {
     if (!arguments.empty()) return run_with_arguments(console, client, name, arguments, options);
     const Client::Outcome answer = client.get(path_of(name) + "?bindings=true");
-    // A limited key may run a query, but it may not read the query's SQL.
-    if (!answer.ok() && answer.problem.exit == Exit::not_found)
+    // A limited or a per-customer key may run a query, but it may not read the query's SQL.
+    if (!answer.ok() && (answer.problem.exit == Exit::not_found || answer.answer.status == 403))
         return run_with_arguments(console, client, name, {}, options);
     if (!answer.ok()) return report(console, answer.problem);
     const Json query = parse_or_null(answer.answer.body);

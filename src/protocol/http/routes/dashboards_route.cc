@@ -94,7 +94,7 @@ std::vector<std::string> shared_customer_tables(const RouteContext& context, con
 }
 
 constexpr std::string_view customer_link_advice =
-    "To show one customer its own rows, create a token with \"dashboard\" and \"customers\" (POST /v1/tokens), and "
+    "To show each customer their own rows, create a token with \"dashboard\" and \"customers\" (POST /v1/tokens), and "
     "open /embed/NAME?token=TOKEN";
 
 Status check_names_no_customer(const Parameters& parameters) {

@@ -9,6 +9,7 @@
 #include "http/detail/read_wait.h"
 #include "login/keyring.h"
 #include "record/time.h"
+#include "statement/customers.h"
 
 #include <string>
 #include <utility>
@@ -155,6 +156,9 @@ Result<Answer> handle_add_key(const RouteContext& context, const Call& call, con
         warning = public_key_warning(*context.parts.catalog.snapshot(), key);
     } else {
         secret = TRY(keyring.add_key(call.caller, key, expires_at_ms));
+        // Its backend may never create a token, which would give these warnings.
+        if (key.is_per_customer)
+            warning = join_with(texts_of(statement::clause_warnings(context.statements, key.streams)), ". Also, ");
     }
     return json_answer({{"name", key.name},
                         {"role", role_text},

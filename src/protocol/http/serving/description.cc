@@ -93,13 +93,17 @@ OrderedJson described_result(const OrderedJson& served, const TextRows& columns)
 
 // `operation` is that of /v1/queries/{query}/rows.
 OrderedJson described_query(OrderedJson operation, std::string_view name, const apply::CatalogObject& object,
-                            const Endpoint& endpoint, const auth::Grant* grant) {
+                            const Endpoint& endpoint, const Call& call) {
+    const auth::Grant* const grant = call.grant.get();
     OrderedJson parameters = OrderedJson::array();
     for (const apply::DeclaredParameter& one : endpoint.parameters)
         if (grant == nullptr || grant->fixed_value(one.name) == nullptr) parameters.push_back(described_parameter(one));
-    for (OrderedJson& general : operation["parameters"])
-        if (general.value("name", "") == "format" || general.value("in", "") == "header")
+    for (OrderedJson& general : operation["parameters"]) {
+        const bool is_customer = general.value("name", "") == "weir.customer" && call.caller.lacks_customer();
+        if (is_customer) general["required"] = call.caller.is_per_customer;
+        if (is_customer || general.value("name", "") == "format" || general.value("in", "") == "header")
             parameters.push_back(std::move(general));
+    }
     operation["operationId"] = concat("rows_of_", name);
     operation["summary"] = concat("Run the saved query ", name);
     operation["description"] = object.body[apply::QueryMember::description];
@@ -126,7 +130,7 @@ Result<Answer> handle_own_description(const RouteContext& context, const Call& c
         const Result<Endpoint> endpoint = Endpoint::of_saved(*object);
         if (!endpoint || (call.grant != nullptr && !check_target(*call.grant, false, name, endpoint.value().digest)))
             continue;
-        OrderedJson operation = described_query(general, name, *object, endpoint.value(), call.grant.get());
+        OrderedJson operation = described_query(general, name, *object, endpoint.value(), call);
         OrderedJson& result = operation["responses"]["200"];
         const Result<TextRows> columns = result_columns(context, call, endpoint.value());
         if (columns)

@@ -187,6 +187,8 @@ Result<BoundQuery> bind_call(std::shared_ptr<const Endpoint> endpoint, const Cal
     }
     const auto is_option = [](const auto& given) { return given.first.starts_with("weir."); };
     if (call.grant == nullptr && std::ranges::any_of(url, is_option)) TRY(take_run_options(url, bound));
+    if (call.grant == nullptr && parameter(url, "customer") && !bound.endpoint->uses("customer"))
+        return bad_input("unknown parameter customer; to run a saved query for a customer, write weir.customer");
     bound.values = TRY(bind_values(*bound.endpoint, url, call.grant.get()));
     return bound;
 }

@@ -175,7 +175,8 @@ Answer run_bound(const RouteContext& context, const Call& call, const BoundQuery
     // execute() checks this too, but its error would become a 400, as if the SQL were at fault.
     if (const Status may = context.statements.auth.check_role(caller, auth::Role::reader, "a query without a customer");
         !may)
-        return refused(may.error());
+        return refused(
+            {Errc::forbidden, may.error().detail + ". Add weir.customer=ID to the URL (weir: --customer ID)"});
     if (const std::string& checks = query.endpoint->checks_sql; !checks.empty()) {
         const Result<TextRows> failed =
             read_texts(context, call, caller,

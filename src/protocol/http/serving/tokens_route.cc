@@ -107,7 +107,8 @@ Status read_token_member(const std::string& name, const Json& value, std::int64_
 }
 
 Result<auth::Grant> asked_grant(const Call& call, std::int64_t now_ms) {
-    const Json json = TRY(read_json_object(call.body, "the body must be a JSON object with queries and parameters"));
+    const Json json =
+        TRY(read_json_object(call.body, "the body must be a JSON object with queries, and customers or parameters"));
     auth::Grant grant{call.caller.name, now_ms + token_lifetime_ms_usual, token_rate_usual};
     for (const auto& item : json.items())
         TRY(read_token_member(item.key(), item.value(), now_ms, grant));

@@ -71,8 +71,9 @@ Warnings customer_clock_warnings(const apply::Definitions& before, const apply::
             WarningCode::flow_behavior,
             concat(stream.name, " is per customer and trusts its senders' clocks, so one customer's event that is ",
                    "ahead can make the events of all others late in ",
-                   join_with(std::vector(flows.begin(), flows.end()), ", "), ". Run ALTER STREAM ",
-                   sql::quoted_if_needed(stream.name), " SET CLOCKS UNTRUSTED"));
+                   join_with(std::vector(flows.begin(), flows.end()), ", "),
+                   ". Add CLOCKS UNTRUSTED to its definition, or run ALTER STREAM ", sql::quoted_if_needed(stream.name),
+                   " SET CLOCKS UNTRUSTED"));
     }
     return warnings;
 }
