@@ -160,6 +160,8 @@ class QueryZone {
                 has_only_days = has_only_days && term.value->counts_days;
         }
         if (in_other_zone_.contains(&node) && adds_time_to_date(node)) return;
+        const auto is_clock = [](const Term& term) { return term.value->type.is(of::clock); };
+        if (times.empty() && std::ranges::any_of(terms, is_clock)) without_day_.insert(&node);
         if (times.size() != 1) return beside_instants(times);
         Node& time = *times[0];
         if (!has_length || time.type.has(of::local) || time.type.is_null()) return;
@@ -207,6 +209,7 @@ class QueryZone {
     void to_wall_clock(Node& node) {
         const TypeSet type = node.type;
         if (type.has(of::local) || type.is(of::date | of::clock) || type.measure() == Measure::duration) return;
+        if (without_day_.contains(&node)) return;
         add_offset(node);
         typed_.apply(node, "weir_local($1, $2)", moved_type(node) | of::local, {name(node)});
     }
@@ -223,6 +226,7 @@ class QueryZone {
     TypedTree& typed_;
     const record::SessionZone zone_;
     std::set<const Node*> in_other_zone_;
+    std::set<const Node*> without_day_;  // sums such as TIME + INTERVAL, which get their type only later
 };
 
 }  // namespace
