@@ -5,6 +5,7 @@
 #include "query/stored_tables.h"
 #include "query/tables.h"
 #include "statement/customers.h"
+#include "statement/defining/copied_views.h"
 #include "statement/defining/protection.h"
 #include "statement/defining/replacing.h"
 #include "statement/detail/run.h"
@@ -230,6 +231,8 @@ Outcome execute(const Context& context, const auth::Caller& caller, const Reques
     const Run run{
         .context = context, .caller = caller, .request = own ? *own : request, .sink = sink, .table = request.table};
     if (auto refused = check_role(run, parsed)) return std::move(*refused);
+    const Result<std::optional<ExpandedQuery>> copies = copy_plain_views(run, request.text, parsed);
+    if (!copies) return with_refresh_advice(context, caller, request.text, copies.error(), translate);
     if (auto elsewhere = check_shard(run, parsed)) return std::move(*elsewhere);
     TRY(check_names_current(run, parsed));
     const std::int64_t began_us = context.clock.monotonic_us();
@@ -250,6 +253,7 @@ Outcome execute(const Context& context, const auth::Caller& caller, const Reques
     if (!outcome.summary && outcome.summary.error().code == Errc::not_leader &&
         std::holds_alternative<sql::CreateStream>(parsed))
         if (auto elsewhere = check_shard(run, parsed)) return std::move(*elsewhere);
+    if (copies.value()) explain_copies(*copies.value(), outcome);
     if (!outcome.summary && std::holds_alternative<sql::CreateView>(parsed))
         outcome.summary = with_refresh_advice(context, caller, request.text, outcome.summary.error(), translate);
     if (!outcome.summary)

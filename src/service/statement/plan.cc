@@ -17,6 +17,7 @@
 #include "sql/same_sql.h"
 #include "sql/script.h"
 #include "statement/customers.h"
+#include "statement/defining/copied_views.h"
 #include "statement/defining/path_changes.h"
 #include "statement/detail/run.h"
 #include "statement/freshness.h"
@@ -33,6 +34,7 @@
 
 #include <algorithm>
 #include <map>
+#include <memory>
 #include <set>
 #include <utility>
 #include <variant>
@@ -57,6 +59,8 @@ struct Goal {
     std::optional<PlanStep> refusal = {};   // at the last attempt
     std::vector<std::string> notes = {};
     bool was_recreated = false;  // for a new type of a column
+    // If it is a view that reads plain views, `object` points to this, which has its copies of them.
+    std::shared_ptr<const PipelineObject> with_copies = {};
 
     PlanStep step(const char* action, std::string statement = {}, std::vector<std::string> why = {}) const {
         return {object->name, object->kind(), action, std::move(statement), std::move(why)};
@@ -282,6 +286,7 @@ class Planner {
         const Request request = request_for(proposal.statement);
         EachRow none;
         const Run run{context_, caller_, request, none};
+        TRY(copy_plain_views(run, proposal.statement, parsed));
         if (cluster::is_sharded(context_.shards)) {
             const ShardId own = context_.shards->own(), shard = TRY(shard_of(run, *goal.object));
             if (shard != own)
@@ -355,7 +360,21 @@ class Planner {
                                   {apply::find_catalog_kind(kind), name, {}, {{"", std::move(text)}}});
     }
 
+    // Gives a view the plain views that it reads, as the steps so far have left them.
+    Status take_copies(Goal& goal) const {
+        if (goal.object->as<sql::CreateView>() == nullptr) return {};
+        PipelineObject object = *goal.object;
+        object.create = TRY(sql::parse_whole(object.text));
+        const Request request = request_for(object.text);
+        EachRow none;
+        if (!TRY(copy_plain_views({context_, caller_, request, none}, object.text, object.create))) return {};
+        goal.with_copies = std::make_shared<const PipelineObject>(std::move(object));
+        goal.object = goal.with_copies.get();
+        return {};
+    }
+
     Result<std::vector<Proposal>> propose(Goal& goal) const {
+        TRY(take_copies(goal));
         const PipelineObject& object = *goal.object;
         const auto present = context_.catalog.snapshot();
         const std::string name = present->declared_name(object.name);
@@ -487,7 +506,15 @@ class Planner {
                               "a view with FROM NOW cannot be rebuilt, because the rows of the events in ",
                               source->name, " would be lost. Leave FROM NOW out, or give the new view another name");
         if (is_same && view.replacement.is_null()) return protecting(goal, *view.as_table, wanted.is_protected);
-        return replacing(*goal.object, is_same, "rebuild");
+        std::vector<Proposal> proposals = replacing(*goal.object, is_same, "rebuild");
+        // FROM RETAINED may stand in the file because of an earlier change, so it does not consent to this loss.
+        const std::string changed = changed_copy(TRY(sql::stored_view(view.statement)).query.sql, wanted.query.sql);
+        if (is_same || changed.empty()) return proposals;
+        sql::CreateView replacement = wanted;
+        replacement.or_replace = true;
+        if (const RowFate fate = TRY(row_fate(present, past_of_, replacement)); fate.kind == RowFate::Kind::lost)
+            proposals[0].loss = concat("the plain view ", changed, " has changed, so ", fate.notice);
+        return proposals;
     }
 
     // Returns the next ALTER, if a few of them give the view the definition that the file has.

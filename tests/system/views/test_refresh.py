@@ -317,7 +317,7 @@ def test_refresh_in_a_pipeline():
         CREATE MATERIALIZED VIEW v AS SELECT g FROM plain REFRESH EVERY 1h;
         CREATE MATERIALIZED VIEW live AS SELECT count(*) AS n FROM v;"""
     with Server() as server, Server() as copy:
-        refuses(server, script.replace(" REFRESH EVERY 1h", ""), "v", "REFRESH EVERY 1m")
+        refuses(server, script.replace(" REFRESH EVERY 1h", " LIMIT 1 OFFSET 1"), "v", "REFRESH EVERY 1m")
         assert len(applies(server, script)) == 4
         assert applies(server, script) == applies(server, definitions(server)) == []
         server.sql("INSERT INTO t VALUES (1, 1)")

@@ -194,13 +194,20 @@ std::optional<Outcome> check_visible(const Run& run, const char* kind, std::stri
     return make_error(Errc::not_found, "there is no ", kind, " named ", name);
 }
 
+// A materialized view has copied its plain views by now (copied_views.h).
+Status check_is_no_plain_view(const Run& run, const std::string& name) {
+    const auto view = look_up_view(run, name);
+    if (!view || !view.value() || !TRY(sees_view(run, view.value()->name))) return {};
+    return make_error(Errc::invalid_argument, name,
+                      " is a plain view, which a derived stream or table cannot read. Write its query into this "
+                      "statement, or use CREATE MATERIALIZED VIEW");
+}
+
 std::optional<Outcome> check_sources(const Run& run, std::string& stream, std::vector<sql::Join>& joins) {
-    if (!run.caller.streams.is_limited() && apply::find_plain_view(*run.context.catalog.snapshot()->objects, stream))
-        return Outcome{make_error(Errc::invalid_argument, stream,
-                                  " is a plain view, which only queries can read; "
-                                  "CREATE STREAM ... AS SELECT makes a stream that flows can read")};
+    TRY(check_is_no_plain_view(run, stream));
     for (sql::Join& join : joins) {
         if (join.kind == sql::Join::Kind::each) continue;
+        TRY(check_is_no_plain_view(run, join.name));
         if (auto absent = check_visible(run, "table", join.name, false)) return absent;
     }
     return check_visible(run, "stream", stream, false);

@@ -88,13 +88,18 @@ std::vector<PipelineObject> in_order_of_reading(std::vector<PipelineObject> obje
             has_changed = std::exchange(depths[object.key()], depth) != depth || has_changed;
         }
     }
-    // A refreshed view can read plain views, which then stand among the flows.
-    const bool has_refreshed = std::ranges::any_of(objects, [](const PipelineObject& object) {
-        return object.as<sql::CreateView>() != nullptr && object.as<sql::CreateView>()->is_refreshed();
+    // If a materialized view can read plain views, they stand among the flows.
+    std::set<std::string> plain;
+    for (const PipelineObject& object : objects)
+        if (object.as<sql::CreatePlainView>() != nullptr) plain.insert(object.key());
+    const bool reads_plain = std::ranges::any_of(objects, [&plain](const PipelineObject& object) {
+        const auto* view = object.as<sql::CreateView>();
+        const auto is_plain = [&plain](const std::string& read) { return plain.contains(read); };
+        return view != nullptr && (view->is_refreshed() || std::ranges::any_of(object.reads, is_plain));
     });
     std::multimap<std::pair<int, int>, PipelineObject*> places;
     for (PipelineObject& object : objects) {
-        const int rank = has_refreshed && object.as<sql::CreatePlainView>() != nullptr ? 2 : rank_in_pipeline(object);
+        const int rank = reads_plain && object.as<sql::CreatePlainView>() != nullptr ? 2 : rank_in_pipeline(object);
         places.emplace(std::pair(rank, rank == 2 || rank == 3 ? depths[object.key()] : 0), &object);
     }
     std::vector<PipelineObject> sorted;

@@ -1,6 +1,7 @@
 #include "statement/reading/plain_views.h"
 
 #include "base/ascii.h"
+#include "base/check.h"
 #include "base/limits.h"
 #include "base/number_text.h"
 #include "base/reason.h"
@@ -10,6 +11,7 @@
 #include "definitions/stored_sql.h"
 #include "query/explain.h"
 #include "sql/same_sql.h"
+#include "statement/defining/copied_views.h"
 #include "statement/defining/protection.h"
 #include "statement/plans/sql_check.h"
 #include "statement/reading/placement.h"
@@ -116,8 +118,29 @@ Result<std::optional<ExpandedQuery>> ExpandedQuery::make(const Run& run, const s
     TRY(query.add_views(table_names(text), path));
     if (query.parts_.empty()) return std::optional<ExpandedQuery>();
     const bool is_describe = explain && explain->is_describe;
-    TRY(query.write(is_describe ? "DESCRIBE SELECT * FROM " + sql::quoted_name(explain->text) : text));
+    TRY(query.write(is_describe ? "DESCRIBE SELECT * FROM " + sql::quoted_name(explain->text) : text, 0,
+                    zone_of_views(run.request)));
     return std::optional(std::move(query));
+}
+
+Result<std::optional<ExpandedQuery>> ExpandedQuery::in_statement(const Run& run, const std::string& text,
+                                                                 std::size_t query_at,
+                                                                 const std::vector<std::string>& names) {
+    CHECK(query_at < text.size());
+    ExpandedQuery query(run, nullptr);
+    std::vector<std::string> path;
+    TRY(query.add_views(names, path));
+    if (query.parts_.empty()) return std::optional<ExpandedQuery>();
+    TRY(query.write(text, query_at, {}));
+    return std::optional(std::move(query));
+}
+
+std::vector<std::string> ExpandedQuery::names() const {
+    std::vector<std::string> all;
+    all.reserve(parts_.size());
+    for (const Part& part : parts_)
+        all.push_back(part.view.name);
+    return all;
 }
 
 // NOLINTNEXTLINE(misc-no-recursion): at most view_chain_max deep
@@ -142,9 +165,11 @@ Status ExpandedQuery::add_views(const std::vector<std::string>& names, std::vect
     return {};
 }
 
-Status ExpandedQuery::write(const std::string& text) {
+Status ExpandedQuery::write(const std::string& text, std::size_t query_at, const std::string& zone) {
     const std::vector<sql::Token> tokens = TRY(sql::tokenize(text));
     std::size_t at = 0;
+    while (tokens[at].position < query_at)
+        ++at;
     for (const std::string_view word : {"describe", "explain", "query", "plan"})
         at += tokens[at].is_word(word) ? 1 : 0;
     const bool has_with = tokens[at].is_word("with");
@@ -168,7 +193,7 @@ Status ExpandedQuery::write(const std::string& text) {
         part.begin = text_.size();
         text_ += part.view.sql + (&part != &parts_.back() ? "), " : ")");
     }
-    if (const std::string zone = zone_of_views(run_->request); !zone.empty())
+    if (!zone.empty())
         append_all(text_, ", ", sql::quoted_name(sql::zone_of_views_table), " AS (SELECT ", sql::quote_string(zone),
                    ')');
     text_ += has_with ? ", " : " ";
@@ -256,6 +281,7 @@ Outcome perform(const Run& run, const sql::CreatePlainView& create) {
     if (outcome.summary)
         std::ranges::move(described.value().warnings, std::back_inserter(outcome.summary.value().warnings));
     warn_of_untyped_columns(run, view.name, view.sql, outcome);
+    if (!create.follows_rename) warn_of_old_copies(run, view, outcome);
     return outcome;
 }
 

@@ -20,7 +20,12 @@ class ExpandedQuery {
     // too_large; those of asking shard 0.
     static Result<std::optional<ExpandedQuery>> make(const Run& run, const std::string& text,
                                                      const apply::PlainView* candidate = nullptr);
+    // The same for a statement whose query begins at byte `query_at` and reads `names`. Its views get no time zone.
+    static Result<std::optional<ExpandedQuery>> in_statement(const Run& run, const std::string& text,
+                                                             std::size_t query_at,
+                                                             const std::vector<std::string>& names);
 
+    std::vector<std::string> names() const;  // of its views
     const std::string& text() const { return text_; }
     std::vector<query::QueryRequest::Binding> bindings() const;  // of its views
     // An error of text(), for whoever wrote the query. A position within the candidate counts from its SQL.
@@ -36,7 +41,7 @@ class ExpandedQuery {
 
     ExpandedQuery(const Run& run, const apply::PlainView* candidate) : run_(&run), candidate_(candidate) {}
     Status add_views(const std::vector<std::string>& names, std::vector<std::string>& path);
-    Status write(const std::string& text);
+    Status write(const std::string& text, std::size_t query_at, const std::string& zone);
 
     const Run* run_;
     const apply::PlainView* candidate_;

@@ -1,0 +1,140 @@
+#include "statement/defining/copied_views.h"
+
+#include "base/ascii.h"
+#include "base/text.h"
+#include "binder/tokens.h"
+#include "cluster/shard_calls.h"
+#include "sql/same_sql.h"
+#include "statement/freshness.h"
+#include "statement/other_shards.h"
+#include "statement/plans/pipeline.h"
+#include "syntax/parser.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+#include <variant>
+#include <vector>
+
+namespace weir::statement {
+namespace {
+
+// Returns the relations that TUMBLE, HOP or SESSION read in the view.
+std::vector<std::string> windowed_sources(const sql::CreateView& view) {
+    if (view.window.kind != sql::WindowKind::none) return {view.stream};
+    std::vector<std::string> names;
+    const auto parsed = syntax::read_query(view.query.sql, syntax::Grammar::weir);
+    if (!parsed) return names;
+    for (const syntax::Select& select : parsed.value().tree.selects)
+        for (const syntax::Table* table : syntax::tables_of(select.from))
+            if (!table->args.empty() && table->args[0]->path.size() == 1 && !same_text(table->name, "json_each"))
+                names.push_back(table->args[0]->path[0].text);
+    return names;
+}
+
+// Returns the plain views that the view names and that the caller sees.
+Result<std::vector<std::string>> plain_sources(const Run& run, const sql::CreateView& view) {
+    std::vector<std::string> names{view.stream}, plain;
+    for (const sql::Join& join : view.joins)
+        if (join.kind != sql::Join::Kind::each) names.push_back(join.name);
+    const auto present = run.context.catalog.snapshot();
+    std::erase_if(names, [&present](const std::string& name) { return has_name(*present, name); });
+    if (!names.empty()) (void)catch_up_with_leader(run.context);  // another node may just have replaced one
+    for (const std::string& name : names)
+        if (const auto found = TRY(look_up_view(run, name)); found && TRY(sees_view(run, found->name)))
+            plain.push_back(found->name);
+    return plain;
+}
+
+// Returns the query of each materialized view that the caller sees, by its name.
+std::map<std::string, std::string> stored_queries(const Run& run) {
+    std::map<std::string, std::string> queries;
+    const auto add = [&queries](const std::string& name, std::string_view definition) {
+        if (const auto view = sql::stored_view(definition); view && !view.value().is_refreshed())
+            queries.emplace(name, view.value().query.sql);
+    };
+    const auto here = catalog::within(run.context.catalog.snapshot(), run.caller.streams);
+    for (const auto& flow : here->views)
+        add(flow.value->name, latest_statement(*flow.value));
+    if (!cluster::is_sharded(run.context.shards)) return queries;
+    // Only EXPLAIN VIEW shows a definition of another shard. It is the second row.
+    const auto first_column = [&run](std::string text) {
+        std::vector<std::string> values;
+        EachRow rows([&values](const auto& row) { values.emplace_back(row[0].text); });
+        (void)read_rows(run, run.context.own_queries, std::move(text), rows);
+        return values;
+    };
+    for (const std::string& name : first_column("SELECT name FROM sys.views WHERE kind = 'view'")) {
+        if (has_name(*here, name)) continue;
+        if (const auto lines = first_column("EXPLAIN VIEW " + sql::quoted_name(name)); lines.size() > 1)
+            add(name, lines[1]);
+    }
+    return queries;
+}
+
+}  // namespace
+
+Result<std::optional<ExpandedQuery>> copy_plain_views(const Run& run, const std::string& text,
+                                                      sql::Statement& statement) {
+    const auto* view = std::get_if<sql::CreateView>(&statement);
+    if (view == nullptr || view->is_refreshed()) return std::optional<ExpandedQuery>();
+    const std::vector<std::string> names = TRY(plain_sources(run, *view));
+    if (names.empty()) return std::optional<ExpandedQuery>();
+    for (const std::string& name : names) {
+        if (sql::find_named(windowed_sources(*view), name))
+            return make_error(Errc::invalid_argument, name, " is a plain view, which a window cannot read. Write FROM ",
+                              sql::quoted_if_needed(name), ", and GROUP BY bucket(its time, '1h')");
+        EachRow none;
+        const auto works = read_rows(run, run.context.own_queries, "DESCRIBE " + sql::quoted_name(name), none);
+        if (!works) return Error{works.error().code, works.error().detail};
+    }
+    const auto query_at = static_cast<std::size_t>(sql::origin_of(view->query.places, 0));
+    std::optional<ExpandedQuery> copies = TRY(ExpandedQuery::in_statement(run, text, query_at, names));
+    if (!copies) return copies;  // the view has just been dropped
+    Result<sql::Statement> expanded = sql::parse(copies->text());
+    if (!expanded) return copies->in_own_text(std::move(expanded).error());
+    statement = std::move(expanded).value();
+    return copies;
+}
+
+void explain_copies(const ExpandedQuery& copies, Outcome& outcome) {
+    if (!outcome.summary)
+        outcome.summary = copies.in_own_text(outcome.summary.error());
+    else if (outcome.has_changed)
+        outcome.summary.value().warnings.emplace_back(
+            WarningCode::copied_view,
+            concat(
+                "this view has its own copy of ", join_with(copies.names(), ", "),
+                ", which computes in UTC. After you replace a plain view, send this statement again with OR REPLACE"));
+}
+
+std::string changed_copy(std::string_view stored, std::string_view wanted) {
+    const auto before = syntax::read_query(stored, syntax::Grammar::weir);
+    const auto after = syntax::read_query(wanted, syntax::Grammar::weir);
+    if (!before || !after) return {};
+    for (const syntax::CommonTable& old : before.value().root->with) {
+        const auto* next = sql::find_named(after.value().root->with, old.name, &syntax::CommonTable::name);
+        if (next == nullptr || old.is_materialized != false) continue;
+        if (old.columns != next->columns ||
+            !sql::is_same_query(before.value().tree.text(old.query->span), after.value().tree.text(next->query->span)))
+            return old.name;
+    }
+    return {};
+}
+
+void warn_of_old_copies(const Run& run, const apply::PlainView& view, Outcome& outcome) {
+    if (!outcome.summary || !outcome.has_changed) return;
+    const std::string copy =
+        concat("WITH ", sql::quoted_name(view.name), view.columns, " AS (", view.sql, ") SELECT 1");
+    std::vector<std::string> readers;
+    for (const auto& [name, query] : stored_queries(run))
+        if (!changed_copy(query, copy).empty()) readers.push_back(name);
+    if (!readers.empty())
+        outcome.summary.value().warnings.emplace_back(
+            WarningCode::copied_view,
+            concat("these materialized views keep the old text of ", view.name, ": ", join_with(readers, ", "),
+                   ". To update one, send its CREATE OR REPLACE MATERIALIZED VIEW again. weir apply does that for the "
+                   "views in its file"));
+}
+
+}  // namespace weir::statement

@@ -1,0 +1,30 @@
+// Materialized views that read plain views. Each plain view is copied into the statement as a WITH query that is
+// NOT MATERIALIZED, before anything else reads it. So planners, apply and the log know nothing of plain views.
+//
+// With several shards these ask other shards, so they block.
+#pragma once
+
+#include "base/result.h"
+#include "statement/detail/run.h"
+#include "statement/reading/plain_views.h"
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace weir::statement {
+
+// `statement` was parsed from `text`, and gets the copies. Returns nothing if it needs none. A view that the caller's
+// key does not see is not copied. Errors: those of ExpandedQuery, and of a query of a broken view; invalid_argument (a
+// window over a plain view).
+Result<std::optional<ExpandedQuery>> copy_plain_views(const Run& run, const std::string& text,
+                                                      sql::Statement& statement);
+// Adds the notice about the copies, or moves the position of an error into the statement that was sent.
+void explain_copies(const ExpandedQuery& copies, Outcome& outcome);
+
+// Takes two queries. Returns the name of a plain view of which they have different copies, or "".
+std::string changed_copy(std::string_view stored, std::string_view wanted);
+// Names the materialized views that keep another text of a plain view that was just stored.
+void warn_of_old_copies(const Run& run, const apply::PlainView& view, Outcome& outcome);
+
+}  // namespace weir::statement
