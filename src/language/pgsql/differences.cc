@@ -48,7 +48,12 @@ class Differences {
     Differences(const syntax::Tree& tree, detail::ExpressionTypes types, const std::string& zone)
         : tree_(tree), types_(std::move(types)), zone_(zone) {}
 
-    std::vector<Problem> find(StoredAs stored) {
+    FoundDifferences find(StoredAs stored) {
+        if (stored == StoredAs::copy) {
+            for (const Expr& expr : tree_.exprs)
+                check_zone(expr);
+            return std::move(found_);
+        }
         for (const syntax::Select& select : tree_.selects)
             for (const syntax::Item& item : select.items)
                 if (item.alias && item.value != nullptr) aliases_.emplace(lower_ascii(*item.alias), item.value);
@@ -59,6 +64,7 @@ class Differences {
         for (const Expr& expr : tree_.exprs) {
             check_numbers(expr);
             check_text(expr);
+            check_habits(expr);
             if (zone_ != "UTC" && stored != StoredAs::query) check_zone(expr);
             if (!expr.is_within_group && !detail::has_word("first last", expr.text)) check_order(expr.order_by);
         }
@@ -71,7 +77,8 @@ class Differences {
             if (stored != StoredAs::events) check_order(window.order_by);
         for (const syntax::Query& query : tree_.queries)
             check_order_of(query, stored == StoredAs::query);
-        std::ranges::stable_sort(found_, {}, &Problem::position);
+        std::ranges::stable_sort(found_.doubts, {}, &Problem::position);
+        std::ranges::stable_sort(found_.notices, {}, &Problem::position);
         return std::move(found_);
     }
 
@@ -95,11 +102,12 @@ class Differences {
         return found == aliases_.end() ? expr : *found->second;
     }
 
-    void add(const Expr& expr, std::string_view what, const std::string& form) {
-        if (found_.size() == differences_max) return;
+    void add(const Expr& expr, std::string_view what, const std::string& form, bool is_doubt = true) {
+        std::vector<Problem>& found = is_doubt ? found_.doubts : found_.notices;
+        if (found.size() == differences_max) return;
         std::string message = concat("its ", text(expr), " ", what, ". For PostgreSQL's result, write ", form);
-        if (std::ranges::count(found_, message, &Problem::message) == 0)
-            found_.push_back({"0A000", std::move(message), static_cast<std::int64_t>(tree_.begin(expr.span))});
+        if (std::ranges::count(found, message, &Problem::message) == 0)
+            found.push_back({"0A000", std::move(message), static_cast<std::int64_t>(tree_.begin(expr.span))});
     }
 
     Number known_number(const Expr* expr) const {
@@ -169,13 +177,41 @@ class Differences {
                 syntax::quote_string(detail::glob_of(pattern.text, expr.args.size() > 2 ? expr.args[2]->text : "\\"))));
     }
 
+    // Whether the query has an operation for which `test` is true, and whose first operand is `expr`.
+    bool is_operand_of(const Expr& expr, const auto& test) const {
+        return std::ranges::any_of(tree_.exprs, [&](const Expr& outer) {
+            return !outer.args.empty() && &outer.args[0]->bare() == &expr && test(outer);
+        });
+    }
+
+    void check_habits(const Expr& expr) {
+        if (expr.is_call("random") && !is_operand_of(expr, [](const Expr& outer) { return outer.is(Op::remainder); }))
+            add(expr, "is any 64-bit integer, and not a fraction below 1", "(abs(random() % 1000000000) / 1e9)", false);
+        if (expr.kind == Kind::cast && !expr.type->numbers.empty() &&
+            detail::has_word("varchar char character", expr.type->word))
+            add(expr, "does not shorten the text",
+                concat("substr(", text(*expr.args[0]), ", 1, ", expr.type->numbers[0], ")"), false);
+        // A comparison or a cast reads a boolean as PostgreSQL does, and json_type() is the advice below.
+        const auto converts = [this](const Expr& outer) {
+            return outer.is(Op::equal) || outer.is(Op::not_equal) || outer.is(Op::is) || outer.is(Op::member_value) ||
+                   outer.kind == Kind::in_list ||
+                   (outer.kind == Kind::cast && !detail::has_word("text varchar", outer.type->word));
+        };
+        const auto asks_type = [](const Expr& other) { return other.is_call("json_type"); };
+        if (expr.is(Op::member_value) && !is_operand_of(expr, converts) && std::ranges::none_of(tree_.exprs, asks_type))
+            add(expr, "gives 1 or 0 if the member is true or false",
+                concat("CASE json_type(", text(*expr.args[0]), " -> ", text(*expr.args[1]),
+                       ") WHEN 'true' THEN 'true' WHEN 'false' THEN 'false' ELSE (", text(expr), ")::text END"),
+                false);
+    }
+
     void check_zone(const Expr& expr) {
         const std::string zone = syntax::quote_string(zone_);
         if (expr.kind == Kind::clock && expr.text == "current_date")
             return add(expr, "is the day in UTC", concat("(now() AT TIME ZONE ", zone, ")::date"));
         if (std::ranges::any_of(expr.args, [this](const Expr* part) { return type_of(*part) == Type::timestamptz; }))
             for (const Expr* part : expr.args)
-                if (expr.kind != Kind::call && is_time_without_offset(*part))
+                if (expr.kind != Kind::call && is_time_without_offset(part->bare()))
                     add(*part, "is a time in UTC", "it with the offset of " + zone_);
         const bool has_unit =
             expr.kind == Kind::call && expr.args.size() == 2 &&
@@ -227,12 +263,12 @@ class Differences {
     const std::string& zone_;
     std::map<std::string, const Expr*> aliases_;
     std::map<const Expr*, Number> numbers_;
-    std::vector<Problem> found_;
+    FoundDifferences found_;
 };
 
 }  // namespace
 
-std::vector<Problem> find_differences(std::string_view statement, StoredAs stored, const Session& session) {
+FoundDifferences find_differences(std::string_view statement, StoredAs stored, const Session& session) {
     if (statement.size() > limits::sql_bytes_max) return {};
     const Result<std::vector<syntax::Token>> tokens = syntax::tokenize(statement);
     if (!tokens) return {};

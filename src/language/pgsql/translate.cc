@@ -9,6 +9,7 @@
 #include "syntax/parser.h"
 
 #include <algorithm>
+#include <type_traits>
 
 namespace weir::pgsql {
 namespace {
@@ -56,7 +57,10 @@ Translation translate_text(std::string_view text, bool is_change, const Session&
         bool has_learned = false;
         for (std::size_t i = 0; i < typed.size(); ++i)
             if (std::exchange(typed[i].type, first.parameters[i]) == Type::unknown) has_learned = true;
-        return has_learned ? detail::Translator(tree, session, typed, shows_keys).run(root) : first;
+        Translation out = has_learned ? detail::Translator(tree, session, typed, shows_keys).run(root) : first;
+        if constexpr (std::is_same_v<decltype(root), const syntax::Query&>)
+            if (!out.error) detail::note_divided_sums(tree, root, session, typed, out.notices);
+        return out;
     });
 }
 
@@ -117,7 +121,8 @@ Translation Translator::run(const syntax::Query& root) {
     return finished(std::move(out));
 }
 
-ExpressionTypes Translator::types_of(const syntax::Query& root) {
+ExpressionTypes Translator::types_of(const syntax::Query& root, bool narrows) {
+    narrows_ = narrows;
     ExpressionTypes& found = types_.emplace();
     run(root);
     return std::move(found);
@@ -223,6 +228,16 @@ Translation translate_change(std::string_view text, const Session& session, std:
         if (std::optional<Problem> mistake = detail::mistake_in_deletion(text, session, parameters))
             out.error = std::move(mistake);
     return out;
+}
+
+Translation translate_view(std::string_view text, Session session) {
+    session.time_zone = "UTC";
+    return with_tree(text, false, [&](const syntax::Tree& tree, const auto& root) {
+        if constexpr (std::is_same_v<decltype(root), const syntax::Query&>)
+            return detail::Translator(tree, session, {}).run_view(root, text);
+        else
+            return Translation();
+    });
 }
 
 std::optional<Problem> syntax_error(std::string_view text, bool is_change) {

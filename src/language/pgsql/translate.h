@@ -68,6 +68,8 @@ struct Session {
     // Returns a subquery that FROM reads in the place of a stream, table or view, or nothing to read it as it is. The
     // subquery has no hidden columns, so the function is told whether the query may name one.
     std::function<std::optional<std::string>(const Relation& relation, bool names_hidden)> substitute = {};
+    // Whether the values of this bigint column may come from one that was declared or mirrored as `integer`.
+    std::function<bool(const Relation& relation, const Column& column)> may_be_narrow = {};
 };
 
 struct Parameter {
@@ -103,6 +105,7 @@ struct Translation {
     bool reads_streams = false;            // or tables or views, apart from an INSERT's target
     std::vector<std::string> arguments{};  // the texts for ?1, ?2 ... in the SQL of a query, which are long arrays
     std::size_t returning_position = 0;    // of a change: where RETURNING stands in `sql`, or would
+    bool freezes_star = false;             // of a view: a * among its results was written out, and gets no new columns
 };
 
 // `text` is one SELECT, VALUES, WITH or TABLE, also in parentheses, with or without ';'. `parameters` may be fewer
@@ -115,7 +118,15 @@ Translation translate(std::string_view text, const Session& session, std::span<c
 // column's type only while it has no value: text is left to the column, which reads more forms than the type has.
 Translation translate_change(std::string_view text, const Session& session, std::span<const Parameter> parameters = {});
 
-// The error that one of the two would give for the syntax alone.
+// The same for the query of a plain view. Its SQL has no time zone, because it runs in that of each reader. Its results
+// have their names and our own types. The error may also say what a translation would spoil.
+Translation translate_view(std::string_view text, Session session);
+// Whether this column of a query in our own SQL is a count or a sum, which is never an `integer`.
+bool is_counted_column(std::string_view query, std::string_view column);
+// Returns the SQL that converts a value of a translated query (types.h) to our own type.
+std::string in_own_type(Type type, const std::string& sql);
+
+// The error that translate() or translate_change() would give for the syntax alone.
 std::optional<Problem> syntax_error(std::string_view text, bool is_change);
 
 }  // namespace weir::pgsql

@@ -3,6 +3,7 @@
 #include "base/text.h"
 #include "binder/reads.h"
 #include "binder/tokens.h"
+#include "postgres/plain_view.h"
 #include "postgres/session.h"
 #include "sql/refresh.h"
 #include "statement/doubts.h"
@@ -115,13 +116,9 @@ std::string with_instants(const std::string& query, const std::vector<pgsql::Col
 
 // Returns the SQL that converts a column of a translated query (pgsql/types.h) to our own type.
 std::string own_value(const pgsql::Column& column, const std::string& name) {
-    using pgsql::Type;
     if (column.has_months)
         return concat("CAST(weir_span_months(", name, ") * 2592000000 + weir_span_rest(", name, ") AS INTERVAL)");
-    if (column.type == Type::time) return concat("CAST(", name, " AS TIME)");
-    if (column.type == Type::numeric) return concat("CAST(", name, " AS DECIMAL)");
-    if (column.type == Type::float4 || column.type == Type::float8) return concat("CAST(", name, " AS REAL)");
-    return name;
+    return pgsql::in_own_type(column.type, name);
 }
 
 // Wraps the translated query so that a view can store its values. Returns "" if no column needs a conversion.
@@ -368,8 +365,9 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
     own.translate_view = [&](const sql::CreateView& view) {
         return as_sent_here(engine, job, view, dialect_session());
     };
-    const std::vector<Problem> differences =
-        command.has_subquery ? engine.differences(job, command, dialect_session()) : std::vector<Problem>();
+    const auto [differences, habits] = command.has_subquery && command.view_begin == 0
+                                           ? engine.differences(job, command, dialect_session())
+                                           : pgsql::FoundDifferences();
     if (job.is_strict && !differences.empty() &&
         (tag == "CREATE MATERIALIZED VIEW" || tag == "CREATE STREAM" || tag == "CREATE TABLE"))
         return located<Answer>(strict_refusal(differences, tag), command.text, portal.prepared->text_character).error();
@@ -380,7 +378,10 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
         const Status allowed = statement::check_doubts(engine.context(), caller_, statement::SqlUse::change, doubts);
         if (!allowed) return Problem{differences.front().state, allowed.error().detail};
     }
-    Checked<Answer> ran = engine.run_own(job, command, own);
+    for (const Problem& habit : habits)
+        doubts.emplace_back(WarningCode::postgres_difference, habit.message);
+    Checked<Answer> ran = command.view_begin != 0 ? create_plain_view(engine, job, command, own, dialect_session())
+                                                  : engine.run_own(job, command, own);
     // Only the table's shard knows whether SET DEFAULT can add IF ABSENT.
     if (!ran && tag == "ALTER TABLE" && ran.error().state != "40003" && own.text == engine.own_text(job, command)) {
         if (std::string plain = engine.own_text(job, command, false); plain != own.text) {

@@ -249,6 +249,7 @@ class CommandParser {
             command_.tag += ' ' + upper_ascii(in_.next());
         }
         if (command_.tag == "CREATE MATERIALIZED VIEW") find_refreshed_query();
+        if (command_.tag == "CREATE VIEW") find_view_query();
         for (int depth = 0; !in_.at_end(); in_.next()) {
             command_.declares_key |= command_.tag == "CREATE TABLE" && depth > 0 && is_at("primary", "key");
             command_.has_subquery |= in_.is("select") && command_.query_end == 0;
@@ -260,6 +261,13 @@ class CommandParser {
             depth += in_.is("(") ? 1 : in_.is(")") ? -1 : 0;
         }
         return {};
+    }
+
+    void find_view_query() {
+        Words words = in_;
+        while (!words.at_end() && !words.take("as"))
+            words.next();
+        if (words.is_any({"select", "with", "values", "table", "("})) command_.view_begin = words.position();
     }
 
     void find_refreshed_query() {

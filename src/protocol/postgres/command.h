@@ -66,6 +66,7 @@ struct Command {
     bool is_translated = false;       // it is a change of rows, which `change` describes
     // Of a view with REFRESH EVERY: where its query is in `text`. Both are 0 in other statements.
     std::size_t query_begin = 0, query_end = 0;
+    std::size_t view_begin = 0;  // of a plain view: where its query begins in `text`. 0 in other statements
     pgsql::Outline change = {};
     std::optional<CopyOptions> copy = std::nullopt;
 
@@ -81,6 +82,9 @@ struct Command {
 
     // Returns `text` with the query of a REFRESH EVERY view blanked out, so that our parser can read the rest.
     std::string without_query() const;
+    // These return a plain view's statement with another query, and its query with blanks before it.
+    std::string view_with(std::string_view query) const { return text.substr(0, view_begin).append(" ").append(query); }
+    std::string view_query() const { return std::string(view_begin, ' ') + text.substr(view_begin); }
     bool is_insert() const { return tag.starts_with("INSERT"); }
     bool is_for_update() const { return change.verb == pgsql::Outline::Verb::select; }
     bool is_truncate() const { return change.verb == pgsql::Outline::Verb::truncate; }

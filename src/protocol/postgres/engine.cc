@@ -1,8 +1,8 @@
 #include "postgres/engine.h"
 
 #include "base/reason.h"
+#include "binder/reads.h"
 #include "binder/tokens.h"
-#include "pgsql/differences.h"
 #include "pgsql/names.h"
 #include "pgsql/reasons.h"
 #include "sql/script.h"
@@ -15,6 +15,8 @@
 
 #include <algorithm>
 #include <functional>
+#include <iterator>
+#include <map>
 #include <utility>
 #include <variant>
 
@@ -311,8 +313,24 @@ Checked<pgsql::Translation> Engine::translate(const Job& job, const Command& com
         if (!searched) undescribed = searched.error();
         return !searched || sink.rows > 0;
     };
-    pgsql::Translation translation = command.is_translated ? pgsql::translate_change(command.text, session, parameters)
-                                                           : pgsql::translate(command.text, session, parameters);
+    std::map<std::string, std::vector<Input>> inputs;
+    session.may_be_narrow = [&](const pgsql::Relation& relation, const pgsql::Column& column) {
+        const auto is_table = [&](const Input& input) {
+            const record::StreamPtr stream = context_.catalog.snapshot()->stream(input.name);
+            const pgsql::Relation* known = sql::find_named(listed(), input.name, &pgsql::Relation::name);
+            return (known != nullptr && known->is_table) || (stream && sql::is_keyless_table(stream->schema));
+        };
+        if (column.strict_type != column.type || is_table({relation.name, {}})) return true;
+        if (relation.has_hidden_columns) return false;  // it is a stream
+        const auto [at, is_new] = inputs.try_emplace(relation.name);
+        if (is_new) at->second = inputs_behind(job, {relation.name}, true);
+        return std::ranges::any_of(at->second, is_table) &&
+               !pgsql::is_counted_column(at->second.front().query, column.name);
+    };
+    pgsql::Translation translation = command.view_begin != 0 ? pgsql::translate_view(command.view_query(), session)
+                                     : command.is_translated
+                                         ? pgsql::translate_change(command.text, session, parameters)
+                                         : pgsql::translate(command.text, session, parameters);
     if (read && !*read) {
         // An INSERT or DELETE needs only the relations that it names, so its other errors count.
         if (!has_own_shard || (translation.error && (!command.is_translated || translation.error->state == "42P01")))
@@ -331,17 +349,60 @@ Checked<pgsql::Relation> Engine::relation(const Job& job, std::string_view name)
     return described;
 }
 
-std::vector<Problem> Engine::differences(const Job& job, const Command& command, pgsql::Session session) {
+Checked<std::optional<apply::PlainView>> Engine::plain_view(const Job& job, std::string_view name) {
+    std::optional<apply::PlainView> view;
+    JobSink sink(job, [&view](const JobSink::Row& row) {
+        view = {std::string(row[0].text), std::string(row[1].text), std::string(row[2].text)};
+        return Checked<>();
+    });
+    const std::string text = "SELECT name, sql, columns FROM sys.plain_views WHERE lower(name) = lower(";
+    TRY(look_up(context_, job, concat(text, sql::quote_string(name), ')'), sink));
+    return view;
+}
+
+std::vector<Engine::Input> Engine::inputs_behind(const Job& job, const std::vector<std::string>& names,
+                                                 bool includes_flows) {
+    const auto present = context_.catalog.snapshot();
+    std::vector<Input> inputs;
+    const auto add = [&](const std::vector<std::string>& more) {
+        for (const std::string& name : more)
+            if (!sql::find_named(inputs, name, &Input::name)) inputs.push_back({present->declared_name(name), {}});
+    };
+    add(names);
+    for (std::size_t next = 0; next < inputs.size();) {
+        Input& input = inputs[next++];
+        if (present->stream(input.name) != nullptr) continue;
+        if (const catalog::ViewPtr flow = present->flow(input.name)) {
+            if (const auto view = sql::stored_view(flow->statement); view && includes_flows)
+                input.query = view.value().query.sql;
+        } else if (auto view = plain_view(job, input.name); view && view.value()) {
+            input.query = view.value()->sql;
+        }
+        if (const auto reads = sql::query_reads(input.query, [](std::string_view) { return nullptr; }))
+            add(reads.value().tables);
+    }
+    return inputs;
+}
+
+pgsql::FoundDifferences Engine::differences(const Job& job, const Command& command, pgsql::Session session) {
     using pgsql::StoredAs;
     session.describe = [&](std::string_view name) -> std::optional<pgsql::Relation> {
         Checked<pgsql::Relation> found = relation(job, name);
         return found ? std::optional(std::move(found.value())) : std::nullopt;
     };
-    return pgsql::find_differences(command.text,
-                                   command.tag == "CREATE STREAM" ? StoredAs::events
-                                   : command.tag == "CREATE VIEW" ? StoredAs::query
-                                                                  : StoredAs::rows,
-                                   session);
+    const StoredAs stored = command.tag == "CREATE STREAM" ? StoredAs::events
+                            : command.tag == "CREATE VIEW" ? StoredAs::query
+                                                           : StoredAs::rows;
+    pgsql::FoundDifferences found = pgsql::find_differences(command.text, stored, session);
+    if (session.time_zone == "UTC" || command.tag != "CREATE MATERIALIZED VIEW") return found;
+    const Result<sql::CreateView> view = sql::parse_as<sql::CreateView>(own_text(job, command));
+    if (!view) return found;
+    std::vector<std::string> sources{view.value().stream};
+    std::ranges::transform(view.value().joins, std::back_inserter(sources), &sql::Join::name);
+    for (const Input& input : inputs_behind(job, sources, false))
+        for (const Problem& doubt : pgsql::find_differences(input.query, StoredAs::copy, session).doubts)
+            found.doubts.push_back({doubt.state, concat("in its copy of view ", input.name, ", ", doubt.message)});
+    return found;
 }
 
 std::string Engine::own_text(const Job& job, const Command& command, bool set_if_absent) {

@@ -5,6 +5,8 @@
 
 #include "auth/authenticator.h"
 #include "base/warning.h"
+#include "definitions/plain_view.h"
+#include "pgsql/differences.h"
 #include "pgsql/translate.h"
 #include "postgres/backends.h"
 #include "postgres/command.h"
@@ -15,6 +17,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -70,7 +73,7 @@ class Engine {
                                           std::span<const pgsql::Parameter> parameters,
                                           const std::function<bool(std::string_view)>& is_hidden = {});
     // For one of our own statements that contains a query: where its meaning is not PostgreSQL's.
-    std::vector<Problem> differences(const Job& job, const Command& command, pgsql::Session session);
+    pgsql::FoundDifferences differences(const Job& job, const Command& command, pgsql::Session session);
     // Returns the text of one of our own statements. In the query of a CREATE, public.t becomes t, unless a relation
     // has the former name. `set_if_absent` is as in ColumnClauses.
     std::string own_text(const Job& job, const Command& command, bool set_if_absent = true);
@@ -87,9 +90,16 @@ class Engine {
     // For checks. Neither appears in the query log.
     Checked<pgsql::Relation> relation(const Job& job, std::string_view name);
     Checked<std::int64_t> count_rows(const Job& job, std::string query);
+    // Returns nothing if the caller sees no plain view of this name.
+    Checked<std::optional<apply::PlainView>> plain_view(const Job& job, std::string_view name);
 
   private:
     Checked<> read_relations(const Job& job, bool of_this_shard);
+    // A relation that a query reads at any depth. Only a view has a query.
+    struct Input {
+        std::string name, query;
+    };
+    std::vector<Input> inputs_behind(const Job& job, const std::vector<std::string>& names, bool includes_flows);
 
     const statement::Context& context_;
     SpoolSpace& space_;

@@ -41,7 +41,9 @@ Checked<> check_command(const Command& command) {
                                                : std::nullopt;
     if (!is_own(command) || (command.is_translated && !problem)) return problem ? Checked<>(*problem) : Checked<>();
     if (command.is_translated) return check_ours_instead(command.text, *problem);
-    const Result<sql::Statement> parsed = sql::parse_whole(command.without_query());
+    const bool may_translate = command.view_begin != 0 && !pgsql::syntax_error(command.view_query(), false);
+    const Result<sql::Statement> parsed =
+        sql::parse_whole(may_translate ? command.view_with("SELECT 1") : command.without_query());
     return parsed ? Checked<>() : problem_of(parsed.error());
 }
 
@@ -62,7 +64,7 @@ class NameCheck {
     Checked<> check(const Command& command) {
         if (command.kind == Command::Kind::copy_in) return only_of_names(require(command.table));
         std::string text = engine_.own_text(job_, command);
-        if (command.has_query() || command.is_translated) {
+        if (command.has_query() || command.is_translated || command.view_begin != 0) {
             bool reads_changed = false;
             auto translated = engine_.translate(job_, command, session_, {}, [&](std::string_view name) {
                 reads_changed = reads_changed || fate_of(name) == Fate::changed;
@@ -70,9 +72,9 @@ class NameCheck {
             });
             if (!translated) return only_of_names(translated.error());
             const std::optional<Problem>& problem = translated.value().error;
-            if (reads_changed) return {};
+            if (reads_changed || (command.view_begin != 0 && !problem)) return {};
             if (problem && (command.has_query() || command.tag == "UPDATE" || command.is_for_update() ||
-                            problem->state == "42P01"))
+                            (command.is_translated && problem->state == "42P01")))
                 return only_of_names(*problem);
             if (command.has_query()) return {};
             is_translated_ = !problem;
@@ -85,7 +87,8 @@ class NameCheck {
 
     // Notes what the statement does to names.
     void pass(const Command& command) {
-        const Result<sql::Statement> parsed = sql::parse(command.without_query());
+        const Result<sql::Statement> parsed =
+            sql::parse(command.view_begin != 0 ? command.view_with("SELECT 1") : command.without_query());
         if (command.kind == Command::Kind::own_change && parsed)
             std::visit([this](const auto& one) { this->note(one); }, parsed.value());
     }

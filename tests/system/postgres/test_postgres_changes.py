@@ -253,9 +253,10 @@ def test_postgres_changes_a_view_may_read_from_the_schema_public() -> None:
         assert session.execute("TABLE y").fetchall() == [(1,)]
         session.execute("""DROP VIEW y; CREATE VIEW y AS SELECT public.t.n, 'FROM public.t' AS said, x.n AS other
                            FROM public.u x, "public"."t" WHERE t.n IN (SELECT n FROM public.t)""")
-        assert session.execute("TABLE y").fetchall() == [(1, "FROM public.t", 3)]
-        for query in "SELECT * FROM public.absent", "WITH t AS (SELECT 5) SELECT * FROM public.t":
-            assert "public." in failure(session, "CREATE VIEW z AS " + query)
+        assert session.execute("TABLE y").fetchall() == [(1, "FROM public.t", 2)]
+        assert "public." in failure(session, "CREATE VIEW z AS SELECT * FROM public.absent")
+        session.execute("CREATE VIEW z AS WITH t AS (SELECT 5) SELECT * FROM public.t")
+        assert session.execute("TABLE z").fetchall() == [(1,)]
 
 
 def test_postgres_changes_mistakes_in_definitions_have_their_sqlstates() -> None:

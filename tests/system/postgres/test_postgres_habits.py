@@ -183,9 +183,9 @@ def test_postgres_habits_return_expressions() -> None:
 def test_postgres_habits_rename_under_plain_views() -> None:
     with PostgresServer() as server, connect(server.postgres) as session:
         for statement in ("CREATE STREAM s (s INTEGER)", "INSERT INTO s VALUES (4)",
-                          "CREATE VIEW p (n) AS SELECT s.s FROM s", "CREATE VIEW a AS SELECT n + x.s AS m FROM p, s x",
-                          "CREATE VIEW hidden AS WITH t AS (SELECT 1 AS s) SELECT s FROM s"):
+                          "CREATE VIEW p (n) AS SELECT s.s FROM s", "CREATE VIEW a AS SELECT n + x.s AS m FROM p, s x"):
             session.execute(statement)
+        server.sql("CREATE VIEW hidden AS WITH t AS (SELECT 1 AS s) SELECT s FROM s")
         said = server.sql_answer("ALTER TABLE s RENAME TO t")[2]
         assert b"now read t: p, a" in said and b"breaks plain view hidden" in said, said
         assert state(session, "ALTER VIEW p RENAME TO t") is not None

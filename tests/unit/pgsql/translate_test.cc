@@ -148,6 +148,30 @@ TEST_CASE("every beginning of rows, named arguments and EXPLAIN is translated or
         CHECK(translated("SELECT " + call).error);
 }
 
+Translation as_view(std::string_view text, const Session& session, std::span<const Parameter>) {
+    return translate_view(text, session);
+}
+
+TEST_CASE("a plain view keeps its names, its stars and its zones") {
+    const auto f = [](const std::string& text, const std::string& want) {
+        const Translation got = translated(text, {}, as_view);
+        CHECK((got.error ? got.error->state : got.sql) == want);
+    };
+    f("SELECT n AS Count, 1 AS count FROM orders", R"(SELECT t1."n" AS "Count", 1 AS "count_2" FROM "orders" AS t1)");
+    f("SELECT *, 1 One FROM orders ORDER BY one",
+      R"(SELECT t1.*, 1 AS "One" FROM "orders" AS t1 ORDER BY "One" NULLS LAST)");
+    f("SELECT a.n FROM (SELECT * FROM orders) a",
+      R"(SELECT t1."n" AS "n" FROM (SELECT t2.* FROM "orders" AS t2) AS t1)");
+    f("SELECT (at AT TIME ZONE 'UTC')::date d FROM orders",
+      R"(SELECT CAST((weir_local(t1."at", 'UTC')) AS DATE) AS "d" FROM "orders" AS t1)");
+    f("SELECT timestamptz '2026-03-01' a, timestamptz '2026-03-01 00:00+01' b",
+      R"(SELECT (TIMESTAMPTZ '2026-03-01T00:00:00.000') AS "a", (TIMESTAMPTZ '2026-02-28T23:00:00.000Z') AS "b")");
+    for (const std::string query : {"SELECT current_user", "SELECT $1", "SELECT interval '1 month'", "TABLE pg_class"})
+        f(query, "0A000");
+    CHECK(translated("SELECT * FROM orders a JOIN orders b USING (n)", {}, as_view).freezes_star);
+    CHECK(!translated("SELECT m FROM (SELECT * FROM orders a (m)) b", {}, as_view).freezes_star);
+}
+
 TEST_CASE("every beginning of an INSERT or DELETE is translated or refused") {
     for (const std::string text :
          {"INSERT INTO public.orders AS o (n, at) VALUES ($1, now()), (2, 'epoch');",

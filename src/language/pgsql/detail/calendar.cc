@@ -159,12 +159,20 @@ Value Translator::time_arithmetic(const Expr& expr, Value left, Value right) {
         return span_of(of(months_of(a), months_of(b)), of(rest_of(a), rest_of(b)));
     }
     if (left.type == Type::date && is_integer(right.type)) return made(of(left.sql, right.sql), Type::date);
+    // A flow that copies a view takes current_date - interval '7 days' as its clock only without a cast.
+    if (view_ && left.type == Type::date && is_interval(right)) {
+        Value time = moved(made(left.sql, Type::timestamp), expr.op, right);
+        time.is_instant = true;
+        return time;
+    }
     if (is_moment(left.type) && is_interval(right))
         return moved(left.type == Type::timestamptz ? left : convert(left, Type::timestamp), expr.op, right);
     if (!is_moment(left.type) || !is_moment(right.type) || expr.op != Op::subtract)
         return no_operator(expr, left, right);
     Values both = {left, right};
     const Type type = unify(both);
+    for (Value& side : both)
+        if (type == Type::timestamp) side.sql = on_readers_clock(side.sql);
     return made("(" + joined(both, " - ") + ")", type == Type::date ? Type::int4 : Type::interval);
 }
 
@@ -237,7 +245,8 @@ std::optional<Value> Translator::calendar_call(const Expr& expr, Values& args, S
         std::ranges::all_of(args, [](const Value& arg) { return arg.type == Type::unknown || is_moment(arg.type); })) {
         if (args.size() == 1) args.insert(args.begin(), convert(made("now()", Type::timestamptz), Type::date));
         for (Value& arg : args)
-            arg = convert(arg.type == Type::unknown ? convert(arg, Type::timestamptz) : arg, Type::timestamp);
+            arg.sql = on_readers_clock(
+                convert(arg.type == Type::unknown ? convert(arg, Type::timestamptz) : arg, Type::timestamp).sql);
         return made("weir_age(" + joined(args) + ")", Type::span);
     }
     if ((name == "sum" || name == "avg") && args.size() == 1 && has_months(args[0]) && !expr.is_distinct) {

@@ -358,7 +358,9 @@ std::optional<Value> Translator::time_call(const Expr& expr, Values& args) {
             Value part = span_field(as_span(args[1]), unit);
             return name == "extract" ? part : convert(part, Type::float8);
         }
-        const std::string time = unit == "epoch" && args[1].type == Type::timestamptz ? args[1].sql : wall(args[1]);
+        std::string time = unit == "epoch" && args[1].type == Type::timestamptz ? args[1].sql : wall(args[1]);
+        if (unit == "epoch" && (args[1].type == Type::timestamp || args[1].type == Type::date))
+            time = on_readers_clock(time);
         const std::string_view form =
             args[1].type == Type::interval ? "weir_duration_part($1, $2)" : "date_part($1, $2)";
         return made(fill(form, {syntax::quote_string(unit), time}), name == "extract" ? Type::numeric : Type::float8);
@@ -381,7 +383,8 @@ std::optional<Value> Translator::time_call(const Expr& expr, Values& args) {
     if ((name == "date_bin" && args.size() == 3) || (name == "time_bucket" && args.size() <= 3)) {
         const Type type = args[1].type == Type::timestamp ? Type::timestamp : Type::timestamptz;
         const Value stride = coerce(args[0], Type::interval), time = coerce(args[1], type);
-        if (args.size() == 2) return made(fill("bucket($1, $2)", {time.sql, stride.sql}), type);
+        const std::string_view zone = view_ && type == Type::timestamptz ? ", 'UTC'" : "";  // not the reader's
+        if (args.size() == 2) return made(fill("bucket($1, $2$3)", {time.sql, stride.sql, zone}), type);
         const bool has_origin = name == "date_bin" || is_origin(args[2]);
         if (!has_origin && args[2].type != Type::interval && !has_months(args[2]))
             return made(fill("bucket($1, $2, $3)",
@@ -390,18 +393,15 @@ std::optional<Value> Translator::time_call(const Expr& expr, Values& args) {
         if (!has_origin) {
             const Value offset = coerce(args[2], Type::interval);
             if (has_months(offset)) return lack(offset.token, "0A000", "an offset of months is not supported");
-            return made(fill("(bucket($1 - $3, $2) + $3)", {time.sql, stride.sql, offset.sql}), type);
+            return made(fill("(bucket($1 - $3, $2$4) + $3)", {time.sql, stride.sql, offset.sql, zone}), type);
         }
         if (has_months(stride)) return lack(stride.token, "0A000", "with an origin, the size cannot be months");
         const Value origin = coerce(args[2], type);
         const std::int64_t stride_ms =
             record::parse_interval(stride.constant.value_or("")).value_or(record::Interval()).ms;
-        const std::int64_t origin_ms =
-            origin.constant
-                ? record::parse_time(origin.sql.substr(std::min(origin.sql.find('\'') + 1, origin.sql.size()), 24))
-                      .value_or(1)
-                : 1;
-        if (stride_ms > 0 && 86'400'000 % stride_ms == 0 && origin_ms % stride_ms == 0)
+        const std::int64_t origin_ms = origin.constant ? time_of(*origin.constant, type).value_or(1) : 1;
+        // A view's origin moves with its reader's zone, and every zone's offset is a multiple of 15 minutes.
+        if (stride_ms > 0 && (view_ ? 900'000 : 86'400'000) % stride_ms == 0 && origin_ms % stride_ms == 0)
             return made(fill("bucket($1, $2)", {time.sql, stride.sql}), type);
         return made(fill("(bucket($1, '1ms') - ((epoch_ms($1) - epoch_ms($2)) % $3 + $3) % $3 * INTERVAL '1 ms')",
                          {time.sql, origin.sql, "CAST(" + stride.sql + " AS INTEGER)"}),

@@ -69,6 +69,12 @@ std::optional<std::int64_t> offset_ms_of(std::string_view zone) {
     return (zone[0] == '-' ? -1000 : 1000) * (all / 10'000 * 3600 + all / 100 % 100 * 60 + all % 100);
 }
 
+// Returns where the offset or the zone begins in the text of a time, or its size if it has none.
+std::size_t zone_position(std::string_view text) {
+    const std::size_t offset_at = std::min(text.find_first_of("+-Zz", 10), text.size()), blank = text.rfind(' ');
+    return blank < offset_at && text[blank + 1] >= 'A' ? blank + 1 : offset_at;
+}
+
 std::optional<std::string> number_literal(std::string_view text, Type type) {
     if (text.starts_with('+')) text.remove_prefix(1);
     std::string sql;
@@ -287,6 +293,9 @@ Type Translator::unify(Values& values) {
     if (type == Type::interval && std::ranges::any_of(values, has_months)) type = Type::span;
     for (Value& value : values)
         value = coerce(std::move(value), type);
+    if (view_ && view_->has_local_times && type == Type::timestamp && values.size() > 1)
+        for (Value& value : values)
+            value = made(fill("weir_local($1, 'UTC')", {on_readers_clock(value.sql)}), type);
     return type;
 }
 
@@ -344,9 +353,13 @@ Value Translator::convert(Value value, Type to) {
     if (source == 'D' && (target == 'D' || target == 'C')) {
         if (from == Type::timestamptz) value.sql = local(value.sql);
         if (to == Type::date) return as("CAST($1 AS DATE)");
+        if (to == Type::time && view_) return as("CAST($1 AS TIME)");
         if (to == Type::time) return as("rtrim(rtrim(to_char($1, 'HH24:MI:SS.US'), '0'), '.')");
         const std::string stamp = from == Type::date ? as("CAST($1 AS TIMESTAMPTZ)").sql : value.sql;
         if (to != Type::timestamptz) return made(stamp, to);
+        // Only text without an offset takes a local time to the zone of a view's reader.
+        if (view_ && view_->has_local_times && from == Type::timestamp && !value.constant && !value.is_instant)
+            return as("CAST(to_char($1, 'YYYY-MM-DD HH24:MI:SS.MS') AS TIMESTAMPTZ)");
         return made(from == Type::date ? shifted(stamp, {}, false) : utc(stamp), to);
     }
     return lack(value.token, "42846", concat("cannot cast type ", name_of(from), " to ", name_of(to)));
@@ -362,6 +375,9 @@ Value Translator::time_of_text(const std::string& sql, Type to) {
                     to);
     }
     const std::string shown = fill(R"(regexp_replace($1, '(:[\d:.]+) *[-+]\d[\d:]* *$', '\1'))", {sql});
+    // In a reader's zone, the binder would take any text that is cast to TIME for a timestamp.
+    if (to == Type::time && view_)
+        return made(fill("CAST(CAST('2000-01-01 ' || strftime('%H:%M:%f', $1) AS TIMESTAMPTZ) AS TIME)", {shown}), to);
     if (to == Type::time) return made(fill("rtrim(rtrim(strftime('%H:%M:%f', $1), '0'), '.')", {shown}), to);
     return made(concat("CAST(", shown, to == Type::date ? " AS DATE)" : " AS TIMESTAMPTZ(6))"), to);
 }
@@ -377,9 +393,9 @@ Value Translator::as_text(const Value& value) {
     if (category_of(value.type) == 'S') return as("$1");
     if (value.type == Type::boolean) return as("(CASE $1 WHEN 1 THEN 'true' WHEN 0 THEN 'false' END)");
     if (value.type == Type::bytea) return as("('\\x' || CASE WHEN $1 IS NOT NULL THEN lower(hex($1)) END)");
-    if (value.type == Type::timestamp) return as(clock);
+    if (value.type == Type::timestamp) return made(fill(clock, {on_readers_clock(value.sql)}), Type::text);
     if (value.type == Type::timestamptz) {
-        const std::string shown = local(value.sql),
+        const std::string shown = on_readers_clock(local(value.sql)),
                           minutes = fill("((epoch_ms($1) - epoch_ms($2)) / 60000)", {shown, value.sql});
         const std::string offset =
             shown == value.sql
@@ -432,10 +448,12 @@ Value Translator::literal(const std::string& text, Type type, std::size_t token)
                                                                                                     : "- 1"}),
                                 Type::date),
                            type);
-        if (const std::optional<std::int64_t> ms = time_of(text, type))
-            sql = type == Type::date
-                      ? "(DATE '" + record::format_rfc3339(*ms).substr(0, 10) + "')"
-                      : "(TIMESTAMPTZ '" + record::format_microseconds(record::microseconds_of(text, *ms)) + "')";
+        if (const std::optional<std::int64_t> ms = time_of(text, type)) {
+            std::string time = record::format_microseconds(record::microseconds_of(text, *ms));
+            const bool has_zone = word == "epoch" || zone_position(trimmed(text)) < word.size();
+            if (view_ && (type == Type::timestamp || !has_zone)) time.pop_back();  // without Z, each reader has its own
+            sql = type == Type::date ? "(DATE '" + time.substr(0, 10) + "')" : "(TIMESTAMPTZ '" + time + "')";
+        }
     } else if (type == Type::interval) {
         const std::string length = number_from<double>(word) ? word + " seconds" : interval_in_words(word);
         if (record::parse_interval(length)) sql = "(INTERVAL " + syntax::quote_string(length) + ")";
@@ -452,6 +470,7 @@ Value Translator::literal(const std::string& text, Type type, std::size_t token)
             const std::string clock = time.substr(11, us % 1'000'000 == 0 ? 8 : time.size() - 12);
             sql = syntax::quote_string(clock.size() == 8 ? clock : clock.substr(0, clock.find_last_not_of('0') + 1));
         }
+        if (sql && view_) sql = "(TIME " + *sql + ")";
     } else {
         return text_value(text, type);
     }
@@ -474,8 +493,7 @@ std::optional<std::int64_t> Translator::time_of(std::string_view text, Type type
     if (same_text(text, "epoch")) text = "1970-01-01Z";
     if (same_text(text, "infinity")) text = "9999-12-31";
     if (same_text(text, "-infinity")) text = "0001-01-01";
-    std::size_t zone_at = std::min(text.find_first_of("+-Zz", 10), text.size());
-    if (const std::size_t blank = text.rfind(' '); blank < zone_at && text[blank + 1] >= 'A') zone_at = blank + 1;
+    const std::size_t zone_at = zone_position(text);
     const std::string zone = zone_at < text.size() ? std::string(text.substr(zone_at)) : session_.time_zone;
     const std::string_view wall = trimmed(text.substr(0, zone_at));
     std::optional<std::int64_t> ms = record::parse_time_literal(wall);
@@ -501,11 +519,17 @@ std::string Translator::utc(const std::string& sql, const std::optional<Value>& 
 
 std::string Translator::shifted(const std::string& sql, const std::optional<Value>& zone, bool is_to_local) const {
     const Value name = zone.value_or(text_value(session_.time_zone));
-    std::optional<std::int64_t> offset_ms = name.constant ? offset_ms_of(*name.constant) : std::nullopt;
-    if (!offset_ms) return fill(is_to_local ? "weir_local($1, $2)" : "weir_utc($1, $2)", {sql, name.sql});
+    const std::optional<std::int64_t> offset_ms = offset_ms_of(name.constant.value_or(""));
+    // In a view, a named zone must stay even if it is UTC, or the reader's zone would take its place.
+    const bool must_stay = view_ && zone;
+    const std::string_view form = is_to_local ? "weir_local($1, $2)"
+                                  : must_stay ? "weir_utc(CAST($1 AS TIMESTAMPTZ(6)), $2)"
+                                              : "weir_utc($1, $2)";
+    if (!offset_ms) return fill(form, {sql, name.sql});
     // In AT TIME ZONE '+02', PostgreSQL counts westwards, as POSIX does.
-    if (is_to_local == zone.has_value()) *offset_ms = -*offset_ms;
-    return *offset_ms == 0 ? sql : concat("(", sql, " + INTERVAL '", *offset_ms / 1000, " seconds')");
+    const std::int64_t seconds = offset_ms.value_or(0) / (is_to_local == zone.has_value() ? -1000 : 1000);
+    const std::string time = must_stay ? "(" + fill(form, {sql, "'UTC'"}) + ")" : sql;
+    return seconds == 0 ? time : concat("(", time, " + INTERVAL '", seconds, " seconds')");
 }
 
 }  // namespace weir::pgsql::detail

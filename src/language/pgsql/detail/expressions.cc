@@ -366,7 +366,8 @@ Value Translator::subquery(const Expr& expr, Scope& scope) {
     const Type type = inner.items[0].value.type;
     if (expr.kind == Kind::subquery) return made("(" + inner.sql() + ")", type);
     if (inner.is_empty || array_of(type) == Type::unknown) return array({}, type, expr.token);
-    return made("(SELECT json_group_array(c0) FROM (" + inner.sql() + "))", array_of(type));
+    return made(fill("(SELECT json_group_array($1) FROM ($2))", {printed_name(inner.items, 0), inner.sql()}),
+                array_of(type));
 }
 
 Value Translator::array(Values elements, Type type, std::size_t token) {
@@ -383,7 +384,8 @@ Value Translator::array(Values elements, Type type, std::size_t token) {
     }
     json += ']';
     Value out{.type = array_of(type), .elements = std::move(elements)};
-    if (is_constant && root_ != nullptr && json.size() > written_list_bytes_max && arguments_.size() < arguments_max) {
+    if (is_constant && root_ != nullptr && !view_ && json.size() > written_list_bytes_max &&
+        arguments_.size() < arguments_max) {
         printed_bytes_ += json.size();
         auto same = std::ranges::find(arguments_, json);
         if (same == arguments_.end()) same = arguments_.insert(same, std::move(json));
@@ -534,7 +536,12 @@ Value Translator::binary(const Expr& expr, Values args) {
 }
 
 Type Translator::make_comparable(Values& values) {
-    if (const Type type = unify(values); type != Type::span) return type;
+    const Values given = view_ ? values : Values();
+    const Type type = unify(values);
+    // The binder compares a date with a time. With a cast, a flow could not take current_date as its clock.
+    for (std::size_t i = 0; i < given.size(); ++i)
+        if (given[i].type == Type::date) values[i].sql = given[i].sql;
+    if (type != Type::span) return type;
     for (Value& value : values)
         value = convert(value, Type::interval);
     return Type::interval;

@@ -59,20 +59,48 @@ std::string result_name(const syntax::Tree& tree, const Expr& whole, bool& is_we
     return expr.kind == Kind::choice ? "case" : expr.kind == Kind::interval ? "interval" : "?column?";
 }
 
-std::vector<Column> columns_of(const Selected& selected, const std::vector<std::string>& names) {
-    std::vector<Column> columns;
-    for (const Field& item : selected.items)
-        columns.push_back({columns.size() < names.size() ? names[columns.size()] : item.name, item.value.type,
-                           item.value.shown_modifier()});
-    return columns;
+std::vector<Field> renamed_items(std::vector<Field> items, const std::vector<std::string>& names) {
+    for (std::size_t i = 0; i < std::min(items.size(), names.size()); ++i)
+        items[i].name = names[i];
+    return items;
+}
+
+bool has_starred_item(const std::vector<Field>& items) {
+    return !std::ranges::all_of(items, &std::string::empty, &Field::star);
 }
 
 }  // namespace
 
+std::string printed_name(const std::vector<Field>& items, std::size_t place) {
+    return items[place].alias.empty() ? concat('c', place) : syntax::quoted_name(items[place].alias);
+}
+
+Field outer_field(const std::vector<Field>& items, std::size_t place, const std::string& table) {
+    const Field& item = items[place];
+    return {.table = {},
+            .name = item.name,
+            .value = {.sql = concat(table, '.', printed_name(items, place)),
+                      .type = item.value.type,
+                      .modifier = item.value.shown_modifier()},
+            .alias = item.alias,
+            .star = !item.alias.empty() && has_starred_item(items) ? table : ""};
+}
+
+bool Selected::keeps_star(const std::string& table) const {
+    return std::ranges::all_of(items, [&table](const Field& item) {
+        return item.star != table || item.value.sql == concat(table, '.', syntax::quoted_name(item.alias));
+    });
+}
+
 std::string Selected::sql() const {
     std::string list;
-    for (std::size_t i = 0; i < items.size(); ++i)
-        append_to_list(list, concat(items[i].value.sql, " AS c", i));
+    bool is_in_star = false;
+    for (std::size_t i = 0; i < items.size(); ++i) {
+        const std::string& star = items[i].star;
+        if (is_in_star && star == items[i - 1].star) continue;
+        is_in_star = !star.empty() && keeps_star(star);
+        append_to_list(list, is_in_star ? star + ".*" : concat(items[i].value.sql, " AS ", printed_name(items, i)));
+    }
     return head + (list.empty() ? "NULL" : list) + tail;
 }
 
@@ -81,17 +109,15 @@ void Translator::settle(Selected& selected) {
         if (item.value.type == Type::unknown) item.value = convert(item.value, Type::text);
         if (has_months(item.value)) item.value = as_span(item.value);
     }
+    note_frozen_stars(selected);
 }
 
 Selected Translator::wrapped(Selected inner) {
     settle(inner);
     const std::string alias = new_alias();
     Selected out{.tail = concat(" FROM (", inner.sql(), ") AS ", alias), .is_empty = inner.is_empty};
-    for (const Field& item : inner.items)
-        out.items.push_back(
-            {"",
-             item.name,
-             {.sql = concat(alias, ".c", out.items.size()), .type = item.value.type, .modifier = item.value.modifier}});
+    for (std::size_t i = 0; i < inner.items.size(); ++i)
+        out.items.push_back(outer_field(inner.items, i, alias));
     return out;
 }
 
@@ -127,7 +153,7 @@ std::string Translator::with_clause(const syntax::Query& query, Scope& scope) {
     for (const syntax::CommonTable& written : query.with) {
         CommonTable table{written.name, syntax::quoted_name("with " + new_alias()), {}};
         for (const std::string& name : written.columns)
-            table.columns.push_back({name, Type::unknown});
+            table.items.push_back({"", name, {}});
         const bool is_recursive =
             query.is_recursive && written.query->selects.size() > 1 &&
             std::ranges::count(tables_of(written.query->selects.back()->from), written.name, &syntax::Table::name) > 0;
@@ -135,7 +161,7 @@ std::string Translator::with_clause(const syntax::Query& query, Scope& scope) {
         Selected body = this->query(*written.query, &scope, is_recursive ? &scope.with.back() : nullptr);
         settle(body);
         if (is_recursive) scope.with.pop_back();
-        table.columns = columns_of(body, written.columns);
+        table.items = renamed_items(body.items, written.columns);
         table.is_empty = body.is_empty;
         append_to_list(list,
                        concat(table.printed, written.is_materialized.value_or(false) ? " AS MATERIALIZED (" : " AS (",
@@ -156,10 +182,10 @@ Selected Translator::compound(const syntax::Query& query, Scope& scope, CommonTa
         if (error_) return {};
         if (recursive == nullptr || parts.size() > 1) continue;
         std::vector<std::string> names;
-        for (const Column& column : recursive->columns)
-            names.push_back(column.name);
+        for (const Field& item : recursive->items)
+            names.push_back(item.name);
         settle(parts[0]);
-        recursive->columns = columns_of(parts[0], names);
+        recursive->items = renamed_items(parts[0].items, names);
     }
     for (std::size_t column = 0; column < parts[0].items.size(); ++column) {
         Values values;
@@ -180,6 +206,7 @@ Selected Translator::compound(const syntax::Query& query, Scope& scope, CommonTa
                      : how == Compound::union_distinct ? " UNION "
                      : how == Compound::except         ? " EXCEPT "
                                                        : " INTERSECT ";
+        note_frozen_stars(right);
         left.tail += right.sql();
         left.is_empty = left.is_empty && right.is_empty;
         left.is_plain = false;
@@ -219,6 +246,7 @@ Selected Translator::rows(const syntax::Select& select, Scope& scope) {
     for (const std::string& line : lines)
         append_all(out.tail, out.tail.empty() ? "(" : ",(", line, ")");
     out.tail = concat(" FROM (VALUES ", out.tail, ") AS ", alias);
+    shape_for_view(select, out.items);
     return out;
 }
 
@@ -230,12 +258,24 @@ void Translator::items(const syntax::Select& select, Scope& scope, Selected& out
                                  expression(*item.value, scope)});
             if (scope.returning_item == 0 && !scope.returned.empty()) scope.returning_item = out.items.size();
             if (select.from.empty()) keep_microseconds(out.items.back().value);
+            if (view_) out.items.back().alias = spelled(item, out.items.back().name);
         } else {
             const std::size_t before = out.items.size();
             for (const Field& field :
                  item.table.empty() ? scope.fields : fields_of_table(scope, item.table.back().text))
                 if (!field.is_hidden && !(item.table.empty() && field.needs_table))
-                    out.items.push_back({"", field.name, field.value});
+                    out.items.push_back({.table = {},
+                                         .name = field.name,
+                                         .value = field.value,
+                                         .alias = same_text(field.alias, field.name) ? field.alias : "",
+                                         .star = field.star});
+            // USING has taken a column from these tables, and has put it first.
+            for (const Field& field : scope.fields) {
+                if (!field.needs_table || field.star.empty() || !item.table.empty()) continue;
+                view_->freezes_star = true;
+                for (Field& one : out.items)
+                    if (one.star == field.star) one.star.clear();
+            }
             if (out.items.size() == before && !item.table.empty())
                 fail(item.span.first, Reason::no_such_table,
                      "missing FROM-clause entry for table \"" + item.table.back().text + "\"");
@@ -246,6 +286,7 @@ void Translator::items(const syntax::Select& select, Scope& scope, Selected& out
         if (error_) break;
     }
     scope.takes_rows = false;
+    shape_for_view(select, out.items);
 }
 
 Selected Translator::select(const syntax::Select& select, const syntax::Query* sorted_by, Scope* outer) {
@@ -312,7 +353,10 @@ std::string Translator::key(const Expr& whole, const Selected& of, Scope& scope,
         const auto item = std::ranges::find_if(
             of.items, [&](const Field& one) { return is_exact ? one.name == name : same_text(one.name, name); });
         if ((is_group || item == of.items.end()) && find_field(expr, scope, is_exact) != nullptr) break;
-        if (item != of.items.end()) return std::to_string(item - of.items.begin() + 1);
+        if (item == of.items.end()) continue;
+        // A new column of a star moves the items behind it.
+        if (has_starred_item(of.items)) return item->star.empty() ? syntax::quoted_name(item->alias) : item->value.sql;
+        return std::to_string(item - of.items.begin() + 1);
     }
     const Value value = expression(expr, scope);
     // To SQLite, any whole number would be a position.

@@ -148,12 +148,10 @@ Source Translator::source(const Table& table, Scope& scope) {
         Selected inner = query(*table.query, &beside);
         settle(inner);
         out = {"(" + inner.sql() + ")", {}, inner.is_empty};
-        for (const Field& item : inner.items)
-            out.fields.push_back({"", item.name,
-                                  item.value.is_absent
-                                      ? absent(item.value.type)
-                                      : column_value(concat(alias, ".c", out.fields.size()),
-                                                     {"", item.value.type, item.value.shown_modifier()})});
+        for (const Field& item : inner.items) {
+            out.fields.push_back(outer_field(inner.items, out.fields.size(), alias));
+            if (item.value.is_absent) out.fields.back().value = absent(item.value.type);
+        }
     } else {
         const Values args = expressions(table.args, scope);
         std::optional<Source> rows = function_source(table.name, args, alias, table.span.first);
@@ -193,8 +191,8 @@ Source Translator::named_source(const Table& table, Scope& scope, const std::str
         const auto common = std::ranges::find(at->with, table.name, &CommonTable::name);
         if (common == at->with.end()) continue;
         Source out{common->printed, {}, common->is_empty};
-        for (const Column& column : common->columns)
-            out.fields.push_back({"", column.name, column_value(concat(alias, ".c", out.fields.size()), column)});
+        for (std::size_t i = 0; i < common->items.size(); ++i)
+            out.fields.push_back(outer_field(common->items, i, alias));
         return out;
     }
     if (std::optional<Source> catalog = catalog_source(without_database(table.name), alias)) return std::move(*catalog);
@@ -229,7 +227,13 @@ std::vector<Field> Translator::fields_of(const Relation& relation, const std::st
     const bool shows_uuids = is_on("weir.uuid"), is_strict = is_on("weir.strict");
     for (const Column& column : relation.columns) {
         fields.push_back({"", column.name, column_value(alias + "." + syntax::quoted_name(column.name), column)});
-        fields.back().value.type = column.shown_type(shows_uuids, is_strict);
+        Field& field = fields.back();
+        field.value.type = column.shown_type(shows_uuids, is_strict);
+        if (narrows_ && field.value.type == Type::int8 && session_.may_be_narrow(relation, column))
+            field.value.type = Type::int4;
+        if (!view_) continue;
+        field.alias = column.name;
+        field.star = alias;
     }
     for (const auto& [name, type] : hidden_fields)
         if (relation.has_hidden_columns)

@@ -1,6 +1,7 @@
 // One walk over the tree of a query, which gives each expression its PostgreSQL type and prints it as our SQL.
 //
 // Printed tables are t1, t2 ... and printed columns c0, c1 ..., so no name of the user can be mistaken for another.
+// Only in a plain view do columns keep their names (views.cc).
 // The walk goes on after an error, with NULL in the place of what failed, and the first error is reported. One that
 // only says what we lack is taken back if the part that has it turns out to read no rows: see Translator::lack().
 #pragma once
@@ -47,6 +48,7 @@ struct Value {
     std::string argument_name = {};                   // it is no value, but the x of x => y. The next argument is y
     std::int32_t modifier = -1;                       // of a numeric column or cast
     bool starts_at_zero = false;                      // an array whose first subscript is 0, as those of pg_index are
+    bool is_instant = false;                          // a `timestamp` of a view that is known to be no local time
 
     std::int32_t shown_modifier() const { return type == Type::numeric ? modifier : -1; }
 };
@@ -61,7 +63,12 @@ struct Field {
     bool is_optional = false;      // an outer join may not find its row
     bool is_all_of_table = false;  // the one column of a function, which the name of its table also means
     std::string relation = {};     // the printed alias of its table, if its columns keep their names there
+    std::string alias = {};        // in a plain view: its name in the printed SQL
+    std::string star = {};         // in a plain view: the printed table whose * has it, if that can get new columns
 };
+std::string printed_name(const std::vector<Field>& items, std::size_t place);
+// Returns a result of a subquery as a field of the query that reads it under the alias `table`.
+Field outer_field(const std::vector<Field>& items, std::size_t place, const std::string& table);
 
 // A SELECT. Its items are printed last, because a UNION may still give them types.
 struct Selected {
@@ -72,6 +79,7 @@ struct Selected {
     bool is_plain = true;   // it can be an operand of UNION as it is
 
     std::string sql() const;
+    bool keeps_star(const std::string& table) const;  // whether `table.*` can be printed in the place of its items
 };
 
 // An entry of FROM, or several that are joined.
@@ -84,7 +92,7 @@ struct Source {
 
 struct CommonTable {
     std::string name, printed;
-    std::vector<Column> columns;
+    std::vector<Field> items;
     bool is_empty = false;
 };
 
@@ -148,6 +156,10 @@ inline TextPlace place_in_text(const syntax::Tree& tree, const Expr& expr) {
 }
 using ExpressionTypes = std::map<TextPlace, Type>;
 
+// views.cc. Adds a notice for each quotient that depends on whether a summed column is an integer or a bigint.
+void note_divided_sums(const syntax::Tree& tree, const syntax::Query& root, const Session& session,
+                       std::span<const Parameter> parameters, std::vector<std::string>& notices);
+
 class Translator {
   public:
     Translator(const syntax::Tree& tree, const Session& session, std::span<const Parameter> parameters,
@@ -156,7 +168,9 @@ class Translator {
     Translation run(const syntax::Query& root);
     Translation run(const Change& change);
     // For the query of a flow, which may have windows and members. After an error, types are unknown.
-    ExpressionTypes types_of(const syntax::Query& root);
+    // `narrows`: a column that may have been declared as `integer` is one.
+    ExpressionTypes types_of(const syntax::Query& root, bool narrows = false);
+    Translation run_view(const syntax::Query& root, std::string_view text);             // in views.cc
     std::optional<Problem> mistake_in(const syntax::Table& target, const Expr& whole);  // in mistakes.cc
 
   private:
@@ -204,6 +218,14 @@ class Translator {
     std::string window(const syntax::Window& window, Scope& scope);
     void settle(Selected& selected);  // what has no type yet is text
     Selected wrapped(Selected inner);
+
+    // views.cc
+    void refuse_spoiled_view();
+    void shape_for_view(const syntax::Select& select, std::vector<Field>& items);
+    std::string spelled(const syntax::Item& item, const std::string& name) const;
+    void note_frozen_stars(const Selected& selected);
+    // Returns the time at which UTC shows what the reader's clock shows at this one. A local time stays as it is.
+    std::string on_readers_clock(const std::string& sql) const;
 
     // sources.cc
     Source from(const std::vector<syntax::Table>& tables, Scope& scope);
@@ -323,6 +345,14 @@ class Translator {
     bool reads_streams_ = false;
     std::vector<std::string> arguments_;  // see Translation
     std::string kept_name_;               // of the relation that is printed without an alias
+    bool narrows_ = false;                // see types_of()
+    struct View {
+        std::string_view text;
+        bool shows_star = false;       // the outermost query has one
+        bool has_local_times = false;  // it uses AT TIME ZONE
+        bool freezes_star = false;
+    };
+    std::optional<View> view_;  // only in run_view()
     std::size_t aliases_ = 0, depth_ = 0, printed_bytes_ = 0;
 };
 
