@@ -54,6 +54,11 @@ def test_laws_a_plain_view_changes_nothing():
 
 
 @pytest.mark.costly
+def test_laws_a_view_means_what_its_select_means():
+    holds("saved-views", "copied-views")
+
+
+@pytest.mark.costly
 def test_laws_neighbours():
     holds("neighbours")
 

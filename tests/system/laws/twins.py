@@ -93,7 +93,7 @@ class Twin(contextlib.ExitStack):
         return Answer.of(response)
 
     def ask_port(self, sql, values):
-        """Runs a query on the PostgreSQL port of a single node that has not started again."""
+        """Runs a statement on the PostgreSQL port of a single node that has not started again."""
         def note(notice):
             codes.add(tuple(notice.source_function.split(".")))
         if not self.session:
@@ -103,6 +103,8 @@ class Twin(contextlib.ExitStack):
         self.session.add_notice_handler(note)
         try:
             result = self.session.execute(sql, values, prepare=False)
+            if result.description is None:
+                return Answer(warnings=frozenset(codes))
             rows = [[cell if cell is None else str(cell) for cell in row] for row in result]
             return Answer(tuple(column.name for column in result.description), rows, frozenset(codes))
         except driver().Error as error:

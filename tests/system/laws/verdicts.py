@@ -169,6 +169,27 @@ class SameRows(Law):
         return BROKEN, "the rows differ"
 
 
+class SameUnlessTold(SameRows):
+    """A notice about PostgreSQL, which only a CREATE on its port gives, also excuses other rows."""
+
+    def judge(self, subject, reference, names_collide=False):
+        verdict, reason = super().judge(subject, reference, names_collide)
+        if reason == "the rows differ" and "postgres_difference" in subject.codes("notice"):
+            return EXCUSED, "a notice at CREATE"
+        # Some doubts about names refuse a definition, and only warn a query.
+        if subject.status == 400 and reference.codes("doubt") & ABOUT_NAMES:
+            return EXCUSED, "a doubtful name"
+        return verdict, reason
+
+
+def by_digits(cell):
+    """The PostgreSQL port gives each cell as text."""
+    is_number = isinstance(cell, str) and re.fullmatch(r"-?\d+(\.\d+)?([eE][-+]?\d+)?", cell)
+    return by_value(float(cell) if is_number else cell)
+
+
+SAVED = SameUnlessTold("a view means what its SELECT means", by_digits)
+COPIED = Law("a copy is its plain view", by_meaning)
 WRAPPED = SameRows("a plain view changes nothing", by_value)
 PARAMETERS = SameAnswer("a parameter is its literal", exactly)
 FRAMES = SameAnswer("a frame is its rows", by_size)
