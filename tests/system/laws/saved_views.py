@@ -17,6 +17,7 @@ from laws.views import Flows
 
 ZONES = ("UTC", "America/New_York", "Asia/Kolkata", "Pacific/Auckland")
 NAMED_ZONES = ("'UTC'", "'Europe/Berlin'", "'+02'")
+STRIDES, ORIGINS = ("'15 minutes'", "'1 hour'", "'1 day'"), ("'2024-07-01'", "'2024-07-01 00:00Z'")
 QUERIES, TIME_QUERIES, COPIES = 200, 250, 80
 
 
@@ -33,7 +34,7 @@ class TimeGrammar(Grammar):
             lambda: f"(({local()} + interval '1 hour') AT TIME ZONE {self.pick(*NAMED_ZONES)})",
             lambda: f"date_trunc('month', {instant()}, {self.pick(*NAMED_ZONES)})",
             lambda: f"({instant()} + interval '{self.pick('1 month', '11 days', '300 hours', '11 days 2 hours')}')",
-            lambda: f"date_bin('{self.pick('15 minutes', '1 hour', '1 day')}', {instant()}, '2024-01-01')",
+            lambda: f"date_bin({self.pick(*STRIDES)}, {instant()}, {self.pick(*ORIGINS)})",
             lambda: f"time_bucket('1 day', {instant()})", lambda: f"coalesce({instant()}, {local()})")
 
     def local(self, depth):

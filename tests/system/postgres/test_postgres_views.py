@@ -13,7 +13,8 @@ ROWS = ("""(1, 'apple', 1, '2024-03-09 03:30Z', '{"paid": true}'), (2, 'Avocado'
 QUERIES = (
     "SELECT sum(ms) / count(*) AS mean FROM s", "SELECT k FROM s WHERE k LIKE 'a%'",
     "SELECT count(*) FROM s WHERE random() BETWEEN 0 AND 1", "SELECT props ->> 'paid' AS paid, k::varchar(3) FROM s",
-    "SELECT k FROM s ORDER BY k DESC LIMIT 1", "SELECT (at AT TIME ZONE 'UTC')::date AS utc, at::date d, at::text FROM s",
+    "SELECT k FROM s ORDER BY k DESC LIMIT 1",
+    "SELECT (at AT TIME ZONE 'UTC')::date AS utc, at::date d, at::text FROM s",
     "SELECT id FROM s WHERE at >= '2024-03-09' AND at < timestamp '2024-03-10 21:00'",
     "SELECT date_trunc('day', at), at + interval '1 day' AS later, extract(epoch FROM at::date) AS day FROM s",
     "SELECT id FROM s WHERE at AT TIME ZONE 'Asia/Tokyo' >= date '2024-03-10' + interval '33 hours'",

@@ -162,7 +162,7 @@ Value Translator::time_arithmetic(const Expr& expr, Value left, Value right) {
     // A flow that copies a view takes current_date - interval '7 days' as its clock only without a cast.
     if (view_ && left.type == Type::date && is_interval(right)) {
         Value time = moved(made(left.sql, Type::timestamp), expr.op, right);
-        time.is_instant = true;
+        time.is_on_readers_clock = true;
         return time;
     }
     if (is_moment(left.type) && is_interval(right))

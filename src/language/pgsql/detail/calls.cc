@@ -400,9 +400,10 @@ std::optional<Value> Translator::time_call(const Expr& expr, Values& args) {
         const std::int64_t stride_ms =
             record::parse_interval(stride.constant.value_or("")).value_or(record::Interval()).ms;
         const std::int64_t origin_ms = origin.constant ? time_of(*origin.constant, type).value_or(1) : 1;
-        // A view's origin moves with its reader's zone, and every zone's offset is a multiple of 15 minutes.
-        if (stride_ms > 0 && (view_ ? 900'000 : 86'400'000) % stride_ms == 0 && origin_ms % stride_ms == 0)
-            return made(fill("bucket($1, $2)", {time.sql, stride.sql}), type);
+        // The buckets of a reader's zone move by an hour when its clocks change, and those of date_bin() do not.
+        const bool is_local = origin.is_on_readers_clock;
+        if (stride_ms > 0 && (is_local ? 3'600'000 : 86'400'000) % stride_ms == 0 && origin_ms % stride_ms == 0)
+            return made(fill("bucket($1, $2$3)", {time.sql, stride.sql, is_local ? "" : zone}), type);
         return made(fill("(bucket($1, '1ms') - ((epoch_ms($1) - epoch_ms($2)) % $3 + $3) % $3 * INTERVAL '1 ms')",
                          {time.sql, origin.sql, "CAST(" + stride.sql + " AS INTEGER)"}),
                     type);

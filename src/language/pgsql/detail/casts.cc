@@ -358,7 +358,7 @@ Value Translator::convert(Value value, Type to) {
         const std::string stamp = from == Type::date ? as("CAST($1 AS TIMESTAMPTZ)").sql : value.sql;
         if (to != Type::timestamptz) return made(stamp, to);
         // Only text without an offset takes a local time to the zone of a view's reader.
-        if (view_ && view_->has_local_times && from == Type::timestamp && !value.constant && !value.is_instant)
+        if (view_ && view_->has_local_times && from == Type::timestamp && !value.is_on_readers_clock)
             return as("CAST(to_char($1, 'YYYY-MM-DD HH24:MI:SS.MS') AS TIMESTAMPTZ)");
         return made(from == Type::date ? shifted(stamp, {}, false) : utc(stamp), to);
     }
@@ -451,8 +451,10 @@ Value Translator::literal(const std::string& text, Type type, std::size_t token)
         if (const std::optional<std::int64_t> ms = time_of(text, type)) {
             std::string time = record::format_microseconds(record::microseconds_of(text, *ms));
             const bool has_zone = word == "epoch" || zone_position(trimmed(text)) < word.size();
-            if (view_ && (type == Type::timestamp || !has_zone)) time.pop_back();  // without Z, each reader has its own
+            const bool follows_reader = view_ && (type == Type::timestamp || !has_zone);
+            if (follows_reader) time.pop_back();  // its Z
             sql = type == Type::date ? "(DATE '" + time.substr(0, 10) + "')" : "(TIMESTAMPTZ '" + time + "')";
+            return {.sql = *sql, .type = type, .constant = text, .is_on_readers_clock = follows_reader};
         }
     } else if (type == Type::interval) {
         const std::string length = number_from<double>(word) ? word + " seconds" : interval_in_words(word);

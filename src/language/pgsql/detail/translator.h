@@ -48,7 +48,7 @@ struct Value {
     std::string argument_name = {};                   // it is no value, but the x of x => y. The next argument is y
     std::int32_t modifier = -1;                       // of a numeric column or cast
     bool starts_at_zero = false;                      // an array whose first subscript is 0, as those of pg_index are
-    bool is_instant = false;                          // a `timestamp` of a view that is known to be no local time
+    bool is_on_readers_clock = false;                 // in a view: known to be an instant that the reader's zone sets
 
     std::int32_t shown_modifier() const { return type == Type::numeric ? modifier : -1; }
 };
