@@ -212,7 +212,7 @@ class Differences {
         if (std::ranges::any_of(expr.args, [this](const Expr* part) { return type_of(*part) == Type::timestamptz; }))
             for (const Expr* part : expr.args)
                 if (expr.kind != Kind::call && is_time_without_offset(part->bare()))
-                    add(*part, "is a time in UTC", "it with the offset of " + zone_);
+                    add(part->bare(), "is a time in UTC", "it with the offset of " + zone_);
         const bool has_unit =
             expr.kind == Kind::call && expr.args.size() == 2 &&
             detail::has_word("date_trunc date_part extract", expr.text) &&

@@ -105,7 +105,6 @@ struct Translation {
     bool reads_streams = false;            // or tables or views, apart from an INSERT's target
     std::vector<std::string> arguments{};  // the texts for ?1, ?2 ... in the SQL of a query, which are long arrays
     std::size_t returning_position = 0;    // of a change: where RETURNING stands in `sql`, or would
-    bool freezes_star = false;             // of a view: a * among its results was written out, and gets no new columns
 };
 
 // `text` is one SELECT, VALUES, WITH or TABLE, also in parentheses, with or without ';'. `parameters` may be fewer

@@ -789,7 +789,9 @@ std::string without_public(std::string statement, const std::function<bool(const
     std::vector<bool> is_in_from = {false};  // for each open parenthesis
     for (std::size_t at = 1; at + 2 < tokens.size(); ++at) {
         const sql::Token &before = tokens[at - 1], &token = tokens[at], &after = tokens[at + 1];
-        if (token.is("(")) is_in_from.push_back(false);
+        const bool begins_table =
+            is_in_from.back() && (before.is_one_of({"FROM", "JOIN"}) || before.is(",") || before.is("("));
+        if (token.is("(")) is_in_from.push_back(begins_table);  // pg_dump puts joins in parentheses
         if (token.is(")") && is_in_from.size() > 1) is_in_from.pop_back();
         if (token.is_word("FROM") && !before.is_word("DISTINCT")) is_in_from.back() = true;
         if (token.is_one_of({"SELECT", "WHERE", "GROUP", "WINDOW", "ORDER"})) is_in_from.back() = false;
@@ -801,8 +803,7 @@ std::string without_public(std::string statement, const std::function<bool(const
             shadowed.insert(name);
         if (name != "public" || before.is(".") || !after.is(".") || !tokens[at + 2].is_name()) continue;
         schemas.push_back(at);
-        if (before.is_word("OF") || (is_in_from.back() && (before.is_one_of({"FROM", "JOIN"}) || before.is(","))))
-            tables.insert(lower_ascii(sql::token_value(tokens[at + 2])));
+        if (before.is_word("OF") || begins_table) tables.insert(lower_ascii(sql::token_value(tokens[at + 2])));
     }
     std::erase_if(tables, [&](const std::string& table) { return shadowed.contains(table) || !is_ours(table); });
     std::string blanked = statement;

@@ -40,14 +40,9 @@ class PlainViewCreation {
     Checked<Answer> create(const sql::CreatePlainView& view, const std::optional<apply::PlainView>& stored) {
         const pgsql::Translation translation = TRY(engine_.translate(job_, command_, session_, {}));
         if (translation.error) return fall_back(*translation.error);
-        // PostgreSQL's syntax may leave no choice but to write a star out.
-        if (translation.freezes_star) {
-            Checked<Answer> typed =
-                run_as_typed("with PostgreSQL's meaning, its * could not follow new columns; list the columns instead");
-            if (typed || !is_about_query(typed.error())) return typed;
-        } else if (stored && is_typed_text(*stored)) {
-            return run_as_typed("it is already stored with this text; DROP it and create it again to change that");
-        }
+        if (stored && is_typed_text(*stored))
+            return run_as_typed(
+                "It already exists with this text. For PostgreSQL's meaning, DROP it and create it again");
         Checked<Answer> translated = run_translated(view, translation);
         return translated || !is_about_query(translated.error()) ? translated : fall_back(translated.error());
     }
@@ -74,9 +69,6 @@ class PlainViewCreation {
                                 {.text = concat(verb, sql::quoted_name(view.name), columns, " AS ", translation.sql),
                                  .is_translated = true}));
         add_all(answer.warnings, WarningCode::postgres_difference, translation.notices);
-        if (translation.freezes_star)
-            answer.warnings.emplace_back(WarningCode::postgres_difference,
-                                         "the * of this view stands for the present columns, and gets no new ones");
         return answer;
     }
 
@@ -84,9 +76,7 @@ class PlainViewCreation {
         const pgsql::FoundDifferences found = engine_.differences(job_, command_, session_);
         Warnings warnings{
             {WarningCode::postgres_difference,
-             "this view has Weirhouse's meaning, in which LIKE ignores case and integers divide without a "
-             "fraction, because " +
-                 why}};
+             "this view is stored as Weirhouse's SQL, whose results can differ from PostgreSQL's. " + why}};
         for (const Problem& doubt : found.doubts)
             warnings.emplace_back(WarningCode::other_dialect, doubt.message);
         for (const Problem& notice : found.notices)
@@ -100,10 +90,11 @@ class PlainViewCreation {
     }
 
     Checked<Answer> fall_back(Problem why) {
-        Checked<Answer> typed = run_as_typed("it cannot have PostgreSQL's: " + why.message);
+        Checked<Answer> typed = run_as_typed("It could not be translated: " + why.message);
         if (typed || !is_about_query(typed.error())) return typed;
-        if (typed.error().state != why.state)
-            append_all(why.message, ". With Weirhouse's meaning, the view also fails: ", typed.error().message);
+        // A client whose text is not PostgreSQL's may have meant ours.
+        if (why.state.starts_with("42") && typed.error().state != why.state)
+            append_all(why.message, ". As Weirhouse's SQL, the view also fails: ", typed.error().message);
         return why;
     }
 

@@ -22,6 +22,8 @@ QUERIES = (
     "WITH w AS (SELECT *, ms / 4.0 AS part FROM s) SELECT * FROM w ORDER BY part, id LIMIT 3",
     "SELECT at::time, CASE WHEN ms > 0 THEN time '08:00' ELSE '09:30' END t, "
     "('0' || id || ':15')::time + '1 hour' u FROM s",
+    "SELECT x::date a, x::timestamp::date b, to_char(x::timestamp, 'DD HH24') c, extract(hour FROM x::timestamp) d "
+    "FROM (VALUES ('2024-03-10T02:00:00Z'), ('2024-03-11 01:00+03'), ('2024-03-12 01:00 UTC')) v (x)",
     "SELECT * FROM (SELECT id, k FROM s) a (x, y) UNION ALL SELECT 0.5, 'z'", "VALUES (1, 1.5), (2, NULL)", "TABLE s")
 
 
@@ -58,13 +60,12 @@ def test_postgres_views_keep_the_spelling_of_names_and_follow_new_columns() -> N
             CREATE VIEW named AS SELECT id AS UserId, K, ms Took, upper(k), $$x$$ AS "A b" FROM s;
             CREATE VIEW listed (First) AS SELECT id, k FROM s WHERE k ~~ 'a%';
             CREATE VIEW starred AS WITH w AS (SELECT s.*, -id AS Back FROM s) SELECT * FROM w ORDER BY back LIMIT 1""")
-        assert "list the columns" in notices_of(session, "CREATE VIEW joined AS SELECT * FROM s JOIN "
+        assert "gets no new ones" in notices_of(session, "CREATE VIEW joined AS SELECT * FROM s JOIN "
                                                          "(SELECT 1 AS id) one USING (id)")
         server.sql("ALTER STREAM s ADD COLUMN extra TEXT")
         for view, names in (("named", "UserId,K,Took,upper,A b"), ("listed", "First,k"),
-                            ("starred", "id,k,ms,at,props,extra,Back"), ("joined", "id,k,ms,at,props,extra")):
+                            ("starred", "id,k,ms,at,props,extra,Back"), ("joined", "id,k,ms,at,props")):
             assert ",".join(row[0] for row in server.sql(f"DESCRIBE {view}")) == names
-        server.sql("DROP VIEW joined")
         server.sql("ALTER STREAM s RENAME COLUMN k TO fruit")
         assert server.sql("SELECT Back FROM starred") == [[-4]] and server.sql("SELECT * FROM listed") == [[1, "apple"]]
 
@@ -79,6 +80,7 @@ def test_postgres_views_have_the_types_of_their_results() -> None:
                                 for one in ("TABLE v", query))
         assert through_view == direct
         assert "is JSON" in notices_of(session, "CREATE VIEW parts AS SELECT string_to_array('a,b', ',') AS p")
+        assert "UTC to every reader" in notices_of(session, "CREATE VIEW z AS SELECT to_char(at, 'HH24 TZ') FROM s")
         assert rows(session, "SELECT unnest(p) FROM parts") == [("a",), ("b",)]
 
 
@@ -108,7 +110,7 @@ def test_postgres_views_say_why_they_are_not_translated() -> None:
                  "twice", "12"),
                 (f"SELECT {long} FROM s WHERE id = 1", "32 KiB", "1")):
             said = notices_of(session, f"CREATE OR REPLACE VIEW v AS {query}")
-            assert "has Weirhouse's meaning" in said and why in said, said
+            assert "stored as Weirhouse's SQL" in said and why in said, said
             assert str(rows(session, "TABLE v")[0][0]) == first
         for query, why in (("SELECT current_user", "reader"), ("SELECT current_setting('TimeZone')", "reader"),
                            ("SELECT age(at) FROM s", "months"), ("SELECT relname FROM pg_class", "table of sys")):
@@ -152,3 +154,5 @@ def test_postgres_views_are_copied_with_their_meaning_and_compute_in_utc() -> No
         said = notices_of(session, "CREATE MATERIALIZED VIEW m AS SELECT day, count(*) AS n FROM p GROUP BY 1")
         assert "in its copy of view p" in said and "counts in UTC" in said, said
         assert server.sql("SELECT * FROM m") == [["2024-03-09", 1]]
+        dumped = "CREATE MATERIALIZED VIEW d AS SELECT m.n FROM ((public.m JOIN public.m n ON true) JOIN s ON true)"
+        assert "without parentheses" in failure(session, dumped)

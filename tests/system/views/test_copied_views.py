@@ -28,17 +28,18 @@ def test_copied_views_keep_their_text_until_they_are_replaced() -> None:
             server.sql(statement)
         assert "its own copy of staged, outer_view" in change(server, TOTALS)[1]
         assert change(server, STAGED) == change(server, TOTALS) == ("", "")
-        assert "keep the old text of staged: totals" in change(server, STAGED.replace("> 1", "> 0"))[1]
+        assert "have the old text of staged: totals" in change(server, STAGED.replace("> 1", "> 0"))[1]
         assert totals(server) == {"a": 20, "b": 30}
         server.sql(TOTALS)
         assert totals(server) == {"a": 30, "b": 30}
+        assert "old text of staged: totals" in change(server, "ALTER VIEW staged RENAME TO renamed")[1]
         for statement in ("DELETE FROM s WHERE org = 'b' CASCADE", "ALTER STREAM s RENAME COLUMN n TO m",
-                          "DROP VIEW staged", "INSERT INTO s VALUES ('c', 4, now())"):
+                          "DROP VIEW renamed", "INSERT INTO s VALUES ('c', 4, now())"):
             server.sql(statement)
         assert totals(server) == {"a": 30, "c": 40}
         why = server.cli("why", "s", "--where", "m = 4", "-o", "json")
         assert b"whose total is now 40" in why.stdout, why
-        assert "no such table: staged" in refusal(server, TOTALS, 404)
+        assert "no such table: renamed" in refusal(server, TOTALS, 404)
 
 
 def test_copied_views_are_refused_with_advice_that_works() -> None:
@@ -51,6 +52,8 @@ def test_copied_views_are_refused_with_advice_that_works() -> None:
         assert "Write its query into this" in refusal(server, "CREATE STREAM d AS SELECT org FROM staged", 400)
         misspelt = "CREATE MATERIALIZED VIEW x AS WITH w AS (SELECT * FROM staged) SELECT sum(absent) AS n FROM w"
         assert json.loads(server.sql_answer(misspelt)[2])["position"] == misspelt.index("absent")
+        server.sql("CREATE VIEW one AS SELECT 1 AS n")
+        assert "reads no stream" in refusal(server, "CREATE MATERIALIZED VIEW x AS SELECT * FROM one", 400)
         rows = "CREATE MATERIALIZED VIEW x AS SELECT * FROM staged"
         assert "REFRESH EVERY 1m" in refusal(server, rows, 400)
         server.sql(rows + " REFRESH EVERY 1m")
@@ -95,6 +98,6 @@ def test_copied_views_run_in_the_shard_of_their_streams() -> None:
         for statement in STREAM + " SHARD 1", EVENTS, STAGED, OUTER, TOTALS:
             first.sql(statement)
         assert totals(second) == {"a": 20, "b": 30}
-        assert "keep the old text of staged: totals" in change(second, STAGED.replace("> 1", "> 0"))[1]
+        assert "have the old text of staged: totals" in change(second, STAGED.replace("> 1", "> 0"))[1]
         second.sql(TOTALS)
         assert totals(first) == {"a": 30, "b": 30}

@@ -168,8 +168,8 @@ TEST_CASE("a plain view keeps its names, its stars and its zones") {
       R"(SELECT (TIMESTAMPTZ '2026-03-01T00:00:00.000') AS "a", (TIMESTAMPTZ '2026-02-28T23:00:00.000Z') AS "b")");
     for (const std::string query : {"SELECT current_user", "SELECT $1", "SELECT interval '1 month'", "TABLE pg_class"})
         f(query, "0A000");
-    CHECK(translated("SELECT * FROM orders a JOIN orders b USING (n)", {}, as_view).freezes_star);
-    CHECK(!translated("SELECT m FROM (SELECT * FROM orders a (m)) b", {}, as_view).freezes_star);
+    CHECK(translated("SELECT * FROM orders a JOIN orders b USING (n)", {}, as_view).notices.size() == 1);
+    CHECK(translated("SELECT m FROM (SELECT * FROM orders a (m)) b", {}, as_view).notices.empty());
 }
 
 TEST_CASE("every beginning of an INSERT or DELETE is translated or refused") {

@@ -343,6 +343,7 @@ std::optional<Value> Translator::time_call(const Expr& expr, Values& args) {
     // What the clock shows. Our engine takes that for a time in UTC.
     const auto wall = [this](const Value& time) {
         if (time.type == Type::time) return "CAST(" + time.sql + " AS TIME)";
+        if (!time.as_local_time.empty()) return time.as_local_time;
         return time.type == Type::interval ? time.sql : coerce(time, Type::timestamp).sql;
     };
     if (args.empty() && (name == "localtimestamp" || name == "localtime"))

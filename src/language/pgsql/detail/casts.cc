@@ -374,12 +374,16 @@ Value Translator::time_of_text(const std::string& sql, Type to) {
                          {sql, in_zone, time}),
                     to);
     }
-    const std::string shown = fill(R"(regexp_replace($1, '(:[\d:.]+) *[-+]\d[\d:]* *$', '\1'))", {sql});
+    // In a view, text that ends with Z would be an instant, which each reader's clock shows differently.
+    const std::string_view offset = view_ ? R"(([-+]\d[\d:]*|[Zz]|UTC|GMT))" : R"([-+]\d[\d:]*)";
+    const std::string shown = fill(R"(regexp_replace($1, '(:[\d:.]+) *$2 *$', '\1'))", {sql, offset});
     // In a reader's zone, the binder would take any text that is cast to TIME for a timestamp.
     if (to == Type::time && view_)
         return made(fill("CAST(CAST('2000-01-01 ' || strftime('%H:%M:%f', $1) AS TIMESTAMPTZ) AS TIME)", {shown}), to);
     if (to == Type::time) return made(fill("rtrim(rtrim(strftime('%H:%M:%f', $1), '0'), '.')", {shown}), to);
-    return made(concat("CAST(", shown, to == Type::date ? " AS DATE)" : " AS TIMESTAMPTZ(6))"), to);
+    Value time = made(concat("CAST(", shown, to == Type::date ? " AS DATE)" : " AS TIMESTAMPTZ(6))"), to);
+    if (view_ && to == Type::timestamp) time.as_local_time = "weir_local(" + on_readers_clock(shown) + ", 'UTC')";
+    return time;
 }
 
 Value Translator::as_text(const Value& value) {

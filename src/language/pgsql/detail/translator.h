@@ -49,6 +49,7 @@ struct Value {
     std::int32_t modifier = -1;                       // of a numeric column or cast
     bool starts_at_zero = false;                      // an array whose first subscript is 0, as those of pg_index are
     bool is_on_readers_clock = false;                 // in a view: known to be an instant that the reader's zone sets
+    std::string as_local_time = {};  // of a `timestamp` in a view, if known: also right in an hour that a clock skips
 
     std::int32_t shown_modifier() const { return type == Type::numeric ? modifier : -1; }
 };

@@ -40,6 +40,12 @@ bool converts_column_twice(const Expr& expr) {
     return has_word("utc etc/utc gmt z", lower_ascii(zone.text));
 }
 
+bool formats_zone(const Expr& expr) {
+    if (!expr.is_call("to_char") || expr.args.size() != 2) return false;
+    const std::string& format = expr.args[1]->text;
+    return format.find("TZ") != std::string::npos || format.find("OF") != std::string::npos;
+}
+
 bool reads_session(const Expr& expr) {
     if (expr.kind == syntax::Kind::call)
         return expr.text.starts_with("pg_") || has_word("current_setting set_config current_database", expr.text);
@@ -72,10 +78,11 @@ void note_divided_sums(const syntax::Tree& tree, const syntax::Query& root, cons
     };
     if (std::ranges::any_of(tree.exprs, depends_on_width))
         notices.emplace_back(
-            "PostgreSQL drops the fraction of a divided sum of integer, and keeps that of a divided sum of bigint. "
-            "This "
-            "session cannot tell which the column was declared as, so a query keeps the fraction and a view drops it. "
-            "For one result in both, write sum(x)::bigint / n to drop it, or sum(x)::numeric / n to keep it");
+            "PostgreSQL drops the fraction of a divided sum if the summed column is an integer, and keeps it if that "
+            "is a "
+            "bigint. This session does not know which it was declared as, so a query keeps the fraction and a view "
+            "drops it. "
+            "To get the same result in both, write sum(x)::bigint / n to drop it, or sum(x)::numeric / n to keep it");
 }
 
 Translation Translator::run_view(const syntax::Query& root, std::string_view text) {
@@ -90,7 +97,8 @@ Translation Translator::run_view(const syntax::Query& root, std::string_view tex
     Translation out = run(root);
     if (out.error) return out;
     if (!out.parameters.empty()) return {Problem{"0A000", "the query of a view has no parameters"}};
-    out.freezes_star = view_->shows_star && view_->freezes_star;
+    if (view_->shows_star && view_->freezes_star)
+        out.notices.emplace_back("the * of this view stands for the present columns, and gets no new ones");
     for (const Column& column : out.columns) {
         if (column.has_months)
             return {Problem{"0A000", concat("a view cannot keep the months of the interval ", column.name,
@@ -109,6 +117,10 @@ Translation Translator::run_view(const syntax::Query& root, std::string_view tex
             out.notices.push_back(concat("in a view, ", expr.text,
                                          "() uses the time zone of each reader unless it is given one. In a query on "
                                          "this port, it uses UTC"));
+    if (std::ranges::any_of(tree_.exprs, formats_zone))
+        out.notices.emplace_back(
+            "in a view, to_char() with TZ or OF shows UTC to every reader. For the reader's zone, cast the time to "
+            "text");
     note_divided_sums(tree_, root, session_, {}, out.notices);
     return out;
 }

@@ -83,7 +83,7 @@ Result<std::optional<ExpandedQuery>> copy_plain_views(const Run& run, const std:
     for (const std::string& name : names) {
         if (sql::find_named(windowed_sources(*view), name))
             return make_error(Errc::invalid_argument, name, " is a plain view, which a window cannot read. Write FROM ",
-                              sql::quoted_if_needed(name), ", and GROUP BY bucket(its time, '1h')");
+                              sql::quoted_if_needed(name), ", and GROUP BY bucket(ts, '1h')");
         EachRow none;
         const auto works = read_rows(run, run.context.own_queries, "DESCRIBE " + sql::quoted_name(name), none);
         if (!works) return Error{works.error().code, works.error().detail};
@@ -92,6 +92,10 @@ Result<std::optional<ExpandedQuery>> copy_plain_views(const Run& run, const std:
     std::optional<ExpandedQuery> copies = TRY(ExpandedQuery::in_statement(run, text, query_at, names));
     if (!copies) return copies;  // the view has just been dropped
     Result<sql::Statement> expanded = sql::parse(copies->text());
+    // The parser stumbles over the WITH itself only if the query reads no relation.
+    if (!expanded && expanded.error().position == static_cast<std::int64_t>(query_at) + 1)
+        return make_error(Errc::invalid_argument, "view ", names.front(),
+                          " reads no stream or table whose changes a materialized view could follow");
     if (!expanded) return copies->in_own_text(std::move(expanded).error());
     statement = std::move(expanded).value();
     return copies;
@@ -124,17 +128,17 @@ std::string changed_copy(std::string_view stored, std::string_view wanted) {
 
 void warn_of_old_copies(const Run& run, const apply::PlainView& view, Outcome& outcome) {
     if (!outcome.summary || !outcome.has_changed) return;
-    const std::string copy =
-        concat("WITH ", sql::quoted_name(view.name), view.columns, " AS (", view.sql, ") SELECT 1");
+    const std::string copy = concat("WITH ", sql::quoted_name(view.name), view.columns, " AS (",
+                                    view.sql.empty() ? "SELECT NULL" : view.sql, ") SELECT 1");
     std::vector<std::string> readers;
     for (const auto& [name, query] : stored_queries(run))
         if (!changed_copy(query, copy).empty()) readers.push_back(name);
     if (!readers.empty())
         outcome.summary.value().warnings.emplace_back(
             WarningCode::copied_view,
-            concat("these materialized views keep the old text of ", view.name, ": ", join_with(readers, ", "),
-                   ". To update one, send its CREATE OR REPLACE MATERIALIZED VIEW again. weir apply does that for the "
-                   "views in its file"));
+            concat("these materialized views have the old text of ", view.name, ": ", join_with(readers, ", "),
+                   ". Each keeps it until CREATE OR REPLACE MATERIALIZED VIEW or weir apply replaces that view. If "
+                   "your definition has the copy as a WITH, remove that first"));
 }
 
 }  // namespace weir::statement

@@ -24,7 +24,8 @@ void explain_copies(const ExpandedQuery& copies, Outcome& outcome);
 
 // Takes two queries. Returns the name of a plain view of which they have different copies, or "".
 std::string changed_copy(std::string_view stored, std::string_view wanted);
-// Names the materialized views that keep another text of a plain view that was just stored.
+// Names the materialized views that keep another text of a plain view that was just stored. A view without SQL
+// was dropped.
 void warn_of_old_copies(const Run& run, const apply::PlainView& view, Outcome& outcome);
 
 }  // namespace weir::statement

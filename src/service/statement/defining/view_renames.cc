@@ -150,6 +150,7 @@ std::optional<Outcome> rename_plain_view(const Run& run, const sql::AlterView& a
         append_all(error.detail, ". View ", next.name, " was created: drop ", old->name, " to complete the rename");
         return Outcome{std::move(error), Cause::statement, true};
     }
+    add_all(outcome.summary.value().warnings, dropped->summary.value().warnings);
     dropped->summary.value().warnings = std::move(outcome.summary.value().warnings);
     return dropped;
 }

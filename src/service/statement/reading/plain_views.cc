@@ -292,7 +292,9 @@ std::optional<Outcome> drop_plain_view(const Run& run, const sql::DropObject& dr
     TRY(check_protection(run, view->name, PlainViewChange::drop));
     const auto dropped = run.context.catalog.drop_object(kind_of_plain_views(), view->name);
     const bool was_gone = !dropped && dropped.error().code == Errc::not_found && drop.if_exists;
-    return changed(run, was_gone ? catalog::Changed{} : dropped);
+    Outcome outcome = changed(run, was_gone ? catalog::Changed{} : dropped);
+    warn_of_old_copies(run, {view->name, {}}, outcome);
+    return outcome;
 }
 
 }  // namespace weir::statement
