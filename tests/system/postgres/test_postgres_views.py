@@ -108,6 +108,8 @@ def test_postgres_views_say_why_they_are_not_translated() -> None:
                 ("SELECT n FROM raw", 'column "n" does not exist', "1"), ("SELECT user FROM raw", "each reader", "ann"),
                 ("SELECT to_char(at AT TIME ZONE 'UTC' AT TIME ZONE 'Asia/Tokyo', 'HH24') FROM s WHERE id = 1",
                  "twice", "12"),
+                ("WITH w AS (SELECT at AT TIME ZONE 'UTC' AS utc FROM s WHERE id = 1) "
+                 "SELECT to_char(utc AT TIME ZONE 'Asia/Tokyo', 'HH24') FROM w", "twice", "12"),
                 (f"SELECT {long} FROM s WHERE id = 1", "32 KiB", "1")):
             said = notices_of(session, f"CREATE OR REPLACE VIEW v AS {query}")
             assert "stored as Weirhouse's SQL" in said and why in said, said

@@ -32,12 +32,26 @@ std::optional<ZoneConversion> zone_conversion_of(const Expr& expr) {
     return std::nullopt;
 }
 
-// This is how PostgreSQL's users read a `timestamp` column that holds UTC. Our own SQL gives their result.
-bool converts_column_twice(const Expr& expr) {
-    const auto outer = zone_conversion_of(expr), inner = outer ? zone_conversion_of(*outer->time) : std::nullopt;
+bool converts_column_to_utc(const Expr& expr) {
+    const auto inner = zone_conversion_of(expr);
     if (!inner || inner->time->kind != syntax::Kind::column) return false;
     const Expr& zone = inner->zone->kind == syntax::Kind::cast ? *inner->zone->args[0] : *inner->zone;
     return has_word("utc etc/utc gmt z", lower_ascii(zone.text));
+}
+
+// This is how PostgreSQL's users read a `timestamp` column that holds UTC. Our own SQL gives their result.
+bool converts_column_twice(const syntax::Tree& tree, const Expr& expr) {
+    const auto outer = zone_conversion_of(expr);
+    if (!outer) return false;
+    if (outer->time->kind != syntax::Kind::column) return converts_column_to_utc(*outer->time);
+    // The first conversion may be an item of a subquery.
+    const auto is_first = [&](const syntax::Item& item) {
+        return item.alias == outer->time->path.back().text && converts_column_to_utc(item.value->bare());
+    };
+    return std::ranges::any_of(tree.selects, [&](const syntax::Select& select) {
+        const bool is_inside = expr.token >= select.span.first && expr.token < select.span.last;
+        return !is_inside && std::ranges::any_of(select.items, is_first);
+    });
 }
 
 bool formats_zone(const Expr& expr) {
@@ -132,7 +146,7 @@ void Translator::refuse_spoiled_view() {
                 expr.token, "0A000",
                 concat("a view cannot ask for the ", tree_.tokens[expr.span.first].text,
                        " of each reader; use it in the query that reads the view, or write a column's name in quotes"));
-        if (converts_column_twice(expr))
+        if (converts_column_twice(tree_, expr))
             fail(expr.token, "0A000",
                  "it converts the zone of a column twice, which is right only for a timestamp without time zone; leave "
                  "out the conversion to UTC");
