@@ -129,7 +129,7 @@ all_entries() { tests_of_other_groups && entries+=(sim_test); }
 
 # Prints the numbers of tests that passed, failed and were skipped, from the last line with a result: ours, or pytest's.
 result_in() {
-  grep -aE '^([0-9]+ (passed|failed|skipped|deselected|errors?)(, |$| in [0-9].*))+$' "$1" | tail -n 1 | tr -d , |
+  grep -aE '^([0-9]+ (x?passed|x?failed|skipped|deselected|errors?)(, |$| in [0-9].*))+$' "$1" | tail -n 1 | tr -d , |
     awk '{ for (i = 2; i <= NF; i++) n[$i] = $(i - 1); print n["passed"] + 0, n["failed"] + n["error"] + n["errors"], n["skipped"] + 0 }'
 }
 
@@ -146,7 +146,7 @@ script() { # name command...
   fi
   [ "$bad" = 0 ] || { grep -aE '^ *(FAILED|ERROR|not ok) |: error: ' "$logs/running" || tail -n 5 "$logs/running"; } | again "$name"
   count "$good" "$bad" "$left"
-  if [ "$code" != 0 ] && [ "$bad" = 0 ]; then fail "$name ended with $code"; fi
+  if [ "$code" != 0 ] && [ "$bad" = 0 ]; then fail "$name ended with $code; the reason is above"; fi
 }
 
 # Debian's pytest, because another one does not see Debian's packages. $1 selects the tests by their markers.
@@ -358,6 +358,9 @@ read -r passed failed skipped < <(totals)
 if [ "${wanted[*]}" = "${plain[*]}" ]; then
   echo "This ran the SQL files, the basic system tests, the unit tests and the simulation."
   echo "It left out $(grep -cs :: "$logs/costly") costly system tests and the page's tests. To run those too: tests/run.sh --all"
+fi
+if [ "${wanted[*]}" = "${plain[*]}" ] || [ "${wanted[*]}" = "${all[*]}" ]; then
+  echo "The slow system tests, the linters and the sanitizers run with tests/run.sh --deep"
 fi
 [ ! -s "$logs/again" ] || { echo; echo "What failed:"; cat "$logs/again"; }
 [ "$skipped" = 0 ] || echo "$skipped skipped: the reasons are above. This installs the servers that tests need: packaging/install-deps.sh --neighbours"

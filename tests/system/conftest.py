@@ -107,6 +107,18 @@ def write_durations(reports):
     DURATIONS.write_text(head + "".join("{:3} {:3} {}\n".format(*row) for row in rows))
 
 
+def pytest_sessionfinish(session):
+    """xdist can report success although an error of its own has swallowed the last tests."""
+    config = session.config
+    if hasattr(config, "workerinput") or config.option.collectonly or session.exitstatus != pytest.ExitCode.OK:
+        return
+    reporter = config.pluginmanager.get_plugin("terminalreporter")
+    ended = {one.nodeid for outcome in ("passed", "skipped", "xfailed") for one in reporter.getreports(outcome)}
+    if len(ended) < session.testscollected:
+        reporter.write_line(f"\nFAILED only {len(ended)} of {session.testscollected} tests have reported a result")
+        session.exitstatus = pytest.ExitCode.INTERNAL_ERROR
+
+
 def pytest_terminal_summary(terminalreporter, config):
     for report in terminalreporter.getreports("skipped"):
         reason = report.longrepr[2].removeprefix("Skipped: ")

@@ -1,10 +1,13 @@
 """.ci/run and tests/run.sh: the deadline, the order of the parts, and the build beside the tests."""
 import os
 import re
+import shutil
 import subprocess
+import sys
 
 import pytest
 
+from support import harness
 from support.harness import ROOT, Skip
 from support.stand_ins import PASSES, Checkout
 
@@ -70,8 +73,8 @@ def test_ci_plain_run_installs_less_and_says_what_it_left_out():
         code, said = tree.run("tests/run.sh")
         assert code == 0 and tree.calls("install-deps.sh") == ["--basic-tests"] and not tree.calls("node"), said
         assert tree.calls("pytest")[-1].endswith(" -m not costly and not slow")
-        assert said.endswith("It left out 2 costly system tests and the page's tests. To run those too: "
-                             "tests/run.sh --all\n21 passed, 0 failed\n"), said
+        assert "It left out 2 costly system tests and the page's tests. To run those too: tests/run.sh --all\n" in said
+        assert said.endswith(" tests/run.sh --deep\n21 passed, 0 failed\n"), said
         code, said = tree.run("tests/run.sh", "--all")
         assert code == 0 and tree.calls("install-deps.sh")[-1] == "--tests" and tree.calls("node"), said
         assert tree.calls("pytest")[-1].endswith(" -m not slow") and "left out" not in said, said
@@ -84,6 +87,19 @@ def test_ci_and_the_weekly_workflow_together_run_all_of_deep():
 
     weekly = words(".github/workflows/weekly.yml", r"part: \[(.*)\]")
     assert words("tests/run.sh", r"^deep=\((.*)\)") == words("tests/run.sh", r"--ci\) wanted=\((.*)\)") | weekly
+
+
+@pytest.mark.costly
+def test_ci_fails_if_a_test_ends_without_a_result():
+    bodies = ['raise AssertionError(os.fsdecode(b"\\xff"))', "os._exit(0)", "os.kill(os.getppid(), 9)"]
+    for body in bodies:
+        with Checkout() as tree:
+            for name in "conftest.py", "pytest.ini", "durations.txt":
+                shutil.copy(os.path.join(ROOT, "tests", "system", name), tree.root)
+            tree.write("test_it.py", f"import os\ndef test_first(): pass\ndef test_last(): {body}\n")
+            code, said = tree.run(sys.executable, "-m", "pytest", "-n", "1", WEIR=harness.WEIR,
+                                  PYTHONPATH=os.path.join(ROOT, "tests", "system"))
+            assert code != 0 and "2 passed" not in said and re.search("^FAILED|crashed", said, re.M), said
 
 
 @pytest.mark.costly
