@@ -1,8 +1,10 @@
 #include "record/exact_number.h"
 
+#include "base/check.h"
 #include "base/concat.h"
 #include "base/number_text.h"
 #include "record/detail/decimal.h"
+#include "record/held_units.h"
 #include "record/overflows.h"
 
 #include <algorithm>
@@ -68,24 +70,28 @@ struct HeldParts {
     int exponent = 0;  // of ten, at the last digit
 };
 
-// ExactNumber::held() of a number that is not 0, with an even exponent. Scans call it for each value.
-std::string short_held(std::int64_t units, int exponent) {
+bool is_short_held(Coefficient units, int exponent) {
+    return units != 0 && exponent % 2 == 0 && has_at_most(18, units);
+}
+
+char* write_short_held(char* out, std::int64_t units, int exponent) {
     const bool is_negative = units < 0;
     auto size = static_cast<std::uint64_t>(std::abs(units));
-    int biased = exponent / 2 + held_exponent_bias;
+    int biased = exponent / 2 + held_exponent_bias, pairs = 1;
     for (; size % 100 == 0; size /= 100)
         ++biased;
-    std::array<char, 16> bytes{};
-    char* const end = bytes.data() + bytes.size();
-    char* at = end;
-    if (is_negative) *--at = held_negative_end;
-    for (; size > 0; size /= 100, ++biased)
-        *--at = static_cast<char>(held_pair_zero + (is_negative ? 99 - size % 100 : size % 100));
+    for (std::uint64_t bound = 100; bound <= size; bound *= 100)
+        ++pairs;
+    biased += pairs;
     if (is_negative) biased = 2 * held_exponent_bias - 1 - biased;
-    *--at = static_cast<char>(held_exponent_zero + biased % 64);
-    *--at = static_cast<char>(held_exponent_zero + biased / 64);
-    *--at = is_negative ? held_negative : held_positive;
-    return {at, end};
+    *out++ = is_negative ? held_negative : held_positive;
+    *out++ = static_cast<char>(held_exponent_zero + biased / 64);
+    *out++ = static_cast<char>(held_exponent_zero + biased % 64);
+    for (int place = pairs; place-- > 0; size /= 100)
+        out[place] = static_cast<char>(held_pair_zero + (is_negative ? 99 - size % 100 : size % 100));
+    out += pairs;
+    if (is_negative) *out++ = held_negative_end;
+    return out;
 }
 
 std::string zeros(int count) {
@@ -272,9 +278,18 @@ bool read_short_held(std::string_view held, std::int64_t& units, int& exponent) 
     return true;
 }
 
+char* write_held(char* out, std::int64_t units, int exponent) {
+    if (is_short_held(units, exponent)) return write_short_held(out, units, exponent);
+    const std::string held = ExactNumber(units, exponent).held();
+    CHECK(held.size() <= held_units_bytes_max);
+    return std::ranges::copy(held, out).out;
+}
+
 std::string ExactNumber::held() const {
-    if (big_.empty() && small_ != 0 && exponent_ % 2 == 0 && has_at_most(18, small_))
-        return short_held(static_cast<std::int64_t>(small_), exponent_);
+    if (big_.empty() && is_short_held(small_, exponent_)) {
+        std::array<char, held_units_bytes_max> bytes{};
+        return {bytes.data(), write_short_held(bytes.data(), static_cast<std::int64_t>(small_), exponent_)};
+    }
     const Significand number(*this);
     const bool is_negative = sign() < 0;
     const int lead = number.point & 1;  // a zero in front makes the pairs end at the point

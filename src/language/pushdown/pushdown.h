@@ -128,7 +128,8 @@ struct PushedScan {
         std::int64_t grain_ms = 1;
         std::vector<std::size_t> operands = {};  // terms
         unsigned orders = 0;                     // as in Condition
-        std::int64_t grain_range = INT64_MAX;    // grain_ms is valid only for inputs within this distance of 0
+        // grain_ms is valid only for the inputs from the first to the last.
+        std::int64_t grain_first = INT64_MIN, grain_last = INT64_MAX;
     };
     struct Condition {
         enum class Kind : std::uint8_t { is_present, compares, is_like };

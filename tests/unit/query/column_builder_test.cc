@@ -121,6 +121,18 @@ TEST_CASE("column files: events that are read by their shape give the same bytes
     CHECK(shaped > all * 3 / 4);
 }
 
+TEST_CASE("column files: DECIMALs keep their integers, and have the text that the prediction gives") {
+    const parquet::Chunk units{{1, 2, 3, 4, 5, 6, 7, 0}, {0, 0, 1, -100, 99, 125'000, INT64_MAX, INT64_MIN}, {}};
+    const Selection rows{0, 1, 2, 3, 4, 5, 6, 7};
+    for (const int exponent : {-18, -3, -2, 0, 1, 18}) {
+        const Vector decimals = decimals_of(units, exponent);
+        const bool is_same = derive_values({Prediction::Form::held_decimal, exponent}, units, std::nullopt, 0, rows) ==
+                             static_cast<const parquet::Chunk&>(decimals);
+        CHECK(is_same);
+        CHECK(decimals.units == units.entries);
+    }
+}
+
 TEST_CASE("column files: the predictions that stored files depend on never change") {
     using Form = Prediction::Form;
     const auto predicted = [](Form form, int exponent, std::int64_t number) {

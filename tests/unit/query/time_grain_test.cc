@@ -25,7 +25,8 @@ struct GrainWorld {
         for (const char* const text :
              {"1970-01-01T00:00:00Z", "1969-12-31T18:30:00Z", "2026-03-29T01:00:00Z", "2026-10-25T01:00:00Z",
               "2026-04-04T15:00:00Z", "2024-02-29T18:15:00Z", "1972-01-07T00:44:30Z", "1893-03-31T23:06:32Z",
-              "2006-04-02T03:31:00Z", "9999-01-01T00:00:00Z", "0001-01-01T00:00:00Z", "2400-01-01T00:00:00Z"}) {
+              "2006-04-02T03:31:00Z", "1980-01-01T00:00:00Z", "9999-01-01T00:00:00Z", "0001-01-01T00:00:00Z",
+              "2400-01-01T00:00:00Z"}) {
             for (const std::int64_t distance_us : {-3'600'000'001LL, -300'000'000LL, -1'000LL, -1LL, 0LL, 1LL,
                                                    999'999LL, 59'999'999LL, 1'800'000'000LL, 3'599'999'999LL}) {
                 const std::int64_t us = *record::parse_time(text) * 1000 + distance_us;
@@ -114,7 +115,10 @@ TEST_CASE("time grain: each spelling has the longest grain that divides an hour"
     has_grain("date_trunc('hour', ts + INTERVAL '2 hours')", hour_ms);
     has_grain("date_trunc('hour', ts - INTERVAL '90 minutes')", hour_ms / 2);
     has_grain("date_trunc('week', ts + INTERVAL '1 day') - INTERVAL '1 day'", hour_ms);
-    has_grain("date_trunc('day', ts AT TIME ZONE 'Asia/Kolkata')", 1000);
+    has_grain("date_trunc('day', ts AT TIME ZONE 'Asia/Kolkata')", hour_ms / 2);
+    has_grain("to_char(us AT TIME ZONE 'America/New_York', 'YYYY-MM-DD')", hour_ms * 1000);
+    has_grain("date_trunc('day', ts, 'America/St_Johns')", 60'000);  // its clocks changed at 00:01
+    has_grain("date((ts - INTERVAL '20000 days') AT TIME ZONE 'Africa/Monrovia')", 1000);
     has_grain("extract(isoyear FROM ts)", hour_ms);
     has_grain("strftime('%b %Y', ts)", hour_ms);
     has_grain("date(ts, 'start of month')", hour_ms);
@@ -123,7 +127,7 @@ TEST_CASE("time grain: each spelling has the longest grain that divides an hour"
     // As the PostgreSQL port writes them.
     has_grain("floor(date_part('epoch', ts) * 1.0 / 300)", 300'000);
     has_grain("floor(CAST(date_part('epoch', ts) AS REAL) / 300)", 300'000);
-    has_grain("date_trunc('day', max(ts + INTERVAL '20 minutes', ts AT TIME ZONE 'Europe/Berlin'))", 1000);
+    has_grain("date_trunc('day', max(ts + INTERVAL '20 minutes', ts AT TIME ZONE 'Europe/Berlin'))", hour_ms / 3);
     has_grain("ts::date", hour_ms);
     has_grain("to_char(ts + INTERVAL '400 days', 'YYYY999999999999999')", hour_ms);  // beyond 9999 it is a number
     // These do not step at the starts of buckets.

@@ -148,20 +148,23 @@ std::optional<std::vector<std::size_t>> ColumnFile::columns_of(const InputKey& k
     return std::vector<std::size_t>();
 }
 
-Result<parquet::Chunk> ColumnFile::read_column(std::size_t column, std::size_t first_row, const Selection& rows) const {
+Result<Vector> ColumnFile::read_column(std::size_t column, std::size_t first_row, const Selection& rows) const {
     const auto derived = derived_.find(column);
-    if (derived == derived_.end()) return parquet::read_chunk(source_, footer_, 0, column);
+    const store::ValueType type = value_type_of(footer_.columns[column].type);
+    if (derived == derived_.end()) return Vector{TRY(parquet::read_chunk(source_, footer_, 0, column)), type, {}};
     const Derivation& how = derived->second;
     parquet::Chunk base = TRY(parquet::read_chunk(source_, footer_, 0, how.base));
     std::optional<parquet::Chunk> residuals;
     if (how.residuals) residuals = TRY(parquet::read_chunk(source_, footer_, 0, *how.residuals));
-    return derive_values(how.prediction, std::move(base), residuals, first_row, rows);
+    if (how.prediction.form == Prediction::Form::held_decimal && !residuals && type == store::ValueType::text)
+        return decimals_of(derive_values({}, std::move(base), residuals, first_row, rows), how.prediction.exponent);
+    return Vector{derive_values(how.prediction, std::move(base), residuals, first_row, rows), type, {}};
 }
 
 Result<Vector> ColumnFile::read(const InputKey& key, std::size_t first_row, const Selection& rows) const {
     Vector all;
     for (const std::size_t column : columns_of(key).value_or(std::vector<std::size_t>())) {
-        Vector part{TRY(read_column(column, first_row, rows)), value_type_of(footer_.columns[column].type), {}};
+        Vector part = TRY(read_column(column, first_row, rows));
         if (all.codes.empty()) {
             all = std::move(part);
             continue;

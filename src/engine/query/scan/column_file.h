@@ -139,7 +139,7 @@ class ColumnFile {
     };
     ColumnFile() = default;
     bool read_derivations();  // false: one is invalid
-    Result<parquet::Chunk> read_column(std::size_t column, std::size_t first_row, const Selection& rows) const;
+    Result<Vector> read_column(std::size_t column, std::size_t first_row, const Selection& rows) const;
     std::optional<std::size_t> marked(std::string_view mark) const;
     std::optional<std::vector<std::size_t>> columns_of(const InputKey& key) const;
 

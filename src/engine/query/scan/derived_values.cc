@@ -1,6 +1,7 @@
 #include "query/scan/derived_values.h"
 
 #include "record/exact_number.h"
+#include "record/held_units.h"
 #include "record/subtypes.h"
 
 #include <algorithm>
@@ -113,6 +114,7 @@ parquet::Chunk derive_values(Prediction prediction, parquet::Chunk base, const s
                          : out.append_text(predictor.text(from));
     };
     if (!residuals && base.entries.size() <= rows.size() + 1) {
+        if (prediction.form == Prediction::Form::integer && prediction.exponent == 0) return base;
         for (std::size_t code = 1; code < base.entries.size(); ++code)
             (void)append(base.entries[code], 0);
         out.codes = std::move(base.codes);
@@ -132,6 +134,21 @@ parquet::Chunk derive_values(Prediction prediction, parquet::Chunk base, const s
         if (last.residual != residual) last = {residual, append(base.entries[code], residual)};
         out.codes[row] = last.value;
     }
+    return out;
+}
+
+Vector decimals_of(parquet::Chunk units, int exponent) {
+    Vector out{{std::move(units.codes), {0}, {}}, store::ValueType::text, {}, std::move(units.entries), exponent};
+    out.entries.resize(out.units.size());
+    out.bytes.resize(out.units.size() * record::held_units_bytes_max);
+    char* const first = out.bytes.data();
+    char* next = first;
+    for (std::size_t code = 1; code < out.units.size(); ++code) {
+        char* const begin = std::exchange(next, record::write_held(next, out.units[code], exponent));
+        out.entries[code] =
+            Vector::place(static_cast<std::size_t>(begin - first), static_cast<std::size_t>(next - begin));
+    }
+    out.bytes.resize(static_cast<std::size_t>(next - first));
     return out;
 }
 

@@ -32,6 +32,8 @@ parquet::Chunk residuals_of(Prediction prediction, const parquet::Chunk& base, c
 // The values of `rows`, which count from `first_row`. The others may be NULL.
 parquet::Chunk derive_values(Prediction prediction, parquet::Chunk base, const std::optional<parquet::Chunk>& residuals,
                              std::size_t first_row, const Selection& rows);
+// Returns the DECIMALs that are `units` times ten to the `exponent`.
+Vector decimals_of(parquet::Chunk units, int exponent);
 // Keeps only the least and the greatest value, which give the same statistics as all. There must be a value.
 parquet::Chunk extremes_of(Prediction prediction, const parquet::Chunk& values);
 

@@ -268,6 +268,9 @@ std::optional<ScaledDecimals> scale_decimals(const Vector& held, const Selection
     if (!held.holds_only(ValueType::text)) return std::nullopt;
     ScaledDecimals out;
     out.units.type = ValueType::integer;
+    // An entry that was appended later has no integer.
+    if (held.units.size() == held.entries.size() && held.units_exponent <= 0 && held.units_exponent % 2 == 0)
+        return ScaledDecimals{{{held.codes, held.units, {}}, ValueType::integer, {}}, held.units_exponent};
     out.units.entries.reserve(std::min(held.entries.size(), rows.size() + 1));
     bool fits = true;
     out.units.codes = map_pairs(held, held, rows, [&](Code code, Code) -> Code {

@@ -428,7 +428,7 @@ Result<TermEvaluator::Operand> TermEvaluator::compute(std::size_t term, const Se
     if (wanted.kind == ScanTerm::Kind::input) return Operand{only};
     Vector buckets;
     if (wanted.grain_ms > 1 && only->holds_only(store::ValueType::integer)) {
-        buckets = buckets_of(*only, rows, wanted.grain_ms, wanted.grain_range);
+        buckets = buckets_of(*only, rows, wanted.grain_ms, wanted.grain_first, wanted.grain_last);
         if (wanted.kind == ScanTerm::Kind::bucket) return Operand{nullptr, std::move(buckets)};
         vectors[wanted.inputs[0]] = &buckets;
     } else if (wanted.kind > ScanTerm::Kind::other) {

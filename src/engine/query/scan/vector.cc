@@ -32,7 +32,8 @@ std::vector<Code> repeated_code(std::size_t rows, Code code) {
     return codes;
 }
 
-Vector buckets_of(const Vector& times, const Selection& rows, std::int64_t size_ms, std::int64_t range) {
+Vector buckets_of(const Vector& times, const Selection& rows, std::int64_t size_ms, std::int64_t first,
+                  std::int64_t last) {
     Vector out;
     out.type = store::ValueType::integer;
     out.codes.resize(times.codes.size());
@@ -44,7 +45,7 @@ Vector buckets_of(const Vector& times, const Selection& rows, std::int64_t size_
         if (times.codes[row] == 0) continue;
         const std::int64_t ms = times.entries[times.codes[row]];
         if (static_cast<std::uint64_t>(ms) - start >= size || ms < static_cast<std::int64_t>(start)) {
-            const std::int64_t length = ms > range || ms < -range - 1 ? 1 : size_ms;
+            const std::int64_t length = ms < first || ms > last ? 1 : size_ms;
             const auto found = store::bucket_start(ms, length);
             if (!found) continue;
             Code& known = recent[static_cast<std::uint64_t>(*found / length) % recent.size()];

@@ -21,6 +21,9 @@ using Selection = std::vector<Code>;  // rows of a block, ascending
 struct Vector : parquet::Chunk {
     store::ValueType type = store::ValueType::null;  // of all entries, if `types` is empty
     std::vector<store::ValueType> types;             // of each entry, if they differ
+    // DECIMALs from a column file also keep the integer of each entry, so that sums need not read it from the text.
+    std::vector<std::int64_t> units = {};
+    int units_exponent = 0;
 
     bool holds_only(store::ValueType wanted) const {
         return types.empty() && (type == wanted || type == store::ValueType::null);
@@ -38,9 +41,10 @@ struct Vector : parquet::Chunk {
 
 std::vector<Code> repeated_code(std::size_t rows, Code code);
 
-// The start of each time's bucket, for the rows in `rows`. `times` holds only integers. A time that is further
-// from 0 than `range` stays as it is.
-Vector buckets_of(const Vector& times, const Selection& rows, std::int64_t size_ms, std::int64_t range);
+// The start of each time's bucket, for the rows in `rows`. `times` holds only integers. A time before `first` or
+// after `last` stays as it is.
+Vector buckets_of(const Vector& times, const Selection& rows, std::int64_t size_ms, std::int64_t first,
+                  std::int64_t last);
 
 // Numbers the rows of a selection so that those with the same codes in some vectors get the same id. Ids count from 0,
 // in the order in which they first appear.

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <numeric>
 #include <utility>
 
 extern "C" {
@@ -128,6 +129,21 @@ std::vector<std::string_view> zone_names(std::string_view table) {
     }
     std::ranges::sort(all);
     return all;
+}
+
+std::int64_t zone_grain_ms(std::string_view table, std::string_view name, std::int64_t since_ms) {
+    const std::shared_ptr<const Zone> zone = Zone::find(table, name);
+    return zone == nullptr ? 1000 : zone->grain_ms(since_ms);
+}
+
+std::int64_t Zone::grain_ms(std::int64_t since_ms) const {
+    std::int64_t grain_s = day_s;  // the years beyond the table repeat earlier ones, whole days later
+    for (auto span = spans_.rbegin(); span != spans_.rend(); ++span) {
+        grain_s = std::gcd(grain_s, span->offset_s);
+        if (span->begin_s < since_ms / 1000) break;
+        grain_s = std::gcd(grain_s, span->begin_s);
+    }
+    return grain_s * 1000;
 }
 
 // What follows the names.

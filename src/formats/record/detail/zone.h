@@ -30,6 +30,7 @@ class Zone {
     // How far ahead of UTC a clock there is that shows `local_ms` and an abbreviation such as CEST. nullopt: the zone
     // never had it.
     std::optional<std::int64_t> offset_ms_of(std::string_view abbreviation, std::int64_t local_ms) const;
+    std::int64_t grain_ms(std::int64_t since_ms) const;  // see zone_grain_ms()
 
   private:
     struct Span {

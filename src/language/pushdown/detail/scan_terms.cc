@@ -382,11 +382,13 @@ void ScanTerms::find_grain(ScanNode node, PushedScan::Term& term) const {
         term.grain_ms = bucket_size(node);
         return;
     }
-    term.grain_ms = time_grain_ms(node, input_of);
-    if (term.grain_ms == 1) return;
+    const TimeGrain grain = time_grain(node, input_of);
+    if (grain.ms == 1) return;
     const bool counts_microseconds = input_of(inputs_in(node).front()) == TimeInput::microseconds;
-    term.grain_range = counts_microseconds ? grain_range_us : grain_range_ms;
-    if (counts_microseconds) term.grain_ms *= 1000;
+    const std::int64_t units_per_ms = counts_microseconds ? 1000 : 1;
+    term.grain_ms = grain.ms * units_per_ms;
+    term.grain_last = counts_microseconds ? grain_range_us : grain_range_ms;
+    term.grain_first = grain.since_ms ? *grain.since_ms * units_per_ms : -term.grain_last - 1;
 }
 
 std::size_t ScanTerms::add_term(ScanNode node, const std::string& sql, TermKind kind,

@@ -5,6 +5,7 @@
 #include "record/calendar.h"
 #include "record/time.h"
 #include "record/time_math.h"
+#include "record/zone_names.h"
 #include "types/words.h"
 
 #include <algorithm>
@@ -22,6 +23,8 @@ namespace {
 constexpr std::int64_t grain_second_ms = 1000, grain_minute_ms = 60'000, grain_hour_ms = 3'600'000;
 constexpr std::int64_t longest_month_ms = grain_hour_ms * 24 * 31;
 constexpr std::int64_t clock_shift_max_ms = grain_range_ms / 2;  // keeps a shifted time within the years 0 to 9999
+// A zone's grain serves for times since 1980, which may have been shifted by up to five years.
+constexpr std::int64_t zone_grains_since_ms = 315'532'800'000, zone_shift_max_ms = longest_month_ms * 60;
 
 // How a value depends on the time.
 struct TimeShape {
@@ -136,8 +139,10 @@ class TimeShapes {
   public:
     explicit TimeShapes(const std::function<TimeInput(ScanNode)>& input_of) : input_of_(input_of) {}
 
+    bool uses_zone_grain() const { return uses_zone_grain_; }
+
     // Recurses as deep as the expression is, which the parser limits.
-    TimeShape of(ScanNode node) const {
+    TimeShape of(ScanNode node) {
         const TimeInput input = input_of_(node);
         if (input == TimeInput::other) return steps_of(1);
         if (input != TimeInput::none)
@@ -193,8 +198,8 @@ class TimeShapes {
         return time;
     }
 
-    static std::optional<TimeShape> of_call(const std::string& name, const std::vector<ScanNode>& operands,
-                                            std::size_t place, const TimeShape& time) {
+    std::optional<TimeShape> of_call(const std::string& name, const std::vector<ScanNode>& operands, std::size_t place,
+                                     const TimeShape& time) {
         if (operands.size() == 1) return of_unary_call(name, time);
         if (operands.size() == 2 && place == 0) {
             const ScanNode other = operands[1];
@@ -227,17 +232,23 @@ class TimeShapes {
         return cut_clock(time, TimeForm::text, name == "date" ? grain_hour_ms : grain_second_ms);
     }
 
-    static std::optional<TimeShape> of_time_and_texts(const std::string& name, const std::vector<ScanNode>& operands,
-                                                      const TimeShape& time) {
+    TimeShape in_zone(const TimeShape& time, const std::string& zone) {
+        // The offsets of all zones, and the times at which they change, have whole seconds.
+        std::int64_t grain_ms = zone == "UTC" ? 0 : grain_second_ms;
+        if (grain_ms != 0 && time.reach_ms + longest_month_ms <= zone_shift_max_ms) {
+            grain_ms = record::zone_grain_ms(record::sql_zone_table, zone, zone_grains_since_ms - zone_shift_max_ms);
+            uses_zone_grain_ = true;
+        }
+        return shifted_clock(time, TimeForm::milliseconds, grain_ms, longest_month_ms);
+    }
+
+    std::optional<TimeShape> of_time_and_texts(const std::string& name, const std::vector<ScanNode>& operands,
+                                               const TimeShape& time) {
         const std::string& text = operands[1]->text;
-        // The offsets of zones, and the times at which they change, have whole seconds.
-        const auto in_zone = [&time](const std::string& zone) {
-            return shifted_clock(time, TimeForm::milliseconds, zone == "UTC" ? 0 : grain_second_ms, longest_month_ms);
-        };
         if (name == "bucket")
-            return cut_clock(operands.size() == 3 ? in_zone(operands[2]->text) : time, TimeForm::milliseconds,
+            return cut_clock(operands.size() == 3 ? in_zone(time, operands[2]->text) : time, TimeForm::milliseconds,
                              grain_of_bucket(text));
-        if (name == "weir_local" || name == "weir_utc") return in_zone(text);
+        if (name == "weir_local" || name == "weir_utc") return in_zone(time, text);
         if (name == "to_char" || name == "weir_exact_to_char")
             return cut_clock(time, TimeForm::text, grain_of_to_char(text));
         return of_date_function(name, modified_clock(time, std::span(operands).subspan(1)));
@@ -270,12 +281,15 @@ class TimeShapes {
     }
 
     const std::function<TimeInput(ScanNode)>& input_of_;
+    bool uses_zone_grain_ = false;
 };
 
 }  // namespace
 
-std::int64_t time_grain_ms(ScanNode node, const std::function<TimeInput(ScanNode)>& input_of) {
-    return std::gcd(TimeShapes(input_of).of(node).steps_ms(), grain_hour_ms);
+TimeGrain time_grain(ScanNode node, const std::function<TimeInput(ScanNode)>& input_of) {
+    TimeShapes shapes(input_of);
+    const std::int64_t ms = std::gcd(shapes.of(node).steps_ms(), grain_hour_ms);
+    return {ms, shapes.uses_zone_grain() ? std::optional(zone_grains_since_ms) : std::nullopt};
 }
 
 }  // namespace weir::sql

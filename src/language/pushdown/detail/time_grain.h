@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 
 namespace weir::sql {
 
@@ -19,8 +20,12 @@ enum class TimeInput : std::uint8_t { none, other, milliseconds, microseconds };
 // range, and a REAL loses digits.
 constexpr std::int64_t grain_range_ms = std::int64_t{1} << 45, grain_range_us = std::int64_t{1} << 52;
 
-// Returns the grain of `node` in milliseconds, which is a divisor of one hour. `node` must be deterministic and read
-// exactly one input.
-std::int64_t time_grain_ms(ScanNode node, const std::function<TimeInput(ScanNode)>& input_of);
+struct TimeGrain {
+    std::int64_t ms = 1;                   // a divisor of one hour
+    std::optional<std::int64_t> since_ms;  // it is not valid for earlier times, when zones had odd offsets
+};
+
+// `node` must be deterministic and read exactly one input.
+TimeGrain time_grain(ScanNode node, const std::function<TimeInput(ScanNode)>& input_of);
 
 }  // namespace weir::sql
