@@ -2,6 +2,7 @@
 //
 // Nothing here tries to survive what a query does to its own process: an allocation that fails ends it, and the parent
 // spawns another.
+#include "base/ascii.h"
 #include "base/number_text.h"
 #include "base/reason.h"
 #include "base/sanitizer.h"
@@ -478,6 +479,8 @@ class QueryWorker {
 
     Error in_text_of(const sql::RewrittenQuery& query, Error error) {
         if (error.reason == Reason::no_such_column) error.detail += advice_on_member(query, error.subject);
+        if (error.reason == Reason::no_such_table && lower_ascii(error.subject).starts_with("public."))
+            error.detail += "; only the PostgreSQL port has the schema public, so write the name alone";
         if (error.position >= 0)
             error.position = static_cast<std::int64_t>(query.user_position(static_cast<std::size_t>(error.position)));
         return error;

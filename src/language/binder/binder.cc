@@ -20,6 +20,7 @@
 #include "record/path.h"
 #include "record/subtypes.h"
 #include "record/time_math.h"
+#include "syntax/advice.h"
 #include "types/functions.h"
 
 #include <algorithm>
@@ -1247,8 +1248,8 @@ class Binder {
                                          "\"Sessions, funnels, retention and paths\" shows"
                                        : "GROUP BY bucket(ts, '1h')"),
                 Errc::unsupported);
-        if (const std::string_view instead = types::instead_of(name); !instead.empty())
-            typed_.fail_near(whole, concat("there is no function ", name, "(): write ", instead));
+        if (const std::string advice = advice_on(name, syntax::Dialect::weir); !advice.empty())
+            typed_.fail_near(whole, concat("there is no function ", name, "(): ", advice));
         // It is bound as the call that it looks like.
         const Expr& written = calls_.emplace_back(
             Expr{.kind = Kind::call, .span = table.span, .token = table.span.first, .text = name, .args = table.args});

@@ -3,6 +3,7 @@
 #include "base/reason.h"
 #include "binder/binder.h"
 #include "binder/clauses/metric_rates.h"
+#include "binder/draws.h"
 #include "binder/exact_types.h"
 #include "binder/restructure.h"
 #include "binder/search.h"
@@ -33,6 +34,15 @@ constexpr std::array<HiddenColumn, 6> hidden_columns = {{
     {"_headers", "JSON", ask_the_stream},
     {"_value", "TEXT", "give the stream a column for the whole event: ALTER STREAM ... ADD COLUMN event JSON FROM '$'"},
 }};
+
+void draw_once_for_a_row(RewrittenQuery& bound) {
+    const auto parsed = read_query(bound.sql, syntax::Grammar::sqlite);
+    if (!parsed) return;  // SQLite says why
+    std::vector<Edit> edits = draw_once(parsed.value().tree);
+    Placed once = apply_edits({bound.sql, bound.positions}, edits);
+    bound.sql = std::move(once.sql);
+    bound.positions = std::move(once.places);
+}
 
 }  // namespace
 
@@ -76,14 +86,17 @@ Result<RewrittenQuery> rewrite_query(std::string_view text, const FindShape& fin
                 bound.written_parameters = std::max<std::size_t>(bound.written_parameters, expr.number);
         return bound;
     }
-    const std::optional<Placed> plain = TRY(restructure(text, parsed.tree, find));
+    std::vector<Edit> draws = number_draws(parsed.tree);
+    const std::optional<Placed> plain =
+        draws.empty() ? TRY(restructure(text, parsed.tree, find)) : apply_edits(text, 0, text.size(), draws);
     if (!plain) {
         RewrittenQuery bound = TRY(binder::bind_query(parsed.tree, *parsed.root, find, arguments, zone));
+        if (std::ranges::any_of(parsed.tree.exprs, is_chance_call)) draw_once_for_a_row(bound);
         for (std::string& type : bound.column_types)
             type = shown_type(type);
         return bound;
     }
-    // Once: nothing is left to restructure.
+    // At most twice: after the draws have their numbers, and after the text is restructured.
     RewrittenQuery query = TRY(with_known_origin(rewrite_query(plain->sql, find, arguments, zone), plain->places));
     query.positions = through(query.positions, plain->places);
     add_all(query.warnings, metric_doubts(parsed.tree));

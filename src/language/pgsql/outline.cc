@@ -19,7 +19,7 @@ Outline outline_in(const Result<std::vector<syntax::Token>>& tokens, syntax::Gra
     if (!tokens) return {detail::syntax_problem(tokens.error())};
     syntax::Tree tree(tokens.value());
     const Result<syntax::Change> parsed = syntax::parse_change(tree, grammar, syntax::InsertedRows::skipped);
-    if (!parsed) return {detail::syntax_problem(parsed.error(), tree.tokens)};
+    if (!parsed) return {detail::syntax_problem(parsed.error())};
     const syntax::Change& change = parsed.value();
     const std::string table = without_public_schema(change.target.name);
     // Skipped rows are not in the tree.

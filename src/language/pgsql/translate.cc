@@ -22,8 +22,8 @@ Problem problem_at(std::int64_t position, Reason reason, std::string message) {
     return {std::string(state.empty() ? "42601" : state), std::move(message), position, reason};
 }
 
-Translation refusal(const Error& error, std::span<const syntax::Token> tokens = {}) {
-    return {detail::syntax_problem(error, tokens)};
+Translation refusal(const Error& error) {
+    return {detail::syntax_problem(error)};
 }
 
 // Parses the statement, and gives its tree and its root to `use`.
@@ -37,10 +37,10 @@ Translation with_tree(std::string_view text, bool is_change, const auto& use) {
     syntax::Tree tree(tokens.value());
     if (is_change) {
         const Result<syntax::Change> change = syntax::parse_change(tree, syntax::Grammar::postgres);
-        return change ? use(tree, change.value()) : refusal(change.error(), tokens.value());
+        return change ? use(tree, change.value()) : refusal(change.error());
     }
     const Result<const syntax::Query*> root = syntax::parse_query(tree, syntax::Grammar::postgres);
-    return root ? use(tree, *root.value()) : refusal(root.error(), tokens.value());
+    return root ? use(tree, *root.value()) : refusal(root.error());
 }
 
 Translation translate_text(std::string_view text, bool is_change, const Session& session,
@@ -85,9 +85,7 @@ bool may_be_ours(std::string_view query) {
 
 namespace detail {
 
-Problem syntax_problem(const Error& error, std::span<const syntax::Token> tokens) {
-    if (error.reason == Reason::syntax_error || error.reason == Reason::missing_expression)
-        if (std::optional<Problem> missing = missing_syntax(tokens, error.position)) return std::move(*missing);
+Problem syntax_problem(const Error& error) {
     return problem_at(error.position, error.reason, error.detail);
 }
 

@@ -7,6 +7,7 @@
 #include "base/number_text.h"
 #include "base/reason.h"
 #include "record/time_math.h"
+#include "syntax/advice.h"
 #include "syntax/change.h"
 
 #include <algorithm>
@@ -31,14 +32,6 @@ constexpr auto clause_words =
 constexpr auto join_words =
     std::to_array<std::string_view>({"cross", "full", "inner", "left", "natural", "outer", "right"});
 constexpr auto frame_units = std::to_array<std::string_view>({"rows", "range", "groups"});
-
-constexpr std::array<std::array<std::string_view, 3>, 5> missing_clauses = {{
-    {"sample", "by", "time_bucket('1h', ts) as a column, and GROUP BY it"},
-    {"latest", "on", "SELECT DISTINCT ON (key) ... ORDER BY key, ts DESC"},
-    {"fetch", "first", "LIMIT n"},
-    {"similar", "to", "x ~ 'pattern', or LIKE"},
-    {"grouping", "sets", "ROLLUP (a, b), or one query for each set, joined by UNION ALL"},
-}};
 
 // What can follow an operand.
 struct Infix {
@@ -220,14 +213,13 @@ class Parser {
     void fail(std::size_t token, std::string_view why, Reason reason = Reason::none) {
         if (!fault_) fault_ = with_reason(reason, tree_.error(token, concat(place_of(tree_.tokens[token]), ": ", why)));
     }
+    void refuse_missing_syntax() {
+        if (fault_) return;
+        if (auto missing = missing_syntax(tree_.tokens, at_, is_postgres_ ? Dialect::postgres : Dialect::weir))
+            fault_ = with_reason(Reason::unsupported_syntax, tree_.error(missing->token, std::move(missing->message)));
+    }
     void expected(std::string_view what, Reason reason = Reason::syntax_error) {
-        for (const auto& [first, second, instead] : missing_clauses) {
-            // The first word may have passed as a name, and ON ts as the condition of a join.
-            for (const std::size_t at : {at_, at_ - 1, sees("PARTITION") ? at_ - 3 : at_})
-                if (at < tree_.tokens.size() - 1 && reads(tree_.tokens[at], first) &&
-                    reads(tree_.tokens[at + 1], second))
-                    fail(at, concat("this clause is not supported: write ", instead), Reason::unsupported_syntax);
-        }
+        refuse_missing_syntax();
         if (!is_postgres_ && (sees("#>") || sees("#>>")))
             fail(at_, "here, write a path as in doc ->> '$.a.b'", Reason::unsupported_syntax);
         if (at_ > 0 && sees(".") && tree_.tokens[at_ - 1].is(")"))
@@ -617,8 +609,8 @@ class Parser {
             } else {
                 if (sees("FOR") && !(may_lock_ && depth_ == 1))
                     fail(at_, only_locking_clause, Reason::unsupported_syntax);
-                if (sees("INTO"))
-                    fail(at_, "this clause is not supported: a query only reads", Reason::unsupported_syntax);
+                if (sees("INTO")) refuse_missing_syntax();
+                if (sees("INTO")) fail(at_, "INTO is not supported: a query only reads", Reason::unsupported_syntax);
                 return;
             }
         }
@@ -1113,8 +1105,10 @@ class Parser {
             }
             operand = add(node);
         }
-        if (peek().text.starts_with('[') && touches() && peek().text.find_first_of("0123456789'") == 1)
+        if (peek().text.starts_with('[') && touches() && peek().text.find_first_of("0123456789'") == 1) {
+            refuse_missing_syntax();
             fail(at_, "there are no arrays or subscripts: write x IN (1, 2), or x->>0 for JSON");
+        }
         return operand;
     }
 

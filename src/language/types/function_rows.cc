@@ -372,6 +372,7 @@ constexpr Function all[] = {
     {"weir_number", of(value), to_numeric},
     {"weir_histogram_percentile", many(6, of(number, number, value)), to_real, never, "", "", aggregate},
     {"weir_series", of(value), to_integer, never},
+    {"weir_once", many(1, of(value)), to_any, never, "", "", Kind::table},
     {"weir_only", of(value), to_first, never, "", "", aggregate},
     {"weir_has_any_text", at_least(2, of(text, text, text, text)), to_boolean, since_9},
     {"weir_has_field", many(4, of(text)), to_boolean, since_8},

@@ -72,43 +72,6 @@ constexpr Alias alias_rows[] = {
     {"array_agg json_agg jsonb_agg grouparray", 1, "json_group_array($1)"},
 };
 
-constexpr Alias missing_rows[] = {
-    {"formatdatetime date_format toyyyymm", 0, "strftime('%Y-%m-%d %H:%M', ts)"},
-    {"parsedatetimebesteffort make_date", 0, "CAST(x AS DATE) or CAST(x AS TIMESTAMP)"},
-    {"tostartofweek", 0, "bucket(ts, '1w') for weeks from Monday"},
-    {"date_bin", 0, "date_bin('15 minutes', ts, TIMESTAMP '2024-01-01') with a constant origin, or bucket(ts, '15m')"},
-    {"age", 0, "a - b, which is milliseconds, or date_diff('day', b, a)"},
-    {"date_add date_sub dateadd adddays subtractdays", 0, "ts + INTERVAL '1 day'"},
-    {"any", 0, "x IN (a, b) or x IN (SELECT ...), or min(x) for one value of a group"},
-    {"multiif", 0, "CASE WHEN a THEN b ELSE c END"},
-    {"rollup cube", 0, "one query for each level, joined by UNION ALL"},
-    {"unnest jsonb_array_elements json_array_elements arrayjoin", 0, "FROM s, json_each(payload->'$.items')"},
-    {"regexp_matches", 0, "FROM s, json_each(regexp_extract_all(text, pattern)) for a row for each match"},
-    {"json_build_object jsonb_build_object", 0, "json_object('name', value)"},
-};
-
-// PostgreSQL lacks these too, and the advice also holds on its port.
-constexpr Alias extension_rows[] = {
-    {"earliest", 0, "first(x, ts)"},
-    {"latest", 0, "last(x, ts)"},
-    {"latest_by_offset", 0, "last(x), which goes by the event time and skips NULLs"},
-    {"earliest_by_offset", 0, "first(x), which goes by the event time and skips NULLs"},
-    {"time_bucket_gapfill", 0,
-     "time_bucket_gapfill('1h', ts) of a time in a query. A view stores time_bucket('1h', ts)"},
-    {"locf interpolate", 0, "it with one argument, in a query that groups by time_bucket_gapfill()"},
-    {"timestampdiff timestamp_diff", 0, "date_diff('second', earlier, later)"},
-    {"now64", 0, "now()"},
-    {"rate irate", 0, "counter_rate(value), with GROUP BY bucket(event_time, '1m')"},
-    {"increase", 0, "counter_increase(value)"},
-    {"histogram_quantile", 0, "histogram_percentile(0.99), which needs no rate() and no GROUP BY le"},
-};
-
-const Alias* find_in(std::span<const Alias> rows, std::string_view name, std::size_t arguments) {
-    for (const Alias& row : rows)
-        if (row.arguments == arguments && has_word(row.names, name)) return &row;
-    return nullptr;
-}
-
 std::string_view result_name(Gives gives) {
     if (gives.rule == Rule::fixed) return name_of(gives.type);
     if (gives.rule == Rule::numeric) return "a number";
@@ -162,17 +125,9 @@ bool is_allowed(const Function& function, int semantics, bool in_flow) {
 }
 
 const Alias* find_alias(std::string_view name, std::size_t arguments) {
-    return find_in(alias_rows, name, arguments);
-}
-
-std::string_view instead_of(std::string_view name) {
-    const Alias* row = find_in(missing_rows, name, 0);
-    return row == nullptr ? instead_of_extension(name) : row->form;
-}
-
-std::string_view instead_of_extension(std::string_view name) {
-    const Alias* row = find_in(extension_rows, name, 0);
-    return row == nullptr ? "" : row->form;
+    for (const Alias& row : alias_rows)
+        if (row.arguments == arguments && has_word(row.names, name)) return &row;
+    return nullptr;
 }
 
 std::vector<Listed> list_functions() {

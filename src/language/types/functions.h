@@ -118,10 +118,6 @@ struct Alias {
 
 const Alias* find_alias(std::string_view name, std::size_t arguments);
 
-// What to write in the place of another database's function that we do not have. Empty: there is no advice.
-std::string_view instead_of(std::string_view name);
-std::string_view instead_of_extension(std::string_view name);  // only for the functions that PostgreSQL also lacks
-
 // A line of sys.functions and of the manual.
 struct Listed {
     std::string name;

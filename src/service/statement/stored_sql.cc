@@ -1,5 +1,6 @@
 #include "statement/stored_sql.h"
 
+#include "base/ascii.h"
 #include "base/crc32c.h"
 #include "base/text.h"
 #include "cluster/shard_calls.h"
@@ -45,6 +46,18 @@ Warnings type_doubts(SqlCheck& check, const sql::BoundSql& text) {
                 sql::rewrite_query(statement.text, [&check](auto name) { return check.relations.find(name); }))
             add_all(doubts, query.value().warnings);
     return doubts;
+}
+
+// A text from a PostgreSQL client would be saved, and would then fail each time that it runs.
+Status check_no_schema(SqlCheck& check, const sql::BoundSql& text, const std::string& where) {
+    constexpr std::string_view schema = "public.";
+    for (const sql::BoundSql::Table& table : text.tables) {
+        if (!lower_ascii(table.name).starts_with(schema) || check.relations.find(table.name) != nullptr) continue;
+        if (const std::string name = table.name.substr(schema.size()); check.relations.find(name) != nullptr)
+            return make_error(Errc::invalid_argument, where, " reads ", table.name,
+                              ", but only the PostgreSQL port has the schema public: write ", name);
+    }
+    return {};
 }
 
 // Returns the doubts of the CHECKs of a saved query's parameters.
@@ -98,6 +111,7 @@ Result<catalog::Changed> save_sql(const Context& context, const apply::CatalogKi
                                   concat(where, " now reads another column: ", drift->error.detail));
         keeps_meaning = keeps_meaning && !drift;
         text.bound = check.relations.bind(text.bound);
+        if (next.has_tokens() && same == nullptr) TRY(check_no_schema(check, text.bound, where));
         for (sql::BoundSql::Table& table : text.bound.tables) {
             table.replaced.clear();
             table.undeclared.clear();

@@ -128,6 +128,7 @@ class SqliteReader final : public Reader {
         TRY(detail::register_log_functions(db));
         TRY(detail::register_metric_functions(db));
         TRY(detail::register_series_table(db, &series_rows_max_));
+        TRY(detail::register_once_table(db));
         TRY(detail::register_postgres_functions(db));
         TRY(detail::register_aggregate_functions(db, &warnings_));
         TRY(detail::register_source_module(db, &registry_));
@@ -139,7 +140,7 @@ class SqliteReader final : public Reader {
         TRY(detail::execute(db, "PRAGMA mmap_size=0; PRAGMA cache_size=-4096"));  // also the size of a sorted run
         TRY(detail::execute(db, "SELECT count(*) FROM sqlite_schema"));           // what is not a database says so now
         // The first use makes these tables, which the authoriser would take for a CREATE.
-        TRY(detail::execute(db, "SELECT 1 FROM json_each('[]'), json_tree('[]'), generate_series(1, 0)"));
+        TRY(detail::execute(db, "SELECT 1 FROM json_each('[]'), json_tree('[]'), generate_series(1, 0), weir_once(0)"));
         // Names of views are random ones, and the first takes its seed from a file, which later may not be opened.
         char seed = 0;
         sqlite3_randomness(1, &seed);

@@ -134,9 +134,9 @@ TEST_CASE("parser: errors say what is expected, and where") {
     refuses("SELECT CASE WHEN 1 2 END", "2", "expected THEN");
     refuses("SELECT 1 FROM t LEFT u", "u", "expected JOIN");
     refuses("SELECT 1; SELECT 2", ";", "one statement at a time");
-    refuses("SELECT 1 FROM t FETCH FIRST 1 ROW ONLY", "FETCH", "write LIMIT n");
-    refuses("SELECT a FROM t WHERE a SIMILAR TO 'x'", "SIMILAR", "write x ~ 'pattern'");
-    refuses("SELECT a FROM t GROUP BY GROUPING SETS ((a))", "GROUPING", "write ROLLUP");
+    refuses("SELECT 1 FROM t FETCH FIRST 1 ROW ONLY", "FETCH", "write LIMIT 10");
+    refuses("SELECT a FROM t WHERE a SIMILAR TO 'x'", "SIMILAR", "write s ~ ");
+    refuses("SELECT a FROM t GROUP BY GROUPING SETS ((a))", "GROUPING", "write GROUP BY ROLLUP");
     refuses("SELECT ts > 2026-03-01", "2026", "a date needs quotes");
     refuses("SELECT a[1]", "[1]", "there are no arrays");
     refuses("SELECT INTERVAL (1) x", "x", "unit");

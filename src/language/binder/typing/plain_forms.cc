@@ -8,6 +8,7 @@
 #include "record/subtypes.h"
 #include "record/time.h"
 #include "record/time_math.h"
+#include "syntax/advice.h"
 #include "types/functions.h"
 #include "types/type.h"
 
@@ -53,8 +54,8 @@ class PlainCall {
 
     void rewrite() {
         const CallForm form = written_.call_form;
-        if (const std::string_view instead = types::instead_of(name_); !instead.empty())
-            return typed_.fail_near(call_, concat("there is no function ", name_, "(): write ", instead));
+        if (const std::string advice = advice_on(name_, syntax::Dialect::weir); !advice.empty())
+            return typed_.fail_near(call_, concat("there is no function ", name_, "(): ", advice));
         if (written_.is_within_group) return within_group();
         // SQLite takes DISTINCT only with one argument.
         if (written_.is_distinct && call_.keys.empty() && args_.size() == 2 &&

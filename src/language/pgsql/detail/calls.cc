@@ -1,9 +1,12 @@
 // Functions. Those of our own table (types/functions.h) keep their names, and take their types from it. This file has
 // the ones whose name, type or meaning is another in PostgreSQL.
 #include "base/ascii.h"
+#include "base/check.h"
+#include "binder/draws.h"
 #include "pgsql/detail/translator.h"
 #include "record/time.h"
 #include "record/time_math.h"
+#include "syntax/advice.h"
 #include "types/functions.h"
 
 #include <algorithm>
@@ -38,7 +41,6 @@ constexpr Call calls[] = {
     {"substr substring", "tii", Type::text, "substr($1, max($2, 1), max($3 + min($2, 1) - 1, 0))"},
     {"regexp_substr", "tt", Type::text},
     {"quote_literal", "t", Type::text, "('''' || replace($1, '''', '''''') || '''')"},
-    {"random", "", Type::float8, "(abs(random() % 9007199254740992) / 9007199254740992.0)"},
     {"log", "f", Type::float8, "log10($1)"},
     {"round", "ni", Type::numeric},
     {"trunc", "ni", Type::numeric, "trunc(CAST($1 AS NUMERIC), $2)"},
@@ -218,6 +220,16 @@ bool asks_for_zone(std::string_view format) {
     return false;
 }
 
+// Whether a timestamptz has that type only from a column. In PostgreSQL, the column may be a timestamp.
+bool may_be_declared_without_zone(const Expr& time) {
+    const auto is_column = [](const Expr& part) { return part.kind == syntax::Kind::column; };
+    return contains(time, is_column) && !contains(time, [](const Expr& part) {
+               return (part.kind == syntax::Kind::cast && (part.type->word == "timestamptz" || part.type->has_zone)) ||
+                      part.kind == syntax::Kind::at_time_zone || part.is_call("timezone") ||
+                      part.is_call("to_timestamp") || part.is_call("now");
+           });
+}
+
 }  // namespace
 
 Value Translator::call(const Expr& expr, Values args, Scope& scope) {
@@ -240,6 +252,7 @@ Value Translator::call(const Expr& expr, Values args, Scope& scope) {
     if (!value) value = calendar_call(expr, args, scope);
     if (!value) value = text_call(expr, args);
     if (!value) value = session_call(expr, args);
+    if (!value) value = array_call(expr, args, scope);
     if (!value) value = listed_call(expr, args, scope);
     if (!value) value = own_call(expr, args, scope);
     if (value) return std::move(*value);
@@ -248,10 +261,56 @@ Value Translator::call(const Expr& expr, Values args, Scope& scope) {
     if (args.size() == 1 && type_named(name) != Type::unknown) return convert(args[0], type_named(name));
     for (Value& arg : args)
         arg.sql = name_of(arg.type);
-    const std::string_view instead = types::instead_of_extension(name);
-    return lack(
-        expr.token, "42883",
-        concat("function ", name, "(", joined(args), ") does not exist", instead.empty() ? "" : ": write ", instead));
+    const std::string advice = advice_on(name, syntax::Dialect::postgres);
+    return lack(expr.token, "42883",
+                concat("function ", name, "(", joined(args), ") does not exist", advice.empty() ? "" : ": ", advice));
+}
+
+std::optional<Value> Translator::array_call(const Expr& expr, const Values& args, Scope& scope) {
+    if (args.size() != 2) return std::nullopt;
+    if (expr.text == "array_append" && (is_array(args[0].type) || args[0].type == Type::unknown)) {
+        Values both = {made("NULL", is_array(args[0].type) ? element_of(args[0].type) : Type::unknown), args[1]};
+        const Type type = array_of(unify(both));
+        if (type == Type::unknown) return std::nullopt;
+        return made(fill("json_insert(coalesce($1, '[]'), '$[#]', $2)", {convert(args[0], type).sql, both[1].sql}),
+                    type);
+    }
+    if (!has_word("percentile_cont percentile_disc", expr.text) || !args[1].elements || args[1].elements->empty())
+        return std::nullopt;
+    Values results;
+    for (const Value& share : *args[1].elements) {
+        Values one = {args[0], share};
+        const std::optional<Value> result = own_call(expr, one, scope);
+        if (!result) return std::nullopt;
+        results.push_back(*result);
+    }
+    const Value all = array(results, results[0].type, expr.token);
+    return made(fill("(CASE WHEN $1 IS NOT NULL THEN $2 END)", {results[0].sql, all.sql}), all.type);
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): once, for the elements
+Value Translator::converted_array(const Value& value, Type to) {
+    CHECK(is_array(to));
+    if (!is_array(value.type))
+        return lack(value.token, "42846",
+                    concat("cannot cast type ", name_of(value.type), " to ", name_of(to), ": ",
+                           advice_on("text::array", syntax::Dialect::postgres)));
+    Value element = from_json("value", element_of(value.type));
+    element.token = value.token;
+    return made(fill("(CASE WHEN $1 IS NOT NULL THEN (SELECT json_group_array($2) FROM $3) END)",
+                     {value.sql, convert(element, element_of(to)).sql, each_element(value)}),
+                to);
+}
+
+// As in PostgreSQL, a negative interval is cut towards zero.
+Value Translator::truncated_interval(const Value& unit, const Value& interval) {
+    const record::Interval size = record::interval_of_unit(unit.constant.value_or("day")).value_or(record::Interval());
+    if (has_months(interval) || size.ms == 0 || size.ms > 86'400'000)
+        return lack(interval.token, "0A000",
+                    "date_trunc() of an interval needs a unit of at most a day, and an interval without months: use "
+                    "extract(month FROM x)");
+    return made(fill("CAST(CAST($1 AS INTEGER) / $2 * $2 AS INTERVAL)", {interval.sql, std::to_string(size.ms)}),
+                Type::interval);
 }
 
 std::string Translator::printed_call(std::string_view form, const Expr& expr, const Values& args, Scope& scope) {
@@ -286,6 +345,12 @@ std::optional<Value> Translator::listed_call(const Expr& expr, Values& args, Sco
         const Type type = unify(args);
         if (array_of(type) == Type::unknown) return array({}, type, expr.token);
         return made(printed_call("nullif(array_agg($0)$>, '[]')", expr, args, scope), array_of(type));
+    }
+    if (expr.text == "random" && args.empty()) {
+        if (draws_.empty()) draws_ = sql::draw_numbers(tree_);
+        const std::size_t draw = draws_.try_emplace(expr.token, expr.token).first->second;  // FROM has no such node
+        return made(concat("(abs(ifnull(random(), ", draw, ") % 9007199254740992) / 9007199254740992.0)"),
+                    Type::float8);
     }
     for (const Call& known : calls) {
         const auto wanted = has_word(known.names, expr.text) ? argument_types(known.takes, args) : std::nullopt;
@@ -332,10 +397,19 @@ bool Translator::has_constant(const Value& value) {
     return value.constant.has_value();
 }
 
-Value Translator::at_time_zone(const Value& time, Value zone) {
+Value Translator::at_time_zone(const Expr& written, const Value& time, Value zone) {
     zone = coerce(zone, Type::text);
+    const bool is_utc = has_word("utc etc/utc gmt z", lower_ascii(zone.constant.value_or("")));
+    if (time.is_column_in_utc && !is_utc)
+        notice(
+            "a column is converted to UTC and then to another zone. Every stored TIMESTAMP is a timestamptz here, also "
+            "if it was declared or mirrored as timestamp, so the result is shifted the other way. For the local time, "
+            "leave out the first conversion: write x AT TIME ZONE 'Europe/Berlin'. If both are meant, write "
+            "x::timestamptz");
     if (time.type == Type::timestamp) return made(utc(time.sql, zone), Type::timestamptz);
-    return made(local(coerce(time, Type::timestamptz).sql, zone), Type::timestamp);
+    Value shown = made(local(coerce(time, Type::timestamptz).sql, zone), Type::timestamp);
+    shown.is_column_in_utc = is_utc && time.type == Type::timestamptz && may_be_declared_without_zone(written);
+    return shown;
 }
 
 std::optional<Value> Translator::time_call(const Expr& expr, Values& args) {
@@ -349,7 +423,7 @@ std::optional<Value> Translator::time_call(const Expr& expr, Values& args) {
     if (args.empty() && (name == "localtimestamp" || name == "localtime"))
         return convert(made("now()", Type::timestamptz), name == "localtime" ? Type::time : Type::timestamp);
     if (args.size() < 2) return std::nullopt;
-    if (name == "timezone") return at_time_zone(args[1], args[0]);
+    if (name == "timezone" && expr.args.size() == 2) return at_time_zone(*expr.args[1], args[1], args[0]);
     if (name == "extract" || name == "date_part") {
         const Value field = coerce(args[0], Type::text);
         const std::string unit = lower_ascii(field.constant.value_or("epoch"));
@@ -370,6 +444,7 @@ std::optional<Value> Translator::time_call(const Expr& expr, Values& args) {
         const Value unit = coerce(args[0], Type::text);
         if (has_constant(unit) && !record::interval_of_unit(*unit.constant))
             return lack(unit.token, "22023", "unit \"" + *unit.constant + "\" is not supported");
+        if (category_of(args[1].type) == 'T' && args.size() == 2) return truncated_interval(unit, args[1]);
         if (args[1].type == Type::timestamp && args.size() == 2)
             return made(fill("date_trunc($1, $2)", {unit.sql, args[1].sql}), Type::timestamp);
         const std::optional<Value> zone = args.size() == 3 ? std::optional(coerce(args[2], Type::text)) : std::nullopt;

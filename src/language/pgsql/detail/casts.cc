@@ -362,6 +362,7 @@ Value Translator::convert(Value value, Type to) {
             return as("CAST(to_char($1, 'YYYY-MM-DD HH24:MI:SS.MS') AS TIMESTAMPTZ)");
         return made(from == Type::date ? shifted(stamp, {}, false) : utc(stamp), to);
     }
+    if (target == 'A' && (source == 'A' || source == 'S')) return converted_array(value, to);
     return lack(value.token, "42846", concat("cannot cast type ", name_of(from), " to ", name_of(to)));
 }
 

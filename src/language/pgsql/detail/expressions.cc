@@ -5,6 +5,7 @@
 #include "pgsql/detail/translator.h"
 #include "record/json_string.h"
 #include "record/json_syntax.h"
+#include "syntax/advice.h"
 
 #include <algorithm>
 #include <utility>
@@ -228,7 +229,7 @@ Value Translator::operation(const Expr& expr, Values args, Scope& scope) {
             if (args[0].constant) return literal(*args[0].constant + " " + expr.text, Type::interval, expr.token);
             return made(concat("(INTERVAL (", coerce(args[0], Type::float8).sql, ") ", expr.text, ")"), Type::interval);
         case Kind::at_time_zone:
-            return at_time_zone(args[0], args[1]);
+            return at_time_zone(*expr.args[0], args[0], args[1]);
         case Kind::array: {
             // ARRAY['1']::int[] gives its elements their type later.
             const bool is_open = std::ranges::all_of(args, [](const Value& arg) { return arg.type == Type::unknown; });
@@ -461,9 +462,11 @@ Value Translator::among(const Expr& expr, Scope& scope) {
 }
 
 Value Translator::no_operator(const Expr& expr, const Value& left, const Value& right) {
-    return lack(expr.token, "42883",
-                concat("operator does not exist: ", name_of(left.type), " ", tree_.tokens[expr.token].text, " ",
-                       name_of(right.type)));
+    const bool removes_key = expr.is(Op::subtract) && is_json(left.type);
+    return lack(
+        expr.token, "42883",
+        concat("operator does not exist: ", name_of(left.type), " ", tree_.tokens[expr.token].text, " ",
+               name_of(right.type), removes_key ? ": " + advice_on("jsonb-key", syntax::Dialect::postgres) : ""));
 }
 
 Value Translator::binary(const Expr& expr, Values args) {

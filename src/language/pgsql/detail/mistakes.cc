@@ -1,50 +1,15 @@
-// What a statement most likely does not mean: syntax that we lack, and conditions that would delete too much.
+// What a DELETE most likely does not mean: conditions that would delete too much.
 #include "pgsql/detail/translator.h"
 #include "pgsql/reasons.h"
 #include "syntax/parser.h"
 
-#include <algorithm>
-#include <utility>
+#include <vector>
 
 namespace weir::pgsql::detail {
 namespace {
 
 using syntax::Kind;
 using syntax::Op;
-
-// PostgreSQL's syntax that our parser does not know: its tokens, and what to call it. _ is any token, and `name` any
-// name.
-constexpr std::pair<std::string_view, std::string_view> missing_forms[] = {
-    {"intersect all", "INTERSECT ALL"},
-    {"except all", "EXCEPT ALL"},
-    {"tablesample", "TABLESAMPLE"},
-    {"rows from (", "ROWS FROM"},
-    {") overlaps", "OVERLAPS"},
-    {"between symmetric", "BETWEEN SYMMETRIC"},
-    {"between asymmetric", "BETWEEN ASYMMETRIC"},
-    {"using <", "ORDER BY with USING"},
-    {"using >", "ORDER BY with USING"},
-    {"by ( )", "an empty grouping set"},
-    {"by distinct", "GROUP BY DISTINCT"},
-    {"similar", "SIMILAR"},
-    {"not similar", "SIMILAR"},
-    {"placing", "overlay()"},
-    {"variadic", "VARIADIC"},
-    {"( \"insert\" into", "INSERT within a query"},
-    {"( \"delete\" from", "DELETE within a query"},
-    {"( \"update\" _ \"set\"", "UPDATE"},
-    {") search _ first", "SEARCH"},
-    {") cycle", "CYCLE"},
-    {"year to", "a range of an interval's fields"},
-    {"day to", "a range of an interval's fields"},
-    {"hour to", "a range of an interval's fields"},
-    {"minute to", "a range of an interval's fields"},
-    {"[ :", "a slice of an array"},
-    {"] [ ]", "an array of several dimensions"},
-    {") . *", "(x).*"},
-    {") as _ ( _ name", "an alias with the types of columns"},
-    {") _ ( _ name", "an alias with the types of columns"},
-};
 
 bool gives_number(const Expr& expr) {
     return expr.kind == Kind::number || expr.kind == Kind::duration || expr.kind == Kind::interval ||
@@ -58,27 +23,6 @@ bool is_connective(const Expr& expr) {
 }
 
 }  // namespace
-
-std::optional<Problem> missing_syntax(std::span<const syntax::Token> tokens, std::int64_t position) {
-    constexpr std::ptrdiff_t reach = 6;  // the parser may have taken the first words for names
-    const auto stop = std::ranges::find_if(tokens, [position](const syntax::Token& token) {
-        return static_cast<std::int64_t>(token.position) >= position;
-    });
-    for (auto first = stop - std::min(stop - tokens.begin(), reach); first <= stop && first != tokens.end(); ++first) {
-        for (const auto& [form, name] : missing_forms) {
-            std::string_view rest = form;
-            bool matches = true;
-            for (auto at = first; matches && !rest.empty(); ++at) {
-                const std::string_view word = types::take_word(rest);
-                matches = at->kind != syntax::TokenKind::end &&
-                          (word == "_" || word == at->text || (word == "name" && at->is_name()));
-            }
-            if (matches)
-                return Problem{"0A000", concat(name, " is not supported"), static_cast<std::int64_t>(first->position)};
-        }
-    }
-    return std::nullopt;
-}
 
 // Each operand is translated by itself, so that a name which only we know does not hide what follows it.
 std::optional<Problem> Translator::mistake_in(const syntax::Table& target, const Expr& whole) {

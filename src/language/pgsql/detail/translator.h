@@ -34,7 +34,7 @@ using types::has_word;
 Result<std::vector<syntax::Token>> read_tokens(std::string_view text, std::deque<std::string>& texts);
 
 // translate.cc. Returns what to tell a client about an error of the lexer or the parser.
-Problem syntax_problem(const Error& error, std::span<const syntax::Token> tokens = {});
+Problem syntax_problem(const Error& error);
 
 struct Value {
     std::string sql = "NULL";                  // one operand: an operation has parentheses
@@ -50,6 +50,7 @@ struct Value {
     bool starts_at_zero = false;                      // an array whose first subscript is 0, as those of pg_index are
     bool is_on_readers_clock = false;                 // in a view: known to be an instant that the reader's zone sets
     std::string as_local_time = {};  // of a `timestamp` in a view, if known: also right in an hour that a clock skips
+    bool is_column_in_utc = false;   // it is a column AT TIME ZONE 'UTC'
 
     std::int32_t shown_modifier() const { return type == Type::numeric ? modifier : -1; }
 };
@@ -141,9 +142,7 @@ bool counts_days(const Value& interval);  // or months, both of which follow the
 Value as_span(const Value& interval);
 Value length_of_span(const Value& span);  // an interval, with 30 days for each month
 
-// mistakes.cc. Returns what to say in place of a syntax error at `position`, if PostgreSQL has the syntax there.
-std::optional<Problem> missing_syntax(std::span<const syntax::Token> tokens, std::int64_t position);
-// Reads `text` as our own DELETE, and returns the first error in it that has Fallback::not_for_delete.
+// mistakes.cc. Reads `text` as our own DELETE, and returns the first error in it that has Fallback::not_for_delete.
 std::optional<Problem> mistake_in_deletion(std::string_view text, const Session& session,
                                            std::span<const Parameter> parameters);
 
@@ -319,8 +318,11 @@ class Translator {
     std::optional<Value> text_call(const Expr& expr, Values& args);
     std::optional<Value> session_call(const Expr& expr, Values& args);
     std::string printed_call(std::string_view form, const Expr& expr, const Values& args, Scope& scope);
+    std::optional<Value> array_call(const Expr& expr, const Values& args, Scope& scope);
+    Value converted_array(const Value& value, Type to);
+    Value truncated_interval(const Value& unit, const Value& interval);
     Value format(const Expr& expr, const Values& args);
-    Value at_time_zone(const Value& time, Value zone);
+    Value at_time_zone(const Expr& written, const Value& time, Value zone);
     bool has_constant(const Value& value);  // if not, and it is no parameter or NULL, that is an error
 
     // catalog.cc
@@ -339,8 +341,9 @@ class Translator {
     std::deque<Relation> described_;
     std::optional<Problem> error_, lack_;
     std::vector<std::pair<std::string, std::string>> settings_;
-    const syntax::Query* root_ = nullptr;   // null: the statement is a change
-    std::optional<ExpressionTypes> types_;  // only in types_of()
+    const syntax::Query* root_ = nullptr;       // null: the statement is a change
+    std::optional<ExpressionTypes> types_;      // only in types_of()
+    std::map<std::size_t, std::size_t> draws_;  // see binder/draws.h
     std::vector<Signal> signals_;
     std::vector<std::string> notices_;
     bool reads_streams_ = false;

@@ -7,6 +7,7 @@
 #include "sql/parse/parsers.h"
 #include "sql/parse/row_change.h"
 #include "sql/statement.h"
+#include "syntax/advice.h"
 
 #include <algorithm>
 
@@ -96,6 +97,8 @@ Result<Statement> parse_create(Cursor& cursor) {
             "a sink or source cannot be replaced, because a new one begins with the oldest data again. ALTER SINK name "
             "SET "
             "EVERY 5m keeps the position, and so does ALTER SOURCE. For other changes, drop it first");
+    if (const auto missing = missing_syntax(cursor.tokens(), cursor.at(), syntax::Dialect::weir))
+        return cursor.unsupported(missing->message);
     if (cursor.sees_any({"INDEX", "TRIGGER", "TOPIC", "USER", "SCHEMA", "TEMP", "VIRTUAL", "UNIQUE"}))
         return cursor.unsupported(
             "CREATE " + upper_ascii(where.text) +

@@ -1,6 +1,7 @@
 #include "sql/parse/view_aggregates.h"
 
 #include "base/number_text.h"
+#include "syntax/advice.h"
 #include "types/functions.h"
 #include "types/words.h"
 
@@ -221,10 +222,10 @@ Status check_function_exists(const Cursor& cursor, const syntax::Expr& call) {
     if (!is_bare_call(cursor, call) || types::find_function(name, call.args.size()) != nullptr ||
         types::find_alias(name, call.args.size()) != nullptr || types::has_word(rewritten_functions, name))
         return {};
-    const std::string_view instead = types::instead_of(name);
-    return cursor.error(call.token, concat("there is no function ", name.substr(0, 60), "(): ",
-                                           instead.empty() ? concat("the aggregates of a view are ", aggregate_names)
-                                                           : concat("write ", instead)));
+    const std::string advice = advice_on(name, syntax::Dialect::weir);
+    return cursor.error(
+        call.token, concat("there is no function ", name.substr(0, 60),
+                           "(): ", advice.empty() ? concat("the aggregates of a view are ", aggregate_names) : advice));
 }
 
 Status refuse_aggregates(const Cursor& cursor, const syntax::Expr& expr) {

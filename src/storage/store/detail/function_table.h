@@ -100,6 +100,7 @@ Status register_metric_functions(sqlite3* db);    // for queries
 Status register_postgres_functions(sqlite3* db);  // for queries
 // For queries. `rows_max` is ReadLimits::series_rows_max of the statement that runs.
 Status register_series_table(sqlite3* db, std::int64_t* rows_max);
+Status register_once_table(sqlite3* db);  // for queries
 // `bad_time_is_null`: see register_functions().
 Status register_time_functions(sqlite3* db, ValueWarnings* warnings, bool bad_time_is_null);
 Status register_value_functions(sqlite3* db, ValueWarnings* warnings);
