@@ -442,9 +442,9 @@ class ScanPlanner {
         // A subquery must not be merged into a join, which would scan again for each row. An OFFSET prevents that, but
         // makes SQLite sort in a B-tree, which is slow once it spills. GROUP BY does both, with a merge sort.
         const bool stays_apart = is_nested && select_.limit == nullptr;
-        const bool is_sorted =
-            !stays_apart || !select_.order_by.empty() ||
-            !is_read_in_any_order(statement_.names, *statement_.names.source_of(table_).scope, has_canonical_items());
+        const bool is_sorted = !stays_apart || !select_.order_by.empty() ||
+                               !is_read_in_any_order(statement_.tree, statement_.names,
+                                                     *statement_.names.source_of(table_).scope, has_canonical_items());
         const bool regroups = is_sorted && stays_apart && select_.order_by.empty() && !grouped_.empty();
         const char* const clause = regroups ? " GROUP BY " : " ORDER BY ";
         std::string end;

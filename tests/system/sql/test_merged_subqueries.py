@@ -66,13 +66,16 @@ def test_merged_subqueries_explain_says_what_stays_slower() -> None:
     with PostgresServer() as server, connect(server.postgres, "weir") as session:
         load(server)
         for query in ("SELECT kind, sum(amount) FROM staged GROUP BY 1", "SELECT name, count(*) FROM named GROUP BY 1",
+                      "SELECT count(*) FROM staged WHERE amount > 0 AND kind = 1",
+                      "SELECT n, count(*) FROM (SELECT * FROM s ORDER BY ts) sorted GROUP BY 1",
                       "SELECT floor(extract(epoch FROM at) / 300) * 300, count(*) FROM staged GROUP BY 1"):
             for plan in plan_of(server, query), str(session.execute("EXPLAIN " + query).fetchall()):
                 assert "groups them as it reads" in plan and "slower" not in plan, (query, plan)
         for query, words in [
                 ("SELECT sum(n) FROM (SELECT n FROM s LIMIT 5) some_rows",
-                 "some_rows is not merged into the query that reads it, because it has DISTINCT, ORDER BY or LIMIT"),
-                ("SELECT count(*) FROM staged WHERE amount > 0 AND kind = 1", "because a condition can fail or warn"),
+                 "some_rows is not merged into the query that reads it, because it has DISTINCT or LIMIT"),
+                ("SELECT string_agg(raw, '') FROM (SELECT * FROM s ORDER BY n)", "may depend on that order"),
+                ("SELECT count(*) FROM (SELECT * FROM s) WHERE raw ->> 'a' > 0 AND n = 1", "a condition can fail"),
                 ("SELECT sum(n) FROM s NOT INDEXED", "does not use the fast scan, because it has NOT INDEXED"),
                 ("SELECT name, count(raw) FROM names LEFT JOIN s USING (n) GROUP BY 1",
                  "the rows of s are grouped after the scan, because an outer join")]:

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <regex>
 #include <string>
 #include <vector>
 
@@ -96,6 +97,7 @@ class MergeWorld {
                 item("doc", {of + "doc->'y'"}), of + pick({"ts", "TS"})},
             ", ");
         std::string select = "SELECT " + pick({items, items, of + "*"}) + " FROM " + from;
+        if (prng_.below(10) == 0) select += " ORDER BY 2 DESC";
         if (prng_.below(6) == 0) select = "WITH source AS (" + select + "), unread AS (SELECT 1) SELECT * FROM source";
         if (prng_.below(2) == 0) return "(" + select + ")";
         std::string name = concat("w", commons_.size());
@@ -149,8 +151,8 @@ TEST_CASE("merged subqueries: generated queries keep their names, types, rows an
     const char* const asked = std::getenv("WEIR_TEST_QUERIES");  // NOLINT(concurrency-mt-unsafe): no thread runs yet
     const int queries = asked == nullptr ? 500 : std::stoi(asked);
     MergeWorld world(static_cast<std::uint64_t>(queries));
-    BothPaths merging(world.shard), apart(world.shard);
-    apart.allows_merging = apart.runs_plain = false;
+    BothPaths merging(world.shard);
+    const std::regex cast(R"(\(((\w\.)?doc->>'x')\)::int)");
     int merged = 0, warned = 0;
     for (int i = 0; i < queries; ++i) {
         const std::string text = world.query();
@@ -162,7 +164,12 @@ TEST_CASE("merged subqueries: generated queries keep their names, types, rows an
         // Without ORDER BY on all columns, a join also leaves open which rows LIMIT keeps.
         if (!has_join || text.find("LIMIT") == std::string::npos)
             CHECK(merged_lines(answers.pushed, has_join) == merged_lines(answers.plain, has_join));
-        if (!answers.plain.ends_with("warned") || !apart.run(text).pushed.ends_with("warned")) continue;
+        if (!answers.plain.ends_with("warned")) continue;
+        // The bad value affects the result if a good one in its place gives other rows.
+        const std::string mended = std::regex_replace(text, cast, "replace($1, 'no', '7')::int");
+        const std::vector<std::string> rows = merged_lines(answers.plain, true);
+        const std::vector<std::string> others = merged_lines(merging.run(mended).plain, true);
+        if (std::equal(rows.begin() + 1, rows.end(), others.begin() + 1, others.end())) continue;
         ++warned;
         CHECK(answers.pushed.ends_with("warned"));
     }
@@ -200,11 +207,25 @@ TEST_CASE("merged subqueries: which are merged, and which stay") {
     check(false, "SELECT count(*) FROM (SELECT DISTINCT n FROM e)");
     check(false, "SELECT sum(n) FROM (SELECT n FROM e LIMIT 3)");
     check(false, "WITH v AS MATERIALIZED (SELECT n FROM e) SELECT sum(n) FROM v");
-    // A scan would skip rows in which these can warn.
-    const std::string converting = "(SELECT *, (doc->>'x')::int AS x FROM e)";
-    check(true, "SELECT sum(x) FROM " + converting + " WHERE n > 0 AND x > 0 AND ts > '2026-01-10'");
-    check(true, "SELECT n FROM " + converting + " ORDER BY ts LIMIT 1");
-    check(false, "SELECT x FROM " + converting + " ORDER BY ts LIMIT 1");
-    check(false, "SELECT count(*) FROM " + converting + " WHERE x > 0 AND n > 5");
-    check(false, "SELECT count(*) FROM " + converting + " v JOIN u ON u.n = v.n WHERE x > 0");
+    // The order of a subquery.
+    const std::string sorted = " FROM (SELECT * FROM e ORDER BY r DESC)";
+    check(true, "SELECT n + 1 AS k, sum(r), max(t), median(r)" + sorted + " GROUP BY k HAVING k > 1 ORDER BY n + 1");
+    check(true, "SELECT n, rank() OVER (ORDER BY count(DISTINCT t))" + sorted + " GROUP BY 1");
+    check(false, "SELECT n, string_agg(t, ',')" + sorted + " GROUP BY 1");
+    check(false, "SELECT n, t, count(*)" + sorted + " GROUP BY 1");
+    check(false, "SELECT t COLLATE NOCASE, count(*)" + sorted + " GROUP BY 1");
+    check(false, "SELECT DISTINCT n" + sorted);
+    check(false, "SELECT n" + sorted + " WHERE n > 0");
+    check(false, "SELECT sum(n) FROM (SELECT * FROM e ORDER BY r LIMIT -1 OFFSET 2)");
+    // A scan would skip rows in which a cast can fail. One that only warns does not matter.
+    for (const bool only_warns : {true, false}) {
+        const std::string converting =
+            concat("(SELECT *, ", only_warns ? "(doc->>'x')::int" : "(digits::int || '') ->> '$'", " AS x FROM e)");
+        check(true, "SELECT sum(x) FROM " + converting + " WHERE n > 0 AND x > 0 AND ts > '2026-01-10'");
+        check(true, "SELECT n FROM " + converting + " ORDER BY ts LIMIT 1");
+        check(true, "SELECT x FROM " + converting + " ORDER BY ts LIMIT 1");
+        check(only_warns, "SELECT n FROM " + converting + " WHERE x > 0 ORDER BY ts LIMIT 1");
+        check(only_warns, "SELECT count(*) FROM " + converting + " WHERE x > 0 AND n > 5");
+        check(only_warns, "SELECT count(*) FROM " + converting + " v JOIN u ON u.n = v.n WHERE x > 0");
+    }
 }

@@ -2,7 +2,9 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "binder/draws.h"
 #include "binder/tokens.h"
+#include "pushdown/detail/any_order.h"
 #include "pushdown/detail/pushed_statement.h"
 #include "pushdown/detail/value_risks.h"
 #include "syntax/parser.h"
@@ -21,19 +23,14 @@ constexpr std::size_t merged_uses_max = 4;   // uses of one WITH table; each use
 using MergedScope = QueryNames::Scope;
 using MergedColumn = QueryNames::Column;
 
-bool calls_function(const syntax::Expr& part, bool (*test)(const types::Function&)) {
-    const types::Function* function =
-        part.kind == syntax::Kind::call ? types::find_function(part.text, part.args.size()) : nullptr;
-    return function != nullptr && test(*function);
-}
-
 bool has_node(const syntax::Select& select, const std::function<bool(const syntax::Expr&)>& test) {
     return std::ranges::any_of(parts_of(select), [&test](ScanNode part) { return contains(*part, test); });
 }
 
 bool aggregates_rows(const syntax::Expr& part) {
-    return part.over == nullptr &&
-           calls_function(part, [](const types::Function& row) { return row.kind == types::Kind::aggregate; });
+    const types::Function* function =
+        part.kind == syntax::Kind::call ? types::find_function(part.text, part.args.size()) : nullptr;
+    return function != nullptr && function->kind == types::Kind::aggregate && part.over == nullptr;
 }
 
 bool makes_groups(const syntax::Select& select) {
@@ -143,8 +140,9 @@ class SubqueryMerger {
 
     std::string_view check_clauses() const {
         if (query_.selects.size() > 1) return "it has UNION, INTERSECT or EXCEPT";
-        if (select_.is_distinct || query_.limit != nullptr || !query_.order_by.empty())
-            return "it has DISTINCT, ORDER BY or LIMIT";
+        if (select_.is_distinct || query_.limit != nullptr) return "it has DISTINCT or LIMIT";
+        if (!query_.order_by.empty() && !ignores_order(tree_, names_, reader_))
+            return "it has ORDER BY, and the result may depend on that order";
         if (source_.common != nullptr && source_.common->is_materialized.value_or(false)) return "it is MATERIALIZED";
         if (is_shared() && (select_.from.size() > 1 || names_.uses_of(*source_.common) > merged_uses_max))
             return "it is read several times";
@@ -224,7 +222,7 @@ class SubqueryMerger {
         return reads;
     }
 
-    // ---- Errors and warnings
+    // ---- Errors
 
     // Whether `test` reads no column except the event time. A scan skips files by such a condition, whether the
     // subquery is merged or not.
@@ -252,10 +250,10 @@ class SubqueryMerger {
             return is_risky(select.where) || std::ranges::any_of(select.from, is_risky, &syntax::Table::on);
         };
         const bool groups = makes_groups(reader_.select);
+        const bool is_result = &reader_.query == &statement_.root;
         // If this is false, a scan may skip rows that cannot be within a LIMIT, or that have no join partner.
-        const bool reads_all_rows = groups || (&reader_.query == &statement_.root && reader_.limit == nullptr);
-        constexpr std::string_view of_condition =
-            "a condition can fail or warn, and the scan would skip some of its rows";
+        const bool reads_all_rows = groups || (is_result && reader_.limit == nullptr);
+        constexpr std::string_view of_condition = "a condition can fail, and the scan would skip some of its rows";
         if ((is_join() || !reads_all_rows || is_shared()) &&
             (has_risky_condition(select_) || has_risky_condition(reader_.select)))
             return of_condition;
@@ -268,9 +266,10 @@ class SubqueryMerger {
         const bool can_repeat = !is_join() || (groups && runs_before_first_row(statement_, outer_));
         // SQLite computes all columns of a subquery that it materializes, including unused ones.
         const bool is_kept = is_shared() || is_optional();
+        // SQLite too computes the items only for the rows that may be within the statement's LIMIT.
         if ((is_kept && std::ranges::any_of(select_.items, is_risky, &syntax::Item::value)) ||
-            ((!reads_all_rows || !can_repeat) && std::ranges::any_of(reader_.nodes, is_risky)))
-            return "a column can fail or warn, and the scan would compute it for other rows";
+            (((!groups && !is_result) || !can_repeat) && std::ranges::any_of(reader_.nodes, is_risky)))
+            return "a column can fail, and the scan would compute it for other rows";
         return {};
     }
 
@@ -452,10 +451,7 @@ class SubqueryMerger {
 
 // Returns why no subquery of the statement can be merged, or an empty string if merging may be tried.
 std::string_view why_none_merges(const syntax::Tree& tree) {
-    const auto is_chance = [](const syntax::Expr& part) {
-        return calls_function(part, [](const types::Function& row) { return row.flows == types::Flows::chance; });
-    };
-    if (std::ranges::any_of(tree.exprs, is_chance)) return "the query has random values";
+    if (std::ranges::any_of(tree.exprs, is_chance_call)) return "the query has random values";
     // Merging could change which collation wins: that of a subquery's column ranks below an explicit COLLATE, but above
     // an expression without one.
     const auto is_collate = [](const syntax::Expr& part) { return part.kind == syntax::Kind::collate; };

@@ -10,10 +10,12 @@
 // - on the nullable side of a join, only stored columns are read, and the conditions move into ON;
 // - the query has no random values, so an expression may be computed any number of times.
 //
-// A subquery is not merged if the merged plan could skip an event for which an expression may fail or warn
-// (value_risks.h). Only a warning about a group that LIMIT drops can be lost. The merged plan may evaluate more than
-// the original, such as an aggregate's argument before a join. So its errors and warnings are checked against the
-// unmerged plan: see Pushdown::is_merged.
+// A subquery is not merged if the merged plan could skip an event for which an expression may fail
+// (value_risks.h), except for the items of rows beyond the statement's LIMIT. A warning can only be lost for a value
+// that the result does not depend on. The merged plan may evaluate more than the original, such as an aggregate's
+// argument before a join. So its errors and warnings are checked against the unmerged plan: see Pushdown::is_merged.
+//
+// The subquery's ORDER BY is dropped if the reader's result does not depend on it (any_order.h).
 //
 // Conditions are copied whole and in their order, which keeps the guards of a token's query. A customer's filter is
 // not in the text at all.

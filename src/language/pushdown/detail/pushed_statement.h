@@ -87,7 +87,7 @@ class SubqueryPlanner {
     };
     struct Taken {
         enum class Kind : std::uint8_t { value, set, joined } kind;
-        const syntax::Query* query;
+        const syntax::Query* query;  // null: `table` is a stored one
         std::string name;
         std::string reading = {};  // of a value or a set: the SQL in its place
         const syntax::Table* table = nullptr;
@@ -100,7 +100,12 @@ class SubqueryPlanner {
     bool can_take(const syntax::Query& query) const;
     const Taken* take_operand(Taken::Kind kind, const syntax::Query& query);
     bool is_own(ScanNode value, const syntax::Table& table) const;
-    std::vector<Hint> hints_of(const syntax::Table& table) const;
+    std::vector<Hint> hints_of(const syntax::Table& table, const std::vector<ScanNode>& tests) const;
+    bool is_large_stream(const syntax::Table& table) const;
+    bool is_worth_hashing(const syntax::Table& table) const;
+    bool seems_tiny(const syntax::Table& table, bool is_read_apart = false, std::size_t depth = 0) const;
+    bool can_index(ScanNode key, ScanNode sought) const;
+    std::optional<std::vector<Hint>> unindexed_keys(const ScannedSelect& select, const syntax::Table& table) const;
     bool can_join(const ScannedSelect& select, const syntax::Table& table, Affinities& computed) const;
     bool can_share(const ScannedSelect& select, const QueryNames::Column& column) const;
     void give_affinities(const ScannedSelect& select, const Affinities& computed);

@@ -1,11 +1,13 @@
 // A subquery that runs as a statement of its own fills a table, which the outer statement reads in its place. So a scan
 // can have its value or its keys before SQLite asks, and a join can keep its rows in a hash table where SQLite would
-// make no index: behind RIGHT, FULL and ASOF.
+// make no index: behind RIGHT, FULL and ASOF, on an expression, and where it takes a side for tiny. A stored table can
+// take the subquery's part.
 //
 // Its rows are computed once and kept. An ASOF JOIN finds its partner in them through store/detail/value_ranges.h.
+#include "binder/draws.h"
 #include "binder/tokens.h"
 #include "pushdown/detail/pushed_statement.h"
-#include "types/functions.h"
+#include "pushdown/detail/value_risks.h"
 #include "types/words.h"
 
 #include <algorithm>
@@ -16,7 +18,8 @@ namespace {
 
 constexpr std::size_t taken_subqueries_max = 16;
 constexpr std::size_t affinity_depth_max = 24;
-constexpr std::size_t join_hints_max = 12;  // SQLite leaves out the checks of only 16 arguments
+constexpr std::size_t join_hints_max = 12;    // SQLite leaves out the checks of only 16 arguments
+constexpr std::int64_t hashed_rows_min = 64;  // a smaller table is read again sooner
 
 bool keeps_right_rows(const syntax::Table& table) {
     return table.join == syntax::Join::right || table.join == syntax::Join::full;
@@ -45,9 +48,7 @@ std::string Affinity::given_to(const std::string& column) const {
 SubqueryPlanner::SubqueryPlanner(const PushedStatement& statement) : statement_(statement), names_(statement.names) {
     // A table of ours has no collations, and a WITH that two statements read is computed twice.
     may_take_ = std::ranges::none_of(statement.tree.exprs, [](const syntax::Expr& part) {
-        const types::Function* function =
-            part.kind == syntax::Kind::call ? types::find_function(part.text, part.args.size()) : nullptr;
-        return part.kind == syntax::Kind::collate || (function != nullptr && function->flows == types::Flows::chance);
+        return part.kind == syntax::Kind::collate || is_chance_call(part);
     });
 }
 
@@ -108,11 +109,8 @@ const SubqueryPlanner::Taken* SubqueryPlanner::take_operand(Taken::Kind kind, co
 ScanConstants SubqueryPlanner::take_constants() {
     ScanConstants constants;
     for (const QueryNames::Scope& scope : names_.scopes()) {
-        const bool has_scan = std::ranges::any_of(scope.from.tables, [this](const syntax::Table* table) {
-            const std::optional<TableShape>& shape = names_.source_of(*table).shape;
-            const auto stream = shape ? statement_.catalog.stream(shape->name) : std::nullopt;
-            return stream && !stream->is_small;
-        });
+        const bool has_scan =
+            std::ranges::any_of(scope.from.tables, [this](const auto* table) { return is_large_stream(*table); });
         if (!has_scan || scope.select.where == nullptr) continue;
         walk(*scope.select.where, [&](const syntax::Expr& part) {
             // SQLite reads x IN ((SELECT ...)) as x IN (SELECT ...).
@@ -143,8 +141,9 @@ bool SubqueryPlanner::is_own(ScanNode value, const syntax::Table& table) const {
            !contains(*value, [this](const syntax::Expr& part) { return statement_.is_unstable_call(part); });
 }
 
-// Returns what the conditions of ON say about the partners of a row.
-std::vector<SubqueryPlanner::Hint> SubqueryPlanner::hints_of(const syntax::Table& table) const {
+// Returns what the conditions say about the partners of a row.
+std::vector<SubqueryPlanner::Hint> SubqueryPlanner::hints_of(const syntax::Table& table,
+                                                             const std::vector<ScanNode>& tests) const {
     const auto is_known_before = [&](ScanNode value) {
         return contains(*value, [](const syntax::Expr& part) { return part.kind == syntax::Kind::column; }) &&
                !contains(*value, [&](const syntax::Expr& part) {
@@ -166,7 +165,7 @@ std::vector<SubqueryPlanner::Hint> SubqueryPlanner::hints_of(const syntax::Table
             is_known_before(hint.other))
             hints.push_back(hint);
     };
-    for (const ScanNode test : conjuncts(table.on)) {
+    for (const ScanNode test : tests) {
         const ScanNode negated = negated_unless_null(statement_.tree, test);
         const ScanNode comparison = negated != nullptr ? negated : test;
         const std::vector<ScanNode> sides = operands_of(comparison);
@@ -183,6 +182,92 @@ std::vector<SubqueryPlanner::Hint> SubqueryPlanner::hints_of(const syntax::Table
         return hint.lets_nulls_pass && !is_own(scan_node(scan_node(hint.test->args[0])->args[0]), table);
     });
     return hints;
+}
+
+bool SubqueryPlanner::is_large_stream(const syntax::Table& table) const {
+    const std::optional<TableShape>& shape = names_.source_of(table).shape;
+    const auto stream = shape ? statement_.catalog.stream(shape->name) : std::nullopt;
+    return stream && !stream->is_small;
+}
+
+// Of a stored table. A stream has a hash table of its own.
+bool SubqueryPlanner::is_worth_hashing(const syntax::Table& table) const {
+    const std::optional<TableShape>& shape = names_.source_of(table).shape;
+    return shape && !statement_.catalog.stream(shape->name) &&
+           statement_.catalog.stored_rows(shape->name).value_or(0) >= hashed_rows_min;
+}
+
+// SQLite 3.40 expects only a few rows of a SELECT that reads groups and stays apart, as one with window functions does.
+// It then indexes neither side of a join. Recurses through subqueries.
+bool SubqueryPlanner::seems_tiny(const syntax::Table& table, bool is_read_apart, std::size_t depth) const {
+    const QueryNames::Source& source = names_.source_of(table);
+    if (source.query == nullptr || source.query->selects.size() > 1 || depth > affinity_depth_max) return false;
+    const syntax::Select& select = *source.query->selects[0];
+    const auto has_window = [](ScanNode part) { return contains(*part, &syntax::Expr::over); };
+    is_read_apart = is_read_apart || std::ranges::any_of(parts_of(select), has_window);
+    if (!select.group_by.empty()) return is_read_apart;
+    is_read_apart = is_read_apart || select.is_distinct || source.query->limit != nullptr ||
+                    (source.common != nullptr && names_.uses_of(*source.common) > 1);
+    return std::ranges::any_of(tables_of(select.from), [&](const syntax::Table* inner) {
+        return seems_tiny(*inner, is_read_apart, depth + 2 * select.from.size());
+    });
+}
+
+// Whether SQLite can make an index of `key` to find the rows in which it equals `sought`.
+bool SubqueryPlanner::can_index(ScanNode key, ScanNode sought) const {
+    const QueryNames::Column *column = names_.column_of(*key), *other = names_.column_of(*sought);
+    if (column == nullptr || affinity_of(*column) != Affinity()) return column != nullptr;
+    // A computed column must stay one, and the comparison must not convert it.
+    const syntax::Query& query = *names_.source_of(*column->table).query;
+    const QueryNames::Scope& scope = *names_.scope_of(*query.selects[0]);
+    const auto output = names_.output_of(scope.select, names_.place_of(*column));
+    const bool is_flattened = scope.select.group_by.empty() && !scope.select.is_distinct && query.limit == nullptr &&
+                              output && output->column == nullptr;
+    return !is_flattened && (other == nullptr || affinity_of(*other) == Affinity());
+}
+
+// Returns the equalities that join the table to earlier ones, if SQLite would compare all pairs of rows for them. USING
+// needs no hints.
+std::optional<std::vector<SubqueryPlanner::Hint>> SubqueryPlanner::unindexed_keys(const ScannedSelect& select,
+                                                                                  const syntax::Table& table) const {
+    const std::vector<syntax::Table>& tables = select.select.from;
+    const PushdownCatalog& catalog = statement_.catalog;
+    // The scan of a stream may look the table up, which is faster still (lookups.h).
+    if (catalog.allows_lookups &&
+        std::ranges::any_of(tables, [this](const auto& one) { return is_large_stream(one); }) &&
+        std::ranges::any_of(select.nodes, [this](ScanNode node) {
+            return node->over == nullptr && statement_.is_unstable_call(*node);
+        }))
+        return std::nullopt;
+    const bool is_left = table.join == syntax::Join::left;
+    const bool has_tiny = std::ranges::any_of(tables, [this](const auto& one) { return seems_tiny(one); });
+    const auto is_subquery = [this](const syntax::Table& one) { return names_.source_of(one).query != nullptr; };
+    if (!table.using_columns.empty() || table.is_natural)
+        return has_tiny && is_subquery(table) && (is_left || is_subquery(tables[0]))
+                   ? std::optional(std::vector<Hint>())
+                   : std::nullopt;
+    const std::vector<ScanNode> tests = PushedStatement::restricting(select, table);
+    std::vector<Hint> keys = hints_of(table, tests);
+    std::erase_if(keys,
+                  [](const Hint& key) { return key.orders != PushedScan::Condition::equal || key.lets_nulls_pass; });
+    const auto finds_rows = [&](ScanNode key, ScanNode sought) {
+        const syntax::Table* owner = names_.table_of(*key);
+        return owner != nullptr &&
+               (is_large_stream(*owner) || (can_index(key, sought) && !(has_tiny && is_subquery(*owner))));
+    };
+    for (const Hint& key : keys)
+        if (finds_rows(key.own, key.other) || (!is_left && finds_rows(key.other, key.own))) return std::nullopt;
+    // A hint is computed before the other conditions of a LEFT JOIN, which may guard a cast against its warning.
+    const bool may_be_guarded = is_left && std::ranges::any_of(tests, [&](ScanNode test) {
+                                    const syntax::Table* read = names_.table_of(*test);
+                                    return read != nullptr && read != &table;
+                                });
+    ValueRisks risks(names_);
+    std::erase_if(keys, [&](const Hint& key) {
+        return risks.is_risky(*key.own) || risks.is_risky(*key.other) ||
+               (may_be_guarded && names_.column_of(*key.other) == nullptr);
+    });
+    return keys.empty() ? std::nullopt : std::optional(std::move(keys));
 }
 
 // Says whether USING treats a computed column as it does a stored one without a type. Only text would convert one.
@@ -204,8 +289,9 @@ bool SubqueryPlanner::can_share(const ScannedSelect& select, const QueryNames::C
 
 bool SubqueryPlanner::can_run_apart(const syntax::Table& table) const {
     const QueryNames::Source& source = names_.source_of(table);
+    if (std::ranges::count(taken_, &table, &Taken::table) > 0) return false;
     if (source.query == nullptr) return may_take_ && source.shape;
-    if (!can_take(*source.query) || std::ranges::count(taken_, &table, &Taken::table) > 0) return false;
+    if (!can_take(*source.query)) return false;
     const auto is_of_root = [this](const syntax::CommonTable* common) {
         return !names_.is_recursive(*common) &&
                find_named(statement_.root.with, common->name, &syntax::CommonTable::name) == common;
@@ -218,12 +304,12 @@ bool SubqueryPlanner::can_run_apart(const syntax::Table& table) const {
 bool SubqueryPlanner::can_join(const ScannedSelect& select, const syntax::Table& table, Affinities& computed) const {
     const QueryNames::Source& source = names_.source_of(table);
     const FromColumns& from = source.scope->from;
-    if (source.query == nullptr || source.scope->may_have_other_columns || !can_run_apart(table)) return false;
+    if (source.scope->may_have_other_columns || !can_run_apart(table)) return false;
     Affinities own;
     for (const QueryNames::Column& column : from.columns) {
         if (column.table != &table) continue;
         const std::optional<Affinity> affinity = affinity_of(column);
-        if (!affinity || from.find(column.name, &table) != &column) return false;
+        if (!affinity || column.is_hidden || from.find(column.name, &table) != &column) return false;
         if (affinity->kind == Affinity::Kind::stored) continue;
         const bool may_be_meant = std::ranges::any_of(names_.references(), [&column](const auto& entry) {
             return entry.second.scope == nullptr && same_word(entry.first->path.back().text, column.name);
@@ -293,16 +379,17 @@ void SubqueryPlanner::take_joined() {
         if (!select) continue;
         Affinities computed;
         for (const syntax::Table& table : scope.select.from) {
-            if (names_.source_of(table).query == nullptr) continue;
-            std::vector<Hint> hints = hints_of(table);
-            const bool is_slow = std::ranges::any_of(hints, &Hint::lets_nulls_pass) ||
-                                 (keeps_right_rows(table) && (!hints.empty() || select->shares_names));
-            if (!is_slow || !can_join(*select, table, computed)) continue;
+            if (names_.source_of(table).query == nullptr && !is_worth_hashing(table)) continue;
+            std::optional<std::vector<Hint>> hints = hints_of(table, conjuncts(table.on));
+            const bool is_slow = std::ranges::any_of(*hints, &Hint::lets_nulls_pass) ||
+                                 (keeps_right_rows(table) && (!hints->empty() || select->shares_names));
+            if (!is_slow) hints = unindexed_keys(*select, table);
+            if (!hints || !can_join(*select, table, computed)) continue;
             // SQLite moves these into the subquery where it can.
             std::vector<ScanNode> conditions = PushedStatement::restricting(*select, table);
             std::erase_if(conditions, [&](ScanNode test) { return !is_own(test, table); });
             taken_.push_back({Taken::Kind::joined, names_.source_of(table).query,
-                              concat(pushed_prefix, "subquery ", taken_.size()), "", &table, std::move(hints),
+                              concat(pushed_prefix, "subquery ", taken_.size()), "", &table, std::move(*hints),
                               std::move(conditions)});
         }
         if (!computed.empty()) give_affinities(*select, computed);
@@ -317,7 +404,7 @@ PushedSubquery SubqueryPlanner::joined_subquery(const Taken& taken, std::vector<
     const syntax::Tree& tree = statement_.tree;
     const syntax::Table& table = *taken.table;
     PushedSubquery out{taken.name};
-    if (table.query == nullptr || !names_.commons_around(*taken.query).empty())
+    if (taken.query != nullptr && (table.query == nullptr || !names_.commons_around(*taken.query).empty()))
         out.sql = text_of({statement_.root.span.first, statement_.root.selects[0]->span.first}, edits) + " ";
     out.sql += "SELECT *";
     for (const Hint& hint : taken.hints) {
@@ -352,13 +439,14 @@ std::vector<PushedSubquery> SubqueryPlanner::finish(std::vector<Edit>& edits) {
         edits.push_back(
             replacing(tree, taken.table->span,
                       quoted_name(taken.name) + (needs_alias ? " AS " + quoted_name(taken.table->name) : "")));
-        if (taken.hints.empty()) continue;
-        std::string hints = ")";
-        for (std::size_t i = 0; i < taken.hints.size(); ++i)
-            append_all(hints, " AND ", quoted_name(concat(taken.name, " hint ", i)), " MATCH (",
-                       text_of(taken.hints[i].other->span, replaced), ")");
-        const std::size_t begin = tree.begin(taken.table->on->span), end = tree.end(taken.table->on->span);
-        hinted.insert(hinted.end(), {{Edit::Order::closes, begin, begin, "("}, {Edit::Order::closes, end, end, hints}});
+        for (std::size_t i = 0; i < taken.hints.size(); ++i) {
+            const Hint& hint = taken.hints[i];
+            const std::size_t begin = tree.begin(hint.test->span), end = tree.end(hint.test->span);
+            const std::string match = concat(") AND ", quoted_name(concat(taken.name, " hint ", i)), " MATCH (",
+                                             text_of(hint.other->span, replaced), ")");
+            hinted.insert(hinted.end(),
+                          {{Edit::Order::closes, begin, begin, "("}, {Edit::Order::closes, end, end, match}});
+        }
     }
     edits.insert(edits.end(), hinted.begin(), hinted.end());
     edits.insert(edits.end(), item_edits_.begin(), item_edits_.end());
@@ -366,7 +454,9 @@ std::vector<PushedSubquery> SubqueryPlanner::finish(std::vector<Edit>& edits) {
     std::erase_if(edits, [this](const Edit& edit) {
         return edit.order == Edit::Order::names && std::ranges::count(item_edits_, edit.from, &Edit::to) > 0;
     });
-    std::ranges::stable_sort(taken_, {}, [this](const Taken& taken) { return names_.rank_of(*taken.query); });
+    std::ranges::stable_sort(taken_, {}, [this](const Taken& taken) {
+        return taken.query == nullptr ? 0 : names_.rank_of(*taken.query) + 1;
+    });
     std::vector<PushedSubquery> all;
     for (const Taken& taken : taken_) {
         if (taken.kind == Taken::Kind::joined) {

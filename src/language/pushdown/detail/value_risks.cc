@@ -12,11 +12,17 @@ namespace {
 
 // These functions return one of their arguments.
 constexpr std::string_view choosing_functions = "coalesce ifnull greatest least min max nullif likely unlikely";
-// These functions accept any value, without a conversion that could fail or warn.
+// These functions accept any value, without a conversion that could fail.
 constexpr std::string_view tolerant_functions =
     "iif count typeof length lower upper trim ltrim rtrim substr substring instr replace concat concat_ws starts_with "
     "ends_with first last arg_min arg_max mode url_host url_path url_parameter json_valid weir_left weir_right "
     "weir_json_key weir_json_like weir_json_number weir_json_order weir_json_value";
+// These casts make NULL of a bad value, and at most warn of it.
+constexpr std::string_view lenient_casts =
+    "weir_boolean weir_boolean_quietly weir_date weir_date_quietly weir_decimal weir_exact weir_exact_quietly "
+    "weir_exact_cast weir_exact_cast_quietly weir_exact_member weir_exact_member_quietly weir_integer "
+    "weir_interval_quietly weir_number weir_number_quietly weir_time_of_day weir_time_of_day_quietly "
+    "weir_try_timestamp weir_try_timestamp_quietly weir_us_try weir_us_try_quietly weir_uuid";
 // These functions accept any text as their first argument. Their other arguments can be invalid.
 constexpr std::string_view text_searching_functions =
     "split_part regexp_like regexp_extract regexp_replace weir_has_text weir_has_any_text weir_has_word";
@@ -117,9 +123,9 @@ bool ValueRisks::takes_safely(const syntax::Expr& value, std::size_t argument, H
     if (value.kind != syntax::Kind::call) return true;
     const std::string& name = value.text;
     if (types::has_word(choosing_functions, name) || types::has_word(tolerant_functions, name)) return true;
-    if (types::has_word(text_searching_functions, name)) return argument == 0;
+    if (types::has_word(lenient_casts, name) || types::has_word(text_searching_functions, name)) return argument == 0;
     if (holds == Holds::time_text) return types::has_word(time_text_functions, name);
-    if (types::has_word("weir_milliseconds weir_exact_cast chr lpad rpad", name)) return false;
+    if (types::has_word("weir_milliseconds chr lpad rpad", name)) return false;
     return holds == Holds::number || (holds == Holds::decimal && name.starts_with("weir_exact"));
 }
 

@@ -1,4 +1,4 @@
-// Finds the expressions that may fail or warn, depending on the values in their rows. Private to pushdown/.
+// Finds the expressions that may fail, depending on the values in their rows. Private to pushdown/.
 //
 // The analysis is conservative: a function that is not known to be safe for its arguments is a risk. Limits on the size
 // of a text or a number are ignored.
