@@ -157,6 +157,10 @@ class TimeShapes {
         if (node->is_call("max") && shapes.size() == 2 && shapes[0].form == TimeForm::milliseconds &&
             shapes[1].form == TimeForm::milliseconds)
             return shifted_clock(shapes[0], TimeForm::milliseconds, shapes[1].grain_ms, shapes[1].reach_ms);
+        // A TIMESTAMP(6) is shifted as a TIMESTAMP, and then gets its last three digits back.
+        if (node->is_call("weir_us_restore") && shapes.size() == 2 && shapes[0].form == TimeForm::milliseconds &&
+            shapes[1].form == TimeForm::microseconds)
+            return converted_clock(shapes[0], TimeForm::milliseconds, TimeForm::microseconds);
         const auto is_clock = [](const TimeShape& shape) { return shape.form != TimeForm::steps; };
         const auto clock = std::ranges::find_if(shapes, is_clock);
         const auto is_constant = [](const TimeShape& shape) { return shape.steps_ms() == 0; };
