@@ -72,3 +72,11 @@ def test_unindexed_joins_move_no_key_that_can_fail_or_is_guarded() -> None:
             _, rows, error, doubts = outcome(server, query)
             assert (len(rows), error) == (1, None), query
             assert (is_hashed(server, query), "oops" in str(doubts)) == (hashed, warns), query
+
+
+def test_unindexed_joins_compute_no_column_that_is_not_read() -> None:
+    with Server() as server:
+        load(server)
+        server.sql("CREATE VIEW typed AS SELECT code::int AS n, ('x' || code)::numeric AS bad FROM users")
+        query = "SELECT count(*) > 0 FROM typed a JOIN typed b ON a.n = b.n"
+        assert is_hashed(server, query) and outcome(server, query)[1:] == ([[1]], None, [])

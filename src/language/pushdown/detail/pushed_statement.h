@@ -109,6 +109,7 @@ class SubqueryPlanner {
     bool can_join(const ScannedSelect& select, const syntax::Table& table, Affinities& computed) const;
     bool can_share(const ScannedSelect& select, const QueryNames::Column& column) const;
     void give_affinities(const ScannedSelect& select, const Affinities& computed);
+    std::string read_columns(const syntax::Table& table) const;
     std::string text_of(TokenSpan span, std::vector<Edit>& edits) const;
     PushedSubquery joined_subquery(const Taken& taken, std::vector<Edit>& edits) const;
 

@@ -4,6 +4,7 @@
 // take the subquery's part.
 //
 // Its rows are computed once and kept. An ASOF JOIN finds its partner in them through store/detail/value_ranges.h.
+#include "base/text.h"
 #include "binder/draws.h"
 #include "binder/tokens.h"
 #include "pushdown/detail/pushed_statement.h"
@@ -400,13 +401,37 @@ std::string SubqueryPlanner::text_of(TokenSpan span, std::vector<Edit>& edits) c
     return apply_edits(statement_.sql, statement_.tree.begin(span), statement_.tree.end(span), edits).sql;
 }
 
+// Returns the items that give the table's columns. One that nothing reads is NULL, so that it cannot fail or warn.
+std::string SubqueryPlanner::read_columns(const syntax::Table& table) const {
+    const QueryNames::Scope& scope = *names_.source_of(table).scope;
+    const auto is_star_of_it = [&](const syntax::Item& item) {
+        return item.value == nullptr && (item.table.empty() || same_word(item.table.back().text, table.qualifier()));
+    };
+    if (std::ranges::any_of(scope.select.items, is_star_of_it) ||
+        std::ranges::any_of(scope.select.from, &syntax::Table::is_natural))
+        return "*";
+    std::vector<std::string> items;
+    for (const QueryNames::Column& column : scope.from.columns) {
+        if (column.table != &table) continue;
+        const auto may_read = [&column](const auto& entry) {
+            return entry.second.scope == nullptr ? same_word(entry.first->path.back().text, column.name)
+                                                 : std::ranges::count(entry.second.columns, &column) > 0;
+        };
+        const auto shares = [&column](const syntax::Table& one) { return find_named(one.using_columns, column.name); };
+        const bool is_read =
+            std::ranges::any_of(names_.references(), may_read) || std::ranges::any_of(scope.select.from, shares);
+        items.push_back(concat(is_read ? "" : "NULL AS ", quoted_name(column.name)));
+    }
+    return join_with(items, ", ");
+}
+
 PushedSubquery SubqueryPlanner::joined_subquery(const Taken& taken, std::vector<Edit>& edits) const {
     const syntax::Tree& tree = statement_.tree;
     const syntax::Table& table = *taken.table;
     PushedSubquery out{taken.name};
     if (taken.query != nullptr && (table.query == nullptr || !names_.commons_around(*taken.query).empty()))
         out.sql = text_of({statement_.root.span.first, statement_.root.selects[0]->span.first}, edits) + " ";
-    out.sql += "SELECT *";
+    out.sql += "SELECT " + read_columns(table);
     for (const Hint& hint : taken.hints) {
         const std::string_view own = tree.text(hint.own->span);
         if (hint.lets_nulls_pass)
