@@ -27,8 +27,10 @@ using sql::Join;
 
 Status check_source(const record::Stream& source, std::int64_t position) {
     if (!source.is_table()) return {};
-    return refusal_at(position, source.name + (source.view ? " is a view" : " is a table") +
-                                    ", and FROM needs a stream here: JOIN it, or read it in CREATE MATERIALIZED VIEW");
+    return refusal_at(position,
+                      source.name + (source.view ? " is a view" : " is a table") +
+                          ", and FROM needs a stream here: JOIN it, or read it in CREATE MATERIALIZED VIEW. To copy "
+                          "its rows once, create a table with a PRIMARY KEY, and fill it with INSERT ... SELECT");
 }
 
 Result<record::StreamPtr> source_of(const sql::FlowQuery& query, const sql::FindStream& find) {

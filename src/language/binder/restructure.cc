@@ -7,6 +7,7 @@
 #include "binder/clauses/gap_filling.h"
 #include "binder/clauses/metric_rates.h"
 #include "binder/clauses/spellings.h"
+#include "binder/draws.h"
 #include "binder/edits.h"
 #include "binder/from_columns.h"
 #include "binder/tokens.h"
@@ -370,7 +371,7 @@ class Step {
         std::size_t place = 0;
         for (const syntax::Item& item : select_.items) {
             const auto reads_row = [](const Expr& part) {
-                return part.kind == syntax::Kind::column || part.query != nullptr;
+                return part.kind == syntax::Kind::column || part.query != nullptr || is_chance_call(part);
             };
             const auto reads_group = [](const Expr& part) {
                 return is_aggregate_call(part) || part.over != nullptr || part.is_call("grouping");

@@ -33,8 +33,7 @@ constexpr Advice advice_rows[] = {
     {"date_add date_sub dateadd adddays subtractdays", a_function, "ts + INTERVAL '1 day'"},
     {"timestampdiff timestamp_diff", a_function, "date_diff('second', b, a)", "The earlier time comes first"},
     {"now64 mz_now", a_function, "now()"},
-    {") overlaps", "OVERLAPS", "a < ts + INTERVAL '1 day' AND ts < b",
-     "That compares the period from a to b with the day that begins at ts"},
+    {") overlaps", "OVERLAPS", "start1 < end2 AND start2 < end1"},
     {"year to|day to|hour to|minute to", "a range of an interval's fields", "INTERVAL '1 day 2 hours'"},
     // Series and metrics
     {"earliest", a_function, "first(x, ts)"},
@@ -54,6 +53,8 @@ constexpr Advice advice_rows[] = {
     {"to_number", a_function, "regexp_replace(price, '[^0-9.-]', '', 'g')::numeric",
      "It reads a decimal point, and drops other separators and currency signs"},
     {"regexp_match", a_function, "substring(s FROM '([a-z]+)')", "It gives the first group of the match", only_own},
+    {"array_append ( ...", "array_append()", "json_insert(doc -> 'items', '$[#]', x)", "An array is JSON here",
+     only_own},
     {"regexp_match ( ...", "regexp_match()", "substring(s FROM '([a-z]+)')", "It gives the first group of the match",
      only_own},
     {"regexp_matches", a_function, "FROM t, json_each(regexp_extract_all(s, '[a-z]+'))",
@@ -64,9 +65,11 @@ constexpr Advice advice_rows[] = {
      "The pattern matches the parts. The result is a JSON array without empty parts"},
     {"similar to|similar _ escape|not similar", "SIMILAR TO", "s ~ '^(ab|cd).*$'", "LIKE also works"},
     {"placing _ from", "overlay()", "substr(s, 1, 1) || 'new' || substr(s, 5)"},
+    {"gen_random_uuid uuid_generate_v4", a_function, "lower(hex(randomblob(16)))",
+     "That gives 32 random hexadecimal digits"},
     {"multiif", a_function, "CASE WHEN x > 1 THEN 'many' ELSE 'one' END"},
-    {"between symmetric", "BETWEEN SYMMETRIC", "2 BETWEEN least(x, y) AND greatest(x, y)"},
-    {"between asymmetric", "BETWEEN ASYMMETRIC", "2 BETWEEN x AND y"},
+    {"between symmetric", "BETWEEN SYMMETRIC", "ts BETWEEN least(a, b) AND greatest(a, b)"},
+    {"between asymmetric", "BETWEEN ASYMMETRIC", "ts BETWEEN a AND b"},
     // Arrays and JSON
     {"any", a_function, "x IN (1, 2)", "For one value of a group, write min(x)", only_own},
     {"unnest jsonb_array_elements json_array_elements arrayjoin", a_function, "FROM t, json_each(doc -> 'items')", "",
@@ -75,10 +78,12 @@ constexpr Advice advice_rows[] = {
     {"array_append", a_function, "json_insert(doc -> 'items', '$[#]', x)", "An array is JSON here", only_own},
     {"string_to_array", a_function, "regexp_extract_all(s, '[^,]+')",
      "The pattern matches the parts. The result is a JSON array without empty parts", only_own},
+    {":: _ []|as _ []", "the type of an array", "json_array(x, y)", "An array is JSON here", only_own},
     {"text::array", a_function, "string_to_array(trim(list, '{}'), ',')::int[]", "", only_port},
-    {"jsonb_set", a_function, "json_set(doc, '$.a', 2)", "It also creates the missing objects of the path"},
-    {"jsonb-key", a_function, "json_remove(doc, '$.a')", "", only_port},
-    {") as _ ( _ name|) _ ( _ name", "an alias with the types of columns",
+    {"jsonb_set", a_function, "json_set(doc, '$.a', 'true'::jsonb)",
+     "Without the cast, the value is a string. The missing objects of the path are created"},
+    {"jsonb-key", a_function, "json_remove(doc, '$.a')"},
+    {") as _ ( _ name|) _ ( _ name", "jsonb_to_recordset(), or another alias with the types of columns,",
      "SELECT (e.value ->> 'n')::int AS n FROM t, jsonb_array_elements(doc -> 'rows') AS e"},
     {"( variadic|, variadic", "VARIADIC", "concat(x, y)", "Each element is an argument of its own"},
     {") . *", "(x).*", "t.*", "", only_port},
@@ -128,8 +133,8 @@ bool begins_with_form(std::span<const Token> tokens, std::string_view form) {
     for (const Token& token : tokens) {
         const std::string_view word = take_part(form, ' ');
         if (word.empty() || word == "...") return true;
-        const bool is_it = token.is_name() ? word == "name" || same_word(token_value(token), word) : token.is(word);
-        if (!is_it && word != "_") return false;
+        const bool is_its_name = token.is_name() && (word == "name" || same_word(token_value(token), word));
+        if (!is_its_name && word != token.text && word != "_") return false;
     }
     return false;
 }

@@ -27,6 +27,7 @@ ROWS = """INSERT INTO t VALUES
 KEYED = "CREATE TABLE u (id INTEGER PRIMARY KEY); INSERT INTO u VALUES (1), (2)"
 OWN, PORT, BOTH = ("own",), ("port",), ("own", "port")
 VALUE = "SELECT {} FROM t"
+PERIODS = "SELECT {} FROM (SELECT a AS start1, b AS end1, ts AS start2, ts + INTERVAL '1 day' AS end2 FROM t) p"
 METRICS = "FROM prometheus_metrics"
 GAPS = "FROM t WHERE ts >= '2026-03-04 10:00Z' AND ts < '2026-03-04 13:00Z' GROUP BY"
 HOURS = "generate_series(timestamptz '2026-03-04 10:00Z', '2026-03-04 12:00Z', '1 hour')"
@@ -54,7 +55,7 @@ CASES = [
     value("addDays(ts, 1)", "ts + '1 day'"),
     value("timestampdiff('second', b, a)", "extract(epoch FROM a - b)"),
     Case("SELECT mz_now()", "SELECT true", "SELECT {} > TIMESTAMP '2026-01-01'"),
-    value("(a, b) OVERLAPS (ts, ts + INTERVAL '1 day')"),
+    Case(PERIODS.format("(start1, end1) OVERLAPS (start2, end2)"), around=PERIODS),
     Case(VALUE.format("ts + INTERVAL '1 2' DAY TO HOUR"), around=VALUE.format("ts + {}")),
     value("earliest(x)", "(array_agg(x ORDER BY ts))[1]"),
     value("latest(x)", "(array_agg(x ORDER BY ts DESC))[1]"),
@@ -81,8 +82,8 @@ CASES = [
     value("s SIMILAR TO '(ab|cd)%'"),
     value("overlay(s PLACING 'new' FROM 2 FOR 3)"),
     value("multiIf(x > 1, 'many', 'one')", "CASE WHEN x > 1 THEN 'many' ELSE 'one' END"),
-    value("2 BETWEEN SYMMETRIC x AND y"),
-    value("2 BETWEEN ASYMMETRIC x AND y"),
+    value("ts BETWEEN SYMMETRIC b AND a"),
+    value("ts BETWEEN ASYMMETRIC a AND b"),
     value("any(x)", "x = ANY (ARRAY[1, 2])", OWN),
     Case("CREATE STREAM d AS SELECT x FROM t WHERE arrayJoin(doc) > 1",
          "SELECT jsonb_array_elements(doc -> 'items') FROM t", "SELECT value {}", OWN),
@@ -90,8 +91,11 @@ CASES = [
     value("array_append(doc -> 'items', x)", "(doc -> 'items') || to_jsonb(x)", OWN),
     value("string_to_array(s, ',')", ports=OWN),
     value("list::int[]", ports=PORT),
-    value("jsonb_set(doc, '{a}', '2')"),
-    value("doc - 'a'", ports=PORT),
+    value("jsonb_set(doc, '{a}', 'true')"),
+    value("doc - 'a'"),
+    Case("SELECT gen_random_uuid()", "SELECT 32", "SELECT length({})"),
+    value("concat(x, y)::int[]::text[]", "json_build_array(x, y)", OWN),
+    value("array_append(ARRAY[1], x)", "(doc -> 'items') || to_jsonb(x)", OWN),
     Case("SELECT n FROM t, jsonb_to_recordset(doc -> 'rows') AS r(n int)", around="{}"),
     value("concat(VARIADIC ARRAY[x, y])"),
     Case("SELECT (t).* FROM (SELECT x, y FROM t) t", around="SELECT {} FROM (SELECT x, y FROM t) t", ports=PORT),
@@ -123,6 +127,8 @@ REWRITTEN = [
     "string_to_array(trim(list, '{}'), ',')::int[], string_to_array(nullif(day, '2026-03-01'), '-')::numeric[]",
     "array_agg(x ORDER BY id)::text[], array_agg(day ORDER BY id)::date[]",
     "date_trunc('hour', b - a), date_trunc('day', a - b), date_trunc('minute', a - b)",
+    "ARRAY[s]::varchar(2)[], '{abc}'::varchar(2)[], '{ab}'::varchar(2)[], ARRAY[x / 8.0]::numeric(5, 2)[]",
+    "date_trunc('day', age(b, '2024-12-31Z'))::text, date_trunc('year', age(b, '2024-12-31Z'))::text",
     "percentile_cont(ARRAY[0.25, 0.5]) WITHIN GROUP (ORDER BY x)",
     "percentile_disc(ARRAY[0.25, 0.9]) WITHIN GROUP (ORDER BY x DESC)",
     "percentile_cont(ARRAY[0.5]) WITHIN GROUP (ORDER BY x) FILTER (WHERE x > 9)",
@@ -161,7 +167,8 @@ def both_servers() -> Any:
 @pytest.mark.costly
 def test_advice_gives_postgresql_s_result() -> None:
     def own_refusal(statement: str) -> str:
-        return str(json.loads(server.sql_answer(statement)[2]).get("detail"))
+        answer = json.loads(server.sql_answer(statement)[2])
+        return str(answer.get("detail") or next(text for text in answer["warnings"] if ": write " in text))
 
     def on_port(statement: str) -> Any:
         cursor = session.execute(statement)
@@ -192,6 +199,7 @@ def test_advice_for_keys_works() -> None:
         assert "as INTEGER, and send its values" in failure(session, "CREATE TABLE k (id serial PRIMARY KEY)")
         insert = "INSERT INTO u VALUES (2), (3) ON CONFLICT {} DO NOTHING"
         assert "as in ON CONFLICT (id)" in failure(session, insert.format("ON CONSTRAINT u_pkey"))
+        assert "fill it with INSERT ... SELECT" in failure(session, "CREATE TABLE copied AS SELECT * FROM u")
         session.execute(insert.format("(id)"))
         assert server.sql("SELECT id FROM u ORDER BY 1") == [[1], [2], [3]]
 
@@ -216,6 +224,12 @@ def test_advice_on_two_conversions_of_a_zone() -> None:
             notices.clear()
             session.execute(VALUE.format(item))
             assert ["leave out the first conversion" in notice for notice in notices] == [True] * warns, item
+        for query in ("SELECT {} FROM (SELECT ts AT TIME ZONE 'UTC' AS u FROM t) s",
+                      "WITH a AS (SELECT ts AT TIME ZONE 'UTC' AS v FROM t), b AS (SELECT v AS u FROM a) "
+                      "SELECT {} FROM (SELECT * FROM b) s"):
+            notices.clear()
+            session.execute(query.format(local.format("u")))
+            assert local.format("write x") in notices[0], query
         meant = oracle.execute(VALUE.format(twice.format("ts::timestamp"))).fetchall()
         assert session.execute(VALUE.format(local.format("ts"))).fetchall() == meant
 

@@ -14,6 +14,7 @@ QUERIES = [
     "SELECT count(*) = count(DISTINCT r) FROM (SELECT {r} AS r FROM {t}, two GROUP BY 1) s",
     "SELECT count(*) = count(DISTINCT r) FROM (SELECT {r} AS r, count(*) FROM {t} GROUP BY r) s",
     "SELECT count(*) = count(DISTINCT r) FROM (SELECT {r} + 1 AS r, count(*) FROM {t} GROUP BY {r}) s",
+    "SELECT count(*) > 90 AND count(*) = count(DISTINCT r) FROM (SELECT {r} AS r, count(*) FROM {t} GROUP BY ALL) s",
     "SELECT max(r) < 50 FROM (SELECT {r} AS r FROM {t} GROUP BY {r} HAVING {r} < 50) s",
     "SELECT max(r) < 10 FROM (SELECT {r} AS r FROM {t} ORDER BY {r} LIMIT 20) s",
     "SELECT count(*) = count(DISTINCT r) FROM (SELECT DISTINCT ON ({r}) {r} AS r, id FROM {t}) s",

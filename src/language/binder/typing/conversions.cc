@@ -13,6 +13,7 @@
 #include "record/exact_number.h"
 #include "record/json_look_up.h"
 #include "record/time.h"
+#include "syntax/advice.h"
 #include "types/functions.h"
 
 #include <algorithm>
@@ -352,6 +353,7 @@ class Conversions {
         for (const Term& term : terms)
             values.push_back(term.value);
         arithmetic(node, values);
+        const bool reads_document = !typed_.is_early() && node.is(Op::subtract) && values[0]->type.is(of::json);
         if (node.has_given_type) {
             for (Node* term : values)
                 to_number(*term);
@@ -373,7 +375,12 @@ class Conversions {
             }
             // Text that is compared with a time is converted or refused later, in comparisons.cc.
             const auto is_stamp = [](const Node* value) { return value->type.is_time(); };
-            if (term->kind == Kind::string && !record::parse_time(term->text) && std::ranges::none_of(values, is_stamp))
+            if (term->kind == Kind::string && reads_document && !record::parse_time(term->text) &&
+                !record::ExactNumber::parse(trimmed(term->text)))
+                typed_.warn(WarningCode::mixed_types,
+                            "a key cannot be subtracted from JSON: " + advice_on("jsonb-key", syntax::Dialect::weir));
+            else if (term->kind == Kind::string && !record::parse_time(term->text) &&
+                     std::ranges::none_of(values, is_stamp))
                 check_number(*term);
             to_number(*term, true);
         }

@@ -2,6 +2,7 @@
 // the ones whose name, type or meaning is another in PostgreSQL.
 #include "base/ascii.h"
 #include "base/check.h"
+#include "base/number_text.h"
 #include "binder/draws.h"
 #include "pgsql/detail/translator.h"
 #include "record/time.h"
@@ -220,6 +221,13 @@ bool asks_for_zone(std::string_view format) {
     return false;
 }
 
+// Returns the array of what `sql` makes of each element, which it reads as `value`.
+Value with_each_element(const Value& array, Type type, const std::string& sql) {
+    return made(fill("(CASE WHEN $1 IS NOT NULL THEN (SELECT json_group_array($2) FROM $3) END)",
+                     {array.sql, sql, each_element(array)}),
+                type);
+}
+
 // Whether a timestamptz has that type only from a column. In PostgreSQL, the column may be a timestamp.
 bool may_be_declared_without_zone(const Expr& time) {
     const auto is_column = [](const Expr& part) { return part.kind == syntax::Kind::column; };
@@ -297,20 +305,36 @@ Value Translator::converted_array(const Value& value, Type to) {
                            advice_on("text::array", syntax::Dialect::postgres)));
     Value element = from_json("value", element_of(value.type));
     element.token = value.token;
-    return made(fill("(CASE WHEN $1 IS NOT NULL THEN (SELECT json_group_array($2) FROM $3) END)",
-                     {value.sql, convert(element, element_of(to)).sql, each_element(value)}),
-                to);
+    return with_each_element(value, to, convert(element, element_of(to)).sql);
+}
+
+// Applies the length of varchar(n)[], or the digits of numeric(p, s)[], to each element.
+Value Translator::sized_array(const Value& value, const std::vector<std::string>& numbers) {
+    CHECK(!numbers.empty());
+    const Type type = element_of(value.type);
+    const bool is_text = category_of(type) == 'S';
+    const auto fits = [&](const Value& one) {
+        return is_text && one.constant && one.constant->size() <= leading_number<std::size_t>(numbers[0]);
+    };
+    if ((!is_text && type != Type::numeric) || value.sql == "NULL" ||
+        (value.elements && std::ranges::all_of(*value.elements, fits)))
+        return value;
+    return with_each_element(value, value.type,
+                             fill(is_text ? "substr($1, 1, $2)" : "CAST($1 AS NUMERIC($2, $3))",
+                                  {from_json("value", type).sql, numbers[0], numbers.size() > 1 ? numbers[1] : "0"}));
 }
 
 // As in PostgreSQL, a negative interval is cut towards zero.
 Value Translator::truncated_interval(const Value& unit, const Value& interval) {
     const record::Interval size = record::interval_of_unit(unit.constant.value_or("day")).value_or(record::Interval());
-    if (has_months(interval) || size.ms == 0 || size.ms > 86'400'000)
-        return lack(interval.token, "0A000",
-                    "date_trunc() of an interval needs a unit of at most a day, and an interval without months: use "
-                    "extract(month FROM x)");
-    return made(fill("CAST(CAST($1 AS INTEGER) / $2 * $2 AS INTERVAL)", {interval.sql, std::to_string(size.ms)}),
-                Type::interval);
+    if (size.ms > 86'400'000) return lack(unit.token, "0A000", "an interval has no weeks: truncate it to 'day'");
+    const std::string length = std::to_string(size.months + size.ms);
+    if (size.months == 0 && !has_months(interval))
+        return made(fill("CAST(CAST($1 AS INTEGER) / $2 * $2 AS INTERVAL)", {interval.sql, length}), Type::interval);
+    return made(fill(size.months > 0 ? "weir_span(weir_span_months($1) / $2 * $2, 0)"
+                                     : "weir_span(weir_span_months($1), weir_span_rest($1) / $2 * $2)",
+                     {as_span(interval).sql, length}),
+                Type::span);
 }
 
 std::string Translator::printed_call(std::string_view form, const Expr& expr, const Values& args, Scope& scope) {
@@ -401,11 +425,11 @@ Value Translator::at_time_zone(const Expr& written, const Value& time, Value zon
     zone = coerce(zone, Type::text);
     const bool is_utc = has_word("utc etc/utc gmt z", lower_ascii(zone.constant.value_or("")));
     if (time.is_column_in_utc && !is_utc)
-        notice(
+        notice(concat(
             "a column is converted to UTC and then to another zone. Every stored TIMESTAMP is a timestamptz here, also "
             "if it was declared or mirrored as timestamp, so the result is shifted the other way. For the local time, "
-            "leave out the first conversion: write x AT TIME ZONE 'Europe/Berlin'. If both are meant, write "
-            "x::timestamptz");
+            "leave out the first conversion: write x AT TIME ZONE ",
+            zone.constant ? zone.sql : "zone", ". If both are meant, write x::timestamptz"));
     if (time.type == Type::timestamp) return made(utc(time.sql, zone), Type::timestamptz);
     Value shown = made(local(coerce(time, Type::timestamptz).sql, zone), Type::timestamp);
     shown.is_column_in_utc = is_utc && time.type == Type::timestamptz && may_be_declared_without_zone(written);

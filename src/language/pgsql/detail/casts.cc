@@ -224,6 +224,7 @@ Value Translator::cast(const Expr& expr, Scope& scope) {
         expr.cast_form != syntax::CastForm::literal)
         return made("substr(" + value.sql + ", 1, 1)", type);
     if (numbers.empty()) return value;
+    if (is_array(value.type)) return sized_array(value, numbers);
     if (is_moment(type) || type == Type::time || type == Type::interval)
         return with_places(std::move(value), leading_number<std::size_t>(numbers[0]));
     return category_of(type) == 'S' ? made(fill("substr($1, 1, $2)", {value.sql, numbers[0]}), type) : value;

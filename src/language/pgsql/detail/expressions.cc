@@ -293,7 +293,9 @@ Value Translator::column(const Expr& expr, Scope& scope) {
         if (at->is_out_of_reach && !field->value.is_absent)
             return lack(expr.token, "0A000",
                         "a LATERAL subquery is not supported: write a join, or a subquery among the results");
-        return field->value;
+        Value value = field->value;
+        value.is_column_in_utc = value.type == Type::timestamp && std::ranges::count(results_in_utc_, field->name) > 0;
+        return value;
     }
     if (!table_row(expr, scope).empty()) return lack(expr.token, "0A000", std::string(no_rows_as_values));
     if (types_) return made("NULL", has_word("window_start window_end", name) ? Type::timestamptz : Type::unknown);

@@ -106,6 +106,7 @@ std::string Selected::sql() const {
 
 void Translator::settle(Selected& selected) {
     for (Field& item : selected.items) {
+        if (item.value.is_column_in_utc) results_in_utc_.push_back(item.name);
         if (item.value.type == Type::unknown) item.value = convert(item.value, Type::text);
         if (has_months(item.value)) item.value = as_span(item.value);
     }
@@ -320,7 +321,8 @@ Selected Translator::select(const syntax::Select& select, const syntax::Query* s
     if (select.is_distinct || !keys.empty()) out.head += keys.empty() ? "DISTINCT " : "DISTINCT ON (" + keys + ") ";
     if (!scope.returned.empty() && !groups_returned && (scope.has_aggregate || !select.group_by.empty()))
         lack(select.span.first, "0A000",
-             "a function that returns rows is not supported beside aggregates: call it in FROM");
+             "a function that returns rows is not supported beside aggregates: call it in FROM. If it takes an "
+             "aggregate, compute that in a subquery, as in FROM (SELECT array_agg(x) AS a FROM t) s, unnest(s.a)");
     if (!tables.is_empty) return out;
     lack_ = lack_before;
     if (scope.has_aggregate && select.group_by.empty()) return out;  // one row, of no rows

@@ -320,6 +320,7 @@ class Translator {
     std::string printed_call(std::string_view form, const Expr& expr, const Values& args, Scope& scope);
     std::optional<Value> array_call(const Expr& expr, const Values& args, Scope& scope);
     Value converted_array(const Value& value, Type to);
+    Value sized_array(const Value& value, const std::vector<std::string>& numbers);
     Value truncated_interval(const Value& unit, const Value& interval);
     Value format(const Expr& expr, const Values& args);
     Value at_time_zone(const Expr& written, const Value& time, Value zone);
@@ -344,6 +345,7 @@ class Translator {
     const syntax::Query* root_ = nullptr;       // null: the statement is a change
     std::optional<ExpressionTypes> types_;      // only in types_of()
     std::map<std::size_t, std::size_t> draws_;  // see binder/draws.h
+    std::vector<std::string> results_in_utc_;   // names of the results of subqueries that have Value::is_column_in_utc
     std::vector<Signal> signals_;
     std::vector<std::string> notices_;
     bool reads_streams_ = false;
