@@ -9,11 +9,12 @@ tests_per_core=4  # A system test waits for three quarters of its time.
 usage() {
   cat <<'TEXT'
 usage: packaging/compile.sh [--beside-tests] FOLDER TARGET...
-       packaging/compile.sh --jobs | --test-jobs
+       packaging/compile.sh --jobs | --test-jobs | --free-mb
 
   --beside-tests  at the lowest priority, and with memory left for running tests
   --jobs          only print the number of jobs, or fail if the memory is too small for one
   --test-jobs     only print how many system tests can run at a time
+  --free-mb       only print how much memory is free, within the limits of a container
 
 BUILD_JOBS=N sets the number of jobs, whatever memory is free.
 TEXT
@@ -115,6 +116,7 @@ killed+='|^virtual memory exhausted|^(cc1plus|LLVM ERROR): out of memory'
 reserved_mb=0
 case "${1:-}" in
   --jobs) count_jobs 0; exit ;;
+  --free-mb) free_mb; exit ;;
   --test-jobs) count_test_jobs; exit ;;
   --beside-tests) reserved_mb=$(($(count_test_jobs) * test_mb)); renice -n 19 -p $$ >/dev/null || true; shift ;;
   -h | --help) usage; exit 0 ;;

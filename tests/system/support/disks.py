@@ -1,5 +1,7 @@
 """Small disks that fill up, flipped bytes, and what `weir doctor` says of a data directory."""
 import contextlib
+import fcntl
+import functools
 import glob
 import json
 import os
@@ -11,10 +13,24 @@ from support import harness
 from support.harness import Skip, wait_for
 
 
+@functools.cache
+def wait_for_memory():
+    """Small disks are in memory, so only one test for each 2 GB may have some. Its turn ends with its process."""
+    if harness.RUN_FOLDER is None:
+        return
+    free_mb = int(subprocess.check_output([os.path.join(harness.ROOT, "packaging", "compile.sh"), "--free-mb"]))
+    turns = os.open(os.path.join(harness.RUN_FOLDER, "disks"), os.O_RDWR | os.O_CREAT)
+    for turn in range(1, free_mb // 2000):
+        with contextlib.suppress(OSError):
+            return fcntl.lockf(turns, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, turn)
+    fcntl.lockf(turns, fcntl.LOCK_EX, 1, 0)
+
+
 @contextlib.contextmanager
 def small_disk(size):
     if os.geteuid() != 0:
         raise Skip("mounting a small file system needs root")
+    wait_for_memory()
     point = tempfile.mkdtemp(prefix="weir-full-")
     if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=" + size, "tmpfs", point],
                       capture_output=True).returncode != 0:
