@@ -107,6 +107,10 @@ constexpr Advice advice_rows[] = {
      "WITH RECURSIVE r(n, path) AS (SELECT 1, '/1/' UNION ALL SELECT n % 3 + 1, path || (n % 3 + 1) || '/' FROM r "
      "WHERE strpos(path, '/' || (n % 3 + 1) || '/') = 0) SELECT n FROM r ORDER BY path",
      "The path gives the order, and ends a cycle"},
+    {"select public . name (|, public . name (|( public . name (|where public . name (|and public . name (",
+     "a function of the schema public", "string_agg(s, ', ' ORDER BY s)",
+     "That is an example. There are no user-defined functions, so put what yours computes in its place. For a function "
+     "of an extension, leave out the schema"},
     // Statements
     {"( insert into|( delete from|( update _ set", "a change within a query", "DELETE FROM u WHERE id = 1",
      "Each change is a statement of its own"},

@@ -100,6 +100,7 @@ CASES = [
     value("concat(VARIADIC ARRAY[x, y])"),
     Case("SELECT (t).* FROM (SELECT x, y FROM t) t", around="SELECT {} FROM (SELECT x, y FROM t) t", ports=PORT),
     Case("SELECT * FROM ROWS FROM (unnest(ARRAY[1, 2]), unnest(ARRAY[3]))", around="SELECT * {}", ports=PORT),
+    value("public.group_concat(s)", "string_agg(s, ', ' ORDER BY s)"),
     value("percentile_cont(ARRAY[0.5]) WITHIN GROUP (ORDER BY x)",
           "percentile_cont(0.5) WITHIN GROUP (ORDER BY x)", OWN),
     Case("SELECT rollup(y) FROM t", "SELECT y, count(*) FROM t GROUP BY ROLLUP (y)", "{}", OWN),
