@@ -126,7 +126,7 @@ def test_stream_joins_advised_forms_mean_what_was_refused():
                  "VALUES ('north', 4), ('south', 7)"),
                 ("SELECT time_bucket('5', cust) AS b, count(*) AS n FROM o GROUP BY 1", "floor(x / 500.0) * 500",
                  "SELECT floor(cust / 5.0) * 5 AS b, count(*) AS n FROM o GROUP BY 1", "VALUES (0, 4), (5, 1)"),
-                (tags.format("regexp_matches(sku, '#[a-z]+', 'g')"), "regexp_extract_all(text, pattern)",
+                (tags.format("regexp_matches(sku, '#[a-z]+', 'g')"), "json_each(regexp_extract_all(",
                  tags.format("regexp_extract_all(sku, '#[a-z]+')"), "VALUES ('#a', 2), ('#b', 1)")]):
             assert words in refusal(server, f"CREATE MATERIALIZED VIEW v AS {refused}")[0], refused
             create(server, f"v{number}", advised)
