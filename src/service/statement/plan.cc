@@ -335,6 +335,11 @@ class Planner {
         std::vector<std::string> readers;
         for (const PipelineObject& other : TRY(stored_objects(context_)))
             if (std::ranges::count(other.reads, object.key()) > 0) readers.push_back(other.name);
+        // A stored view has copies of the plain views that it reads, so only the file shows that it needs them.
+        for (const Goal& other : goals_)
+            if (!other.is_dropped && std::ranges::count(other.object->reads, object.key()) > 0 &&
+                std::ranges::count(readers, other.object->name) == 0)
+                readers.push_back(other.object->name);
         if (!readers.empty())
             return make_error(Errc::conflict, "it is read by ", join_with(readers, ", "),
                               ": drop or change what reads it in the same plan");

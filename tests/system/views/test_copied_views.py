@@ -74,6 +74,7 @@ def test_copied_views_respect_keys_and_customers() -> None:
         assert ops.sql("SELECT customer_column FROM sys.customer_access WHERE name = 'shop_m'") == [["org"]]
 
 
+@pytest.mark.hurried
 def test_copied_views_follow_their_plain_views_in_a_plan() -> None:
     script = ";\n".join((TOTALS + " FROM RETAINED", OUTER, STAGED, STREAM))
     with Server() as server:
@@ -81,6 +82,8 @@ def test_copied_views_follow_their_plain_views_in_a_plan() -> None:
         server.sql(EVENTS)
         assert applies(server, script) == []
         matches_its_definitions(server)
+        without_outer = edited(script, OUTER + ";", "")
+        refuses(server, without_outer, "outer_view", "it is read by totals", "--allow-drop", "outer_view")
         assert applies(server, edited(script, "> 1", "> 0")) == ["alter staged", "rebuild totals"]
         assert totals(server) == {"a": 30, "b": 30}
         server.sql("ALTER STREAM s SET RETAIN 1ms")
