@@ -157,6 +157,12 @@ class Differences {
             add(expr, "drops the fraction, and does not round", concat("(", text(*expr.args[0]), ")::bigint"));
     }
 
+    // Returns what gives PostgreSQL's result for a ->>.
+    std::string member_as_text(const Expr& expr) const {
+        return concat("CASE json_type(", text(*expr.args[0]), " -> ", text(*expr.args[1]),
+                      ") WHEN 'true' THEN 'true' WHEN 'false' THEN 'false' ELSE (", text(expr), ")::text END");
+    }
+
     void check_text(const Expr& expr) {
         if (expr.is(Op::concat) || (expr.kind == Kind::cast && detail::category_of(type_of(expr)) == 'S'))
             for (const Expr* part : expr.args)
@@ -166,7 +172,7 @@ class Differences {
         if ((expr.is_call("min") || expr.is_call("max")) && expr.args.size() == 1 &&
             expr.args[0]->bare().is(Op::member_value))
             add(expr, "compares numbers as numbers, and not as text",
-                concat(expr.text, "((", text(*expr.args[0]), ")::text)"));
+                concat(expr.text, '(', member_as_text(expr.args[0]->bare()), ')'));
         if (!expr.is(Op::like)) return;
         const Expr& pattern = expr.args[1]->bare();
         if (pattern.kind != Kind::string) return add(expr, "ignores letter case", "it with ~ and a regular expression");
@@ -191,18 +197,16 @@ class Differences {
             detail::has_word("varchar char character", expr.type->word))
             add(expr, "does not shorten the text",
                 concat("substr(", text(*expr.args[0]), ", 1, ", expr.type->numbers[0], ")"), false);
-        // A comparison or a cast reads a boolean as PostgreSQL does, and json_type() is the advice below.
+        // A comparison or a cast reads a boolean as PostgreSQL does. check_text() advises on min() and max(), and
+        // json_type() is the advice itself.
         const auto converts = [this](const Expr& outer) {
             return outer.is(Op::equal) || outer.is(Op::not_equal) || outer.is(Op::is) || outer.is(Op::member_value) ||
-                   outer.kind == Kind::in_list ||
+                   outer.kind == Kind::in_list || outer.is_call("min") || outer.is_call("max") ||
                    (outer.kind == Kind::cast && !detail::has_word("text varchar", outer.type->word));
         };
         const auto asks_type = [](const Expr& other) { return other.is_call("json_type"); };
         if (expr.is(Op::member_value) && !is_operand_of(expr, converts) && std::ranges::none_of(tree_.exprs, asks_type))
-            add(expr, "gives 1 or 0 if the member is true or false",
-                concat("CASE json_type(", text(*expr.args[0]), " -> ", text(*expr.args[1]),
-                       ") WHEN 'true' THEN 'true' WHEN 'false' THEN 'false' ELSE (", text(expr), ")::text END"),
-                false);
+            add(expr, "gives 1 or 0 if the member is true or false", member_as_text(expr), false);
     }
 
     void check_zone(const Expr& expr) {

@@ -24,6 +24,9 @@ QUERIES = (
     "('0' || id || ':15')::time + '1 hour' u FROM s",
     "SELECT x::date a, x::timestamp::date b, to_char(x::timestamp, 'DD HH24') c, extract(hour FROM x::timestamp) d "
     "FROM (VALUES ('2024-03-10T02:00:00Z'), ('2024-03-11 01:00+03'), ('2024-03-12 01:00 UTC')) v (x)",
+    "SELECT x::timestamp AT TIME ZONE 'UTC' a, x::timestamp AT TIME ZONE 'Asia/Tokyo' b, x::timestamp::text c "
+    "FROM (VALUES ('2024-03-10T02:30:00Z'), ('2024-07-01 12:00')) v (x)",
+    "SELECT id, date '19970101' AS d FROM s WHERE at >= '20240309'",
     "SELECT * FROM (SELECT id, k FROM s) a (x, y) UNION ALL SELECT 0.5, 'z'", "VALUES (1, 1.5), (2, NULL)", "TABLE s")
 
 
@@ -81,6 +84,7 @@ def test_postgres_views_have_the_types_of_their_results() -> None:
         assert through_view == direct
         assert "is JSON" in notices_of(session, "CREATE VIEW parts AS SELECT string_to_array('a,b', ',') AS p")
         assert "UTC to every reader" in notices_of(session, "CREATE VIEW z AS SELECT to_char(at, 'HH24 TZ') FROM s")
+        assert "UTC to every reader" in notices_of(session, "CREATE VIEW y AS SELECT to_char(at, 'HH24 tz') FROM s")
         assert rows(session, "SELECT unnest(p) FROM parts") == [("a",), ("b",)]
 
 

@@ -430,7 +430,8 @@ Value Translator::at_time_zone(const Expr& written, const Value& time, Value zon
             "if it was declared or mirrored as timestamp, so the result is shifted the other way. For the local time, "
             "leave out the first conversion: write x AT TIME ZONE ",
             zone.constant ? zone.sql : "zone", ". If both are meant, write x::timestamptz"));
-    if (time.type == Type::timestamp) return made(utc(time.sql, zone), Type::timestamptz);
+    if (time.type == Type::timestamp)
+        return made(utc(time.as_local_time.empty() ? time.sql : time.as_local_time, zone), Type::timestamptz);
     Value shown = made(local(coerce(time, Type::timestamptz).sql, zone), Type::timestamp);
     shown.is_column_in_utc = is_utc && time.type == Type::timestamptz && may_be_declared_without_zone(written);
     return shown;

@@ -399,7 +399,10 @@ Value Translator::as_text(const Value& value) {
     if (category_of(value.type) == 'S') return as("$1");
     if (value.type == Type::boolean) return as("(CASE $1 WHEN 1 THEN 'true' WHEN 0 THEN 'false' END)");
     if (value.type == Type::bytea) return as("('\\x' || CASE WHEN $1 IS NOT NULL THEN lower(hex($1)) END)");
-    if (value.type == Type::timestamp) return made(fill(clock, {on_readers_clock(value.sql)}), Type::text);
+    if (value.type == Type::timestamp) {
+        const std::string& time = value.as_local_time.empty() ? value.sql : value.as_local_time;
+        return made(fill(clock, {on_readers_clock(time)}), Type::text);
+    }
     if (value.type == Type::timestamptz) {
         const std::string shown = on_readers_clock(local(value.sql)),
                           minutes = fill("((epoch_ms($1) - epoch_ms($2)) / 60000)", {shown, value.sql});
@@ -504,7 +507,9 @@ std::optional<std::int64_t> Translator::time_of(std::string_view text, Type type
     const std::size_t zone_at = zone_position(text);
     const std::string zone = zone_at < text.size() ? std::string(text.substr(zone_at)) : session_.time_zone;
     const std::string_view wall = trimmed(text.substr(0, zone_at));
-    std::optional<std::int64_t> ms = record::parse_time_literal(wall);
+    const bool is_compact_date = wall.size() == 8 && is_digits(wall);  // 19970101
+    std::optional<std::int64_t> ms = record::parse_time_literal(
+        is_compact_date ? concat(wall.substr(0, 4), '-', wall.substr(4, 2), '-', wall.substr(6)) : std::string(wall));
     if (!ms && !number_from<double>(wall)) ms = record::parse_time(wall);
     if (!ms || !record::is_calendar_time(*ms)) return std::nullopt;
     if (type == Type::date) return ms;

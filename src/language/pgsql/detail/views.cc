@@ -57,7 +57,7 @@ bool converts_column_twice(const syntax::Tree& tree, const Expr& expr) {
 bool formats_zone(const Expr& expr) {
     if (!expr.is_call("to_char") || expr.args.size() != 2) return false;
     const std::string& format = expr.args[1]->text;
-    return format.find("TZ") != std::string::npos || format.find("OF") != std::string::npos;
+    return lower_ascii(format).find("tz") != std::string::npos || format.find("OF") != std::string::npos;
 }
 
 bool reads_session(const Expr& expr) {
