@@ -1052,7 +1052,7 @@ class Parser {
             if (node.kind == Kind::attribute) {
                 node.text = name();
             } else {
-                node.args.push_back(expression());
+                if (!sees(":")) node.args.push_back(expression());
                 if (sees(":")) fail(at_, "a slice of an array is not supported", Reason::unsupported_syntax);
                 expect("]");
             }
