@@ -225,7 +225,7 @@ export function ShareDialog({ name, of, customer, close }: { name: string; of: D
     made.value = link(`${dashboardPath(name)}?link=${(parse(await ask("POST")) as { link: string }).link}`);
     return staysOpen;
   };
-  const token = JSON.stringify({ dashboard: name, customers: [customer], origins: ["https://YOUR_SITE"] });
+  const token = JSON.stringify({ dashboard: name, customers: [customer], origins: [`${location.protocol}//YOUR_SITE`] });
   return (
     <Dialog title={customer ? `Share with customer ${customer}` : "Share with a link"} onClose={dismiss}>
       <div class="form">
