@@ -5,13 +5,13 @@
 #
 # Without PART, all parts run. A part that fails is reported, and the others still run. --quick uses small sizes, which
 # only show that each part works. README.md says what must be installed. This is not a test.
-# A part that compares with another system runs three times, and then prints the median and the range of each number.
+# A part that compares two systems or protocols runs three times, and then prints the median and the range of each number.
 # BEFORE names an earlier program, which the parts kafka and tables also measure.
 # Exit code 1: a part failed, or missed a target of its own.
 set -u -o pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 parts=(ingest latency search failover kafka queries tpch peers_1 peers_3 flows tables tls formats connectors)
-beside_peers=(kafka queries tpch peers_1 peers_3 connectors)
+repeated=(kafka queries tpch peers_1 peers_3 tls connectors)
 
 quick=
 weir=$here/../../build/release/weir
@@ -72,30 +72,40 @@ part_latency() {
     run env ROWS=idle_and_cold_start,first_200_with_a_gigabyte_of_log "$here/table.sh" $quick "$weir"
 }
 
-# Measures a new server in batches and with single events. The arguments are the server's environment.
-ingest_into_server() {
-    local url trust=() server
+# Prints the rate of a new server. The arguments are http or https, and then those of `weir bench ingest`.
+rate_over() {
+    local url trust=() certificate=() server code
+    if [ "$1" = https ]; then
+        trust=(--ca server.crt) certificate=(WEIR_TLS_CERT_FILE=server.crt WEIR_TLS_KEY_FILE=server.key)
+    fi
     : > server.log
-    env "$@" "$weir" serve --data tls-data --http 127.0.0.1:0 > server.log 2>&1 &
+    env "${certificate[@]}" "$weir" serve --data tls-data --http 127.0.0.1:0 > server.log 2>&1 &
     server=$!
     until grep -q 'ready in' server.log; do
-        kill -0 $server 2> /dev/null || { cat server.log; return 1; }
+        kill -0 $server 2> /dev/null || { cat server.log >&2; return 1; }
         sleep 0.1
     done
     url=$(grep -Eo 'https?://127\.0\.0\.1:[0-9]+' server.log | head -n 1)
-    [[ $url != https* ]] || trust=(--ca server.crt)
-    run bench events_per_s ingest --server "$url" "${trust[@]}" --events "$(size 1000000 20000)"
-    run bench events_per_s ingest --server "$url" "${trust[@]}" --batch 1 --connections 64 --events "$(size 100000 2000)"
+    bench events_per_s ingest --server "$url" "${trust[@]}" "${@:2}" | tr -cd 0-9
+    code=$?
     kill $server
     wait $server
     rm -rf tls-data
+    sync
+    return $code
+}
+
+https_beside_http() { # options of `weir bench ingest`
+    local plain encrypted
+    plain=$(rate_over http "$@") && encrypted=$(rate_over https "$@") || return
+    awk -v a="$plain" -v b="$encrypted" 'BEGIN { printf "HTTP %d events/s, HTTPS %d events/s, ratio %.2f\n", a, b, b / a }'
 }
 
 part_tls() {
-    run openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost \
-        -addext subjectAltName=IP:127.0.0.1 -out server.crt -keyout server.key -batch
-    run ingest_into_server
-    run ingest_into_server WEIR_TLS_CERT_FILE=server.crt WEIR_TLS_KEY_FILE=server.key
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost \
+        -addext subjectAltName=IP:127.0.0.1 -out server.crt -keyout server.key -batch 2> /dev/null
+    run https_beside_http --events "$(size 10000000 20000)"
+    run https_beside_http --batch 1 --connections 64 --events "$(size 600000 2000)"
 }
 
 part_connectors() {
@@ -136,7 +146,7 @@ for part in "${chosen[@]}"; do
     printf '\n==== %s ====\n' "$part"
     sync # so that a part does not wait for the writes of the one before
     began=$SECONDS has_failed=0
-    if [[ " ${beside_peers[*]} " == *" $part "* ]]; then run_three_times "$part"; else "part_$part"; fi
+    if [[ " ${repeated[*]} " == *" $part "* ]]; then run_three_times "$part"; else "part_$part"; fi
     echo "==== $part took $((SECONDS - began)) s ===="
     [ $has_failed = 0 ] || failed+=("$part")
 done
