@@ -119,6 +119,12 @@ def test_postgres_dialect_does_not_call_a_local_time_utc() -> None:
         assert session.execute(question.format('HH24 "of" DD')).fetchall() == [("11 of 01",)]
 
 
+def test_postgres_dialect_gives_the_seconds_of_a_time_as_an_integer() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        question = "SELECT unixepoch(t), unixepoch(t) / 2, unixepoch(t::date) FROM (SELECT %s::timestamptz AS t) one"
+        assert session.execute(question, ["2024-02-29 01:00:01Z"]).fetchall() == [(1709168401, 854584200, 1709164800)]
+
+
 def test_postgres_dialect_takes_long_arrays_as_parameters() -> None:
     """Together the values have more bytes than a statement may have."""
     ids = [str(uuid.UUID(int=i)) for i in range(3000)]

@@ -92,6 +92,7 @@ def test_postgres_views_have_the_types_of_their_results() -> None:
         assert "is JSON" in notices_of(session, "CREATE VIEW parts AS SELECT string_to_array('a,b', ',') AS p")
         assert "UTC to every reader" in notices_of(session, "CREATE VIEW z AS SELECT to_char(at, 'HH24 TZ') FROM s")
         assert "UTC to every reader" in notices_of(session, "CREATE VIEW y AS SELECT to_char(at, 'HH24 tz') FROM s")
+        assert "zone of each reader" in notices_of(session, "CREATE VIEW x AS SELECT datetime(at) FROM s")
         assert rows(session, "SELECT unnest(p) FROM parts") == [("a",), ("b",)]
 
 

@@ -16,7 +16,7 @@ namespace detail {
 namespace {
 
 // Our own functions that count in UTC in a query on the port, and in the reader's zone in a view.
-constexpr std::string_view zoned_functions = "bucket date_diff datediff strftime time_bucket_gapfill today";
+constexpr std::string_view zoned_functions = "bucket date_diff datediff datetime strftime time_bucket_gapfill today";
 
 bool has_sum(const syntax::Tree& tree) {
     return std::ranges::any_of(tree.exprs, [](const Expr& expr) { return expr.is_call("sum"); });
