@@ -31,7 +31,12 @@ void check(const Frame& frame, std::size_t columns) {
             if (const auto hello = read_hello(frame.body)) require(body_of(hello_frame(hello.value())) == frame.body);
             return;
         case FrameType::query:
-            if (const auto query = read_query(frame.body)) require(body_of(query_frame(query.value())) == frame.body);
+            // Any byte but 0 is true, and unknown flags are ignored, so only the second writing must repeat the first.
+            if (const auto query = read_query(frame.body)) {
+                const std::string again = query_frame(query.value());
+                require(body_of(again).size() == frame.body.size());
+                require(query_frame(read_query(body_of(again)).value()) == again);
+            }
             return;
         case FrameType::columns:
             if (const auto read = read_columns(frame.body)) require(body_of(columns_frame(read.value())) == frame.body);
