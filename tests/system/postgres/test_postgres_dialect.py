@@ -123,6 +123,8 @@ def test_postgres_dialect_gives_the_seconds_of_a_time_as_an_integer() -> None:
     with PostgresServer() as server, connect(server.postgres) as session:
         question = "SELECT unixepoch(t), unixepoch(t) / 2, unixepoch(t::date) FROM (SELECT %s::timestamptz AS t) one"
         assert session.execute(question, ["2024-02-29 01:00:01Z"]).fetchall() == [(1709168401, 854584200, 1709164800)]
+        for value in ("TIME '01:00'", "INTERVAL '1 hour'"):
+            assert type(session.execute(f"SELECT unixepoch({value})").fetchone()[0]) is int, value
 
 
 def test_postgres_dialect_takes_long_arrays_as_parameters() -> None:

@@ -5,7 +5,7 @@ import pytest
 
 from support.applying import apply, matches_its_definitions
 from support.databases import Postgres
-from support.postgres import PostgresServer, connect, driver, failure, rows
+from support.postgres import PostgresServer, connect, driver, failure, rows, state
 from support.postgres_notices import notices_of
 
 COLUMNS = "id bigint, k text, ms bigint, at timestamptz, props jsonb"
@@ -94,6 +94,23 @@ def test_postgres_views_have_the_types_of_their_results() -> None:
         assert "UTC to every reader" in notices_of(session, "CREATE VIEW y AS SELECT to_char(at, 'HH24 tz') FROM s")
         assert "zone of each reader" in notices_of(session, "CREATE VIEW x AS SELECT datetime(at) FROM s")
         assert rows(session, "SELECT unnest(p) FROM parts") == [("a",), ("b",)]
+
+
+def test_postgres_views_name_each_function_that_differs_for_a_reader_in_another_zone() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        fill(session)
+        session.execute("SET TimeZone = 'America/New_York'")
+        calls = [f"{name}({arguments})" for name, in server.sql("SELECT DISTINCT name FROM sys.functions")
+                 for arguments in ("at", "at, '1d'", "'%H', at", "'day', at, at + interval '3 hours'")]
+        differing = set()
+        for call in calls:
+            query = f"SELECT {call}::text AS result FROM s WHERE id = 1"
+            if state(session, query) is None:
+                notices = notices_of(session, f"CREATE OR REPLACE VIEW v AS {query}")
+                if rows(session, "TABLE v") != rows(session, query):
+                    assert notices, call
+                    differing.add(call.partition("(")[0])
+        assert {"bucket", "datetime", "strftime"} <= differing
 
 
 def test_postgres_views_with_a_local_time_say_how_to_read_it_in_another_zone() -> None:

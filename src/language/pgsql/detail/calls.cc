@@ -158,7 +158,10 @@ Type result_type(const types::Function& function, const Values& args, Type commo
     if (function.name == "sum") return first == Type::int8 ? Type::numeric : is_integer(first) ? Type::int8 : first;
     if (function.name == "avg" && is_integer(first)) return Type::numeric;
     if (has_word("round sign ceil ceiling floor trunc avg mod", function.name) && first == Type::numeric) return first;
-    if (function.name == "unixepoch" && (is_moment(first) || first == Type::time)) return Type::int8;
+    // Whole seconds, which only a number, a text or JSON can hold in its own type.
+    if (function.gives.rule == types::Rule::numeric && category_of(first) != 'N' && category_of(first) != 'S' &&
+        !is_json(first))
+        return Type::int8;
     if (function.gives.rule != types::Rule::fixed) return category_of(first) == 'N' ? Type::float8 : first;
     return function.name == "sign" ? Type::float8 : type_of_column(types::name_of(function.gives.type));
 }
