@@ -25,16 +25,20 @@ std::string_view body_of(const std::string& frame) {
     return std::string_view(frame).substr(5);
 }
 
+// Any byte but 0 is true, and a request has only four flags.
+bool is_read_as(char sent, char written) {
+    return written == sent || (sent != 0 && written == 1) || written == (sent & 0x0f);
+}
+
 void check(const Frame& frame, std::size_t columns) {
     switch (frame.type) {
         case FrameType::hello:
             if (const auto hello = read_hello(frame.body)) require(body_of(hello_frame(hello.value())) == frame.body);
             return;
         case FrameType::query:
-            // Any byte but 0 is true, and unknown flags are ignored, so only the second writing must repeat the first.
             if (const auto query = read_query(frame.body)) {
                 const std::string again = query_frame(query.value());
-                require(body_of(again).size() == frame.body.size());
+                require(std::ranges::equal(frame.body, body_of(again), is_read_as));
                 require(query_frame(read_query(body_of(again)).value()) == again);
             }
             return;

@@ -142,11 +142,10 @@ class SameAnswer(Law):
             return BROKEN, f"only the subject refuses, or a server fails: {subject.error or reference.error}"
         if subject.error:
             return EXCUSED, "a refusal of both"
-        if reference.error:  # See NEEDED_TIMES, SMALL_NUMBERS, SENT_WORDS, SENT_DIGITS and SHIFTED_BY_PARAMETERS.
+        if reference.error:  # See NEEDED_TIMES, SMALL_NUMBERS, SENT_WORDS and SENT_DIGITS.
             has_doubt = subject.codes("doubt") & {"assumed_unit", "unreadable_value", "not_a_number"}
             is_unused = not subject.rows or counts_nothing(subject) and " a time, such as " in reference.error
-            needs_literal = re.search("digits in quotes are neither|is compared with itself", reference.error)
-            if has_doubt or is_unused or needs_literal:
+            if has_doubt or is_unused or "digits in quotes are neither" in reference.error:
                 return EXCUSED, "a refusal of the literal"
             return BROKEN, f"only the reference refuses: {reference.error}"
         if not self.agree(subject, reference):
