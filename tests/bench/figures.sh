@@ -5,13 +5,13 @@
 #
 # Without PART, all parts run. A part that fails is reported, and the others still run. --quick uses small sizes, which
 # only show that each part works. README.md says what must be installed. This is not a test.
-# A part that compares two systems or protocols runs three times, and then prints the median and the range of each number.
+# A part in `repeated` runs three times, and then prints the median and the range of each number.
 # BEFORE names an earlier program, which the parts kafka and tables also measure.
 # Exit code 1: a part failed, or missed a target of its own.
 set -u -o pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 parts=(ingest latency search failover kafka queries tpch peers_1 peers_3 flows tables tls formats connectors)
-repeated=(kafka queries tpch peers_1 peers_3 tls connectors)
+repeated=(ingest latency search kafka queries tpch peers_1 peers_3 tls connectors)
 
 quick=
 weir=$here/../../build/release/weir
@@ -49,7 +49,7 @@ result = json.load(sys.stdin)
 print(", ".join(f"{name} {result[name]:,}" for name in sys.argv[1].split(",")))' "$1" || { cat bench.log; return 1; }
 }
 
-part_ingest() { run "$here/ingest.py" sustained "$weir" --events "$(size 3000000 100000)"; }
+part_ingest() { run "$here/ingest.py" sustained "$weir" --events "$(size 10000000 100000)"; }
 part_search() { run "$here/search.py" "$weir" --lines "$(size 10000000 200000)"; }
 part_kafka() { run env SIZES="events 250" "$here/kafka.sh" $quick "$weir"; }
 part_queries() { run "$here/queries.py" "$weir" --events "$(size 5000000 10000)" --runs "$(size 3 1)"; }
@@ -65,9 +65,9 @@ part_tables() {
 part_formats() { run "$here/dialects.py" "$weir" "$(size 200000 5000)"; }
 
 part_latency() {
-    run bench events_per_s ingest --batch 100 --connections 64 --events "$(size 1000000 20000)"
-    run bench events_per_s ingest --batch 10 --connections 64 --events "$(size 500000 10000)"
-    run bench p50_ms,p99_ms ingest --batch 1 --connections 1 --events "$(size 3000 300)"
+    run bench events_per_s ingest --batch 100 --connections 64 --events "$(size 5000000 20000)"
+    run bench events_per_s ingest --batch 10 --connections 64 --events "$(size 2000000 10000)"
+    run bench p50_ms,p99_ms ingest --batch 1 --connections 1 --events "$(size 30000 300)"
     run bench view_lag_p50_ms,view_lag_p99_ms,events_per_s e2e --rate 100000 --events "$(size 1000000 50000)"
     run env ROWS=idle_and_cold_start,first_200_with_a_gigabyte_of_log "$here/table.sh" $quick "$weir"
 }
@@ -114,7 +114,7 @@ part_connectors() {
     run "$here/alerts.py" "$weir" "$(size 10 2)"
 }
 
-# The ratio to another system can differ by half from one run to the next.
+# A figure can differ by half from one run to the next.
 run_three_times() { # PART
     local number
     for number in 1 2 3; do

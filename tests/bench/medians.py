@@ -37,8 +37,11 @@ def medians(runs: list[list[str]]) -> list[str]:
     def is_in_all(line: str) -> bool:
         return len({count[words_of(line)] for count in counts}) == 1
 
-    shared = zip(*(filter(is_in_all, run) for run in runs))
-    return [combine(list(lines)) for lines in shared] + [
+    lines_like = [collections.defaultdict(list) for _ in runs]  # A sorted table can have another order in each run.
+    for groups, run in zip(lines_like, runs):
+        for line in run:
+            groups[words_of(line)].append(line)
+    return [combine([groups[words_of(line)].pop(0) for groups in lines_like]) for line in runs[0] if is_in_all(line)] + [
         f"RUN {number} DIFFERS: {line}" for number, run in enumerate(runs, 1) for line in run if not is_in_all(line)]
 
 
