@@ -41,7 +41,8 @@ def medians(runs: list[list[str]]) -> list[str]:
     for groups, run in zip(lines_like, runs):
         for line in run:
             groups[words_of(line)].append(line)
-    return [combine([groups[words_of(line)].pop(0) for groups in lines_like]) for line in runs[0] if is_in_all(line)] + [
+    shared = ([groups[words_of(line)].pop(0) for groups in lines_like] for line in runs[0] if is_in_all(line))
+    return [combine(lines) for lines in shared] + [
         f"RUN {number} DIFFERS: {line}" for number, run in enumerate(runs, 1) for line in run if not is_in_all(line)]
 
 
