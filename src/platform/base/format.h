@@ -15,17 +15,20 @@
 namespace weir {
 
 enum class Format : std::uint32_t {
-    v2 = 2,  // everything that version 0.1 reads
-    v3 = 3,  // version 0.2
-    v4 = 4,  // version 0.3
-    v5 = 5,  // version 0.4
-    v6 = 6,  // version 0.5
-    v7 = 7,  // version 0.6
-    v8 = 8,  // version 0.7
-    v9 = 9,  // version 0.8
-    v10 = 10,
+    v2 = 2,    // everything that version 0.1 reads
+    v3 = 3,    // version 0.2
+    v4 = 4,    // version 0.3
+    v5 = 5,    // version 0.4
+    v6 = 6,    // version 0.5
+    v7 = 7,    // version 0.6
+    v8 = 8,    // version 0.7
+    v9 = 9,    // version 0.8
+    v10 = 10,  // version 0.9
+    v11 = 11,
 };
-constexpr Format format_newest = Format::v10;
+constexpr Format format_newest = Format::v11;
+// The last release's. A node opens every older format, but raises it to this one before it serves clients.
+constexpr Format format_served_min = Format::v10;
 
 inline std::string format_text(Format format) {
     return concat("format ", static_cast<std::uint32_t>(format));
