@@ -14,4 +14,102 @@ namespace weir::since {
 
 // Formats up to 10. Only a replay, or something that was stored then, can meet their absence.
 
+// Up to 10: sinks and sources, by the format that they were created in.
+
+// Up to 10: a node's files, and the messages between nodes.
+
+// Up to 10: apply and the planner.
+
+// A new stream compresses its batches with LZ4.
+constexpr Format lz4_streams = Format::v10;
+// A consumer group counts the removed records that its commits skip.
+constexpr Format skipped_offsets = Format::v10;
+
+// Apply records which relations a customer's token may read.
+constexpr Format customer_access = Format::v9;
+
+// A join key with too many pairs keeps the rows that fit, and does not stop its view.
+constexpr Format oversized_join_keys = Format::v8;
+// After a DELETE, a refreshed view keeps its rows until its next run.
+constexpr Format erasing_refreshes = Format::v8;
+
+// A group or a partition above a limit gets NULL or fewer rows, and does not stop its view.
+constexpr Format oversized_rows = Format::v7;
+// Versions of a schema are resolved against each other, without misfits.
+constexpr Format schema_resolution = Format::v7;
+// Apply counts the records that no schema decodes.
+constexpr Format undecoded_counts = Format::v7;
+// The entry Trim can remove dead letters.
+constexpr Format dead_letter_trims = Format::v7;
+// An erasure rewrites the state store only if that may hold the data.
+constexpr Format erasure_by_need = Format::v7;
+// Stored rows give their disk space back between entries.
+constexpr Format storage_upkeep = Format::v7;
+// A new column with a DEFAULT does not rewrite a table's rows.
+constexpr Format tables_altered_in_place = Format::v7;
+// view.db says why a stream lacks offsets.
+constexpr Format lost_offsets = Format::v7;
+// An undo can begin while another stream has the name.
+constexpr Format undo_beside_stream = Format::v7;
+
+// Columns and their flows follow a new version of a schema.
+constexpr Format columns_follow_schemas = Format::v6;
+// A topic's records are also decoded by the subjects of their types.
+constexpr Format record_subjects = Format::v6;
+// A table FROM TOPIC gets the new columns of its topic.
+constexpr Format topic_tables_gain_columns = Format::v6;
+// A DECIMAL can gain decimal places under its flows.
+constexpr Format widened_scale = Format::v6;
+// A table's rows are only in view.db, and not also in the state store.
+constexpr Format stored_table_rows = Format::v6;
+// A view can let the changes of its sources wait.
+constexpr Format deferred_changes = Format::v6;
+// A new view reads its sources in reverse order, each to its end.
+constexpr Format right_sides_seeded_first = Format::v6;
+// A stopped flow records when it stopped, and whether it has rows.
+constexpr Format stop_times = Format::v6;
+// OR REPLACE also checks the events that only the old view read.
+constexpr Format replace_checks_old_inputs = Format::v6;
+// OR REPLACE restarts the stopped readers of the view.
+constexpr Format replace_revives_readers = Format::v6;
+// Windows that a FLUSH made final stay final in OR REPLACE.
+constexpr Format replace_keeps_flushes = Format::v6;
+// KEEP HISTORY compares expressions, and allows another source or a REAL.
+constexpr Format history_by_meaning = Format::v6;
+// KEEP HISTORY also keeps a view that groups by time_bucket().
+constexpr Format history_of_buckets = Format::v6;
+
+// ALTER knows a column by its number, and its readers by the binder.
+constexpr Format numbered_columns = Format::v5;
+// A column can get a wider type under its flows.
+constexpr Format widened_columns = Format::v5;
+// A flow may spell the name of the altered stream in another case.
+constexpr Format alter_ignores_case = Format::v5;
+// A DECIMAL or a TIMESTAMP(6) from a schema is exact.
+constexpr Format exact_schema_columns = Format::v5;
+// A stream records the highest event time that it has removed.
+constexpr Format removal_times = Format::v5;
+// A view can be replaced while others read it.
+constexpr Format replace_under_readers = Format::v5;
+// OR REPLACE refuses to recompute rows from a compacted stream.
+constexpr Format replace_refuses_compacted = Format::v5;
+
+// A new definition of a stream may change its columns and masks.
+constexpr Format altered_columns = Format::v4;
+// The leader compacts the streams that ask for it.
+constexpr Format compaction = Format::v4;
+// Apply keeps the history of its log, which tells one log from another.
+constexpr Format log_history = Format::v4;
+// A new version of a schema decodes by schemas::Mapping::json_form.
+constexpr Format json_form_mapping = Format::v4;
+// A column from a schema has its field's logical type, such as DATE.
+constexpr Format typed_schema_columns = Format::v4;
+// A stream forgets the versions of a schema that no event can need.
+constexpr Format unused_versions_dropped = Format::v4;
+
+// Saved queries are stored as catalog objects, of which there are other kinds.
+constexpr Format catalog_objects = Format::v3;
+// The old view answers while its replacement is built.
+constexpr Format replaced_views_stand_by = Format::v3;
+
 }  // namespace weir::since
