@@ -92,13 +92,12 @@ export function manual(root) {
   return pages;
 }
 
-// Returns the pages with what leads to them: the old addresses of moved.txt, and the search's keywords.txt and words.txt.
+// Returns the pages with what leads to them: the search's keywords.txt and words.txt.
 export function book(root) {
   const lines = (name) => fs.readFileSync(path.join(root, "web-ui/manual", name), "utf8").split("\n").filter((line) => /^[^#]/.test(line));
   const words = lines("words.txt").map((line) => line.split(":").map((side) => side.split(",").map((word) => word.trim())));
   return {
     pages: manual(root),
-    moved: lines("moved.txt").map((line) => line.split(" ")),
     keywords: lines("keywords.txt").map((line) => line.split(": ")),
     fillers: words.filter((sides) => sides.length === 1).flat(2),
     synonyms: words.filter((sides) => sides.length === 2).flatMap(([typed, written]) => typed.flatMap((a) => written.map((b) => [a, b]))),

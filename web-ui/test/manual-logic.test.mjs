@@ -1,4 +1,4 @@
-// The manual's search and its old addresses, without a browser.
+// The manual's search, without a browser.
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import test from "node:test";
@@ -6,30 +6,13 @@ import { fileURLToPath } from "node:url";
 import { book } from "../manual.mjs";
 import { modules } from "./modules.mjs";
 
-const { movedTo, searchOf } = await modules("http://127.0.0.1", ["ui/manual.ts"]);
+const { searchOf } = await modules("http://127.0.0.1", ["ui/manual.ts"]);
 const manual = book(fileURLToPath(new URL("../..", import.meta.url)));
 const addresses = new Set(manual.pages.flatMap(({ id, body }) => [id, ...body.filter((n) => n[1].id).map((n) => `${id}#${n[1].id}`)]));
 const lines = (name) => fs.readFileSync(new URL(name, import.meta.url), "utf8").split("\n").filter((line) => /^[^#]/.test(line));
 const short = (to) => to?.replace("/manual/", "");
 const hitsOf = (search) => (text) => search(text).map(({ to }) => short(to));
 const hits = hitsOf(searchOf(manual));
-
-test("each address of a released manual exists, or leads to one that does", () => {
-  const released = lines("manual-released.txt").map((line) => line.split(" ")).flatMap(([page, ...anchors]) => ["", ...anchors].map((a) => [page, a]));
-  const leads = ([page, anchor]) => addresses.has(short(movedTo(manual, page, anchor)) ?? (anchor ? `${page}#${anchor}` : page));
-  assert.ok(released.length > 600);
-  assert.deepEqual(released.filter((address) => !leads(address)), [], "add these to manual/moved.txt");
-});
-
-test("each line of moved.txt leads from an address that is gone to one that exists", () => {
-  assert.deepEqual(manual.moved.filter(([from, to]) => addresses.has(from) || !addresses.has(to)), []);
-});
-
-test("a section moves with its page, unless it has a place of its own", () => {
-  const moved = [["a", "b"], ["a#own", "c#there"], ["d", "e#part"]];
-  const places = [["a", ""], ["a", "x"], ["a", "own"], ["d", ""], ["d", "x"], ["b", "x"]].map((address) => short(movedTo({ moved }, ...address)));
-  assert.deepEqual(places, ["b", "b#x", "c#there", "e#part", "e#part", undefined]);
-});
 
 test("the first hit answers most questions, and one of the first five nearly all", (t) => {
   const questions = lines("manual-questions.txt").map((line) => line.split(" | ")).map(([text, answers]) => [text, answers.split(" ")]);

@@ -24,18 +24,6 @@ test("links within the manual, and from each screen to its topic, lead somewhere
   assert.deepEqual([...links, ...topics].filter((to) => !ids.has(to)), []);
 });
 
-test("the old address of a page or section leads to the new one", async () => {
-  const page = await tab(`${node.url}/manual`);
-  for (const [old, now] of [["slow", "traces"], ["senders#influx", "telemetry#influx"], ["sql#system-tables", "system-tables"], ["spreadsheet#in-the-page", "loading#upload-a-csv-or-excel-file"]]) {
-    assert.ok(ids.has(`/manual/${now}`), now);
-    await page.goto(`${node.url}/manual/${old}`);
-    await page.waitForURL(`${node.url}/manual/${now}`);
-    await page.getByRole("heading", { level: 1, name: pages.find((p) => p.id === now.split("#")[0]).title }).waitFor();
-  }
-  noFaults(page);
-  await page.context().close();
-});
-
 test("the contents show the guide alone, and the reference after a click or on one of its pages", async () => {
   const page = await tab(`${node.url}/manual`);
   const [article, side] = [page.getByRole("article"), page.getByRole("navigation", { name: "Pages of the manual" })];

@@ -16,7 +16,7 @@ declare module "manual:text" {
     group: string; // "Data in"
     body: ManualNode[];
   }
-  export type ManualBook = { pages: ManualPage[]; fillers: string[] } & Record<"moved" | "keywords" | "synonyms", [string, string][]>;
+  export type ManualBook = { pages: ManualPage[]; fillers: string[] } & Record<"keywords" | "synonyms", [string, string][]>;
   const book: ManualBook;
   export default book;
 }

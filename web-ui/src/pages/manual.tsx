@@ -2,11 +2,11 @@
 import { h, type ComponentChild } from "preact";
 import { useEffect } from "preact/hooks";
 import type { ManualNode, ManualPage } from "manual:text";
-import { go, hash, Link, sqlPath } from "../base/router.tsx";
+import { hash, Link, sqlPath } from "../base/router.tsx";
 import { origin, usePart } from "../server/api.ts";
 import { Copy } from "../ui/copy.tsx";
 import { Icon } from "../ui/icons.tsx";
-import { loadManual, movedTo } from "../ui/manual.ts";
+import { loadManual } from "../ui/manual.ts";
 import type { PageProps } from "../ui/pages.ts";
 import { Nowhere, Shown } from "../ui/states.tsx";
 
@@ -14,20 +14,18 @@ export default function Manual({ rest }: PageProps) {
   const text = usePart(loadManual);
   return (
     <Shown of={text} what="The manual">
-      {(book) => <Book pages={book.pages} id={rest[0]} moved={movedTo(book, rest[0] ?? "", hash.value.id)} />}
+      {(book) => <Book pages={book.pages} id={rest[0]} />}
     </Shown>
   );
 }
 
-function Book({ pages, id, moved }: { pages: ManualPage[]; id: string | undefined; moved: string | undefined }) {
+function Book({ pages, id }: { pages: ManualPage[]; id: string | undefined }) {
   const at = pages.findIndex((p) => p.id === id);
   const page = pages[at];
   const next = pages[at + 1];
   useEffect(() => {
-    if (moved) go(moved, { replace: true });
-    else if (hash.value.id) document.getElementById(hash.value.id)?.scrollIntoView();
+    if (hash.value.id) document.getElementById(hash.value.id)?.scrollIntoView();
   }, [id, hash.value]);
-  if (moved) return null;
   if (id !== undefined && !page) return <Nowhere first />;
   return (
     <div class="manual">

@@ -3,13 +3,6 @@ import type { ManualBook, ManualNode } from "manual:text";
 
 export const loadManual = () => import("manual:text").then((m) => m.default);
 
-// Returns the new address of a page or section that has moved.
-export function movedTo({ moved }: ManualBook, page: string, section: string): string | undefined {
-  const [places, anchor] = [new Map(moved), section && `#${section}`];
-  const to = places.get(page + anchor) ?? places.get(page)?.replace(/^[^#]+$/, (renamed) => renamed + anchor);
-  return to && `/manual/${to}`;
-}
-
 const plain = (node: ManualNode): string => (typeof node === "string" ? node : (node.slice(2) as ManualNode[]).map(plain).join(" "));
 
 // A light form of Porter's stemmer: "saves" and "saving" become "save", and "stopped" becomes "stop".
