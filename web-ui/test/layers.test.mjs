@@ -21,6 +21,10 @@ test("no file imports from a later folder", () => {
   assert.deepEqual(upward, []);
 });
 
+test("one place sends requests", () => {
+  assert.deepEqual([...imports.keys()].flatMap((name) => [...read(name).matchAll(/(?:await|return|=>?|void) fetch\(/g)].map(() => name)), ["server/api.ts"]);
+});
+
 test("no files import each other in a circle", () => {
   const checked = new Set();
   const follow = (name, chain) => {

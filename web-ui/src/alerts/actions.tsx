@@ -42,7 +42,7 @@ export function AlertActions({ of: a, isMain, reload }: { of: Alert; isMain?: bo
     const span = choice.replace("all ", "");
     refusal.value = "";
     run(`SILENCE ALERT ${ident(a.name)}${a.object === null || span !== choice ? "" : ` ON ${quote(a.object)}`} FOR ${span}`).catch(
-      (e: Error) => (refusal.value = `Nothing was changed: ${e.message}`),
+      (e: Error) => (refusal.value = e.message),
     );
   };
   const form = formOf(a)?.["test"] !== "unusual" && formOf(a); // the form no longer has version 0.7's comparison with last week

@@ -8,7 +8,7 @@ import { useKeys } from "../base/keys.ts";
 import { theme, zone } from "../base/prefs.ts";
 import { base, go, Link, path } from "../base/router.tsx";
 import { said } from "../base/say.ts";
-import { node, nodeName, rows, usePart, useResource } from "../server/api.ts";
+import { node, nodeName, rows, usePart, useResource, warnings } from "../server/api.ts";
 import { cluster, loadCluster, trouble } from "../server/cluster.ts";
 import { socketBlocked } from "../server/live.ts";
 import { hasMetricStreams, loadMetricStreams } from "../server/metric-streams.ts";
@@ -82,6 +82,7 @@ export function App() {
       <div class="column">
         <TopBar about={found?.page} />
         <NodeBanner saysItself={found?.page.id === "cluster"} />
+        <Warnings />
         <main id="main" class="main" tabIndex={-1}>
           {found && node.value.state !== "locked" && <Tabs page={found.page} />}
           {node.value.state === "locked" && found?.page.id !== "manual" ? (
@@ -260,6 +261,22 @@ function Health() {
   if (n.state === "locked") return <Status tone="warn">API key needed</Status>;
   return <Status tone="off">Connecting</Status>;
 }
+
+const Warnings = () =>
+  warnings.value.length === 0 ? null : (
+    <div class="banner warn warnings" role="alert">
+      <Icon name="warn" />
+      <div class="spring">
+        <b>The change was made, with {warnings.value.length === 1 ? "a warning" : "warnings"}:</b>
+        {warnings.value.map((warning) => (
+          <p key={warning}>{warning}</p>
+        ))}
+      </div>
+      <button type="button" class="button small" onClick={() => (warnings.value = [])}>
+        Dismiss
+      </button>
+    </div>
+  );
 
 // This address on the other nodes of the cluster, as they were last known.
 function OtherNodes() {

@@ -31,8 +31,8 @@ interface Edit {
 }
 
 const pathOf = (stream: string) => `/v1/streams/${encodeURIComponent(stream)}/dead-letters/resend`;
-const resend = async (stream: string, body: string) =>
-  parse(await text(pathOf(stream), { body, type: "application/json" })) as unknown as Answer;
+const resend = async (stream: string, body: string, isDry: boolean) =>
+  parse(await text(pathOf(stream), { body, type: "application/json", isRead: isDry })) as unknown as Answer;
 const why = (e: unknown) =>
   (e as Problem).status === 403 ? `this key may not send events: ${(e as Problem).detail}` : ((e as Problem).detail ?? String(e));
 
@@ -88,7 +88,7 @@ export function Fix({
   const send = async (isDry: boolean) => {
     const asked = { event: event.value, isDry };
     busy.value = true;
-    last.value = await resend(p.stream, body(isDry)).then(
+    last.value = await resend(p.stream, body(isDry), isDry).then(
       (a) => ({ ...asked, letter: a.letters[0] ?? { id, outcome: "already_resent" as const } }),
       (e) => ({ ...asked, failure: why(e) }),
     );
@@ -190,7 +190,7 @@ function Similar({ p, edits, onSent }: { p: Picked; edits: Edit[]; onSent: () =>
     failure.value = "";
     try {
       for (let after: number | null | undefined; after !== null;) {
-        const answer = await resend(p.stream, body(isDry, after));
+        const answer = await resend(p.stream, body(isDry, after), isDry);
         for (const letter of answer.letters) sum[letter.outcome]++;
         sum.invalid_one ??= answer.letters.find((l) => l.outcome === "invalid");
         after = answer.next;

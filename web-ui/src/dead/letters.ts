@@ -146,6 +146,7 @@ export async function exportLetters(p: Picked, filter: Filter, told: (n: number)
     const lines = await text("/v1/sql?format=ndjson", {
       body: JSON.stringify({ query: `${exportSql(p, filter, after)} LIMIT ${exportRows}` }),
       type: "application/json",
+      isRead: true,
     });
     if (lines === "") break;
     parts.push(new Blob([lines]));

@@ -4,7 +4,7 @@ import { Link, query, setQuery } from "../base/router.tsx";
 import { rows, useResource } from "../server/api.ts";
 import { Choice, plainly } from "../ui/choice.tsx";
 import { cliOf, CopyAs, curlOf } from "../ui/copy.tsx";
-import { Shown } from "../ui/states.tsx";
+import { Shown, UnlessLimited } from "../ui/states.tsx";
 import { TimeRange } from "../ui/time-range.tsx";
 import { Count, Head, right, Time, Wide } from "../ui/values.tsx";
 
@@ -64,7 +64,9 @@ export default function Activity() {
           <span class="spring" />
           <TimeRange of={spans} names={{ "1d": "Today" }} now={span} set={(value) => setQuery({ span: value })} />
         </div>
-        <Usage key={usage} statement={usage} />
+        <UnlessLimited what="what each key has used">
+          <Usage key={usage} statement={usage} />
+        </UnlessLimited>
       </section>
       <section class="panel">
         <div class="panel-head">

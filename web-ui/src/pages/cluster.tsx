@@ -1,7 +1,7 @@
 // The nodes: who leads, who lags or is away, what another failure would do, and why leaders changed.
 import * as f from "../base/format.ts";
 import { Link } from "../base/router.tsx";
-import { ask, type Resource, rows, useResource } from "../server/api.ts";
+import { type Resource, rows, useResource, whyNotReady } from "../server/api.ts";
 import { type Cluster, type ClusterNode, loadCluster, trouble } from "../server/cluster.ts";
 import { type History, loadHistory, now, usePresent } from "../server/history.ts";
 import { about, serverNow } from "../server/views.ts";
@@ -38,10 +38,7 @@ const configSql = `SELECT key, value FROM sys.config WHERE key IN (${settings.ma
 const series = ["wal_bytes_in_use", "flush_seconds_p99", "apply_lag_entries", "memory_bytes", "disk_free_bytes", "cpu_cores"];
 
 async function look(abort: AbortSignal): Promise<Looked> {
-  const ready = ask("/readyz", { signal: abort }).then(async (a) =>
-    a.ok ? "" : (/"detail":\s*"([^"]*)"/.exec(await a.text())?.[1] ?? "see /readyz"),
-  );
-  const [cluster, notReady] = await Promise.all([loadCluster(abort), ready]);
+  const [cluster, notReady] = await Promise.all([loadCluster(abort), whyNotReady(abort)]);
   return { ...cluster, notReady };
 }
 

@@ -16,7 +16,7 @@ import { AddConnectionButton, ConnectionDialog, maySetConnections } from "../ui/
 import { cliOf, CopyAs, curlOf } from "../ui/copy.tsx";
 import { Danger } from "../ui/danger.tsx";
 import { Opener } from "../ui/form.tsx";
-import { Empty, Shown } from "../ui/states.tsx";
+import { Empty, Shown, UnlessLimited } from "../ui/states.tsx";
 import { Count, Head, right, Status, Time, type Tone, Wide } from "../ui/values.tsx";
 
 interface Connector {
@@ -119,15 +119,17 @@ export default function Connectors() {
             {connectors.length > 0 ? (
               <List connectors={connectors} connections={connections} tables={tables} topics={topics} reload={all.reload} />
             ) : (
-              <Empty title="No sinks or sources yet" icon="send">
-                <p>
-                  A sink writes a stream or view to PostgreSQL, ClickHouse, MongoDB, Redis, Kafka, S3, an Iceberg catalog, a folder or a
-                  webhook. A source reads files or a Kafka topic, or mirrors a database's tables or a Kafka cluster.
-                </p>
-                <Link to="/manual/connectors" class="button primary">
-                  Read how to add one
-                </Link>
-              </Empty>
+              <UnlessLimited what="all sinks and sources">
+                <Empty title="No sinks or sources yet" icon="send">
+                  <p>
+                    A sink writes a stream or view to PostgreSQL, ClickHouse, MongoDB, Redis, Kafka, S3, an Iceberg catalog, a folder or a
+                    webhook. A source reads files or a Kafka topic, or mirrors a database's tables or a Kafka cluster.
+                  </p>
+                  <Link to="/manual/connectors" class="button primary">
+                    Read how to add one
+                  </Link>
+                </Empty>
+              </UnlessLimited>
             )}
             {connectors
               .filter((c) => c.kind === "SOURCE")
@@ -198,7 +200,7 @@ function List({
   };
   const toggle = (verb: string, c: Connector) => {
     refusal.value = "";
-    run(verb.toUpperCase(), c).catch((e: unknown) => (refusal.value = `Nothing was changed: ${why(e)}`));
+    run(verb.toUpperCase(), c).catch((e: unknown) => (refusal.value = why(e)));
   };
   const dropped = dropping.value;
   const isOfBroker = (c: Connector) => connections.some((own) => own.name === c.connection && own.kind === "mqtt");
@@ -431,6 +433,7 @@ function ConnectionRow({ of, reload }: { of: Connection; reload: () => void }) {
         method: "POST",
         body: "",
         type: "application/json",
+        isRead: true,
       });
       result.value = { tone: "ok", words: `Works: ${(parse(answer) as unknown as { found: string }).found}` };
     } catch (e) {

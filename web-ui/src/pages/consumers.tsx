@@ -4,14 +4,14 @@ import { useSignal } from "@preact/signals";
 import * as f from "../base/format.ts";
 import { Link, streamPath } from "../base/router.tsx";
 import { say } from "../base/say.ts";
-import { ask, get, quote, rows, useResource } from "../server/api.ts";
+import { get, quote, rows, text, useResource } from "../server/api.ts";
 import { may } from "../server/me.ts";
 import { Onward } from "../ui/action.ts";
 import { Choice } from "../ui/choice.tsx";
 import { cliOf, CopyAs, curlOf, shell } from "../ui/copy.tsx";
 import { Danger } from "../ui/danger.tsx";
 import type { PageProps } from "../ui/pages.ts";
-import { Empty, Shown } from "../ui/states.tsx";
+import { Empty, Shown, UnlessLimited } from "../ui/states.tsx";
 import { Count, Head, right, Status, Tile, Wide } from "../ui/values.tsx";
 
 interface Lag {
@@ -77,7 +77,15 @@ function Groups() {
         <CopyAs forms={() => ({ curl: curlOf("/v1/groups"), cli: cliOf("group ls"), sql: "SELECT * FROM sys.groups" })} />
       </div>
       <Shown of={list} what="The list of groups">
-        {({ groups }) => (groups.length > 0 ? <GroupTable groups={groups} /> : <NoGroup />)}
+        {({ groups }) =>
+          groups.length > 0 ? (
+            <GroupTable groups={groups} />
+          ) : (
+            <UnlessLimited what="the groups that read other streams">
+              <NoGroup />
+            </UnlessLimited>
+          )
+        }
       </Shown>
       <Transactions />
     </>
@@ -200,12 +208,12 @@ function OneGroup({ name }: { name: string }) {
   const offered = starts.filter(([start]) => start !== "skipped" || group.data.value?.skipped);
   const close = () => (dialog.value = "");
   const reset = async () => {
-    await ask(`${apiPath(name)}/reset?to=${to.value}`, { method: "POST" });
+    await text(`${apiPath(name)}/reset?to=${to.value}`, { method: "POST" });
     say(`Moved the offsets of ${name}`);
     group.reload();
   };
   const remove = async () => {
-    await ask(apiPath(name), { method: "DELETE" });
+    await text(apiPath(name), { method: "DELETE" });
     say(`Deleted ${name}`);
     return new Onward("/consumers");
   };

@@ -39,8 +39,9 @@ export default function Keys() {
   const removing = useSignal("");
   const made = list.data.value?.filter((key) => key.made_by === removing.value).map((key) => key.name) ?? [];
   const remove = async () => {
-    const { name, warning } = parse(await text(pathOf(removing.value), { method: "DELETE" })) as { name: string; warning?: string };
-    say(warning ? `Removed ${name}, but ${warning}` : `Removed ${name}`);
+    const name = removing.value;
+    await text(pathOf(name), { method: "DELETE" });
+    say(`Removed ${name}`);
     list.reload();
   };
   return (
@@ -209,7 +210,10 @@ function NewKey({ close, added }: { close: () => void; added: () => void }) {
   const add = async () => {
     const name = fields("name"),
       said = new URLSearchParams(fields.names().flatMap((one) => (one !== "name" && fields(one) ? [[one, fields(one)]] : [])));
-    const answer = parse(await text(`${pathOf(name)}?${said}`, { method: "POST" })) as { key: string; warning?: string };
+    const answer = parse(await text(`${pathOf(name)}?${said}`, { method: "POST", showsWarnings: true })) as {
+      key: string;
+      warning?: string;
+    };
     secret.value = answer.key;
     warning.value = answer.warning ?? "";
     const stream = encodeURIComponent(said.get("streams")?.split(",")[0]?.trim() ?? "");

@@ -3,7 +3,7 @@ import { useRef } from "preact/hooks";
 import * as f from "../base/format.ts";
 import { Link, streamPath } from "../base/router.tsx";
 import { Attention, type Fault, faultInWords, loadFaults } from "../overview/attention.tsx";
-import { ask, get, node, rows, useResource } from "../server/api.ts";
+import { get, node, rows, useResource, whyNotReady } from "../server/api.ts";
 import { cluster } from "../server/cluster.ts";
 import { type History, historyPath, loadHistory, now, spans, usePresent } from "../server/history.ts";
 import { type Lagging, loadLags } from "../server/lag.ts";
@@ -105,10 +105,7 @@ function Health({
   history: History | undefined;
   isLimited: boolean;
 }) {
-  const ready = useResource(async (s) => {
-    const answer = await ask("/readyz", { signal: s });
-    return { ok: answer.ok, text: answer.ok ? "" : await answer.text() };
-  }, 5_000);
+  const ready = useResource(whyNotReady, 5_000);
   // Of the last minute, or of the last point where points are further apart.
   const stepS = (history?.stepMs ?? 1000) / 1000;
   const recent = (name: string) =>
@@ -124,16 +121,16 @@ function Health({
   if (ready.error.value || node.value.state === "down") {
     tone = "warn";
     head = "The server is not responding.";
-  } else if (ready.data.value && !ready.data.value.ok) {
+  } else if (ready.data.value) {
     tone = "err";
-    head = `The server is not ready: ${/"detail":"([^"]*)"/.exec(ready.data.value.text)?.[1] ?? "see /readyz"}.`;
+    head = `The server is not ready: ${ready.data.value}.`;
   } else if (faults?.[0]) {
     tone = "warn";
     head = faults.length === 1 ? faultInWords(faults[0]) : `${f.full(faults.length)} things need attention.`;
   } else if (socketBlocked.value) {
     tone = "warn";
     head = "The server works, but this page gets no live updates.";
-  } else if (!ready.data.value || !faults) {
+  } else if (ready.data.value === undefined || !faults) {
     tone = "off";
     head = "";
   }

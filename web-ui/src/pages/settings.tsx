@@ -5,7 +5,7 @@ import { query, setQuery } from "../base/router.tsx";
 import { rows, useResource } from "../server/api.ts";
 import { Choice, NameFilter, Pick, plainly } from "../ui/choice.tsx";
 import { CopyAs, formsOf } from "../ui/copy.tsx";
-import { Empty, Shown } from "../ui/states.tsx";
+import { Empty, Shown, UnlessLimited } from "../ui/states.tsx";
 import { Head, Time } from "../ui/values.tsx";
 
 interface Setting {
@@ -53,9 +53,11 @@ export default function Settings() {
           {ago(millis(n.started_at) ?? 0)})
         </p>
       ))}
-      <Shown of={settings} what="The list of settings" rows={10}>
-        {(all) => <Server all={all} />}
-      </Shown>
+      <UnlessLimited what="the server's settings">
+        <Shown of={settings} what="The list of settings" rows={10}>
+          {(all) => <Server all={all} />}
+        </Shown>
+      </UnlessLimited>
     </>
   );
 }

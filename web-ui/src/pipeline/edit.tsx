@@ -129,7 +129,11 @@ function PlanDialog({
     planned.value = undefined;
     if (!mayRun(steps)) {
       const body = script();
-      const answer = await text(`/v1/plan?shard=${shard}&allow_drop=${encodeURIComponent(mayLose)}`, { body, type: "text/plain" });
+      const answer = await text(`/v1/plan?shard=${shard}&allow_drop=${encodeURIComponent(mayLose)}`, {
+        body,
+        type: "text/plain",
+        isRead: true,
+      });
       planned.value = { script: body, steps: (parse(answer) as unknown as { steps: Step[] }).steps };
       say("The plan is shown");
       return staysOpen;

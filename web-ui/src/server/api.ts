@@ -80,43 +80,95 @@ function heard(measuredMs: number | undefined) {
   if (now.state !== "up" || Math.abs(now.skewMs - skewMs) > 1000) node.value = { state: "up", skewMs };
 }
 
-function unanswered(code: string) {
-  if (node.peek().state !== "down") node.value = { state: "down", since: Date.now() };
-  return new Problem(0, code, "the server is not responding");
-}
+const isOf = (response: Response, type: string) => response.headers.get("Content-Type")?.startsWith(type) === true;
 
-const isOf = (response: Response, type: string) => response.headers.get("Content-Type")?.startsWith(type);
+export const notResponding = "the server is not responding";
+const patienceMs = 60_000; // for a whole response, beyond the time that the request itself allows the server
+const slowBytesPerMs = 20; // of an upload
 
 export interface Ask {
-  body?: BodyInit;
+  body?: string | Blob;
   type?: string; // of the body
   method?: string;
   idempotencyKey?: string;
   signal?: AbortSignal;
+  timeoutMs?: number; // how long the server may work on it, if that is longer than usual
+  deadlineMs?: number; // replaces the whole deadline
+  isRead?: boolean; // it changes nothing, although it is not a GET
+  showsWarnings?: boolean; // the caller shows those of a change itself
+  accepts?: (response: Response) => boolean; // a response that is not a 2xx, and not a refusal either
+}
+const methodOf = ({ method, body }: Ask) => method ?? (body === undefined ? "GET" : "POST");
+const isChange = (how: Ask) => methodOf(how) !== "GET" && !how.isRead;
+
+const unanswered = (code: string, how: Ask) =>
+  new Problem(0, code, `${notResponding}${isChange(how) ? ". It may have made the change, so check before you try again" : ""}`);
+
+// The page's only fetch(). The deadline includes `read`, because a server can also stop in the middle of a body.
+async function send<T>(path: string, headers: Record<string, string>, how: Ask, read: (response: Response) => Promise<T>): Promise<T> {
+  const { body, signal: wanted } = how;
+  const bytes = typeof body === "string" ? body.length : (body?.size ?? 0);
+  const abort = new AbortController();
+  const cancel = () => abort.abort();
+  const timer = setTimeout(cancel, how.deadlineMs ?? patienceMs + (how.timeoutMs ?? 0) + bytes / slowBytesPerMs);
+  if (wanted?.aborted) cancel();
+  wanted?.addEventListener("abort", cancel);
+  let response: Response | undefined;
+  try {
+    response = await fetch(base + path, { method: methodOf(how), headers, body, signal: abort.signal });
+    return await read(response);
+  } catch (e) {
+    if (wanted?.aborted) throw e;
+    if (abort.signal.aborted) throw unanswered("no_response", how);
+    throw response ? e : unanswered("unreachable", how);
+  } finally {
+    clearTimeout(timer);
+    wanted?.removeEventListener("abort", cancel);
+  }
 }
 
-export async function ask(path: string, { body, type, method, idempotencyKey, signal: abort }: Ask = {}): Promise<Response> {
+// A request of the login. It says nothing about the node, because a response that needs no key must not unlock the page.
+export const askToLogIn = <T>(path: string, method: string, headers: Record<string, string>, read: (response: Response) => Promise<T>) =>
+  send(path, headers, { method, isRead: true }, read);
+
+let responses = 0; // counts those of the node
+
+// Returns what `read` makes of the response. It throws a Problem if the server refuses, or has not responded by the deadline.
+export async function ask<T>(path: string, how: Ask, read: (response: Response) => Promise<T>): Promise<T> {
   const headers = headersOf(apiKey.peek());
-  if (type) headers["Content-Type"] = type;
-  if (idempotencyKey) headers["Idempotency-Key"] = idempotencyKey;
-  const askedAt = Date.now();
-  let response: Response;
-  try {
-    response = await fetch(base + path, { method: method ?? (body === undefined ? "GET" : "POST"), headers, body, signal: abort });
-  } catch (e) {
-    if (abort?.aborted) throw e;
-    throw unanswered("unreachable");
-  }
-  // What weir itself says with such a status is a problem document: else a proxy stands here alone, without its node.
-  if (response.status > 501 && !isOf(response, "application/problem+json")) throw unanswered(`proxy_http_${response.status}`);
-  if (response.status === 401) {
-    const problem = await problemOf(response);
-    node.value = { state: "locked", detail: problem.detail };
-    throw problem;
-  }
-  if (isOf(response, "text/html")) throw await problemOf(response); // a proxy's refusal, or its login
-  heard(skewOf(Date.parse(response.headers.get("Date") ?? ""), askedAt, Date.now()));
-  return response;
+  if (how.type) headers["Content-Type"] = how.type;
+  if (how.idempotencyKey) headers["Idempotency-Key"] = how.idempotencyKey;
+  const [askedAt, responsesBefore] = [Date.now(), responses];
+  return send(path, headers, how, async (response) => {
+    // What weir itself says with such a status is a problem document: else a proxy stands here alone, without its node.
+    if (response.status > 501 && !isOf(response, "application/problem+json")) throw unanswered(`proxy_http_${response.status}`, how);
+    if (response.status === 401) {
+      const problem = await problemOf(response);
+      node.value = { state: "locked", detail: problem.detail };
+      throw problem;
+    }
+    if (isOf(response, "text/html")) throw await problemOf(response); // a proxy's refusal, or its login
+    responses++;
+    heard(skewOf(Date.parse(response.headers.get("Date") ?? ""), askedAt, Date.now()));
+    if (!response.ok && !how.accepts?.(response)) throw await problemOf(response);
+    if (isChange(how) && !how.showsWarnings && isOf(response, "application/json")) noteWarnings(await response.clone().text());
+    return read(response);
+  }).catch((e: unknown) => {
+    // One slow request is not an outage while the node answers others.
+    const isDown = e instanceof Problem && e.status === 0 && (e.code !== "no_response" || responses === responsesBefore);
+    if (isDown && node.peek().state !== "down") node.value = { state: "down", since: askedAt };
+    throw e;
+  });
+}
+
+// The server's warnings about the user's changes, oldest first. The frame shows them until the user dismisses them.
+export const warnings = signal<string[]>([]);
+const warningsMost = 10;
+
+function noteWarnings(body: string) {
+  const said = parse(body) as { warning?: string; warnings?: (string | { message: string })[] };
+  const added = [said.warning ?? [], said.warnings ?? []].flat().map((one) => (typeof one === "string" ? one : one.message));
+  if (added.length > 0) warnings.value = [...new Set([...warnings.peek(), ...added])].slice(-warningsMost);
 }
 
 // What an answer that is no 2xx says.
@@ -142,28 +194,27 @@ export async function problemOf(response: Response): Promise<Problem> {
   return new Problem(response.status, notOurs, "this answer came from a proxy in front of the server; see the proxy's log");
 }
 
-// The answer's text; a Problem unless 2xx.
-export async function text(path: string, how: Ask = {}): Promise<string> {
-  const response = await ask(path, how);
-  if (!response.ok) throw await problemOf(response);
-  return response.text();
-}
+export const text = (path: string, how: Ask = {}) => ask(path, how, (response) => response.text());
 
-export const get = async <T>(path: string, options: Options & { signal?: AbortSignal } = {}): Promise<T> =>
-  parse(await text(path, { signal: options.signal }), options) as T;
+export const get = async <T>(path: string, options: Options & Pick<Ask, "signal" | "deadlineMs"> = {}): Promise<T> =>
+  parse(await text(path, { signal: options.signal, deadlineMs: options.deadlineMs }), options) as T;
 
 // What came of events that are sent. Where all are rejected it is a 400 that tells the same as a 200.
 export async function sendEvents<T extends { accepted: number }>(
   path: string,
-  body: BodyInit,
+  body: string | Blob,
   type: string,
-  idempotencyKey?: string,
+  how: Ask = {},
 ): Promise<T> {
-  const response = await ask(path, { body, type, idempotencyKey });
-  const isTold = (response.ok || response.status === 400) && isOf(response, "application/json");
-  if (!isTold) throw await problemOf(response);
-  return parse(await response.text()) as unknown as T;
+  const accepts = (response: Response) => response.status === 400 && isOf(response, "application/json");
+  return parse(await text(path, { ...how, body, type, accepts })) as unknown as T;
 }
+
+// Returns why the node takes no requests, or "".
+export const whyNotReady = (signal: AbortSignal) =>
+  ask("/readyz", { signal, accepts: ({ status }) => status === 503 }, async (response) =>
+    response.ok ? "" : (await problemOf(response)).detail,
+  );
 
 export interface SqlAnswer {
   columns: Column[]; // a DECIMAL has the type REAL, and a TIMESTAMP(6) TIMESTAMP
@@ -171,6 +222,7 @@ export interface SqlAnswer {
   truncated: boolean;
   applied_index: string;
   elapsed_ms: number;
+  warnings?: string[];
 }
 
 interface How {
@@ -184,12 +236,16 @@ interface How {
 export const sqlApi = (customer?: string) => (customer ? `/v1/sql?customer=${encodeURIComponent(customer)}` : "/v1/sql");
 // The page's own queries begin with this, so that the query log can tell them from what people run.
 export const pageMark = "/* page */";
+// A change begins with any other word than these. Only stored queries begin with a comment or a parenthesis.
+const changeStart = /^\s*(?!(select|with|explain|values|table|from|show|describe)\b)[a-z]/i;
 export function answerTo(statement: string, { params, timeoutMs, zone, binding, customer, signal: abort }: How) {
   const query = /^\s*(select|with|explain)\b/i.test(statement) ? `${pageMark} ${statement}` : statement;
   return text(sqlApi(customer), {
     body: JSON.stringify({ query, params, timeout_ms: timeoutMs, time_zone: zone, binding }),
     type: "application/json",
     signal: abort,
+    timeoutMs,
+    isRead: !changeStart.test(statement),
   });
 }
 
@@ -327,7 +383,8 @@ export function useResource<T>(
 let hasMissedPart = false; // an import failed while the node was away
 
 async function loadPartAgain<T>(load: () => Promise<T>): Promise<T> {
-  await ask("/v1/cluster").catch((away: unknown) => {
+  await text("/v1/cluster").catch((away: Problem) => {
+    if (away.status !== 0 && away.status !== 401) return;
     hasMissedPart = true;
     throw away;
   });

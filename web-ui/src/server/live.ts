@@ -4,7 +4,7 @@
 import { effect, signal } from "@preact/signals";
 import { type Json, parse } from "../base/json.ts";
 import { visible } from "../base/prefs.ts";
-import { apiKey, ask, keyBytes, origin } from "./api.ts";
+import { apiKey, keyBytes, node, origin, text } from "./api.ts";
 
 export interface LiveEvent {
   cursor: string;
@@ -67,8 +67,8 @@ let refusals = 0;
 
 // After a socket that never opened: is it the socket alone?
 async function judgeRefusal() {
-  const answers = await ask("/v1/cluster").then(
-    (a) => a.ok,
+  const answers = await text("/v1/cluster").then(
+    () => true,
     () => false,
   );
   if (linkState.peek() === "open") return;
@@ -105,14 +105,20 @@ function open() {
   mine.onclose = () => {
     clearTimeout(giveUp);
     if (socket !== mine) return;
-    socket = undefined;
     if (linkState.peek() === "opening") void judgeRefusal();
-    linkState.value = held.size > 0 ? "away" : "idle";
-    for (const s of held.values()) s.handlers.away?.();
-    if (held.size === 0 || !visible.peek()) return;
-    timer = setTimeout(open, Math.min(500 * 2 ** failures++, 15_000));
+    openLater();
   };
 }
+
+function openLater() {
+  drop();
+  if (held.size > 0) linkState.value = "away";
+  for (const s of held.values()) s.handlers.away?.();
+  if (held.size > 0 && visible.peek()) timer = setTimeout(open, Math.min(500 * 2 ** failures++, 15_000));
+}
+
+// The socket of a node that hangs stays open, and would look like a quiet stream.
+node.subscribe(({ state }) => state === "down" && linkState.peek() === "open" && openLater());
 
 function drop() {
   clearTimeout(timer);
@@ -126,8 +132,8 @@ function subscribe(s: Held) {
   send({ op: "sub", id: s.id, ...s.topic, from: s.next ?? s.topic.from, credit: s.credit });
 }
 
-function hear(text: string) {
-  const m = parse(text, { raw: "value" }) as Record<string, Json>;
+function hear(message: string) {
+  const m = parse(message, { raw: "value" }) as Record<string, Json>;
   const s = held.get(m["id"] as number);
   if (!s || s.ended) return;
   const h = s.handlers;
@@ -155,8 +161,8 @@ function hear(text: string) {
       return h.skipped?.(m["events"] as number | null, String(m["reason"]));
     case "end":
     case "error":
-      // The topic is in another shard, whose node has gone.
-      if (m["code"] === "not_leader") {
+      // This node stops, and the next socket goes on. Or the topic is in another shard, whose node has gone.
+      if (m["code"] === "shutting_down" || m["code"] === "not_leader") {
         const over = socket;
         setTimeout(() => socket === over && held.has(s.id) && subscribe(s), 1000);
         return h.away?.();

@@ -3,7 +3,7 @@
 import { signal } from "@preact/signals";
 import { withUnit } from "../base/format.ts";
 import type { Column } from "../base/schema.ts";
-import { ask, Problem, problemOf, sqlApi } from "../server/api.ts";
+import { ask, Problem, sqlApi } from "../server/api.ts";
 import { AnswerReader } from "./answer.ts";
 
 export interface Result {
@@ -24,6 +24,8 @@ export interface Result {
 
 export const result = signal<Result | undefined>(undefined);
 let abort: AbortController | undefined;
+
+const refreshMsMost = 3_600_000; // a REFRESH has its view's time limit, and not that of the request
 
 export const cancel = () => abort?.abort();
 
@@ -62,15 +64,17 @@ export async function run(statement: string, source: string, offset: number, lim
   const ticker = setInterval(show, 100);
   try {
     const body = JSON.stringify({ query: statement, max_rows: limits.maxRows, timeout_ms: limits.timeoutMs, time_zone: limits.zone });
-    const response = await ask(sqlApi(limits.customer), { body, type: "application/json", signal: mine.signal });
-    if (!response.ok) throw await problemOf(response);
-    const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
     const answer = new AnswerReader(rows, (columns) => show({ columns }));
-    for (;;) {
-      const { done, value } = await reader.read();
-      answer.take(value ?? "", done);
-      if (done) break;
-    }
+    const timeoutMs = /\bREFRESH\s+MATERIALIZED\b/i.test(statement) ? refreshMsMost : limits.timeoutMs;
+    const how = { body, type: "application/json", signal: mine.signal, timeoutMs, showsWarnings: true };
+    await ask(sqlApi(limits.customer), how, async (response) => {
+      const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
+      for (;;) {
+        const { done, value } = await reader.read();
+        answer.take(value ?? "", done);
+        if (done) break;
+      }
+    });
     if (!answer.end) throw new Problem(-1, "cut_off", `the answer ended after ${withUnit(rows.length, "rows")}, before its end`);
     show({
       state: "done",

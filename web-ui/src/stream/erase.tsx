@@ -27,7 +27,7 @@ const samplesMost = 5;
 async function explain(asked: string, signal: AbortSignal) {
   const answer = await sql(`EXPLAIN ${asked}`, { signal, timeoutMs });
   const reach = answer.rows.map(([relation, kind, deleted, note]) => ({ relation, kind, deleted, note }) as Reach);
-  return { asked, reach, warnings: (answer as { warnings?: string[] }).warnings ?? [] };
+  return { asked, reach, warnings: answer.warnings ?? [] };
 }
 
 export function Erase({ info, fields, close }: { info: StreamInfo; fields: Column[]; close: () => void }) {

@@ -5,7 +5,7 @@ import { Link, path as address, streamPath } from "../base/router.tsx";
 import { charsMost, membersMost, membersOf, tokenAt } from "../events/fields.ts";
 import type { ListEvent } from "../events/stored.ts";
 import { WhyButton } from "../pipeline/why.tsx";
-import { ask, ident, Problem, problemOf, quote, sql, useResource } from "../server/api.ts";
+import { ask, ident, Problem, quote, sql, useResource } from "../server/api.ts";
 import { cliOf, CopyAs, curlOf, shell } from "../ui/copy.tsx";
 import { Icon } from "../ui/icons.tsx";
 import { Marked } from "../ui/marked.tsx";
@@ -21,15 +21,12 @@ interface Opened {
   cursor?: string;
 }
 
-async function load(path: string, most: number | undefined, abort?: AbortSignal): Promise<Opened> {
-  const answer = await ask(path + (most === undefined ? "" : `&bytes=${most}`), { signal: abort });
-  if (!answer.ok) throw await problemOf(answer);
-  return {
+const load = (path: string, most: number | undefined, signal?: AbortSignal): Promise<Opened> =>
+  ask(path + (most === undefined ? "" : `&bytes=${most}`), { signal }, async (answer) => ({
     data: new Uint8Array(await answer.arrayBuffer()),
     size: Number(answer.headers.get("Weir-Event-Bytes")),
     append_time: answer.headers.get("Weir-Append-Time"),
-  };
-}
+  }));
 
 const ReadFrom = ({ stream, from }: { stream: string; from: string }) => (
   <Link to={`${streamPath(stream)}?from=${encodeURIComponent(from)}`}>Read from here</Link>

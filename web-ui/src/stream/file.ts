@@ -3,7 +3,7 @@ import * as f from "../base/format.ts";
 import { parse } from "../base/json.ts";
 import { stored } from "../base/prefs.ts";
 import type { Proposal } from "../events/columns.ts";
-import { ask, type Problem, problemOf, text } from "../server/api.ts";
+import { ask, type Problem, text } from "../server/api.ts";
 import { checksumOf } from "../sql/form.ts";
 
 const bytesMost = 64 << 20; // of a request
@@ -26,13 +26,8 @@ export async function sourceOf(file: File, sheet: string, signal: AbortSignal): 
   const isLog = /\.(log|out)([.-][\d-]+)?$/i.test(file.name) && !/^\s*(\{|\[\s*\{)/.test(head);
   if (!isLog && !["PAR1\x15", "PK\x03\x04"].some((mark) => head.startsWith(mark)) && !/\.(parquet|xlsx?)$/i.test(file.name))
     return { rows: file, sheets: [], notes: [] };
-  const response = await ask(`/v1/unpack?sheet=${encodeURIComponent(sheet)}&log=${isLog}`, {
-    body: file,
-    type: "application/octet-stream",
-    signal,
-  });
-  if (!response.ok) throw await problemOf(response);
-  const bytes = new Uint8Array(await response.arrayBuffer());
+  const how = { body: file, type: "application/octet-stream", signal, isRead: true };
+  const bytes = new Uint8Array(await ask(`/v1/unpack?sheet=${encodeURIComponent(sheet)}&log=${isLog}`, how, (r) => r.arrayBuffer()));
   const end = bytes.indexOf(10);
   return { ...(parse(new TextDecoder().decode(bytes.subarray(0, end))) as unknown as Source), rows: new Blob([bytes.subarray(end + 1)]) };
 }
@@ -78,7 +73,9 @@ export async function proposalFor(
   });
   const body = new Blob([source.types ? `${source.types}\n` : "", source.rows.slice(0, sampleBytes)]);
   const type = mediaType(source, header === "" ? "application/octet-stream" : "text/csv", header);
-  return parse(await text(`/v1/streams/${encodeURIComponent(stream)}/proposal?${query}`, { body, type, signal })) as unknown as Proposal;
+  return parse(
+    await text(`/v1/streams/${encodeURIComponent(stream)}/proposal?${query}`, { body, type, signal, isRead: true }),
+  ) as unknown as Proposal;
 }
 
 export const sentenceOf = (said: string | Problem) =>

@@ -20,6 +20,7 @@ interface Answer {
   errors: { index: number; code: string; message: string }[];
   duplicate_of: { index: number; partition: number; offset: f.Num }[];
   verdicts?: Verdict[];
+  warnings?: { message: string }[];
   partitions: { partition: number; base_offset: f.Num; count: number }[];
 }
 
@@ -78,7 +79,10 @@ function ByHand({ info, path, chooser }: { info: StreamInfo; path: string; choos
     busy.value = true;
     answer.value = problem.value = undefined;
     try {
-      answer.value = await sendEvents<Answer>(path + (dry ? "?dry_run=true" : ""), body.value, type());
+      answer.value = await sendEvents<Answer>(path + (dry ? "?dry_run=true" : ""), body.value, type(), {
+        isRead: dry,
+        showsWarnings: true,
+      });
     } catch (e) {
       problem.value = e as Problem;
     }
@@ -148,6 +152,11 @@ function Verdicts({ answer: a, stream }: { answer: Answer; stream: string }) {
           {f.full(a.rejected)}.
         </span>
       </p>
+      {a.warnings?.map(({ message }) => (
+        <p key={message}>
+          <Status tone="warn">{message}</Status>
+        </p>
+      ))}
       {list.length > 0 && (
         <ul class="verdicts">
           {list.map((v) => (

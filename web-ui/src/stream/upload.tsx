@@ -82,7 +82,7 @@ export function Upload({ file, stream, onClose, onSent }: Props) {
       field("header") || (proposed.data.value!.table?.header === false ? "-1" : ""),
     );
   const events = (query: string) => `${path()}/events?${query}${field("each") && `&each=${encodeURIComponent(field("each"))}`}`;
-  const dryRun = () => sendEvents<Outcome>(events("dry_run=true"), source.data.value!.rows, type());
+  const dryRun = () => sendEvents<Outcome>(events("dry_run=true"), source.data.value!.rows, type(), { isRead: true });
   // A stream that is still to be declared cannot be tried yet.
   const tried = useResource(() =>
     proposed.data.value && (existing.data.value || existing.error.value) && !field("declare") ? dryRun() : undefined,
@@ -124,7 +124,10 @@ export function Upload({ file, stream, onClose, onSent }: Props) {
   const idempotencyKey = useMemo(() => crypto.getRandomValues(new Uint32Array(4)).join("-"), [name.value]);
   const send = async (_: Fields, [statement]: string[]) => {
     if (statement && statement !== created.current) await declare(statement);
-    const sent = await sendEvents<Outcome>(events(""), source.data.value!.rows, type(), idempotencyKey);
+    const sent = await sendEvents<Outcome>(events(""), source.data.value!.rows, type(), {
+      idempotencyKey,
+      showsWarnings: dry !== undefined,
+    });
     await get<StreamInfo>(path()).then(
       ({ id }) => noteUpload(`${id} ${fingerprint}`),
       () => undefined,

@@ -4,7 +4,7 @@ import { useEffect } from "preact/hooks";
 import { parse } from "../base/json.ts";
 import { base, path } from "../base/router.tsx";
 import { say } from "../base/say.ts";
-import { headersOf, problemOf, setApiKey, storeKey, text } from "../server/api.ts";
+import { askToLogIn, headersOf, notResponding, problemOf, setApiKey, storeKey, text } from "../server/api.ts";
 import { me } from "../server/me.ts";
 import { forgetUser } from "../server/past.ts";
 import { Icon } from "./icons.tsx";
@@ -14,10 +14,13 @@ const reloadMs = 5_000; // after this time, assume that the user has cancelled t
 // Returns why the key is refused, or "". The page stays locked until it reloads, because the reload would discard what the user
 // has begun. If the server cannot store a login now, the key stays in this tab.
 export async function logIn(key: string): Promise<string> {
-  const response = await fetch(`${base}/login`, { method: "POST", headers: headersOf(key) }).catch(() => undefined);
-  // The server also challenges a key that it knows, if that key can only send or is per customer.
-  if (response?.status === 401 || response?.headers.has("WWW-Authenticate")) return (await problemOf(response)).detail;
-  if (response?.ok && !response.redirected) {
+  const { refusal, isStored } = await askToLogIn("/login", "POST", headersOf(key), async (response) => ({
+    // The server also challenges a key that it knows, if that key can only send or is per customer.
+    refusal: response.status === 401 || response.headers.has("WWW-Authenticate") ? await problemOf(response) : undefined,
+    isStored: response.ok && !response.redirected,
+  })).catch(() => ({ refusal: undefined, isStored: false }));
+  if (refusal) return refusal.detail;
+  if (isStored) {
     storeKey("");
     location.reload();
     await new Promise((resolve) => setTimeout(resolve, reloadMs));
@@ -53,7 +56,6 @@ export function Account() {
   );
 }
 
-// Asks without ask(): an answer that needs no key must not make the page look unlocked.
 export function SingleSignOn() {
   const isOffered = useSignal(false);
   const failed = useSignal("");
@@ -62,21 +64,19 @@ export function SingleSignOn() {
     parse(await response.text()) as { single_sign_on?: boolean; signed_out?: boolean; url?: string; detail?: string };
   const begin = async () => {
     const asked = new URLSearchParams({ base, to: path.value + location.search });
-    const answer = await fetch(`${base}/sso?${asked}`, { method: "POST" })
-      .then(read)
-      .catch(() => undefined);
-    if (!answer?.url) return void (failed.value = answer?.detail ?? "the server is not responding");
+    const answer = await askToLogIn(`/sso?${asked}`, "POST", {}, read).catch(() => undefined);
+    if (!answer?.url) return void (failed.value = answer?.detail ?? notResponding);
     setApiKey("");
     location.assign(answer.url);
   };
   const offer = async () => {
-    const ways = await fetch(`${base}/login`).then(read);
+    const ways = await askToLogIn("/login", "GET", {}, read);
     isOffered.value = ways.single_sign_on === true;
     if (location.hash === "#sign-on") {
       // the link on the page of a failed login
       history.replaceState(history.state, "", location.pathname + location.search);
       if (isOffered.value) await begin();
-    } else if (ways.signed_out) providerLogout.value = (await fetch(`${base}/sso`, { method: "DELETE" }).then(read)).url ?? "";
+    } else if (ways.signed_out) providerLogout.value = (await askToLogIn("/sso", "DELETE", {}, read)).url ?? "";
   };
   useEffect(() => void offer().catch(() => undefined), []);
   if (!isOffered.value) return null;

@@ -156,15 +156,15 @@ export function ConnectionDialog({
     need(replaced || !taken?.some((one) => one.name === name), `There is a connection ${name} already. Choose another name.`);
     return [];
   };
-  const send = async (query: string) => {
+  const send = async (query: string, isRead = false) => {
     answer.value = {};
     check();
     // With a certificate, the server verifies it, which sslmode=require would switch off.
     const url = urlOf((one) => (one === "sslmode" && field("ca") ? "" : field(one)));
     const body = JSON.stringify({ url, secret: secret.current!.value, ca: field("ca"), headers: listOf(field("headers"), /\r?\n/) });
     try {
-      const said = await text(`/v1/connections/${encoded(name)}${query}`, { method: "PUT", body, type: "application/json" });
-      return parse(said) as unknown as { found?: string; warning?: string };
+      const said = await text(`/v1/connections/${encoded(name)}${query}`, { method: "PUT", body, type: "application/json", isRead });
+      return parse(said) as unknown as { found?: string };
     } catch (e) {
       if (!(e instanceof Problem) || !e.outboundAllow) throw e;
       answer.value = { entry: e.outboundAllow };
@@ -172,12 +172,12 @@ export function ConnectionDialog({
     }
   };
   const test = async () => {
-    answer.value = { found: (await send("?dry_run=true")).found };
+    answer.value = { found: (await send("?dry_run=true", true)).found };
     return staysOpen;
   };
   const save = async () => {
-    const { warning } = await send(field("untested") && "?test=false");
-    say(`Connection ${name}: ${warning ?? "done"}`);
+    await send(field("untested") && "?test=false");
+    say(`Connection ${name}: done`);
     done?.(name, kind);
   };
   const { found, entry } = answer.value;

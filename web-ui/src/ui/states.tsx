@@ -4,7 +4,7 @@ import type { ComponentChildren } from "preact";
 import { useEffect } from "preact/hooks";
 import { clock, zoneName } from "../base/format.ts";
 import { Link, path } from "../base/router.tsx";
-import { node, nodeName, notOurs, type Problem, type Resource } from "../server/api.ts";
+import { node, nodeName, notOurs, notResponding, type Problem, type Resource } from "../server/api.ts";
 import { me } from "../server/me.ts";
 import { logIn, logOut, SingleSignOn } from "./account.tsx";
 import { Copy } from "./copy.tsx";
@@ -30,6 +30,18 @@ export function Empty({
     </div>
   );
 }
+
+// The server gives a key for some streams no rows about itself. That must not look as if there were none.
+export const UnlessLimited = ({ what, children }: { what: string; children: ComponentChildren }) =>
+  me.value?.streams ? (
+    <Empty title="Your key may not see this" icon="lock">
+      <p>
+        It is limited to {me.value.streams.join(", ")}. Only a key for all streams can see {what}.
+      </p>
+    </Empty>
+  ) : (
+    <>{children}</>
+  );
 
 // An address that is none: mistyped, or of something that has another one now.
 export const Nowhere = ({ first }: { first?: boolean }) => (
@@ -84,7 +96,7 @@ export function Failed({ problem, retry, what, all }: { problem: Problem; retry?
     <div class="state err" role="alert">
       <Icon name="warn" size={28} />
       <h2>{problem.status === 404 ? "Not there" : problem.status === 0 ? "The server is not responding" : `${what} failed`}</h2>
-      {problem.status !== 0 && <p>{problem.detail}</p>}
+      {problem.detail !== notResponding && <p>{problem.detail}</p>}
       <p class="dim">
         {problem.code}
         {problem.status > 0 && `, HTTP ${problem.status}`}
