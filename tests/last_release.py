@@ -3,11 +3,14 @@
 
 usage: last_release.py path/to/weir [NAME ...]
 
-It takes the files of tests/sql, the manual's statements and the system tests from the commit in last-release.txt. With
-names, it runs only the tests whose names contain one of them: `.sql` gives the files, and `manual_blocks` the manual.
-last-release.toml lists the tests that may fail.
+It takes the files of tests/sql, the manual's statements and the system tests from the commit in last-release.txt, and
+checks that the commands of that release still have their flags. With names, it runs only the tests whose names contain
+one of them: `.sql` gives the files, `manual_blocks` the manual, and `flags` the flags. last-release.toml lists
+the tests that may fail.
 """
 import collections
+import gzip
+import json
 import os
 import re
 import subprocess
@@ -15,13 +18,16 @@ import sys
 import tempfile
 import tomllib
 from pathlib import Path
+from xml.etree import ElementTree
 
 HERE = Path(__file__).resolve().parent
 LISTS = tomllib.loads((HERE / "last-release.toml").read_text())
 # Files of the release's tests that have a fault of their own. The present ones take their place.
 MENDED: tuple[str, ...] = ()
 NEWEST_FORMAT = re.compile(r"^FORMAT = \d+", re.M)
-RESULT = re.compile(r"^(ok|FAILED|SKIPPED) +(test_\w+)", re.M)
+COMMIT = (HERE / "last-release.txt").read_text().strip()
+PYTEST = os.environ.get("PYTEST", "/usr/bin/pytest")
+OUTCOMES = {"failure": "FAILED", "error": "FAILED", "skipped": "SKIPPED"}
 
 
 def harness_of(tests):
@@ -30,8 +36,7 @@ def harness_of(tests):
 
 def unpack(folder, weir):
     """Puts the release into the folder, with the program in the place of its own. Returns that place."""
-    commit = (HERE / "last-release.txt").read_text().strip()
-    source = subprocess.run(["git", "archive", commit], cwd=HERE.parent, stdout=subprocess.PIPE, check=True).stdout
+    source = subprocess.run(["git", "archive", COMMIT], cwd=HERE.parent, stdout=subprocess.PIPE, check=True).stdout
     subprocess.run(["tar", "-x"], input=source, cwd=folder, check=True)
     # The number of the newest data format is no promise, and many tests ask the harness for it.
     harness, present = harness_of(folder / "tests"), NEWEST_FORMAT.search(harness_of(HERE).read_text())[0]
@@ -58,19 +63,47 @@ def run_sql_files(folder, program, is_wanted):
 
 def run_system_tests(folder, program, is_wanted):
     """Yields (name, outcome, output). The manual's statements are among these tests."""
-    listing = "import run\nfor name, test in run.tests_of_all_topics(): print(name, getattr(test, '__module__', ''))"
-    system = folder / "tests" / "system"
-    tests = subprocess.run([sys.executable, "-c", listing], cwd=system, stdout=subprocess.PIPE, text=True, check=True)
-    names = [name for name, topic in map(str.split, tests.stdout.splitlines())
-             if is_wanted(name) and not {name, topic + ".py"} & LISTS["left_out"].keys()]
-    if not names:
+    def pytest(*words):
+        return subprocess.run([PYTEST, "-q", *words], cwd=folder / "tests" / "system", text=True, errors="replace",
+                              stdout=subprocess.PIPE, env=dict(os.environ, QUICKSTART_IS_BUILT="1", WEIR=str(program)))
+
+    collected = pytest("--collect-only")
+    if collected.returncode:
+        yield "the collection of the system tests", "FAILED", collected.stdout
         return
-    done = subprocess.run([sys.executable, system / "run.py", program, *names], cwd=folder, text=True, errors="replace",
-                          stdout=subprocess.PIPE, env=dict(os.environ, QUICKSTART_IS_BUILT="1"))
-    parts = RESULT.split(done.stdout)[1:]
-    results = {name: (outcome, said) for outcome, name, said in zip(parts[::3], parts[1::3], parts[2::3])}
-    for name in names:
-        yield name, *results.get(name, ("FAILED", "It gave no result."))
+    tests = {f"{path}::{name}": name for path, name in re.findall(r"^(\S+\.py)::(\w+)", collected.stdout, re.M)
+             if is_wanted(name) and not {name, Path(path).name} & LISTS["left_out"].keys()}
+    if not tests:
+        return
+    report = folder / "report.xml"
+    done = pytest("-n", "auto", f"--junitxml={report}", *tests)
+    missing = set(tests.values())
+    for case in ElementTree.parse(report).iter("testcase") if report.exists() else ():
+        name = case.get("name", "").partition("[")[0]
+        missing.discard(name)
+        ends = [(OUTCOMES[part.tag], part.text or "") for part in case if part.tag in OUTCOMES]
+        yield name, *min(ends, default=("ok", ""))
+    for name in sorted(missing):
+        yield name, "FAILED", f"It gave no result, and pytest ended with {done.returncode}."
+
+
+def check_flags(_folder, program, is_wanted):
+    """Yields (name, outcome, output) for each command and flag that is gone or takes less, or else one success."""
+    def flags_of(help_json):
+        return {f"weir {command['name']} {name}".strip(): option for command in json.loads(help_json)["commands"]
+                for option in [{"names": [""], "argument": "", "choices": []}, *command["options"]]
+                for name in option["names"]}
+
+    def is_kept(old, new):
+        return new and bool(new["argument"]) == bool(old["argument"]) and \
+            (not new["choices"] or set(old["choices"]) <= set(new["choices"]))
+
+    if not is_wanted("flags"):
+        return
+    before = flags_of(gzip.decompress((HERE / "system" / "released" / COMMIT[:7] / "help.json.gz").read_bytes()))
+    now = flags_of(subprocess.run([program, "--help=json"], stdout=subprocess.PIPE, check=True).stdout)
+    lost = [(name, "FAILED", f"It was {old}.") for name, old in before.items() if not is_kept(old, now.get(name))]
+    yield from lost or [("flags", "ok", "")]
 
 
 def main():
@@ -85,7 +118,7 @@ def main():
 
     with tempfile.TemporaryDirectory(prefix="weir-last-release-") as folder:
         program = unpack(Path(folder), weir)
-        for run in run_sql_files, run_system_tests:
+        for run in check_flags, run_sql_files, run_system_tests:
             for name, outcome, said in run(Path(folder), program, is_wanted):
                 if outcome == "FAILED" and name in LISTS["may_fail"]:
                     unused.discard(name)

@@ -1,14 +1,14 @@
 """Later programs open what a released one stored, and accept what it accepted.
 
 released/COMMIT/ belongs to the program built from that commit. clean.tar.xz is a data directory whose server was stopped with SIGTERM,
-killed.tar.xz one whose server was killed. answers.json.gz maps statements to the rows that both gave, help.json.gz is `weir --help=json`.
+killed.tar.xz one whose server was killed. answers.json.gz maps statements to the rows that both gave.
 From 533dc04 on, answers.killed.json.gz is that of the killed server. cluster.tar.xz has the directories n1, n2 and n3 of a cluster and a backup of it,
 with answers.cluster.json.gz. From ab9975a on, after.*.ndjson are events that meet open joins, sessions and windows, and answers.after.json.gz
 has the rows after them. From 14ec06f on, archive.tar.xz has the folder vault of an archive, with answers.archive.json.gz.
+The last release also has help.json.gz, which is `weir --help=json`, for tests/last_release.py.
 """
 import json
 import os
-import shutil
 import subprocess
 import tempfile
 
@@ -17,9 +17,9 @@ import pytest
 from support import harness
 from support.applying import matches_its_definitions
 from support.harness import Server, preloaded
-from support.released import (CLOCK_SOURCE, RELEASED, WITH_ARCHIVE, WITH_CLUSTERS, WITH_CUSTOMERS, WITH_DELETIONS,
-                              WITH_FLOWS, WITH_JOINED_REFRESHES, WITH_REFRESHED_VIEWS, WITH_STORED_TABLES,
-                              gives_the_recorded_answers, knows_its_events, recorded, unpack)
+from support.released import (CLOCK_SOURCE, LAST_RELEASE, RELEASED, WITH_ARCHIVE, WITH_CLUSTERS, WITH_CUSTOMERS,
+                              WITH_DELETIONS, WITH_FLOWS, WITH_JOINED_REFRESHES, WITH_REFRESHED_VIEWS, WITH_STORED_TABLES,
+                              gives_the_recorded_answers, knows_its_events, recorded, unpack, unpack_cluster)
 from support.targets import settings
 from support.three_nodes import Cluster
 
@@ -87,6 +87,7 @@ def test_released_clean_data_open_with_the_same_answers():
     opens(WITH_REFRESHED_VIEWS, "clean", "0:99")
     opens(WITH_JOINED_REFRESHES, "clean", "0:101")
     opens(WITH_CUSTOMERS, "clean", "0:99")
+    opens(LAST_RELEASE, "clean", "0:100")
 
 
 @pytest.mark.costly
@@ -101,6 +102,7 @@ def test_released_killed_data_open_with_the_same_answers():
     opens(WITH_REFRESHED_VIEWS, "killed", "0:99", "answers.killed.json.gz")
     opens(WITH_JOINED_REFRESHES, "killed", "0:99", "answers.killed.json.gz")
     opens(WITH_CUSTOMERS, "killed", "0:100", "answers.killed.json.gz")
+    opens(LAST_RELEASE, "killed", "0:99", "answers.killed.json.gz")
 
 
 def restores(release, keyed_at):
@@ -112,11 +114,7 @@ def restores(release, keyed_at):
 
 def starts_as_a_cluster(release, keyed_at):
     with Cluster(with_faults=True) as cluster:
-        unpacked = os.path.join(cluster.folder, "released")
-        age = unpack(release, "cluster", unpacked)
-        for node in cluster.nodes:
-            shutil.move(os.path.join(unpacked, node.name), node.dir)
-            node.env["WEIR_TEST_SECONDS_AHEAD"] = str(-age)
+        unpack_cluster(release, cluster)
         cluster.start()
         for node in cluster.nodes:
             harness.wait_for(lambda: node.view_of(node)["format"] == harness.FORMAT, "the newest format", 60)
@@ -140,6 +138,7 @@ def test_released_backup_is_restored_with_the_same_answers():
     restores(WITH_REFRESHED_VIEWS, "0:103")
     restores(WITH_JOINED_REFRESHES, "0:104")
     restores(WITH_CUSTOMERS, "0:104")
+    restores(LAST_RELEASE, "0:104")
 
 
 def restores_its_archive(release, keyed_at):
@@ -157,6 +156,7 @@ def test_released_archive_is_restored_with_the_same_answers():
     restores_its_archive(WITH_REFRESHED_VIEWS, "0:100")
     restores_its_archive(WITH_JOINED_REFRESHES, "0:101")
     restores_its_archive(WITH_CUSTOMERS, "0:100")
+    restores_its_archive(LAST_RELEASE, "0:100")
 
 
 @pytest.mark.slow
@@ -169,16 +169,4 @@ def test_released_cluster_starts_with_the_same_answers():
     starts_as_a_cluster(WITH_REFRESHED_VIEWS, "0:103")
     starts_as_a_cluster(WITH_JOINED_REFRESHES, "0:104")
     starts_as_a_cluster(WITH_CUSTOMERS, "0:104")
-
-
-def test_released_commands_and_flags_are_still_known():
-    now = {command["name"]: command for command in json.loads(subprocess.run([harness.WEIR, "--help=json"], capture_output=True, check=True).stdout)["commands"]}
-    for command in (command for release in (RELEASED, WITH_CLUSTERS, WITH_FLOWS, WITH_DELETIONS, WITH_ARCHIVE, WITH_STORED_TABLES, WITH_REFRESHED_VIEWS, WITH_JOINED_REFRESHES, WITH_CUSTOMERS) for command in recorded("help.json.gz", release)["commands"]):
-        assert command["name"] in now, command["name"]
-        options = {name: option for option in now[command["name"]]["options"] for name in option["names"]}
-        for option in command["options"]:
-            for name in option["names"]:
-                known = options.get(name)
-                assert known, f"{command['name']} {name}"
-                assert bool(known["argument"]) == bool(option["argument"]), f"{command['name']} {name}"
-                assert set(option["choices"]) <= set(known["choices"]) or not known["choices"], f"{command['name']} {name}"
+    starts_as_a_cluster(LAST_RELEASE, "0:104")

@@ -30,7 +30,8 @@ DECODING = {"WEIR_TEST_DECODING": "1"}
 SERVER_ENV = {}
 ON_LONG_WAIT = None  # called between two polls, from the second second of a wait on
 
-FORMAT = 10  # the newest data format
+FORMAT = 11  # the newest data format
+SERVED_FORMAT = 10  # the last release's, which storage.hold_format keeps
 PATIENCE = 120  # seconds; only a test that fails waits this long
 QUERY_MS = 60_000  # the time limit of a query. It is below PATIENCE, so that a failure shows the server's own error.
 RESERVED = []  # the sockets that hold the ports of free_ports()

@@ -2,6 +2,7 @@
 import gzip
 import json
 import os
+import shutil
 import tarfile
 import time
 
@@ -17,6 +18,7 @@ WITH_STORED_TABLES = os.path.join(harness.ROOT, "tests", "system", "released", "
 WITH_REFRESHED_VIEWS = os.path.join(harness.ROOT, "tests", "system", "released", "2e4600a")
 WITH_JOINED_REFRESHES = os.path.join(harness.ROOT, "tests", "system", "released", "31b3334")
 WITH_CUSTOMERS = os.path.join(harness.ROOT, "tests", "system", "released", "2f5c8f7")
+LAST_RELEASE = os.path.join(harness.ROOT, "tests", "system", "released", "4136681")
 
 # Answers that a later change altered on purpose: statement -> (the rows now, why).
 CHANGED = {}
@@ -49,6 +51,15 @@ def unpack(release, kind, folder):
     with tarfile.open(os.path.join(release, kind + ".tar.xz")) as tar:
         tar.extractall(folder)
         return int(time.time() - max(member.mtime for member in tar))
+
+
+def unpack_cluster(release, cluster):
+    """Gives each node its directory, and the time of the data. The cluster must have with_faults."""
+    unpacked = os.path.join(cluster.folder, "released")
+    age = unpack(release, "cluster", unpacked)
+    for node in cluster.nodes:
+        shutil.move(os.path.join(unpacked, node.name), node.dir)
+        node.env["WEIR_TEST_SECONDS_AHEAD"] = str(-age)
 
 
 def gives_the_recorded_answers(server, answers=None):
