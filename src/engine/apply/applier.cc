@@ -737,7 +737,9 @@ StreamFacts Applier::facts_of(const Stream& stream, bool with_recent) const {
         facts.recent.push_back({bucket, ids});
     const record::Schema& schema = stream.def->schema;
     const bool has_ids = !facts.runs.empty() || !facts.recent.empty();
-    if (has_ids && record::guesses_id(schema) && schema.partition_by < 0) {
+    // No record has a stream's age. But only a recent one allows LZ4 without having asked for it.
+    const bool is_recent = stream.allows_lz4 && !sql::asks_for_lz4(schema);
+    if (has_ids && !is_recent && record::guesses_id(schema) && schema.partition_by < 0) {
         facts.stored_event = [&disk = disk_, dir = options_.dir, id = stream.def->id,
                               bounds = stream.read_bounds()](const dedup::Place& place) {
             const auto p = static_cast<std::size_t>(place.partition());

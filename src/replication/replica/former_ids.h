@@ -1,6 +1,6 @@
-// Ids of an undeclared stream from before its events' own bytes counted: an older program stored the hash of the id
-// alone. An event with such an id is a duplicate if the stored one has the same bytes. Nobody needs this once DEDUP
-// WITHIN has passed since the start. Owner: the admission thread.
+// Ids of an undeclared stream from before its events' own bytes counted: the first release stored the hash of the id
+// alone. An event with such an id is a duplicate if the stored one has the same bytes. Only a stream that may be that
+// old needs this, and only until DEDUP WITHIN has passed since the start. Owner: the admission thread.
 #pragma once
 
 #include "base/result.h"
