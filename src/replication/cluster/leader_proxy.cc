@@ -533,7 +533,7 @@ void Relaying::called(IncomingCall call) {
         const std::string_view section = in.take(in.left());
         const auto applied = [answer, is_final = log::is_done_at_commit(section)](LogIndex index,
                                                                                   const Status& status) {
-            if (status && is_final) return answer(std::string(bytes_of(le64(index.value))));  // older nodes ignore it
+            if (status && is_final) return answer(std::string(bytes_of(le64(index.value))));
             const bool is_refused = !status && status.error().code == Errc::not_leader;
             answer(is_refused ? Result<std::string>(status.error()) : std::string());
         };

@@ -106,11 +106,7 @@ Status Links::call(std::string_view peer, Message request, std::int64_t timeout_
 void Links::answer(const IncomingCall& call, Result<std::string> result, bool must_arrive) {
     Outlet* outlet = loop_->outlet(call.link.peer);
     if (outlet == nullptr || outlet->session != call.link.session) return;
-    const auto failure = [&](const Error& error) {
-        const std::shared_ptr<const Hello> hello = outlet->status.get()->hello;
-        return failure_frame(error, call.request.shard, call.number,
-                             hello != nullptr && hello->format_max >= Format::v6);
-    };
+    const auto failure = [&call](const Error& error) { return failure_frame(error, call.request.shard, call.number); };
     Outlet::MessagePost post;
     post.session = call.link.session;
     if (!result) {

@@ -40,7 +40,7 @@ enum class LinkKind : std::uint8_t {
     raft_lz4,
     shard_status,
     shard_call,
-    catch_up  // nodes before version 0.5 answer not_leader
+    catch_up
 };
 
 inline Message link_message(LinkKind kind, std::string bytes) {

@@ -2,7 +2,8 @@
 // decide who leads, how much log is kept, when the format is raised and what status pages show, never what apply makes
 // of an entry.
 //
-// Bytes: the members of Report in their order (base/wire.h). Later versions may add fields at the end.
+// Bytes: the members of Report in their order (base/wire.h). They end before `connections` while the node is starting.
+// Later versions may add fields at the end.
 #pragma once
 
 #include "base/format.h"
@@ -44,26 +45,20 @@ struct Report {
     Term handed_over = {};                   // the last term in which it gave up leadership, and why:
     std::string hand_over_reason = {};
     std::vector<std::string> reaches = {};  // the other nodes that it hears from
-    // Programs that read up to format 2 end here.
-    Format format = Format::v2;      // in force, as of `applied`
-    Format format_max = Format::v2;  // the newest that its program reads
-    bool holds_format = false;       // storage.hold_format
-    std::string kafka = {};          // the address for Kafka clients; "": its port is off
-    ShardId shard = {};              // that it serves
-    // Programs that read up to format 3 end here.
-    std::string sqlite = {};  // its version of SQLite
+    Format format = Format::v2;             // in force, as of `applied`
+    Format format_max = Format::v2;         // the newest that its program reads
+    bool holds_format = false;              // storage.hold_format
+    std::string kafka = {};                 // the address for Kafka clients; "": its port is off
+    ShardId shard = {};                     // that it serves
+    std::string sqlite = {};                // its version of SQLite
     shard::ScrubState scrub = {};
     log::History history = {};
-    // Programs that read up to format 4 end here.
     shard::ArchiveState archive = {};
-    // Programs that read up to format 6 end here.
     std::uint64_t token_secret_print = 0;                                // as in NodeState
     std::optional<std::vector<std::string>> connections = std::nullopt;  // their names; nullopt: it is starting
-    shard::DiskHealth disk = shard::DiskHealth::healthy;                 // sent only with `connections`
-    // Programs that read up to format 7 end here.
-    apply::DiskShortfall shortfall = {};  // sent only with `connections`
-    // Programs that read up to format 8 end within `shortfall`.
-    LogIndex dropped_at = {};  // the last applied entry in which a user freed disk space. Sent only with `connections`
+    shard::DiskHealth disk = shard::DiskHealth::healthy;
+    apply::DiskShortfall shortfall = {};
+    LogIndex dropped_at = {};  // the last applied entry in which a user freed disk space
 
     std::string encode() const;
     static Result<Report> decode(std::string_view bytes);  // errors: corrupt

@@ -22,16 +22,15 @@ void node_state_fields(auto& wire, auto& node) {
     named_field(wire, node.change, NodeChange::joining);
     wire(node.warning, node.kafka);
     wire(node.lag_ms, node.last_contact_ms, node.started_at_ms, node.clock_offset_ms, node.applied, node.lag_entries);
-    wire(node.is_voter, node.format, node.format_max, node.number);
-    if (wire.goes_on()) wire(node.holds_format, node.sqlite);  // version 0.2 ends before this
+    wire(node.is_voter, node.format, node.format_max, node.number, node.holds_format, node.sqlite);
 }
 
 std::string encode_node_state(const NodeState& node) {
     std::string bytes;
     MessageWriter out(bytes);
     node_state_fields(out, node);
-    if (node.scrub != shard::ScrubState() || node.token_secret_print != 0) shard::scrub_fields(out, node.scrub);
-    if (node.token_secret_print != 0) out(node.token_secret_print);
+    shard::scrub_fields(out, node.scrub);
+    out(node.token_secret_print);
     return bytes;
 }
 
@@ -39,8 +38,9 @@ Result<NodeState> decode_node_state(std::string_view bytes) {
     MessageReader in(bytes);
     NodeState node;
     node_state_fields(in, node);
+    // Version 0.9 leaves out the last fields if they have their defaults.
     if (in.goes_on()) shard::scrub_fields(in, node.scrub);
-    if (in.goes_on()) in(node.token_secret_print);  // version 0.5 ends before this
+    if (in.goes_on()) in(node.token_secret_print);
     if (!in.ok() || !is_node_name(node.name)) return Error{Errc::corrupt, "the state of a node cannot be read"};
     return node;
 }
@@ -57,7 +57,7 @@ void shard_status_fields(auto& wire, auto& status) {
     wire(status.hash_seed);
     for (auto& count : status.events)
         wire(count);
-    if (wire.goes_on()) wire(state.is_held);  // version 0.4 ends before this
+    wire(state.is_held);
 }
 
 }  // namespace

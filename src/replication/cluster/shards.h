@@ -36,8 +36,8 @@ enum class ShardCall : std::uint8_t {
     transactions,
     keys,          // to shard 0: login/keyring.cc
     keys_changed,  // to every node
-    insert,        // with a session's zone, or in two steps; from format 5 on
-    connections,   // these two from format 9 on: server/requested_connections.cc
+    insert,        // with a session's zone, or in two steps
+    connections,   // these two: server/requested_connections.cc
     connection_files,
 };
 

@@ -91,20 +91,11 @@ std::string encode_request(const IngestRequest& request) {
     for (std::size_t row = 0; request.dry_run && row < events.raw.size(); row++)
         out.u32(row < request.dry_run->first_row.size() ? request.dry_run->first_row[row]
                                                         : static_cast<std::uint32_t>(row));
-    // Only format 3 has later readers, and only its programs expect this byte.
-    const std::uint32_t masks = masks_print(request.stream->schema);
-    const bool sends_mark = !request.mark.empty() || request.hold_ms > 0;
-    const bool sends_read = request.rows_read || sends_mark;
-    const bool sends_masks = masks != 0 || sends_read || request.is_public;
-    if (events.reader > record::ReaderVersion::second || sends_masks) out.u8(static_cast<std::uint8_t>(events.reader));
-    if (sends_masks) out.u32(masks);
-    if (sends_read) {
-        out(request.rows_read ? request.rows_read->at : LogIndex());
-        out.flags(request.rows_read && request.rows_read->is_whole_table, !request.rows_read);
-    }
-    if (request.is_public || sends_mark) out(request.is_public);
-    if (sends_mark) out(request.mark);
-    if (request.hold_ms > 0) out(request.hold_ms);
+    out.u8(static_cast<std::uint8_t>(events.reader));
+    out.u32(masks_print(request.stream->schema));
+    out(request.rows_read ? request.rows_read->at : LogIndex());
+    out.flags(request.rows_read && request.rows_read->is_whole_table, !request.rows_read);
+    out(request.is_public, request.mark, request.hold_ms);
     return bytes;
 }
 
@@ -153,6 +144,7 @@ Result<IngestRequest> decode_request(std::string_view bytes, const StreamNamed& 
         request.dry_run->first_row.push_back(in.u32());
         is_sound = is_sound && request.dry_run->first_row.back() <= row;
     }
+    // Version 0.9 leaves out the last fields if they have their defaults.
     if (!in.at_end()) events->reader = static_cast<record::ReaderVersion>(in.u8());
     const std::uint32_t masks = in.at_end() ? 0 : in.u32();
     if (in.left() > 1) {  // a single byte is `is_public`

@@ -7,8 +7,8 @@
 //                        key: offset u32, size u32 | event time i64} |
 //            lines u32 | count u32, {index u32 | reason u8 | column i32 | message | raw: offset u32, size u32} |
 //            dry run u8, and then for each event {first row u32} |
-//            reader version u8 (optional) | CRC of the MASK that was applied u32 (optional) |
-//            read at u64, flags u8: whole table, nothing was read (optional) | public u8 (optional) | mark (optional)
+//            reader version u8 | CRC of the MASK that was applied u32 |
+//            read at u64, flags u8: whole table, nothing was read | public u8 | mark | hold ms u16
 //   outcome: code u8 (0: ok, else Errc + 1) | detail | accepted, duplicates, rejected u32 | flags u8 |
 //            unreadable times, future times u32 | applied index u64 | answered at i64 |
 //            count u32, {index u32 | reason u8 | message} | count u32, {duplicate} |

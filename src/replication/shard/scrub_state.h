@@ -29,7 +29,7 @@ struct ScrubState {
     bool operator==(const ScrubState&) const = default;
 };
 
-// See base/message.h. The messages of older versions end before these fields.
+// See base/message.h.
 void scrub_fields(auto& wire, auto& scrub) {
     wire(scrub.is_running, scrub.finished_at_ms, scrub.damaged_files, scrub.healed_files, scrub.damage);
     wire(scrub.asked_at_ms, scrub.erased, scrub.erasing);

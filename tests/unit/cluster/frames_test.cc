@@ -40,14 +40,14 @@ void take_all(FrameReader& reader, std::vector<Frame>& out) {
     }
 }
 
-TEST_CASE("a failure has its reason only for a peer that can read one") {
+TEST_CASE("a failure arrives with its reason") {
     const Error error = with_reason(Reason::no_such_column, {Errc::not_found, "no such column: m"}, "m");
-    const Frame old = failure_frame(error, ShardId(1), 5, false);
-    CHECK(old.type == FrameType::failure);
-    CHECK(old.bytes == error.detail);
-    CHECK(failure_in(old).reason == Reason::none);
+    const Frame plain = failure_frame({error.code, error.detail}, ShardId(1), 5);
+    CHECK(plain.type == FrameType::failure);
+    CHECK(plain.bytes == error.detail);
+    CHECK(failure_in(plain).reason == Reason::none);
 
-    Frame frame = failure_frame(error, ShardId(1), 5, true);
+    Frame frame = failure_frame(error, ShardId(1), 5);
     CHECK(frame.bytes == std::string("\2\1\0\0\0m", 6) + error.detail);
     const Error read = failure_in(frame);
     CHECK(read.code == Errc::not_found);
@@ -59,7 +59,7 @@ TEST_CASE("a failure has its reason only for a peer that can read one") {
 
     const std::string long_text(2 * short_frame_bytes_max, 'x');
     const Error long_error = with_reason(Reason::bad_file, {Errc::io, long_text}, long_text);
-    CHECK(failure_frame(long_error, ShardId(1), 5, true).bytes.size() == short_frame_bytes_max);
+    CHECK(failure_frame(long_error, ShardId(1), 5).bytes.size() == short_frame_bytes_max);
 }
 
 TEST_CASE("frames of any length arrive whole, however the socket cuts them") {

@@ -60,30 +60,23 @@ TEST_CASE("report: a shortfall without bytes keeps its other fields") {
     CHECK(weir::test::ok(Report::decode(report.encode())) == report);
 }
 
-TEST_CASE("report: the archive's state arrives, and an older program sends none") {
+TEST_CASE("report: the archive's state arrives") {
     Report report;
     report.archive = {shard::ArchiveState::Phase::retrying, 7, 8, "e"};
     const std::string bytes = report.encode();
     CHECK(weir::test::ok(Report::decode(bytes)) == report);
-    CHECK(to_hex(bytes).ends_with("03070000000000000008000000000000000100000065"));
-    CHECK(weir::test::ok(Report::decode(bytes.substr(0, bytes.size() - 22))) == Report());
+    CHECK(to_hex(bytes).ends_with("03070000000000000008000000000000000100000065" + std::string(16, '0')));
 }
 
 TEST_CASE("report: one that is cut, or has an unknown phase, is corrupt") {
     std::string bytes = full_report().encode();
+    std::size_t readable = 0;
     for (std::size_t size = 0; size < bytes.size(); size++) {
         const auto cut = Report::decode(std::string_view(bytes).substr(0, size));
-        if (size == bytes.size() - 10) {  // as a program of format 3 sends it
-            CHECK(weir::test::ok(Report::decode(bytes.substr(0, size))).sqlite.empty());
-            continue;
-        }
-        if (size == bytes.size() - 25) {  // as a program of format 2 sends it
-            CHECK(weir::test::ok(Report::decode(bytes.substr(0, size))).format_max == Format::v2);
-            continue;
-        }
-        REQUIRE(!cut);
-        CHECK(cut.error().code == Errc::corrupt);
+        readable += cut.has_value();
+        CHECK((cut ? cut.value() == full_report() : cut.error().code == Errc::corrupt));
     }
+    CHECK(readable == 2);  // version 0.9 can end before the scrub's state, or before the token secret's print
     bytes[0] = 3;
     CHECK(!Report::decode(bytes));
 }
@@ -94,12 +87,14 @@ TEST_CASE("report: golden bytes") {
     report.reaches = {"n2", "n3"};
     report.format = Format::v2;
     report.kafka = "h:9092";
-    CHECK(to_hex(report.encode()) ==
-          "0210000000697473206469736b2069732066756c6c01000e0000003132372e302e302e313a3830383003000000312e320100"
-          "0000000000000900000000000000080000000000000007000000000000000600000000000000050000000000000002000000"
-          "030000000000000004000000000000002d0000000201000100000000000000040000006e3120610100030000000000000004"
-          "0000006e322062020000000000000002000000000000000e00000069742069732073746f7070696e6702000000020000006e"
-          "32020000006e3302000000030000000106000000683a39303932020006000000332e34302e31");
+    const std::string of_last_release =
+        "0210000000697473206469736b2069732066756c6c01000e0000003132372e302e302e313a3830383003000000312e320100"
+        "0000000000000900000000000000080000000000000007000000000000000600000000000000050000000000000002000000"
+        "030000000000000004000000000000002d0000000201000100000000000000040000006e3120610100030000000000000004"
+        "0000006e322062020000000000000002000000000000000e00000069742069732073746f7070696e6702000000020000006e"
+        "32020000006e3302000000030000000106000000683a39303932020006000000332e34302e31";
+    CHECK(to_hex(report.encode()).starts_with(of_last_release));
+    CHECK(weir::test::ok(Report::decode(from_hex(of_last_release).value())) == report);
 }
 
 }  // namespace weir::cluster

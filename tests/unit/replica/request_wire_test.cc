@@ -39,7 +39,7 @@ IngestOutcome full_outcome() {
 
 }  // namespace
 
-TEST_CASE("request wire: the time to hold a request arrives, and adds no byte if it is 0") {
+TEST_CASE("request wire: the time to hold a request arrives") {
     Bench b;
     IngestRequest request = b.request(mixed_body);
     const std::string plain = encode_request(request);
@@ -129,7 +129,8 @@ TEST_CASE("request wire: a request that is cut, or points outside of itself, is 
         return request;
     };
     const std::string bytes = encode_request(dry());
-    for (std::size_t size = 0; size + 1 < bytes.size(); size++)  // the last byte, the reader version, is optional
+    constexpr std::size_t optional_bytes = 21;  // version 0.9 can end before the reader version
+    for (std::size_t size = 0; size + optional_bytes < bytes.size(); size++)
         CHECK(!arrived(std::string_view(bytes).substr(0, size), b.stream));
     CHECK(!arrived(bytes + 'x', b.stream));
     const auto f = [&](void (*spoil)(IngestRequest&)) {
@@ -215,7 +216,8 @@ TEST_CASE("request wire: golden bytes of a request") {
     CHECK(to_hex(encode_request(request)) ==
           "0200000000000100010000007301000000030000007b7d780100000074010000000000000003000000000000000500000000"
           "0000000700000000000000010000006b0100000000000000020000000400000008000000000000000900000000000000ffff"
-          "ffff00000000010000000a0000000000000002000000010000000600000002ffffffff010000006d020000000100000000");
+          "ffff00000000010000000a0000000000000002000000010000000600000002ffffffff010000006d020000000100000000"
+          "010000000000000000000000000200000000000000");
 }
 
 }  // namespace weir::replica::test

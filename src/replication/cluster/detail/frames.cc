@@ -27,10 +27,10 @@ Error damaged(const char* what) {
 
 }  // namespace
 
-Frame failure_frame(const Error& error, ShardId shard, std::uint64_t call, bool peer_reads_reasons) {
+Frame failure_frame(const Error& error, ShardId shard, std::uint64_t call) {
     constexpr std::size_t subject_bytes_max = 4 * limits::kib;
     Frame frame{FrameType::failure, static_cast<std::uint8_t>(error.code), shard, call, {}};
-    if (peer_reads_reasons && error.reason != Reason::none) {
+    if (error.reason != Reason::none) {
         frame.type = FrameType::failure_with_reason;
         WireWriter out(frame.bytes);
         out.u8(static_cast<std::uint8_t>(error.reason));

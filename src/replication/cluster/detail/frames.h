@@ -38,7 +38,7 @@ enum class FrameType : std::uint8_t {
     call = 4,
     answer = 5,
     failure = 6,  // an answer that is an Error: `kind` is its code, `bytes` its detail
-    // The same with a reason: `bytes` is reason u8 | length u32 | subject | detail. Only for peers that read format 6.
+    // The same with a reason: `bytes` is reason u8 | length u32 | subject | detail.
     failure_with_reason = 7,
 };
 
@@ -53,7 +53,7 @@ struct Frame {
 std::size_t lane_of(const Frame& frame);
 
 // The answer to a call that failed. It is a short frame, so a long detail is cut.
-Frame failure_frame(const Error& error, ShardId shard, std::uint64_t call, bool peer_reads_reasons);
+Frame failure_frame(const Error& error, ShardId shard, std::uint64_t call);
 Error failure_in(const Frame& frame);  // of either type. A code that this version does not know becomes `corrupt`
 
 struct SegmentHead {
