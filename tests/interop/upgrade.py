@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
 """Upgrades from the last release, with the real program of that release.
 
-  tests/interop/upgrade.py NEW_WEIR [OLD_WEIR]
+  tests/interop/upgrade.py NEW_WEIR [OLD_WEIR [NAME ...]]
 
-Without OLD_WEIR it is built from the git history, once, into build/released/.
+Without OLD_WEIR it is built from the git history, once, into build/released/. With names, only the tests whose
+names contain one of them run.
 """
 import json
 import os
@@ -11,8 +12,7 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Iterator
-from contextlib import closing, contextmanager
-from functools import partial
+from contextlib import contextmanager
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -20,14 +20,12 @@ sys.path.insert(0, str(ROOT / "tests" / "system"))
 
 from support import harness  # noqa: E402
 from support.archives import Vault, wait_for_state  # noqa: E402
-from support.batches import LZ4, codecs, fetch, introduce  # noqa: E402
 from support.databases import LogicalPostgres  # noqa: E402
-from support.harness import FORMAT, Server, wait_for  # noqa: E402
-from support.kafka import TOPIC, batch, consume, produce, retried  # noqa: E402
-from support.kafka_port import Wire, kafka_address  # noqa: E402
+from support.harness import FORMAT, SERVED_FORMAT, Server, wait_for  # noqa: E402
 from support.last_release import build_last_release  # noqa: E402
 from support.mirrors import CHANGES, Case  # noqa: E402
 from support.postgres import FLAG, connect, port_in  # noqa: E402
+from support.released import WITH_CUSTOMERS, unpack_cluster  # noqa: E402
 from support.scripts import run_all  # noqa: E402
 from support.sharded import Sharded  # noqa: E402
 from support.targets import settings  # noqa: E402
@@ -132,12 +130,11 @@ SHARED_STATEMENTS = [
     "CREATE STREAM {}shared (tenant TEXT) PER CUSTOMER (tenant)",
     "ALTER STREAM {}typed SET FOR ALL CUSTOMERS",
     "CREATE QUERY {}lately (:age INTERVAL) AS SELECT now() - :age AS since",
-]
-# Only the new program knows these. They must wait for the new format.
-NEW_STATEMENTS: list[str] = [
     "CREATE STREAM {}bare (value REAL FROM '$.value' OR '$') ON ERROR KEEP",
     "CREATE STREAM {}eleventh (n INTEGER CHECK (abs(n) > 0) SEMANTICS 11)",
 ]
+# Only the new program knows these. They must wait for the new format.
+NEW_STATEMENTS: list[str] = []
 
 JSON_EVENTS = """\
 {"id":"a","n":1,"price":1.5,"ok":true,"note":"x","ts":"2024-05-01T10:00:00Z"}
@@ -294,9 +291,13 @@ def test_a_cluster_is_upgraded_under_load_one_node_at_a_time() -> None:
         new_features_wait(n2, "d_")
         replace(n3, Programs.old)  # a copy from the new program
         assert n1.get("/v1/cluster")["format_waits_for"] == "n3 runs an older version"
-        restart(n1, Programs.old)  # it goes back
+        n3.env[HOLD] = "true"
+        restart(n3, Programs.new)
+        wait_for(lambda: n1.get("/v1/cluster")["format_waits_for"] == "n3 has storage.hold_format set", "the reason")
+        restart(n1, Programs.old)  # it goes back, although all nodes have run the new program
         use(through=n1, leader=n1, prefix="e_")
         restart(n1, Programs.new)
+        del n3.env[HOLD]
         restart(n3, Programs.new)
 
         wait_for(lambda: n1.sql("SELECT min(format) FROM sys.nodes") == [[FORMAT]], "the format", PATIENCE)
@@ -315,58 +316,34 @@ def test_a_cluster_is_upgraded_under_load_one_node_at_a_time() -> None:
         wait_for(lambda: f"up to format {FORMAT - 1}" in n1.view_of(n3)["problem"], "its refusal", PATIENCE)
 
 
-def test_topics_use_lz4_only_once_the_format_is_raised_and_they_are_new_or_ask_for_it() -> None:
-    with Cluster() as cluster:
-        for node in cluster.nodes:
-            node.extra = ["--kafka", "127.0.0.1:0"]
+def test_a_node_waits_behind_an_old_leader_that_holds_an_older_format() -> None:
+    with Cluster(with_faults=True) as cluster:
+        unpack_cluster(WITH_CUSTOMERS, cluster)
         n1, n2, n3 = cluster.nodes
-        sent: dict[str, list[bytes]] = {}
-
-        def create(topic: str, configs: str = "") -> None:
-            cluster.leader().sql(f"CREATE STREAM {topic} {TOPIC.format(1)} {configs}")
-            sent[topic] = []
-
-        def use(leader: Node, *lz4_topics: str) -> None:
-            """Adds a batch to each topic, and reads all of it."""
-            cluster.make_leader(leader)
-            address = kafka_address(leader.output())
-            for topic, values in sent.items():
-                first = len(values)
-                values += [b'{"n":%d,"text":"%s"}' % (first + n, b"the same words " * 10) for n in range(100)]
-                records = batch([(None, value) for value in values[first:]])
-                assert retried(partial(produce, address, topic, records)) == (0, first)
-                assert cluster.same_rows(f"SELECT count(payload) FROM {topic}") == [[len(values)]]
-                assert consume(address, topic, "-X", "check.crcs=true") == values
-                with closing(Wire(address)) as wire:
-                    got = codecs(fetch(introduce(wire, "librdkafka"), topic, first))
-                assert got == [LZ4 if topic in lz4_topics else 0], (topic, got)
-
-        def restart(node: Node, program: str) -> None:
-            node.kill()
-            with running(program):
-                cluster.start()
-
+        n1.env[HOLD] = "true"
         with running(Programs.old):
             cluster.start()
-        create("old")
-        create("configured", "WITH ('compression.type' = 'lz4')")
-        use(n1)
-        restart(n1, Programs.new)
-        use(n1)
-        create("meanwhile", "WITH ('compression.type' = 'lz4')")
-        use(n1)
-        use(n2)
-        restart(n2, Programs.new)
-        restart(n3, Programs.new)
-        wait_for(lambda: n1.sql("SELECT min(format) FROM sys.nodes") == [[FORMAT]], "the format", PATIENCE)
-        create("new")
-        use(n2, "new")
-        n2.sql("ALTER STREAM old SET ('compression.type' = 'lz4')")
-        use(n3, "new", "old")
-        restart(n1, Programs.new)
-        use(n1, "new", "old")
-        n3.stop()
-        check_health(n3.dir, Programs.new)
+        cluster.make_leader(n1)
+        load = Load(cluster).start([n1, n2])
+        with load.undisturbed([n1, n2]):
+            n3.stop()
+            n3.start()
+            n3.wait_for_output("The leader n1 runs version 0.9, and storage.hold_format is set on n1. Remove")
+            status, _, body = n3.sql_answer("SELECT 1")
+            assert status == 503 and b"raised from format 9 to format 10" in body, body
+            assert "it serves no clients" in n1.view_of(n3)["problem"]
+            n3.stop()
+            with running(Programs.old):  # It has raised nothing, so it can go back.
+                cluster.start()
+            assert n3.view_of(n3)["format"] == 9
+            n3.stop()
+            n3.start()
+        n1.stop()
+        del n1.env[HOLD]
+        with running(Programs.old):
+            cluster.start()
+        assert n3.view_of(n3)["format"] == SERVED_FORMAT
+        load.check()
 
 
 def test_the_format_waits_for_the_old_nodes_of_another_shard() -> None:
@@ -458,12 +435,12 @@ def test_the_old_program_reads_marks_and_an_undo_while_the_format_is_held() -> N
 
 
 def main() -> int:
-    if len(sys.argv) not in (2, 3):
+    if len(sys.argv) < 2:
         print(__doc__, file=sys.stderr)
         return 2
     harness.WEIR = Programs.new = os.path.abspath(sys.argv[1])
-    Programs.old = os.path.abspath(sys.argv[2]) if len(sys.argv) == 3 else build_last_release()
-    return run_all([(name, test) for name, test in globals().items() if name.startswith("test_")], [])
+    Programs.old = os.path.abspath(sys.argv[2]) if len(sys.argv) > 2 else build_last_release()
+    return run_all([(name, test) for name, test in globals().items() if name.startswith("test_")], sys.argv[3:])
 
 
 if __name__ == "__main__":

@@ -284,7 +284,6 @@ bool Node::step(std::uint64_t choice) {
                 admission->on_message(std::move(to_admission.front()));
                 to_admission.pop_front();
             }
-            admission->note_format(applier->format());
             (void)admission->step();
             break;
         case Part::raft:

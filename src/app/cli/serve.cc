@@ -144,12 +144,18 @@ class Process {
             say_or_log(obs::Level::info, "waiting", "waiting: " + what);
             manager_.tell("READY=1\nSTATUS=waiting: " + what.substr(0, what.find('\n')));
         };
+        starting_.interrupted = [this](const server::Interruption& why) { interrupted_start_ = why; };
     }
 
     int run() {
         const obs::LogWriter log_writer;
         for (;;) {  // each further round follows a copy, or a first damage
             auto started = server::Node::start(loaded_, read_again_, starting_, [this] { return take_reload(); });
+            if (const auto why = std::exchange(interrupted_start_, std::nullopt)) {
+                if (why->kind == server::Interruption::Kind::removed) return failed({Errc::conflict, why->why});
+                get_copy(*why);
+                continue;
+            }
             if (!started && started.error().code == Errc::cancelled) return stopped();
             if (!started && (started.error().code != Errc::corrupt || !is_clustered() || !starting_.may_repair))
                 return failed(started.error());
@@ -261,6 +267,7 @@ class Process {
     const int watch_every_ms_;
     std::int64_t next_watch_us_ = 0;
     server::Starting starting_;
+    std::optional<server::Interruption> interrupted_start_;
     bool is_reload_due_ = false;
 };
 

@@ -59,7 +59,7 @@ void ActivityWriter::run() {
 }
 
 void ActivityWriter::write(bool with_sums) {
-    if (catalog_.snapshot()->format < Format::v3 || !catalog_.home().serves_writes() || !send_unsent()) return;
+    if (!catalog_.home().serves_writes() || !send_unsent()) return;
     log::ActivityRows section{node_, run_, last_number_ + 1, activity_.take_audit(with_sums), {}};
     if (with_sums) {
         for (const UsageRow& total : activity_.totals())

@@ -1,6 +1,5 @@
 // Moves audit rows and usage from the node's memory (auth/activity.h) into its shard's log: changes at once, and sums
-// every ten seconds. It writes nothing if nothing has happened. Rows stay in memory while the log takes no writes, and
-// until format 3 is in force.
+// every ten seconds. It writes nothing if nothing has happened. Rows stay in memory while the log takes no writes.
 //
 // Owner: the thread weir-activity. The constructor and stop() are for the main thread.
 #pragma once

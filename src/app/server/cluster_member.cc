@@ -151,6 +151,7 @@ Status ClusterMember::connect(bool is_empty, cluster::Listener listener, Clock& 
     hello_.directory_id = identity_.directory_id;
     hello_.start = os::random_u64() | 1;
     hello_.entry_version = log::entry_version;
+    hello_.format = format_served_min;
     hello_.format_max = format_newest;
     hello_.expression_version = expression_version;
     hello_.dedup_memory_bytes = settings_.dedup_memory_bytes;
@@ -476,6 +477,7 @@ void ClusterMember::attach(shard::LocalShard& shard) {
 }
 
 Status ClusterMember::announce() {
+    if (std::exchange(is_announced_, true)) return {};
     shard::LocalShard& shard = *shard_;
     if (shard.id() == ShardId()) TRY(cluster::check_list(shard.raft().view()->latest, settings_.cluster_nodes));
     const bool founds = identity_.cluster_id.empty();

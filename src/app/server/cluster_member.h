@@ -49,6 +49,8 @@ struct Starting {
     std::function<void(const std::string&)> waits_for;  // a sentence for the operator, whenever it changes
     std::optional<Interruption> after = std::nullopt;   // of the node that ran before in this process: get a copy
     bool may_repair = true;                             // false: it has had a copy for damage already
+    // The shard ran, and cannot go on with its data. The start ends.
+    std::function<void(const Interruption&)> interrupted = nullptr;
 };
 
 // Returns how much log this node keeps for others or for the archive: storage.wal_keep, or less on a small disk.
@@ -70,7 +72,7 @@ class ClusterMember {
     shard::Handle& port() { return *leader_proxy_; }
     void set_up(shard::LocalShardOptions& options, bool may_repair);
     void attach(shard::LocalShard& shard);  // before it starts
-    Status announce();                      // once it runs: from here on the others count on this node
+    Status announce();                      // once it runs: from the first call on, the others count on this node
     std::shared_ptr<const Interruption> interruption() const { return interruption_.get(); }  // null: none
 
     void stop();   // before the shard stops: nothing reaches it any more
@@ -103,7 +105,8 @@ class ClusterMember {
     std::atomic<shard::LocalShard*> shard_{nullptr};  // from attach() to stop()
     std::atomic<consensus::NodeId> own_id_{0};
     os::Snapshot<Interruption> interruption_{nullptr};
-    log::History history_before_;     // of the node that ran before in this process, while it waits for a copy
+    log::History history_before_;  // of the node that ran before in this process, while it waits for a copy
+    bool is_announced_ = false;
     bool has_removed_files_ = false;  // the shard's files were removed to make room for a copy
     // After a failed copy, a full node does not try again for entries up to `put_off_drop_` until `put_off_until_us_`.
     // Both are set before the shard runs.

@@ -35,19 +35,8 @@ Error is_in_use(const std::string& name, const std::vector<std::string>& users, 
 
 }  // namespace
 
-Status RequestedConnections::check_format() const {
-    Format format = parts_.catalog.snapshot()->format;
-    if (cluster::is_sharded(parts_.shards)) {
-        const auto states = parts_.shards->states();
-        for (const cluster::ShardState& shard : *states)
-            format = std::min(format, shard.cluster.format);
-    }
-    return require_format(format, Format::v9, "a connection from a request");
-}
-
 Result<std::optional<ConnectionRecord>> RequestedConnections::current_record(const std::string& name) const {
     TRY(check_connection_name(name));
-    TRY(check_format());
     const Records all = TRY(current_records());
     const auto found = std::ranges::find(all, name, &ConnectionRecord::name);
     return found == all.end() ? std::nullopt : std::optional(*found);

@@ -183,7 +183,7 @@ Status change_shard(os::Disk& disk, const std::string& data_dir, ShardId shard, 
     TRY(disk.remove_tree(data_dir + "/wal"));
     Identity changed = identity;
     changed.shard = shard;
-    changed.format = std::max(changed.format, Format::v3);
+    changed.format = std::max(changed.format, format_served_min);
     return change_to(disk, data_dir, std::move(changed), identity);
 }
 

@@ -1,6 +1,7 @@
 #include "server/node.h"
 
 #include "alert/alerts.h"
+#include "base/check.h"
 #include "base/limits.h"
 #include "catalog/trial.h"
 #include "cluster/token_secrets.h"
@@ -19,6 +20,7 @@
 #include "record/time.h"
 #include "server/data_directory.h"
 #include "server/first_key.h"
+#include "server/format_gate.h"
 #include "server/health_table.h"
 #include "server/identity.h"
 #include "server/protected_table.h"
@@ -36,6 +38,7 @@
 
 #include <algorithm>
 #include <array>
+#include <optional>
 #include <unistd.h>
 #include <utility>
 
@@ -43,6 +46,7 @@ namespace weir::server {
 namespace {
 
 constexpr std::int64_t drain_ms = 5'000;
+constexpr std::int64_t quiet_wait_us = 1'000'000;  // for the format. A shorter wait is part of an ordinary start
 constexpr std::size_t shard_call_threads = 5;
 constexpr std::uint64_t tail_worker_bytes = 256ull << 20;
 constexpr std::uint64_t open_files_wanted = 16'384;  // connections_max and some thousand of the log
@@ -150,7 +154,15 @@ struct Node::Opening {
     const Starting& starting;
     std::uint64_t files = 0, log_files = 0;  // that may be open
     Identity identity = {};
-    std::unique_ptr<http::StartingServer> waiting = {};  // has the HTTP port of a cluster's node until the door opens
+    std::unique_ptr<http::StartingServer> waiting = {};  // has the HTTP port until the door opens, if the node waits
+
+    void answer_with(const std::string& reason, Clock& clock) {
+        // If the port is taken, the HTTP server reports that later.
+        if (!waiting)
+            if (auto opened = http::StartingServer::open(settings.http_listen, settings.door, clock))
+                waiting = std::move(opened).value();
+        if (waiting) waiting->set_reason(reason);
+    }
 };
 
 Node::Node(const LoadedSettings& loaded, Clock* test_clock)
@@ -176,6 +188,7 @@ Result<std::unique_ptr<Node>> Node::start(const LoadedSettings& loaded, ReadSett
     node->make_metrics(opening);
     node->make_pools(opening);
     TRY(node->open_shard(opening));
+    TRY(node->wait_for_format(opening));
     if (is_reload_due()) (void)reload_settings(node->settings_, read_again);  // after a mistake, the old ones stay
     node->make_services(opening);
     TRY(node->open_doors(opening));
@@ -210,6 +223,7 @@ Status Node::open_directory(Opening& opening) {
                           " was interrupted: run `weir backup restore` or `weir archive restore` again");
     TRY(check_not_falling_open(*disk_, settings));
     opening.identity = TRY(load_identity(*disk_, settings.data_dir, settings.is_clustered() ? settings.node_id : ""));
+    if (settings.hold_format) TRY(check_held_format(*disk_, settings.data_dir, opening.identity));
     catalog_ = catalog::LocalCatalog::make(settings.undeclared_streams);
     catalog_->set_clock(clock_);
     catalog_->set_default_retain(settings.default_retain_ms);
@@ -218,17 +232,14 @@ Status Node::open_directory(Opening& opening) {
         return sources->find(present, settings_.now()->settings.alerts.lag_ms, current_log(catalog_->home().logs()));
     });
     if (settings.is_clustered()) {
-        std::unique_ptr<http::StartingServer>& waiting = opening.waiting;
-        // If the port is taken, the HTTP server reports that below.
-        if (auto opened = http::StartingServer::open(settings.http_listen, settings.door, clock_))
-            waiting = std::move(opened).value();
+        opening.answer_with("this node is starting", clock_);
         Starting told = opening.starting;
         told.waits_for = [&](const std::string& what) {
-            if (waiting) waiting->set_reason("waiting: " + what);
+            opening.answer_with("waiting: " + what, clock_);
             opening.starting.waits_for(what);
         };
         member_ = TRY(ClusterMember::take(settings, opening.identity, *disk_, clock_, *catalog_, told));
-        if (waiting) waiting->set_reason("this node is opening its data");
+        opening.answer_with("this node is opening its data", clock_);
         opening.identity = member_->identity();
     } else if (!opening.identity.cluster_id.empty()) {
         return make_error(Errc::conflict, settings.data_dir,
@@ -381,7 +392,7 @@ Status Node::open_shard(const Opening& opening) {
     shard.incarnation = incarnation_of(identity);
     shard.seed = os::random_u64();
     shard.fingerprint_key = {identity.hash_seed};
-    shard.raises_format = !member_ && !settings.hold_format;
+    if (!member_) shard.raises_format_to = settings.hold_format ? format_served_min : format_newest;
     if (identity.format < format_newest) {
         shard.before_format = [&disk = *disk_, dir = settings.data_dir](Format format) -> Status {
             Identity stored = TRY(load_identity(disk, dir));  // it may have entered a cluster since
@@ -406,7 +417,6 @@ Status Node::open_shard(const Opening& opening) {
     (void)copy_identity(*disk_, settings.data_dir);  // on a full disk, a later scrub does it
     if (member_) member_->attach(*shard_);
     catalog_->attach(member_ ? member_->port() : *shard_);
-    compactor_ = start_compactor(*shard_, *catalog_, settings.memory_bytes, *disk_, clock_, *metrics_);
     shard_->start();
     register_stream_metrics(*metrics_, catalog_->home(), clock_);
     register_group_metrics(*metrics_, *shard_, clock_);
@@ -415,7 +425,35 @@ Status Node::open_shard(const Opening& opening) {
     return {};
 }
 
+Status Node::wait_for_format(Opening& opening) {
+    if (shard_->format() >= format_served_min) return {};
+    if (member_) TRY(member_->announce());  // only a leader raises it
+    const Starting& starting = opening.starting;
+    const std::int64_t tell_from_us = real_clock_.monotonic_us() + quiet_wait_us;
+    std::optional<std::string> told;
+    for (Format own; (own = shard_->format()) < format_served_min;) {  // until the process is asked to stop
+        if (const auto why = interruption()) {
+            starting.interrupted(*why);
+            return Error{Errc::cancelled, why->why};
+        }
+        const bool is_long = real_clock_.monotonic_us() >= tell_from_us;
+        if (is_long) {
+            const cluster::ClusterState state =
+                member_ ? *member_->controller().state() : cluster::ClusterState{self_.name, {self_}};
+            const std::string obstacle = format_obstacle(own, state, shard_->disk_full());
+            if (std::exchange(told, obstacle) != obstacle) {
+                opening.answer_with(obstacle.empty() ? shard_->not_ready().detail : "waiting: " + obstacle, clock_);
+                if (!obstacle.empty()) starting.waits_for(obstacle);
+            }
+        }
+        if (starting.pause(is_long ? 50 : 1)) return Error{Errc::cancelled, "stopped before the format was raised"};
+    }
+    return {};
+}
+
 void Node::make_services(const Opening& opening) {
+    CHECK(shard_->format() >= format_served_min);
+    compactor_ = start_compactor(*shard_, *catalog_, opening.settings.memory_bytes, *disk_, clock_, *metrics_);
     const auto now = settings_.now();
     const auto test = [this](const connection::Connection& to) { return connectors_->test(to); };
     const auto tell_names = [this](const std::vector<std::string>& names) {

@@ -58,10 +58,12 @@ class RequestedConnections;
 
 class Node {
   public:
-    // Opens everything and listens; reads its log in the background: ready() says when it serves.
+    // Opens everything and listens; reads its log in the background: ready() says when it serves. Data of an older
+    // format than format_served_min is read and raised first.
     // `is_reload_due` is asked just before the ports open: a start can take hours, and keys may be revoked during it.
     // `test_clock` replaces the real one, and outlives the node. Only TestNode has one.
-    // Errors: conflict (another process has the directory), io (address in use), corrupt, invalid_argument, disk_full.
+    // Errors: conflict (another process has the directory), io (address in use), corrupt, invalid_argument, disk_full,
+    // cancelled (by `starting.pause`, or after `starting.interrupted`).
     static Result<std::unique_ptr<Node>> start(const LoadedSettings& loaded, ReadSettings read_again,
                                                const Starting& starting, const std::function<bool()>& is_reload_due,
                                                Clock* test_clock = nullptr);
@@ -88,6 +90,7 @@ class Node {
     void make_metrics(const Opening& opening);
     void make_pools(const Opening& opening);
     Status open_shard(const Opening& opening);
+    Status wait_for_format(Opening& opening);  // see format_gate.h
     void make_services(const Opening& opening);
     Status open_doors(Opening& opening);
     Status serve();

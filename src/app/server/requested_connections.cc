@@ -314,7 +314,7 @@ Status RequestedConnections::follow(bool is_asked) {
     if (is_in_first_shard() && !parts_.catalog.home().ready()) return parts_.catalog.home().not_ready();
     Records known = records();
     const bool is_unused = has_listed_ && known.empty() && parts_.settings.now()->settings.outbound_allow.empty();
-    const bool polls = !is_in_first_shard() && !is_unused && check_format();
+    const bool polls = !is_in_first_shard() && !is_unused;
     if (!files_.compare(versions_of(known), now_us).empty() || is_asked || polls) {
         known = TRY(current_records());
         has_listed_ = true;

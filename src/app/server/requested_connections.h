@@ -123,7 +123,6 @@ class RequestedConnections {
     std::vector<os::HostPort> node_addresses();
 
     // connection_changes.cc
-    Status check_format() const;
     Result<std::optional<ConnectionRecord>> current_record(const std::string& name) const;
     Uses uses_of(const std::string& name);
     Result<std::string> check_reachable(const ConnectionVersion& version, bool is_tested) const;

@@ -1,6 +1,7 @@
 #include "server/test_node.h"
 
 #include "log/entry.h"
+#include "obs/log.h"
 #include "record/time.h"
 #include "server/node.h"
 #include "statement/refresher.h"
@@ -61,7 +62,12 @@ Result<std::unique_ptr<TestNode>> TestNode::start(const std::string& parent_dir,
     const ReadSettings read = [flags] { return load_settings(flags, {}); };
     const LoadedSettings loaded = TRY(read());
     const auto never = [] { return false; };
-    test->node_ = TRY(Node::start(loaded, read, Starting(), never, &test->clock_));
+    const Starting starting{.pause = [](int ms) { return ::poll(nullptr, 0, ms) > 0; },
+                            .waits_for =
+                                [](const std::string& what) {
+                                    obs::log(obs::Level::warning, "waiting", {{"message", what}});
+                                }};
+    test->node_ = TRY(Node::start(loaded, read, starting, never, &test->clock_));
     Node& node = *test->node_;
     const auto is_ready = [&node] { return node.ready() && node.own_catalog().snapshot()->format == format_newest; };
     TRY(poll_until("the start of the server", is_ready));

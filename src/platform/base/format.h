@@ -1,8 +1,8 @@
 // The data format: which version of the program can read what a node stores and sends to other nodes.
 //
 // A program reads all formats up to its newest, and writes only the one that is in force. That lets the nodes of a
-// cluster be upgraded one at a time, and go back. The entry log::RaiseFormat puts a newer format in force once every
-// member can read it. The format never goes down, so an outdated value is always safe to write by.
+// cluster be upgraded from the last release one at a time, and go back. The entry log::RaiseFormat puts a newer format
+// in force once every member can read it. The format never goes down, so an outdated value is always safe to write by.
 #pragma once
 
 #include "base/result.h"
@@ -29,6 +29,7 @@ enum class Format : std::uint32_t {
 constexpr Format format_newest = Format::v11;
 // The last release's. A node opens every older format, but raises it to this one before it serves clients.
 constexpr Format format_served_min = Format::v10;
+constexpr std::string_view version_served_min = "0.9";  // that release, which is also the oldest peer
 
 inline std::string format_text(Format format) {
     return concat("format ", static_cast<std::uint32_t>(format));

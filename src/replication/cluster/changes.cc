@@ -114,7 +114,6 @@ std::optional<Change> ClusterView::next_change() const {
     // Only the nodes of shard 0 have their own shard in cluster.nodes.
     const bool needs_roster = !members.roster.nodes.empty() || roster.nodes.size() > voters_min || shard != ShardId();
     if (Roster tidied = tidied_roster(*this); needs_roster && tidied != members.roster) {
-        if (node(self)->report.format < Format::v3) return std::nullopt;
         change = Change{Change::Kind::roster, {}, nullptr, std::move(tidied)};
     } else {
         change = next_member_change(*this);

@@ -393,7 +393,7 @@ std::string ClusterView::format_waits_for() const {
 
 Format ClusterView::format_wanted() const {
     if (format_waits_for().empty()) return format_newest;
-    Format highest = Format::v2;
+    Format highest = format_served_min;
     for (const ShardState& other : shards)
         for (const NodeState& one : other.cluster.nodes)
             if (other.id != shard && !one.version.empty()) highest = std::max(highest, one.format);

@@ -92,7 +92,9 @@ struct ClusterView {
     // Why the format cannot be raised to the newest now; "": it can. Absent nodes and learners count, because they
     // will get the entry too. Other shards count, because a node has no link to one whose format it cannot read.
     std::string format_waits_for() const;
-    Format format_wanted() const;  // the newest if nothing waits, else the highest that any shard has in force
+    // The newest if nothing waits, else the highest that any shard has in force. It is at least format_served_min,
+    // which waits for nobody, because a node that cannot read it gets no link.
+    Format format_wanted() const;
     bool has_been_removed(consensus::NodeId own_id) const;
     std::string newer_log_at() const;  // a node that `weir node force-reconfigure` has taken away; "": none
     LogIndex known_committed() const;  // the highest that any node has reported

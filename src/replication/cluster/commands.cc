@@ -34,7 +34,7 @@ Result<std::string> Controller::run(const Command& command, const ReadState& oth
     Status sent;
     (void)wait_until(
         [&] {
-            sent = send_to_leader(command, other_shard ? read().leader : leader_name(), read().format);
+            sent = send_to_leader(command, other_shard ? read().leader : leader_name());
             if (sent) return true;
             const Errc code = sent.error().code;
             if (code == Errc::not_leader) return !may_write();  // else an election is running
@@ -92,9 +92,7 @@ Result<std::string> Controller::wait_for_effect(const Command& command, const Re
     return concat("the old data directory of ", name, " is no longer a member: start ", name, " with an empty one");
 }
 
-Status Controller::send_to_leader(const Command& command, const std::string& leader, Format format) {
-    if (is_add(command) || command.kind == Command::Kind::remove)  // an older leader would misread the command
-        TRY(require_format(format, Format::v3, "adding or removing a node"));
+Status Controller::send_to_leader(const Command& command, const std::string& leader) {
     if (leader.empty()) return Error{Errc::not_leader, "the nodes are electing a leader: try again"};
     if (leader != options_.hello.node) {
         const std::string bytes = static_cast<char>(command.kind) + command.node;

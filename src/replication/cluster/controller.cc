@@ -103,7 +103,7 @@ void Controller::tick() {
         shard->tell(replica::message::Archived{cluster_view.archived()});
         shard->others_applied(cluster_view.others_applied());
         shard->set_voters_disks(cluster_view.voters_disks());
-        if (shard->raft().leads()) lead(cluster_view);
+        if (report_.leads) lead(cluster_view);
         stop_if_removed(cluster_view);
         follow_scrubs(cluster_view);
         watch_full_disk(cluster_view);
@@ -147,8 +147,12 @@ void Controller::update_report() {
     report_.built_views.assign(built_views_.begin(), built_views_.end());
     consensus::Membership members = shard.raft().members_at(report_.committed);
     report_.format = shard.format();
-    if (was_serving && members == report_.members && report_.format == options_.hello.format) return;
-    options_.hello.format = report_.format;
+    // A leader is about to raise it, and must not hand over for this.
+    if (report_.format < format_served_min && !report_.leads && report_.trouble.empty())
+        report_.trouble = concat("it serves no clients until the data has ", format_text(format_served_min));
+    const Format required = std::max(report_.format, format_served_min);
+    if (was_serving && members == report_.members && required == options_.hello.format) return;
+    options_.hello.format = required;
     options_.hello.membership = known_members(members);
     peers_.links().set_hello(options_.hello);
     report_.members = std::move(members);
@@ -217,7 +221,7 @@ void Controller::update_peers(const ClusterView& cluster_view) {
         for (const SeenNode& node : cluster_view.nodes)
             if (node.role == Role::voter || cluster_view.is_voter(node)) voters.push_back(node.name);
         peers_.set_voters(std::move(voters));
-        peers_.compress(options_.compresses && report_.format >= Format::v3);
+        peers_.compress(options_.compresses);
     } else {
         for (const SeenNode& node : peers_.seen())
             add_roster(node.report.members.roster, wanted);
@@ -257,11 +261,7 @@ void Controller::lead(const ClusterView& cluster_view) {
         if (node.is_reachable && node.lost_up_to.value != 0 && shard.ready())
             peers_.tell_behind(node.name, std::max(node.lost_up_to, report_.log_end));
     // Before any change of membership, so that a new cluster has the newest format when it becomes ready.
-    if (const Format wanted = cluster_view.format_wanted(); report_.format < wanted) {
-        if (!shard.ready() || now_us < next_raise_us_) return;
-        next_raise_us_ = now_us + second_us;
-        return propose(shard, log::RaiseFormat{wanted});
-    }
+    if (const Format wanted = cluster_view.format_wanted(); report_.format < wanted) return raise_format(wanted);
     if (auto change = cluster_view.next_change()) {
         change->proposed = [kind = change->kind, name = member_name(change->member.address)](const Status& proposed) {
             constexpr const char* events[] = {"node_admitted", "node_votes", "node_removed"};
@@ -282,12 +282,15 @@ void Controller::lead(const ClusterView& cluster_view) {
         propose(shard, log::ViewLive{view});
         propose(shard, log::ViewLive{});
     }
-    // A node of version 0.1 needs a copy that reaches the end of its log, even if that was never committed.
-    const auto needs_entry = [this](const SeenNode& node) {
-        return node.is_reachable && node.report.phase == Report::Phase::copying &&
-               node.report.log_end > report_.log_end;
-    };
-    if (std::ranges::any_of(cluster_view.nodes, needs_entry)) propose(shard, log::CatalogDrop{});
+}
+
+void Controller::raise_format(Format wanted) {
+    shard::LocalShard& shard = *shard_;
+    const std::int64_t now_us = clock_.monotonic_us();
+    if (!shard.ready() || (wanted == raising_to_ && now_us < next_raise_us_)) return;
+    raising_to_ = wanted;
+    next_raise_us_ = now_us + second_us;
+    propose(shard, log::RaiseFormat{wanted});
 }
 
 void Controller::hand_over(consensus::NodeId to, std::string reason, std::function<void(Status)> begun) {

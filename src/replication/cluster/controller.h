@@ -119,11 +119,12 @@ class Controller {
     void watch_full_disk(const ClusterView& cluster_view);
     void stop_if_removed(const ClusterView& cluster_view) const;
     void lead(const ClusterView& cluster_view);
+    void raise_format(Format wanted);
     void hand_over(consensus::NodeId to, std::string reason, std::function<void(Status)> begun);
     void carry_out(const Command& command, const std::function<void(Status)>& done);
     void change_roster(const ClusterView& cluster_view, const Command& command,
                        const std::function<void(Status)>& done);
-    Status send_to_leader(const Command& command, const std::string& leader, Format format);
+    Status send_to_leader(const Command& command, const std::string& leader);
     Result<std::string> wait_for_effect(const Command& command, const ReadState& read);
     void publish(const ClusterView& cluster_view);
     void note_election(const ClusterView& cluster_view);
@@ -147,7 +148,8 @@ class Controller {
     std::set<ObjectId> built_views_;
     std::vector<ObjectId> proposed_live_;  // within this second
     std::int64_t keep_until_us_ = 0, next_second_us_ = 0, next_hand_over_us_ = 0, next_raise_us_ = 0;
-    std::string cut_off_from_;  // ClusterView::cut_off_from(), once that has lasted
+    Format raising_to_ = format_newest;  // what was proposed last
+    std::string cut_off_from_;           // ClusterView::cut_off_from(), once that has lasted
     std::int64_t links_fine_at_us_ = 0;
     LogIndex progress_index_;  // report_.applied, as watch_full_disk() last saw it
     std::int64_t progressed_us_ = 0;

@@ -70,6 +70,7 @@ Result<Hello> Hello::decode(std::string_view bytes) {
         wire(entry.raft_id, entry.name, entry.directory_id);
         if (!is_node_name(entry.name) || !is_random_id(entry.directory_id)) return wrong("membership");
     }
+    // Version 0.1 ends here, and conflict() should say what to do about it.
     if (wire.goes_on()) wire(hello.format, hello.format_max, advertised, hello.shard, hello.home_id);
     if (!advertised.empty()) {
         const Result<Members> self = Members::parse("node@" + advertised);
@@ -106,6 +107,9 @@ std::string conflict(const Hello& own, const Hello& theirs) {
         return concat(them, " runs on ", architecture_name(theirs.architecture), " and this node on ",
                       architecture_name(own.architecture),
                       ", so their floating-point results could differ: run all nodes on the same architecture");
+    if (theirs.format_max < format_served_min)
+        return concat(them, " runs a version before ", version_served_min,
+                      ", which cannot work with this one: stop all nodes, and upgrade them at once");
     if (theirs.format_max < own.format) return too_old(theirs, own.format);
     if (own.format_max < theirs.format) return too_old(own, theirs.format);
     if (theirs.entry_version != own.entry_version)

@@ -3,10 +3,8 @@
 // Bytes (little-endian, base/wire.h; texts have a u32 length in front):
 //   node | members | cluster id | directory id | start u64 | entry version u32 | expression version u16 |
 //   architecture u16 | dedup memory u64 | is empty u8 | member count u32, {raft id u64, name, directory id} |
-//   format u32 | newest format u32 | advertise | shard u16 | home id    absent from programs that read up to format 2
+//   format u32 | newest format u32 | advertise | shard u16 | home id
 //   Later versions may add fields at the end; this version ignores them.
-//   Version 0.2 ran only on x86-64, which is 0. It reads the architecture as the upper half of the expression version,
-//   so it also refuses the others.
 #pragma once
 
 #include "base/format.h"
@@ -62,7 +60,7 @@ struct Hello {
     std::uint64_t dedup_memory_bytes = 0;
     bool is_empty = true;                 // no stream, view or saved query was ever created on it
     std::vector<KnownMember> membership;  // of its cluster, according to its log; empty before the founding
-    Format format = Format::v2;           // in force, as far as it knows
+    Format format = Format::v2;           // that a peer must read: the one in force, or format_served_min
     Format format_max = Format::v2;       // the newest that its program reads
     std::optional<os::HostPort> advertise = std::nullopt;  // cluster.advertise
     // Each shard has its own cluster id. What all have in common is the home id: the first cluster id of shard 0.

@@ -136,7 +136,6 @@ Result<std::string> ShardSet::add_shard(const std::string& names) {
     if ((wanted.size() != 1 && wanted.size() != 3 && wanted.size() != 5) ||
         std::ranges::adjacent_find(wanted) != wanted.end() || !std::ranges::all_of(wanted, is_node_name))
         return Error{Errc::invalid_argument, "a new shard needs the names of 3 or 5 different nodes, or of one"};
-    TRY(require_format(definitions_.get()->format, Format::v3, "adding a shard"));
     TRY(refresh());
     Result<ShardRecord> found = ShardRecord{};
     (void)wait_until([&] { return (found = record_for(names)) || found.error().code != Errc::not_found; },

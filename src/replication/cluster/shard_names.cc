@@ -108,8 +108,7 @@ void ShardSet::report_nodes() {
     if (wanted.phase == ShardRecord::Phase::removed || wanted.cluster_id != attached->identity.cluster_id) return;
     const auto now = attached->controller->state();
     const auto is_settled = [](const NodeState& node) { return node.change == NodeChange::none && node.number != 0; };
-    if (now->format >= Format::v3 && std::ranges::all_of(now->nodes, is_settled))
-        wanted.phase = ShardRecord::Phase::ready;
+    if (std::ranges::all_of(now->nodes, is_settled)) wanted.phase = ShardRecord::Phase::ready;
     const ShardRecord* present = find_shard(known->shards, own());
     if (wanted.nodes.size() > 0 && (present == nullptr || *present != wanted) && put_at_home(wanted.next_revision()))
         (void)pull_directory();

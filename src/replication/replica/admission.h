@@ -11,7 +11,6 @@
 #pragma once
 
 #include "base/clock.h"
-#include "base/format.h"
 #include "base/ids.h"
 #include "base/result.h"
 #include "dedup/index.h"
@@ -185,7 +184,6 @@ struct AdmissionBoard {
     std::atomic<std::uint64_t> others_applied{UINT64_MAX};
     // Written from outside: the shard is on hold after a restore. It takes no events, and neither expires nor ticks.
     std::atomic<bool> is_held{false};
-    std::atomic<Format> format{Format::v2};  // written from outside: the one in force
     // What was appended before this is older than AdmissionOptions::archive_keep_ms. It stands still while expiry is
     // paused.
     std::atomic<std::int64_t> archive_expired_ms{INT64_MIN};

@@ -31,11 +31,6 @@ void note_duplicate(const dedup::Index::Found& first, std::uint32_t index, Inges
     }
 }
 
-// Format 2 has one batch for each partition of an entry, and it has only the first two readers.
-bool closes_batches(record::ReaderVersion reader) {
-    return reader > record::ReaderVersion::second;
-}
-
 // A producer learns only whether its whole batch was stored. A source counts the records that were not.
 bool is_all_or_nothing(const IngestRequest& request) {
     return request.batch && !request.source && refuses_bad_events(request);
@@ -173,8 +168,7 @@ void Admission::admit_events(StreamState& state, IngestRequest& request, IngestO
             if (!rooms.empty()) {
                 Room& room = rooms[static_cast<std::size_t>(partition)];
                 if (rows_chosen.empty() || tail.builder.empty()) {
-                    const std::size_t batch_bytes =
-                        closes_batches(state.reader) ? std::min(room.bytes, record::batch_bytes_target) : room.bytes;
+                    const std::size_t batch_bytes = std::min(room.bytes, record::batch_bytes_target);
                     tail.builder.reserve(room.records * batch_bytes / std::max<std::size_t>(room.bytes, 1),
                                          batch_bytes);
                 }
@@ -250,7 +244,7 @@ void Admission::close_batch(const StreamState& state, PartitionTail& tail) const
 void Admission::compress_last_batch(const StreamState& state, PartitionTail& tail) const {
     ClosedBatch& batch = tail.closed.back();
     const bool is_lz4 = std::exchange(tail.has_produced, false) && state.uses_lz4;
-    if (board_->format < Format::v6 || state.stream->id.is_null() || !record::may_compress_batch(batch.bytes)) return;
+    if (state.stream->id.is_null() || !record::may_compress_batch(batch.bytes)) return;
     if (tail.compression_pause.skips_next()) return;
     batch.compression =
         std::make_shared<BatchCompression>(std::move(batch.bytes), is_lz4 ? record::Codec::lz4 : record::Codec::zstd);
@@ -276,7 +270,7 @@ void Admission::close_pending_batches() {
 
 void Admission::close_if_full(const StreamState& state, PartitionTail& tail, std::size_t record_bytes) const {
     const bool is_full = tail.builder.bytes() + record_bytes + record_bytes_beside > record::batch_bytes_target;
-    if (is_full && closes_batches(state.reader)) close_batch(state, tail);
+    if (is_full) close_batch(state, tail);
 }
 
 void Admission::touch(StreamState& state) {

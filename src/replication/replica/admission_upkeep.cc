@@ -48,7 +48,7 @@ void Admission::expire() {
             !state->bytes_asked) {
             retain.bytes_kept = state->stream->retain_bytes;
             // The next event would end the last segment, but a full disk takes no event.
-            retain.cuts_last_segment = board_->disk_full && board_->format >= Format::v6;
+            retain.cuts_last_segment = board_->disk_full;
             state->bytes_asked = any = true;
         }
         if (state->index) {

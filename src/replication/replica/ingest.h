@@ -142,7 +142,7 @@ struct ClientBatch {
     std::int32_t first_sequence = 0;
     bool follows_unstored = false;  // the producer's batch before it was refused, or has no outcome yet
     std::shared_ptr<const log::TransactionPart> transaction;  // null: it is neither staged nor released
-    // Of a mirrored topic, from format 7 on: the batch covers these offsets, and may have gaps. It is refused unless
+    // Of a mirrored topic: the batch covers these offsets, and may have gaps. It is refused unless
     // the partition ends where they begin. An empty range gives a new partition its first offset.
     std::optional<log::OffsetRange> offsets = std::nullopt;
     // By DecodedEvents::index. Empty: the stream takes any record as it is, and the request has no events.
@@ -202,11 +202,11 @@ struct IngestRequest {
     std::optional<Relay> relay = std::nullopt;         // of another node
     std::function<void(IngestOutcome&&)> done;         // exactly once, on a thread of the shard: must only hand over
     std::unique_ptr<ClientBatch> batch = nullptr;
-    std::int64_t arrived_us = 0;                       // at the shard; monotonic
-    std::optional<RowsRead> rows_read = std::nullopt;  // needs format 6
-    bool is_public = false;                            // sent with a public key. Relayed only from format 7 on
-    std::string mark = {};      // the statement of its log::Mark, if it edits rows of an archived table. Needs format 7
-    std::uint16_t hold_ms = 0;  // how long admission may hold it (held_requests.h). Needs format 9
+    std::int64_t arrived_us = 0;  // at the shard; monotonic
+    std::optional<RowsRead> rows_read = std::nullopt;
+    bool is_public = false;     // sent with a public key
+    std::string mark = {};      // the statement of its log::Mark, if it edits rows of an archived table
+    std::uint16_t hold_ms = 0;  // how long admission may hold it (held_requests.h)
 };
 
 }  // namespace weir::replica

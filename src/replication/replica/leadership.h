@@ -28,7 +28,6 @@ class Leadership {
     const AdmissionBoard& board() const { return *options_.board; }
     void others_applied(LogIndex index) { options_.board->others_applied = index.value; }  // any thread
     void hold(bool is_held) { options_.board->is_held = is_held; }                         // any thread
-    void note_format(Format in_force) { options_.board->format = in_force; }               // any thread
     bool ready() const { return board().ready; }
     bool idle() const { return board().idle; }
     bool has_backlog() const { return term_ && term_->has_backlog(); }

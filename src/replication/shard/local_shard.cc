@@ -560,7 +560,6 @@ apply::Applier::Outputs Shard::applier_outputs(
     out.definitions = [this, pass_on = std::move(on_definitions)](std::shared_ptr<const apply::Definitions> present) {
         const Format now = present->format;
         definitions_.set(present);
-        admission_->note_format(now);
         admission_->hold(apply::is_held(*present->objects));
         pass_on(std::move(present));
         if (format_.exchange(now) < now) obs::log(obs::Level::info, "format_raised", {{"to", format_text(now)}});
@@ -578,10 +577,10 @@ apply::Applier::Outputs Shard::applier_outputs(
         if (!logs_.empty()) recovered.restored_through = logs_.back().after;
         for (auto& stream : facts)
             recovered.streams.push_back(admission_of(std::move(stream)));
-        is_raising_format_ = options_.raises_format && applier_->format() < format_newest;
+        is_raising_format_ = options_.raises_format_to && applier_->format() < *options_.raises_format_to;
         tell_admission(std::move(recovered));
         if (!is_raising_format_) return;
-        tell_admission(replica::message::Control{log::encode_section(log::RaiseFormat{format_newest}),
+        tell_admission(replica::message::Control{log::encode_section(log::RaiseFormat{*options_.raises_format_to}),
                                                  [this](LogIndex, const Status&) { is_raising_format_ = false; },
                                                  /*alone=*/true});
     };
@@ -722,8 +721,6 @@ Scrubber::Shard Shard::scrubbed_shard() {
         .on_apply_thread = [this](ApplyWork work) { wake_apply(std::move(work)); },
         .trim =
             [this](const log::Trim& trim, const std::function<void(Status)>& done) {
-                if (const Status allowed = require_format(format_, Format::v3, "giving up events"); !allowed)
-                    return done(allowed);
                 (void)propose({log::encode_section(trim), [done](LogIndex, const Status& status) { done(status); }});
             },
         .check_node_files = [this](const apply::Pace& pace) -> Status {

@@ -78,8 +78,8 @@ struct LocalShardOptions {
     record::FingerprintKey fingerprint_key;
     std::optional<Replication> replication = std::nullopt;  // nullopt: this node is alone
     std::function<void(bool)>
-        hold_readers;            // SQLite's log is too long: new queries wait; on the apply thread; may be empty
-    bool raises_format = false;  // to the newest, before it is ready; a cluster's controller decides that itself
+        hold_readers;  // SQLite's log is too long: new queries wait; on the apply thread; may be empty
+    std::optional<Format> raises_format_to = {};       // before it is ready; a cluster's controller decides that itself
     std::function<Status(Format)> before_format = {};  // see replica::Flusher::Outputs
     bool scrubs = false;
     std::string probe_file = {};                 // see DiskWatch::probe(); "": an idle disk is not watched

@@ -114,7 +114,7 @@ Result<LogIndex> install_backup(os::Disk& disk, const std::string& data_dir, Cop
     }));
     consensus::Membership alone{{{1, consensus::GroupOptions().address}}};
     alone.logs = manifest.members.logs;
-    if (log_number != 0) alone.logs.push_back({log_number, end});
+    alone.logs.push_back({log_number, end});
     manifest.members = alone;
     const auto continue_log = [&](log::Wal& wal) -> Status {
         LogIndex index = manifest.point.index;

@@ -36,7 +36,7 @@ Status read_rest_entries(os::Disk& disk, const std::string& dir,
                          const std::function<Status(Term, std::optional<std::string_view> command)>& take);
 
 // Makes a single node of the backup in incoming_dir(), with the entries of its log.rest. `data_dir` has no log yet.
-// `log_number` 0: the log keeps its number. `first_entry`, unless it is empty, is the first command of the new log.
+// `first_entry`, unless it is empty, is the first command of the new log.
 // Returns the last index of the backup. Errors: corrupt, disk_full, io.
 Result<LogIndex> install_backup(os::Disk& disk, const std::string& data_dir, CopyManifest manifest,
                                 std::uint64_t incarnation, std::uint32_t log_number, std::string_view first_entry);

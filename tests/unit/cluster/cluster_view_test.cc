@@ -114,16 +114,19 @@ TEST_CASE("view: the format waits for the nodes of other shards, and a new shard
     CHECK(view.format_waits_for() == "shard 1 is away");
     NodeState& other = view.shards[0].cluster.nodes.emplace_back(NodeState{"n4", "", NodeRole::away, ""});
     CHECK(view.format_waits_for().starts_with("n4 is away. "));
-    CHECK(view.format_wanted() == Format::v2);
+    CHECK(view.format_wanted() == format_served_min);
 
     other.role = NodeRole::leader;
-    other.version = "0.2.0";
-    other.format = other.format_max = Format::v3;
+    other.version = "0.9.0";
+    other.format = other.format_max = format_served_min;
     CHECK(view.format_waits_for() == "n4 runs an older version");
-    CHECK(view.format_wanted() == Format::v3);
+    CHECK(view.format_wanted() == format_served_min);
     other.format_max = format_newest;
     other.holds_format = true;
     CHECK(view.format_waits_for() == "n4 has storage.hold_format set");
+    other.format = format_newest;
+    CHECK(view.format_wanted() == format_newest);
+    other.format = format_served_min;
     other.holds_format = false;
     CHECK(view.format_wanted() == format_newest);
 }

@@ -32,26 +32,13 @@ TEST_CASE("a hello is read as it was written, and no shorter one is") {
     CHECK_FALSE(Hello::decode(std::string(hello_bytes_max + 1, 'x')));
 }
 
-TEST_CASE("a node of another architecture is refused, also by version 0.2, whose nodes are x86-64") {
+TEST_CASE("a node of another architecture is refused") {
     const Members members = Members::parse(hello_list).value();
     Hello x86 = hello_of("n1", members), arm = hello_of("n2", members);
-    x86.expression_version = arm.expression_version = 1;
     x86.architecture = Architecture::x86_64;
     arm.architecture = Architecture::arm64;
     CHECK(conflict(x86, Hello::decode(arm.encode()).value()).starts_with("n2 runs on arm64 and this node on x86-64"));
     CHECK(conflict(arm, Hello::decode(x86.encode()).value()).starts_with("n1 runs on x86-64 and this node on arm64"));
-
-    const auto expression_version_in_0_2 = [](const Hello& hello) {
-        const std::string bytes = hello.encode();
-        WireReader wire(bytes);
-        for (int text = 0; text < 4; ++text)
-            (void)wire.bytes();
-        (void)wire.u64();
-        (void)wire.u32();
-        return wire.u32();
-    };
-    CHECK(expression_version_in_0_2(x86) == 1);
-    CHECK(expression_version_in_0_2(arm) != 1);
 }
 
 TEST_CASE("a hello with values that no node says is refused") {
@@ -92,9 +79,11 @@ TEST_CASE("nodes that cannot work together say why, and both come to the same") 
     says([](Hello& h) { h.node = "n1"; }, "another node is also named n1");
     says([](Hello& h) { h.directory_id = random_id('1'); }, "n2 uses a copy of this node's data directory");
     says([](Hello& h) { h.entry_version = 4; }, "n2 has log format version 4 and this node has version 3");
-    says([](Hello& h) { h.format_max = Format::v3; }, "");
-    says([](Hello& h) { h.format = h.format_max = Format::v3; },
-         "uses data format 3, and n1 reads only up to format 2");
+    says([](Hello& h) { h.format_max = Format::v11; }, "");
+    says([](Hello& h) { h.format = h.format_max = Format::v11; },
+         "uses data format 11, and n1 reads only up to format 10");
+    says([](Hello& h) { h.format = h.format_max = Format::v9; },
+         "n2 runs a version before 0.9, which cannot work with this one: stop all nodes, and upgrade them at once");
     says([](Hello& h) { h.expression_version = 2; }, "n2 has SQL expression version 2");
     says([](Hello& h) { h.dedup_memory_bytes = 64 << 20; }, "limits.dedup_memory is 64 MiB on n2 and 128 MiB here");
 

@@ -22,6 +22,7 @@ inline cluster::Hello hello_of(std::string_view name, const cluster::Members& me
     hello.entry_version = 3;
     hello.expression_version = 1;
     hello.dedup_memory_bytes = 128 << 20;
+    hello.format = hello.format_max = format_served_min;
     return hello;
 }
 

@@ -130,11 +130,7 @@ TEST_CASE("admission: a producer's retry gets the first answer, once that is com
 }
 
 TEST_CASE("admission: a partition whose batches do not shrink is tried less often, until one does") {
-    os::SimClock clock;
-    AdmissionOptions options;
-    options.board = std::make_shared<AdmissionBoard>(clock);
-    options.board->format = Format::v6;
-    Bench b(a_stream(1, record::OnError::dead_letter, false), INT64_MIN, options);
+    Bench b(a_stream(1, record::OnError::dead_letter, false));
     Prng prng(1);
     std::string random(20'000, ' ');
     for (char& letter : random)
@@ -163,26 +159,17 @@ TEST_CASE("admission: batches close at 1 MiB, each with its own ids and columns"
         body += R"({"id":")" + std::to_string(i) + "\"" + std::string(100'000, ' ') + "}\n";
     IngestRequest request = b.request(body);
     const std::vector<record::Fingerprint> ids = request.events->fingerprint;
-    SECTION("in format 3") {
-        b.admission.on_message(std::move(request));
-        b.step_and_commit();
-        const auto sections = b.sections<log::BatchSection>();
-        REQUIRE(sections.size() == 3);
-        for (std::uint32_t i = 0; i < 3; i++) {
-            CHECK(sections[i].batch.size() <= record::batch_bytes_target);
-            CHECK(sections[i].base_offset == 100 + i * 10);
-            CHECK(sections[i].fingerprints.front() == ids[std::size_t{i} * 10]);
-            const std::vector<std::uint32_t>& rows = b.proposals[0].buffer->parts[i].carried.at(0).rows;
-            CHECK(rows.front() == i * 10);
-            CHECK(rows.size() == sections[i].count);
-        }
-    }
-    SECTION("but not before") {
-        IngestRequest old = b.request(body);
-        old.events->reader = record::ReaderVersion::second;
-        b.admission.on_message(std::move(old));
-        b.step_and_commit();
-        CHECK(b.sections<log::BatchSection>().size() == 1);
+    b.admission.on_message(std::move(request));
+    b.step_and_commit();
+    const auto sections = b.sections<log::BatchSection>();
+    REQUIRE(sections.size() == 3);
+    for (std::uint32_t i = 0; i < 3; i++) {
+        CHECK(sections[i].batch.size() <= record::batch_bytes_target);
+        CHECK(sections[i].base_offset == 100 + i * 10);
+        CHECK(sections[i].fingerprints.front() == ids[std::size_t{i} * 10]);
+        const std::vector<std::uint32_t>& rows = b.proposals[0].buffer->parts[i].carried.at(0).rows;
+        CHECK(rows.front() == i * 10);
+        CHECK(rows.size() == sections[i].count);
     }
 }
 

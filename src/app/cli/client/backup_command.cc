@@ -134,7 +134,7 @@ Result<shard::CopyManifest> restore_backup(const Console& console, const std::st
     const shard::CopyManifest backup = TRY(read_backup(*disk, dir));
     // The rest of a log may raise the format.
     const bool has_rest = std::ranges::count(backup.files, shard::log_rest_file, &shard::CopyManifest::File::path) > 0;
-    const Format format = holds_format && !has_rest ? backup.point.format : format_newest;
+    const Format format = holds_format && !has_rest ? std::max(backup.point.format, format_served_min) : format_newest;
     Restore restore = TRY(Restore::begin(*disk, data_dir, backup, format, rejoins));
     const auto read = [&](const shard::CopyRequest& request) -> Result<std::string> {
         if (request.kind != shard::CopyRequest::Kind::read) return backup.encode();
@@ -290,7 +290,7 @@ void declare_backup(Command& weir) {
     verify.action = [&](const Call& call) { return run_backup_verify(call.console, dir); };
     restore.with_data_dir().flag("--rejoin", &rejoins, "it replaces shard 0 of a cluster whose other shards still run");
     restore.action = [&](const Call& call) {
-        // If the format is held, a backup of format 2 stays one, and so its log keeps its number.
+        // If the format is held, the last release can open what is restored from a backup of its format.
         const Result<bool> holds = server::parse_bool(call.variable("WEIR_STORAGE_HOLD_FORMAT"));
         return tell_backup(call.console,
                            restore_backup(call.console, dir, call.data_dir(), holds && holds.value(), rejoins),

@@ -52,7 +52,7 @@ Result<Exit> force_reconfigure(const Console& console, const std::string& data_d
         return console.fail(Exit::conflict, "nothing was changed",
                             "weir node force-reconfigure --data " + printable(data_dir) + " --yes");
     }
-    TRY(server::allow_format(*disk, data_dir, Format::v3, identity));
+    TRY(server::allow_format(*disk, data_dir, format_served_min, identity));
     TRY(shard::force_only_voter(*disk, data_dir, own, roster_for_survivor(end.members.roster, name),
                                 shard::log_number_of(os::random_u64()), identity.shard));
     console.write(concat(printable(name),

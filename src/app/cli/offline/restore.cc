@@ -1,6 +1,7 @@
 #include "cli/offline/restore.h"
 
 #include "alert/alerts.h"
+#include "base/check.h"
 #include "cli/offline/offline.h"
 #include "connect/connectors.h"
 #include "definitions/archive_objects.h"
@@ -90,6 +91,7 @@ Result<bool> Restore::may_begin(os::Disk& disk, const std::string& data_dir) {
 
 Result<Restore> Restore::begin(os::Disk& disk, const std::string& data_dir, const shard::CopyManifest& copy,
                                Format format, bool rejoins) {
+    CHECK(format >= format_served_min);
     if (rejoins && (copy.home_id.empty() || copy.shard != ShardId()))
         return Error{Errc::invalid_argument, "--rejoin is only for shard 0 of a cluster with several shards"};
     TRY(disk.make_dirs(data_dir));
@@ -100,9 +102,7 @@ Result<Restore> Restore::begin(os::Disk& disk, const std::string& data_dir, cons
     }
     server::Identity identity =
         TRY(server::make_identity(disk, data_dir, copy.hash_seed, format, copy.shard, rejoins ? copy.home_id : ""));
-    Restore restore(disk, data_dir, std::move(lock), std::move(identity));
-    restore.format_ = format;
-    return restore;
+    return Restore(disk, data_dir, std::move(lock), std::move(identity));
 }
 
 Result<BackupAccess> Restore::read_access(const shard::CopyManifest& copy) const {
@@ -138,7 +138,7 @@ Result<LogIndex> Restore::install(const shard::CopyManifest& copy, const BackupA
     if (!sections.empty())
         entry = log::encode_entry_head(access.last_append_ms, static_cast<std::uint32_t>(sections.size())) +
                 join_with(sections, "");
-    const std::uint32_t log_number = format_ >= Format::v3 ? shard::log_number_of(os::random_u64()) : 0;
+    const std::uint32_t log_number = shard::log_number_of(os::random_u64());
     return shard::install_backup(*disk_, data_dir_, copy, server::incarnation_of(identity_), log_number, entry);
 }
 

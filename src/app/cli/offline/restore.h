@@ -78,7 +78,6 @@ class Restore {
     std::string data_dir_;
     os::DirLock lock_;
     server::Identity identity_;
-    Format format_ = format_newest;
 };
 
 // In archive_command.cc. Restores the data directory as archive.restore says, unless it has data.
