@@ -16,6 +16,16 @@ namespace weir::since {
 
 // Up to 10: sinks and sources, by the format that they were created in.
 
+constexpr Format sink_dead_letters = Format::v4;           // before, a refused row was only counted
+constexpr Format sinks_avoid_reserved_names = Format::v4;  // of a file's folder key and of Iceberg's own columns
+constexpr Format sinks_write_bson_dates = Format::v4;      // for the TIMESTAMP columns of an event
+constexpr Format sinks_write_dates = Format::v5;           // a view's DATE and TIME are no longer text
+constexpr Format sinks_own_tables = Format::v5;            // and alter a PostgreSQL table that they have created
+constexpr Format sinks_number_columns = Format::v5;        // before, a column's number was only its position
+constexpr Format sinks_write_object_ids = Format::v6;      // for MongoDB keys of 24 hex digits
+constexpr Format mirrors_trim_padding = Format::v6;        // of CHAR(n)
+constexpr Format sinks_refuse_misread_types = Format::v8;  // before, such a column only got a warning
+
 // Up to 10: a node's files, and the messages between nodes.
 
 // Up to 10: apply and the planner.

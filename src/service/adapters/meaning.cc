@@ -170,7 +170,7 @@ Result<std::string> check_pair(const Sink& sink, const Column& from, const std::
     const std::string text = concat("has the type ", to.name, " in the column ", name, ", where ", kind,
                                     " would be refused or misread. Change that type, or cast ", present_name_of(from),
                                     " in a derived stream or a view");
-    if (sink.created_in < Format::v8) return "the table " + text;
+    if (sink.created_in < since::sinks_refuse_misread_types) return "the table " + text;
     return make_error(Errc::unsupported, text, ". Then use RESUME SINK ", sink.name);
 }
 

@@ -2,7 +2,7 @@
 //
 //   [POSITION-]STREAM-LOG-EPOCH-FROM-UNTIL[-TOKEN].EXTENSION
 //
-// FROM and UNTIL are sums of the offsets of all partitions. From format 9 on, a lossless sink adds a random TOKEN. The
+// FROM and UNTIL are sums of the offsets of all partitions. Since version 0.8, a lossless sink adds a random TOKEN. The
 // token begins with 's' in the first range of an epoch, and with 't' in later ranges. The FROM of a later range is the
 // UNTIL of the last range that got a file, so a range of deleted events leaves no gap.
 #pragma once

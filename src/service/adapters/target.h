@@ -19,7 +19,7 @@
 // Calls block. Owner: the one thread of a connector's process.
 #pragma once
 
-#include "base/format.h"
+#include "base/format_rules.h"
 #include "base/result.h"
 #include "connection/connection.h"
 #include "connection/http_client.h"
@@ -97,7 +97,7 @@ struct Position {
     // passes, it is the run that began the last pass.
     std::int64_t passed = 0;
     std::int64_t written = 0, refused = 0;
-    std::int64_t resent = 0;  // the number of the last dead letter that was sent again; needs format 4
+    std::int64_t resent = 0;  // the number of the last dead letter that was sent again
 
     std::string text() const;
     static std::optional<Position> parse(std::string_view text);
@@ -135,9 +135,8 @@ struct Sink {
     bool overwrites = true;             // false: a sink of keyed rows must not begin where others have written
     std::string scratch_dir = {};       // for files without a name
     Format created_in = format_newest;  // a sink keeps the form of its output through upgrades
-    std::vector<std::string> first_columns = {};  // of the relation, when the sink was created
-    bool has_begun = false;                       // begin() has succeeded in this epoch before
-    Format in_force = format_newest;
+    std::vector<std::string> first_columns = {};            // of the relation, when the sink was created
+    bool has_begun = false;                                 // begin() has succeeded in this epoch before
     bool deletes_on_tombstone = false;                      // events with a key can then be deleted rows
     std::int64_t every_ms = 0, max_length = 0, ttl_ms = 0;  // EVERY, MAXLEN and TTL; 0: none
     int timeout_s = 30;                                     // TIMEOUT of a webhook

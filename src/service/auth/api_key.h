@@ -37,7 +37,7 @@ struct ApiKey {
     bool is_strict = false;        // its PostgreSQL sessions begin with weir.strict on
     bool is_careful = false;       // every doubt is an error for it (statement/doubts.h)
     bool needs_customer = false;   // each token that it creates must name customers
-    bool is_per_customer = false;  // see Caller::is_per_customer. Only a reader or a writer. Needs format 10
+    bool is_per_customer = false;  // see Caller::is_per_customer. Only a reader or a writer
     bool operator==(const ApiKey&) const = default;
 };
 

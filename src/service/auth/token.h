@@ -21,7 +21,6 @@ namespace weir::auth {
 
 inline constexpr std::string_view token_prefix = "weirtoken.";
 inline constexpr std::size_t token_bytes_max = 8'000;  // proxies usually allow 8 KiB for a header
-inline constexpr std::size_t format6_token_bytes_max = 4'096;
 
 struct Grant {
     struct Target {
@@ -41,7 +40,7 @@ struct Grant {
     std::vector<Target> targets = {};
     std::vector<Fixed> fixed = {};  // by name
     std::vector<std::string> origins = {};
-    std::vector<std::string> customers = {};  // as in a sql::StreamScope. Older nodes reject a grant that has any
+    std::vector<std::string> customers = {};  // as in a sql::StreamScope
 
     const Target* target(bool is_dashboard, std::string_view name) const;  // null: it does not open that
     const std::string* fixed_value(std::string_view name) const;           // null: the holder may choose it

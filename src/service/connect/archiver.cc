@@ -111,14 +111,13 @@ class Archiver::Leader {
     }
 
     void step(bool is_last) {
-        const bool is_ready = shard_.ready();  // first, so that the snapshot has everything
+        const bool has_caught_up = shard_.ready();  // first, so that the snapshot has everything
         const auto present = parts_.catalog.snapshot();
+        const bool is_ready = has_caught_up && present->format >= format_served_min;
         is_held_ = apply::is_held(*present->objects);
-        if (is_held_ || (is_ready && present->format < Format::v5)) {
+        if (is_held_) {
             uploaded_ = shard_.committed();
-            log_failure_.why =
-                is_held_ ? ""
-                         : "the archive needs data format 5: upgrade all nodes, and switch storage.hold_format off";
+            log_failure_.why.clear();
             return;
         }
         if (!leads()) return follow();

@@ -185,10 +185,8 @@ struct SourceFaults::Connector {
         const std::int64_t stuck_since_ms = progress.value->stuck_since_ms();
         const std::int64_t lag_ms =
             progress.value->slot.lag_ms + (stuck_since_ms == 0 ? 0 : progress.object->updated_at_ms - stuck_since_ms);
-        // A leader with an older version would never note a restore.
         const SlotPosition& at = progress.value->slot;
-        const bool is_restored =
-            at.is_restored || (present.format >= Format::v9 && has_unnoted_restore(source, at, log));
+        const bool is_restored = at.is_restored || has_unnoted_restore(source, at, log);
         const SourceView view{source,
                               definition.object->updated_at_ms,
                               *progress.value,

@@ -504,15 +504,14 @@ TEST_CASE("partition values are those of Iceberg's specification") {
         CHECK_FALSE(PartitionField::of(transform, int64));
 }
 
-TEST_CASE("a manifest gets the defaults of its fields with format 7, and older ones are still merged") {
+TEST_CASE("a manifest gets the defaults of its fields") {
     FolderSink folder(FileFormat::iceberg);
     for (const int number : {1, 2}) {
-        folder.sink.in_force = number == 1 ? Format::v6 : Format::v7;
         const auto target = make_target(folder.sink);
         test::ok(target->begin());
         test::ok(FolderSink::commit(*target, number));
         const std::string path = *folder.list(concat("t/metadata/manifest-", number)).begin();
-        CHECK((test::ok(folder.files->get(path)).find(R"("default":null)") != std::string::npos) == (number == 2));
+        CHECK(test::ok(folder.files->get(path)).find(R"("default":null)") != std::string::npos);
         test::ok(target->maintain());
     }
     CHECK(folder.table()["snapshots"].back()["summary"]["deleted-data-files"] == "2");

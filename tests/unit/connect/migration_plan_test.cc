@@ -46,7 +46,7 @@ struct Migrating {
             now.columns[c].mirrored = adapters::mirror_form_of(columns[c]);
             if (columns[c].is_key) now.key.push_back(c);
         }
-        const Result<MigrationPlan> planned = plan_migration({mirror, state, "s", format, 77}, now, options);
+        const Result<MigrationPlan> planned = plan_migration({mirror, state, "s", 77}, now, options);
         if (!planned) return planned.error().detail;
         plan = planned.value();
         std::string text = join_with(plan.clauses, ", ");
@@ -57,7 +57,6 @@ struct Migrating {
     std::vector<adapters::DatabaseColumn> columns{their(1, "id"), their(2, "total"), their(3, "note", "text")};
     record::StreamPtr mirror;
     SourceTable state;
-    Format format = format_newest;
     MigrationOptions options{.alters = true, .adds = true, .retypes = true};
     MigrationPlan plan;
 };
@@ -171,13 +170,13 @@ TEST_CASE("migration plan: a new type is converted if that loses nothing, and el
     CHECK(m.run() == "ADD COLUMN _weir_next_3 INTEGER FROM '$.column_3'");
 }
 
-TEST_CASE("migration plan: another key needs a copy and format 6, and no key is refused") {
+TEST_CASE("migration plan: another key needs a copy, and no key is refused") {
     Migrating m;
     m.columns[2].is_key = true;
     CHECK(m.run() == "SET FOLLOW MIGRATIONS ON");
     CHECK(m.plan.key == std::vector<std::string>{"id", "note"});
     CHECK(m.plan.lacks_values);
-    m.format = Format::v5;
+    m.options.retypes = false;
     CHECK(m.run().starts_with("the key of public.t has changed to (id, note)"));
     m.columns[0].is_key = m.columns[2].is_key = false;
     CHECK(m.run().starts_with("table t cannot be a mirror: public.t has no primary key"));

@@ -63,8 +63,7 @@ TEST_CASE("an empty level of a topic differs from a missing one") {
 }
 
 TEST_CASE("the stream of a topic filter has a column for each name, also for a keyword") {
-    const std::string text =
-        test::ok(parse_mqtt_filter("{order}/{check}/{event}/{dedup}")).stream_statement("a.b", format_newest);
+    const std::string text = test::ok(parse_mqtt_filter("{order}/{check}/{event}/{dedup}")).stream_statement("a.b");
     const auto create = test::ok(sql::parse_as<sql::CreateStream>(text));
     CHECK(create.name == "a.b");
     CHECK(create.schema.keeps_all());
@@ -74,14 +73,10 @@ TEST_CASE("the stream of a topic filter has a column for each name, also for a k
     }
 }
 
-TEST_CASE("the column value of a topic filter's stream reads the member value from format 10 on") {
-    const auto paths_in = [](Format format) {
-        const std::string text = test::ok(parse_mqtt_filter("#")).stream_statement("s", format);
-        const record::Schema schema = test::ok(sql::parse_as<sql::CreateStream>(text)).schema;
-        return sql::source_text(schema.columns.at(static_cast<std::size_t>(schema.column("value"))));
-    };
-    CHECK(paths_in(Format::v9) == "'$'");
-    CHECK(paths_in(Format::v10) == "'$.value' OR '$'");
+TEST_CASE("the column value of a topic filter's stream reads the member value, or else the whole message") {
+    const std::string text = test::ok(parse_mqtt_filter("#")).stream_statement("s");
+    const record::Schema schema = test::ok(sql::parse_as<sql::CreateStream>(text)).schema;
+    CHECK(sql::source_text(schema.columns.at(static_cast<std::size_t>(schema.column("value")))) == "'$.value' OR '$'");
 }
 
 TEST_CASE("only a rise of the broker's count of drops is a loss") {

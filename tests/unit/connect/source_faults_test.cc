@@ -57,7 +57,6 @@ struct OneMirror {
 
 TEST_CASE("source faults: a mirror is behind from a restore until its source has caught up") {
     OneMirror m;
-    m.present.format = Format::v9;
     CHECK(m.at(1000) == "current");
     m.log = 7;
     CHECK(m.at(2000) == "behind 0");

@@ -54,7 +54,7 @@ Result<connect::AppendedEvents> read_source_lines(const connect::Appended& piece
     return appended_events(piece, std::move(options));
 }
 
-// Errors are ignored: a server older than 0.8 refuses this query, and lists no unusable connections.
+// Errors are ignored, because the list itself has been printed.
 void warn_of_unusable_connections(const Asking& ask) {
     const std::string query = "SELECT name, problem FROM sys.connections WHERE state <> 'ready' ORDER BY name";
     const Client::Outcome outcome = ask.client.post("/v1/sql", "application/json", sql_request(query, {}));

@@ -65,9 +65,7 @@ struct StreamList {
 };
 
 StreamList streams_of(Client& client) {
-    Client::Outcome answer = client.get(streams_path);
-    // Only now, because older servers do not know the parameter.
-    if (answer.answer.status == 503) answer = client.get(concat(streams_path, "&partial=true"));
+    const Client::Outcome answer = client.get(concat(streams_path, "&partial=true"));
     if (!answer.ok()) return {};
     Result<RowSet> rows = parse_stream_list(answer.answer.body);
     if (!rows) return {};
@@ -108,13 +106,10 @@ std::optional<std::vector<Fault>> connector_faults(Client& client) {
 std::optional<std::vector<Fault>> faults_of(Client& client) {
     std::optional<std::vector<Fault>> faults = connector_faults(client);
     if (!faults) return std::nullopt;
-    std::optional<RowSet> shown = try_select(client, "SHOW CONDITIONS");
-    const bool has_only_alerts = !shown;  // up to version 0.5
-    if (has_only_alerts) shown = try_select(client, "SHOW ALERTS");
+    const std::optional<RowSet> shown = try_select(client, "SHOW CONDITIONS");
     if (!shown) return std::nullopt;
     for (const std::vector<Cell>& row : shown->rows) {
         const auto text = [&](const char* name) { return text_at(*shown, row, name); };
-        if (has_only_alerts && (text("state") != "firing" || !text("silenced_until").empty())) continue;
         const bool is_of_connector = text("name") == "sys.connector_failing" || text("name") == "sys.sink_dead_letters";
         if (is_of_connector && std::ranges::count(*faults, text("object"), &Fault::name) > 0) continue;
         faults->push_back({"alert", text("name"), text("object"), "firing", text("message")});

@@ -169,7 +169,7 @@ class Shipper {
         }
         const Json answer = parse_or_null(outcome.answer.body);
         const Destination now{string_of(member(answer, "cluster_id")), string_of(member(answer, "stream_id"))};
-        // An older server cannot say. If it refuses the key, the first request will show that.
+        // If the server refuses the key, the first request will show that.
         if (!outcome.ok() || now.cluster_id.empty() || !is_word_with(now.cluster_id, "")) return true;
         const bool is_same_cluster = destination_.cluster_id.empty() || destination_.cluster_id == now.cluster_id;
         if (!is_same_cluster) {

@@ -164,10 +164,6 @@ Exit say_outcome(const Console& console, const Client::Outcome& outcome, const s
     console.flush();
     if (outcome.answer.truncated)
         console.say("the result has more rows than were returned; --max-rows N raises the limit");
-    if (outcome.answer.behind && outcome.answer.warnings.empty())  // servers before version 0.5 do not warn of it
-        console.say(
-            "the result misses the most recent events, because the server's tables lag behind the log; run the query "
-            "again later");
     return Exit::partial;
 }
 

@@ -150,7 +150,6 @@ Result<Answer> groups_answer(const RouteContext& context, const Call& call, std:
 
 // Apply refuses it if the group has members.
 Status change_group(const RouteContext& context, const log::Section& section) {
-    TRY(require_format(context.parts.catalog.snapshot()->format, Format::v3, "a consumer group"));
     const auto told = std::make_shared<std::promise<Status>>();
     auto outcome = told->get_future();
     const auto applied = [told](LogIndex, Status status) { told->set_value(std::move(status)); };

@@ -57,7 +57,6 @@ void append_catalog_object(std::string& out, const CatalogKind& kind, std::strin
     for (std::size_t i = 0; i < kind.members.size(); i++) {
         const CatalogKind::Member& member = kind.members[i];
         if (apply::is_binding(member)) continue;
-        if (member.since >= Format::v6 && object.body[i].empty()) continue;  // older versions do not have it
         if (!member.is_json) append_member(out, member.name, object.body[i]);
         if (member.is_json && !object.body[i].empty()) append_members(out, {{member.name, RawJson{object.body[i]}}});
     }

@@ -174,8 +174,6 @@ Result<Answer> handle_proposal(const RouteContext& context, const Call& call, co
     const record::StreamPtr stream = snapshot->stream(snapshot->declared_name(call.parameter));
     if (stream != nullptr) sample.present = stream->schema.columns;
     sample.stream = call.parameter;
-    sample.has_format_6 = snapshot->format >= Format::v6;
-    sample.has_format_7 = snapshot->format >= Format::v7;
     sample.now_ms = context.parts.clock.wall_ms();
     const Proposal proposal = TRY(record::propose_columns(sample));
 

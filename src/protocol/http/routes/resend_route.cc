@@ -1,5 +1,4 @@
 // POST /v1/streams/{stream}/dead-letters/resend: corrects one page of dead letters in a query, and sends them again.
-#include "base/format.h"
 #include "base/json_text.h"
 #include "base/limits.h"
 #include "binder/tokens.h"
@@ -194,7 +193,6 @@ Result<Answer> handle_resend(const RouteContext& context, const Call& call, cons
     TRY(check_known(parameters, {}));
     const Resend resend = TRY(parse_resend(call.body));
     const auto [snapshot, stream, shard] = TRY(called_stream(context, call));
-    TRY(require_format(snapshot->format, Format::v3, "resending dead letters"));
     LetterPage page;
     TRY(read_letters(context, call, stream->name, resend, page));
     if (page.letters.size() > 1 || page.is_full) TRY(check_dedup_key_is_kept(stream->schema, resend));

@@ -191,10 +191,6 @@ Result<Answer> handle_sql(const RouteContext& context, const Call& call, const P
         // Rows are streamed, and a response to HEAD must have none.
         if (call.method == "HEAD") return Answer{.content_type = content_type_of(asked.format)};
     }
-    // Older nodes could not read a parameter's digits, and have no column that needs them.
-    for (query::OwnedValue& value : asked.parameters)
-        if (value.type == store::ValueType::real && context.parts.catalog.snapshot()->format < Format::v5)
-            value.text.clear();
     AnswerSink sink(context, asked.format, reply);
     const bool is_shared_tile = call.route->handler != handle_sql;
     // A definition ignores the sender's time zone, so that it means the same for every sender.

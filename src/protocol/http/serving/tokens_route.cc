@@ -200,9 +200,7 @@ Result<Answer> handle_make_token(const RouteContext& context, const Call& call, 
                      "this node has no secret for tokens: put the output of `openssl rand -hex 32` into a file, the "
                      "same on every node, and name it in auth.token_secret_file"};
     auth::Grant grant = TRY(asked_grant(call, context.parts.clock.wall_ms()));
-    if (!grant.customers.empty())
-        TRY(require_format(context.parts.catalog.snapshot()->format, Format::v9, "a token with customers"));
-    else if (call.caller.lacks_customer())
+    if (grant.customers.empty() && call.caller.lacks_customer())
         return make_error(Errc::forbidden, "key ", key->name,
                           " only makes tokens for customers: add \"customers\" to the body");
     if (context.options.keyring != nullptr) limit_to_key_expiry(grant, *context.options.keyring->now(), *key);
@@ -221,8 +219,6 @@ Result<Answer> handle_make_token(const RouteContext& context, const Call& call, 
     Warnings warnings = warnings_of_customers(context, call, grant, texts);
     add_all(warnings, of_columns);
     const std::string token = TRY(auth::sign_token(grant, *key, secret));
-    if (token.size() > auth::format6_token_bytes_max)
-        TRY(require_format(context.parts.catalog.snapshot()->format, Format::v7, "a token above 4 KiB"));
     return json_answer({{"token", token},
                         {"expires_at", record::format_rfc3339(grant.expires_at_ms)},
                         JsonMember("warnings", RawJson{json_strings(texts_of(warnings))}).only_if(!warnings.empty()),

@@ -28,7 +28,8 @@ constexpr auto iceberg_names = std::to_array<std::string_view>(
 // Readers take a folder's key for a column. It never changes, because a range that is repeated needs the same path.
 std::string day_key(const Sink& sink) {
     std::string key = "day";
-    while (sink.created_in >= Format::v4 && std::ranges::count(sink.first_columns, key, lower_ascii) > 0)
+    while (sink.created_in >= since::sinks_avoid_reserved_names &&
+           std::ranges::count(sink.first_columns, key, lower_ascii) > 0)
         key.insert(0, "event_");
     return key;
 }
@@ -64,7 +65,8 @@ std::vector<parquet::Field> fields_of(const Sink& sink, const std::function<bool
     // What is written already keeps its name, until somebody renames it in the table.
     const auto choose = [&](const std::string& plain, const std::string& safe) {
         if (is_in_table && is_in_table(safe)) return safe;
-        return sink.created_in < Format::v4 || (is_in_table && is_in_table(plain)) ? plain : safe;
+        return sink.created_in < since::sinks_avoid_reserved_names || (is_in_table && is_in_table(plain)) ? plain
+                                                                                                          : safe;
     };
     std::vector<parquet::Field> added;
     if (relation.kind == Relation::Kind::events) {

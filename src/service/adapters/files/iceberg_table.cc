@@ -390,9 +390,7 @@ Status IcebergTable::put_manifest(ManifestWriter& manifest, ManifestKind kind) {
     const std::string path = folder_ + (catalog_ ? manifest_name_in_catalog(listed.snapshot, kind)
                                                  : concat(manifest_prefixes.at(static_cast<std::size_t>(kind)),
                                                           listed.sequence, '-', listed.snapshot, ".avro"));
-    const bool has_defaults =
-        has_catalog() || sink_.in_force >= Format::v7;  // 0.5 does not know the names in a catalog
-    TRY(store().put(path, manifest.finish(uri_of(path), table_.manifest_metadata(listed.spec), has_defaults)));
+    TRY(store().put(path, manifest.finish(uri_of(path), table_.manifest_metadata(listed.spec))));
     manifests_.push_back(manifest.listed());
     return {};
 }

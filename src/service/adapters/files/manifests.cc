@@ -18,11 +18,9 @@ namespace {
 
 enum EntryStatus : std::uint8_t { entry_existing = 0, entry_added = 1, entry_deleted = 2 };
 
-constexpr std::string_view null_default = R"(,"default":null)";
-
 // The only unions are those of avro_optional().
 std::string avro_field(std::string_view name, const std::string& type, int id) {
-    return concat(R"({"name":")", name, R"(","type":)", type, type.starts_with('[') ? null_default : "",
+    return concat(R"({"name":")", name, R"(","type":)", type, type.starts_with('[') ? R"(,"default":null)" : "",
                   R"(,"field-id":)", id, '}');
 }
 std::string avro_record(const std::string& name, const std::vector<std::string>& fields) {
@@ -241,12 +239,8 @@ void ManifestWriter::remove(const OwnFile& file) {
     note_partition(file.partition);
 }
 
-std::string ManifestWriter::finish(const std::string& uri, const std::map<std::string, std::string>& metadata,
-                                   bool has_defaults) {
-    std::string schema = manifest_schema(spec_);
-    while (!has_defaults && schema.find(null_default) != std::string::npos)
-        schema.erase(schema.find(null_default), null_default.size());
-    std::string file = encode_avro_file(schema, metadata, entries_);
+std::string ManifestWriter::finish(const std::string& uri, const std::map<std::string, std::string>& metadata) {
+    std::string file = encode_avro_file(manifest_schema(spec_), metadata, entries_);
     listed_.uri = uri;
     listed_.bytes = std::ssize(file);
     std::vector<PartitionSummary>& summaries = listed_.partitions.emplace();

@@ -55,9 +55,8 @@ class ManifestWriter {
     void keep(const OwnFile& file);
     void remove(const OwnFile& file);
     bool empty() const { return entries_.empty(); }
-    // Returns the file. `metadata` has the table's schema and partition spec. Iceberg asks for the defaults of optional
-    // fields, but version 0.5 takes a manifest with them for damaged.
-    std::string finish(const std::string& uri, const std::map<std::string, std::string>& metadata, bool has_defaults);
+    // Returns the file. `metadata` has the table's schema and partition spec.
+    std::string finish(const std::string& uri, const std::map<std::string, std::string>& metadata);
     const Manifest& listed() const { return listed_; }  // whole after finish()
 
   private:

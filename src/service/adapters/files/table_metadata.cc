@@ -229,10 +229,7 @@ Result<PartitionSpec> TableMetadata::match_spec(const Sink& sink, const std::vec
     const Json* const first = find("partition-specs", "spec-id", 0);
     if (first != nullptr && !first->at("fields").empty()) day["name"] = first->at("fields").at(0).at("name");
     const bool began_daily = first != nullptr && first->at("fields") == Json::array({day});
-    // Version 0.5 also writes to a table that began by day, and takes a manifest with other partitions for damaged.
-    const std::int64_t id =
-        began_daily && sink.in_force < Format::v7 ? 0 : json_.at("default-spec-id").get<std::int64_t>();
-    Result<PartitionSpec> spec = read_spec(id, fields);
+    Result<PartitionSpec> spec = read_spec(json_.at("default-spec-id").get<std::int64_t>(), fields);
     if (!spec && began_daily) spec = read_spec(0, fields);  // files may follow any spec of their table
     if (spec) spec.value().is_daily = began_daily && spec.value().id == 0;
     return spec;

@@ -9,8 +9,7 @@
 // once.
 //
 // Now and then a round of merges splits the mixed files by day, and joins the small files of each finished day. It
-// changes no row. Version 0.2 knows neither, so both wait for format 4. An outside catalog compacts its tables itself,
-// so there each day gets its own file at once.
+// changes no row. An outside catalog compacts its tables itself, so there each day gets its own file at once.
 #include "adapters/files/data_file.h"
 #include "adapters/files/iceberg_table.h"
 #include "adapters/sinks/sinks.h"
@@ -123,7 +122,7 @@ class IcebergTarget final : public Target {
   private:
     using ManifestKind = IcebergTable::ManifestKind;
 
-    bool merges() const { return sink_.in_force >= Format::v4 && !lake_.has_catalog() && spec_.is_daily; }
+    bool merges() const { return !lake_.has_catalog() && spec_.is_daily; }
 
     Status catch_up() {
         return lake_.guarded([this]() -> Status { return TRY(lake_.is_current()) ? Status() : follow_others(); });

@@ -408,7 +408,7 @@ class MongoTarget final : public Target {
     // Whether keys of 24 hex digits name ObjectIds. The first run decides, so that a key always names one document.
     Result<bool> infer_object_ids() {
         const Relation& relation = sink_.relation;
-        if (sink_.created_in < Format::v6 || relation.key.size() != 1) return false;
+        if (sink_.created_in < since::sinks_write_object_ids || relation.key.size() != 1) return false;
         if (relation.columns[relation.key[0]].type != Type::text || TRY(has_run_before())) return false;
         Bson ids, texts;
         ids.text("count", sink_.target).integer("limit", 1).object("query").object("_id").text("$type", "objectId");
@@ -569,7 +569,7 @@ class MongoTarget final : public Target {
                 if (!record::has_value_at(row.json, *path)) path = &further.steps;
             if (columns[c].subtype == record::Subtype::decimal && value.type == store::ValueType::text)
                 typed.push_back({path, 0, value.text});
-            if (columns[c].type != Type::timestamp || sink_.created_in < Format::v4) continue;
+            if (columns[c].type != Type::timestamp || sink_.created_in < since::sinks_write_bson_dates) continue;
             // A time with microseconds comes as text.
             const auto ms = value.type == store::ValueType::integer ? value.integer : record::parse_rfc3339(value.text);
             if (ms) typed.push_back({path, *ms});
@@ -589,7 +589,7 @@ class MongoTarget final : public Target {
         }
         const Type type = relation.columns[relation.key[0]].type;
         const store::Value& key = row.values[relation.key[0]];
-        const bool may_be_id = sink_.created_in >= Format::v6 && key.type == store::ValueType::text;
+        const bool may_be_id = sink_.created_in >= since::sinks_write_object_ids && key.type == store::ValueType::text;
         if (const auto id = may_be_id ? object_id_of(type, key.text, has_object_ids_) : std::nullopt)
             out.object_id("_id", *id);
         else

@@ -547,7 +547,8 @@ class PostgresTarget final : public Target {
         const std::string id = "columns " + sink_.id;
         const std::string oid = TRY(database_.run("SELECT to_regclass($1)::oid", {table_})).at(0);
         const Texts noted = TRY(database_.run("SELECT epoch, position FROM " + positions_ + " WHERE id = $1", {id}));
-        const bool is_own = is_new_table ? sink_.created_in >= Format::v5 : !noted.empty() && noted[0] == oid;
+        const bool is_own =
+            is_new_table ? sink_.created_in >= since::sinks_own_tables : !noted.empty() && noted[0] == oid;
         is_own_ = is_own;
         const std::string note = is_new_table || noted.empty() ? "" : noted[1];
         const std::vector<NameChoice> choices = this->choices();
@@ -588,7 +589,7 @@ class PostgresTarget final : public Target {
             {id, is_own ? oid : "", followed.note});
     }
 
-    bool follows_columns() const { return is_own_ && is_keyed_ && sink_.in_force >= Format::v6; }
+    bool follows_columns() const { return is_own_ && is_keyed_; }
 
     // The pass that follows writes all rows again. Until then they have their old values, as far as those convert.
     Status retype(const Field& field, const Column& column) {

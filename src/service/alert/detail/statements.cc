@@ -7,7 +7,6 @@
 #include "alert/detail/model.h"
 #include "alert/detail/watcher.h"
 #include "base/ascii.h"
-#include "base/format.h"
 #include "base/json.h"
 #include "binder/rewrite.h"
 #include "definitions/tables.h"
@@ -60,11 +59,11 @@ std::vector<std::string> relations_read(const catalog::CatalogSnapshot& present,
     return {names.begin(), names.end()};
 }
 
-Status check_alert_form(const std::string& text, Format in_force) {
+Status check_alert_form(const std::string& text) {
     const Json form = json_or_null<Json>(text);
     if (!form.is_object() || !std::all_of(form.begin(), form.end(), [](const Json& one) { return one.is_string(); }))
         return Error{Errc::invalid_argument, "FORM must be a JSON object whose members are strings"};
-    return require_format(in_force, Format::v7, "an alert with FORM");
+    return {};
 }
 
 // `visible`: the alert of that name, if the caller sees it.
@@ -76,13 +75,8 @@ Changed create_alert(const Parts& parts, const sql::ChangeAlert& said, const aut
     if (visible && said.is_optional) return catalog::Changed{};
     if (present.revision > 0 && !(visible && said.or_replace))
         return make_error(Errc::already_exists, "alert ", said.name, " already exists");
-    if (!said.each.empty())
-        TRY(require_format(parts.statements.catalog.snapshot()->format, Format::v6, "an alert with EACH"));
-    if (!said.form.empty()) TRY(check_alert_form(said.form, parts.statements.catalog.snapshot()->format));
-    if (!said.connection.empty() &&
-        TRY(connection::alert_receiver(*parts.reloadable().connections, said.connection)).kind ==
-            connection::Kind::smtp)
-        TRY(require_format(parts.statements.catalog.snapshot()->format, Format::v8, "an alert by mail"));
+    if (!said.form.empty()) TRY(check_alert_form(said.form));
+    if (!said.connection.empty()) TRY(connection::alert_receiver(*parts.reloadable().connections, said.connection));
     Definition definition{said, catalog::random_id(), caller.name, caller.streams, {}};
     TRY(compile_query(parts, definition));
     const Warnings warnings = TRY(validate_groups(parts, definition));
@@ -93,9 +87,7 @@ Changed create_alert(const Parts& parts, const sql::ChangeAlert& said, const aut
         // With a new id, the old state resolves at the old receiver, and the new state fires at the new one.
         const bool keeps_id = visible->said.connection.empty() || visible->said.connection == said.connection;
         if (keeps_id) definition.id = visible->id;
-        // Version 0.4 looks for the silences under the id.
-        if (keeps_id || parts.statements.catalog.snapshot()->format >= Format::v6)
-            definition.silence_id = visible->silence_id;
+        definition.silence_id = visible->silence_id;
     }
     const Revised next{present.revision + 1, "", encode_definition(definition)};
     catalog::Changed changed =

@@ -426,7 +426,7 @@ std::optional<std::pair<std::int64_t, Watcher::Sending>> Watcher::due_sending(co
             first = std::min(first, std::pair(alert.retries[recipient].at_us, next));
     if (!has_come(first.first)) return std::nullopt;
     const std::string& id = state.outbox[first.second].id;
-    if (waits_for_log(alert) && find_object(*catalog_->objects, state_kind, name).text.find(id) == std::string::npos)
+    if (!alert.is_of_node() && find_object(*catalog_->objects, state_kind, name).text.find(id) == std::string::npos)
         return std::nullopt;
     std::erase_if(recipients, [&](const std::string& one) { return next_message_of(state, one) != first.second; });
     return std::pair(first.first, Sending{name, id, std::move(recipients)});
@@ -485,13 +485,13 @@ void Watcher::store(const std::string& name, Tracked& alert) {
     const auto shown = unlogged_.get();
     if (const auto at = shown->find(name); at != shown->end() ? at->second != text : !text.empty()) {
         Texts next = *shown;
-        if (waits_for_log(alert))
+        if (!alert.is_of_node())
             next.erase(name);
         else
             next[name] = text;
         unlogged_.set(std::make_shared<const Texts>(std::move(next)));
     }
-    if (catalog_->format < Format::v3 || !parts_.statements.catalog.home().ready()) return;
+    if (!parts_.statements.catalog.home().ready()) return;
     if (*alert.write != Write::none || !has_come(alert.write_at_us)) return;
     alert.is_dirty = false;
     const Revised logged = find_object(*parts_.statements.catalog.snapshot()->objects, state_kind, name);

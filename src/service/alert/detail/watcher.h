@@ -109,7 +109,6 @@ class Watcher {
     void follow_log(const std::string& name, Tracked& alert);
     void store(const std::string& name, Tracked& alert);
     void propose(Tracked& alert, const log::Section& section);
-    bool waits_for_log(const Tracked& alert) const { return !alert.is_of_node() && catalog_->format >= Format::v3; }
     bool has_come(std::int64_t at_us);
 
     const Parts& parts_;

@@ -72,8 +72,6 @@ std::vector<std::string*> request_columns(sql::CallClauses& call) {
 }
 
 Status bind_call_clauses(const Parts& parts, connection::Kind kind, Definition& sink) {
-    const auto present = parts.catalog.snapshot();
-    TRY(require_format(present->format, Format::v6, "RETURNING INTO"));
     if (kind != connection::Kind::webhook)
         return make_error(Errc::invalid_argument, "RETURNING INTO needs a connection with an HTTP address, and ",
                           sink.said.connection, " is ", connection::kind_name(kind));
@@ -135,7 +133,7 @@ Status open_answer_stream(const Parts& parts, Definition& sink) {
     return {};
 }
 
-Status check_call_limits(const Definition& sink, connection::Kind kind, Format in_force) {
+Status check_call_limits(const Definition& sink, connection::Kind kind) {
     const sql::CallClauses& call = sink.said.call;
     if (sink.makes_calls() && call.attempts == 0)
         return Error{
@@ -151,7 +149,7 @@ Status check_call_limits(const Definition& sink, connection::Kind kind, Format i
         return make_error(Errc::invalid_argument, "CONCURRENCY, RATE and ATTEMPTS are for streams. The rows of ",
                           sink.said.relation,
                           " replace each other and are sent in order, so its webhook can only have TIMEOUT");
-    return require_format(in_force, Format::v7, "a webhook's CONCURRENCY, RATE, ATTEMPTS or TIMEOUT");
+    return {};
 }
 
 void alter_call_limits(const sql::CallClauses& limits, Definition& sink) {

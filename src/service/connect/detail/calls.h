@@ -22,8 +22,8 @@ std::vector<std::string> warnings_of_placeholders(const Parts& parts, const Defi
 // Errors: conflict, invalid_argument.
 Status open_answer_stream(const Parts& parts, Definition& sink);
 
-// Checks that this kind of sink can have its limits. Errors: invalid_argument, those of require_format().
-Status check_call_limits(const Definition& sink, connection::Kind kind, Format in_force);
+// Checks that this kind of sink can have its limits. Errors: invalid_argument.
+Status check_call_limits(const Definition& sink, connection::Kind kind);
 // ALTER SINK ... SET. `limits` has -1 where it says nothing.
 void alter_call_limits(const sql::CallClauses& limits, Definition& sink);
 // Returns the clauses of that statement that give a sink the limits of `wanted`, or "" if it has them.

@@ -62,13 +62,6 @@ Result<sql::CreateStream> mirror_statement(const Parts& parts, const sql::Change
     create->shard = said.shard;
     create->shard_of = said.shard_of;
     TRY(sql::settle_stream(*create, nullptr, format));
-    for (const int key : create->primary_key) {
-        // Before format 5, only TEXT keeps all digits of a key.
-        record::Column& column = create->schema.columns[static_cast<std::size_t>(key)];
-        if (!column.loses_digits()) continue;
-        column.type = record::ColumnType::text;
-        column.subtype = record::Subtype::none;
-    }
     return std::move(*create);
 }
 
@@ -183,7 +176,7 @@ std::string slot_to_share(const apply::ObjectMap& objects, const Definition& sou
 void name_slot(const Parts& parts, Definition& source) {
     const auto present = parts.catalog.snapshot();
     std::size_t tables = source.tables.size();
-    source.shares_slot = present->format >= Format::v5;
+    source.shares_slot = true;
     source.slot = slot_to_share(*present->objects, source, tables);
     if (!source.slot.empty() && tables <= slot_tables_max) return;
     std::string name = lower_ascii(source.said.name.substr(0, slot_name_bytes_max));
@@ -309,11 +302,7 @@ Status alter_mirror(const Parts& parts, const std::string& statement, sql::Alter
     }
     alter->migration = std::move(migration);
     const Result<catalog::Changed> migrated = parts.catalog.alter(*alter);
-    if (migrated) return {};
-    // The error of a format that is too old is one that passes.
-    const bool needs_format =
-        parts.catalog.snapshot()->format < Format::v6 && migrated.error().code == Errc::recovering;
-    return needs_format ? Error{Errc::conflict, migrated.error().detail} : migrated.error();
+    return migrated ? Status() : migrated.error();
 }
 
 std::vector<std::string> columns_read_by_flows(const catalog::CatalogSnapshot& present, const std::string& mirror) {
@@ -331,7 +320,6 @@ std::vector<std::string> columns_read_by_flows(const catalog::CatalogSnapshot& p
 
 void mark_created_mirrors(const Parts& parts, const Definition& source, const sql::ChangeConnector* altered) {
     const auto present = parts.catalog.snapshot();
-    if (present->format < Format::v6) return;
     for (const SourceTable& table : tables_of(*present->objects, source)) {
         if (altered != nullptr && covers_table(altered->tables, table.target) &&
             !covers_table(altered->excepted, table.target))

@@ -19,7 +19,7 @@
 #pragma once
 
 #include "adapters/target.h"
-#include "base/format.h"
+#include "base/format_rules.h"
 #include "catalog/catalog.h"
 #include "connect/detail/kinds.h"
 #include "definitions/catalog_kind.h"

@@ -31,15 +31,14 @@ Status check_level_name(const MqttFilter& filter, std::string_view name) {
 
 }  // namespace
 
-std::string MqttFilter::stream_statement(const std::string& stream, Format in_force) const {
+std::string MqttFilter::stream_statement(const std::string& stream) const {
     std::string text = concat("CREATE STREAM ", sql::quoted_if_needed(stream),
                               " (event_time TIMESTAMP FROM TIMESTAMP, topic TEXT FROM KEY, ");
     for (const NamedLevel& level : named)
         append_all(text, sql::quoted_if_needed(level.name), " TEXT FROM HEADER ", sql::quote_string(level.name), ", ");
     // The event time is the arrival, so no event can be late, and a silence may close windows.
-    return concat(text, "value REAL FROM ", in_force >= Format::v10 ? "'$.value' OR " : "",
-                  "'$', payload JSON FROM '$', retained BOOLEAN FROM HEADER '", retained_header,
-                  "', EVENT TIME event_time IDLE AFTER 10s) PARTITIONS 1 ON ERROR KEEP");
+    return concat(text, "value REAL FROM '$.value' OR '$', payload JSON FROM '$', retained BOOLEAN FROM HEADER '",
+                  retained_header, "', EVENT TIME event_time IDLE AFTER 10s) PARTITIONS 1 ON ERROR KEEP");
 }
 
 Result<MqttFilter> parse_mqtt_filter(std::string_view text) {

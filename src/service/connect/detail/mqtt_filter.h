@@ -2,7 +2,6 @@
 // matches like +, and its text becomes the record's header of that name.
 #pragma once
 
-#include "base/format.h"
 #include "base/result.h"
 
 #include <cstddef>
@@ -24,7 +23,7 @@ struct MqttFilter {
     std::vector<NamedLevel> named;
 
     // Returns the CREATE STREAM statement for a stream that stores this filter's messages.
-    std::string stream_statement(const std::string& stream, Format in_force) const;
+    std::string stream_statement(const std::string& stream) const;
 };
 
 // Errors: invalid_argument.

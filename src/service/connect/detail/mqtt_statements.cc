@@ -73,7 +73,7 @@ Result<std::vector<std::string>> prepare_mqtt_source(const Parts& parts, Definit
     if (const auto* stream = present->streams.find(source.said.relation))
         return warnings_of_mqtt_stream(*stream->value, filter);
     TRY(sql::check_new_name(source.said.relation, present->format));
-    const std::string text = filter.stream_statement(source.said.relation, present->format);
+    const std::string text = filter.stream_statement(source.said.relation);
     auto create = TRY(sql::parse_as<sql::CreateStream>(text));
     create.sent.text = text;
     create.if_not_exists = true;  // if another shard has just taken the name, the statement goes there

@@ -32,15 +32,13 @@ bool waits_after_restore(const Parts& parts, const Definition& definition) {
     return !definition.said.is_source && definition.log != current_log(parts.catalog.home().logs());
 }
 
-// No log gets an entry each microsecond. Version 0.4 would forget the base.
+// No log gets an entry each microsecond.
 std::uint64_t run_base_after_restore(const Parts& parts) {
-    if (parts.catalog.snapshot()->format < Format::v6) return 0;
     return static_cast<std::uint64_t>(parts.catalog.home().append_clock_ms()) * 1000;
 }
 
 Result<std::vector<std::string>> continue_after_restore(const Parts& parts, connection::Kind kind, Definition& sink) {
     const auto present = parts.catalog.snapshot();
-    TRY(require_format(present->format, Format::v6, "after a restore, RESUME SINK without FROM"));
     const Logs logs = parts.catalog.home().logs();
     sink.log_ends.clear();
     std::uint32_t earlier = 0;

@@ -16,7 +16,6 @@ bool waits_after_restore(const Parts& parts, const Definition& definition);
 std::uint64_t run_base_after_restore(const Parts& parts);
 // Moves a sink to the present log, and keeps its position. Its ids get the log's number, so a target does not mistake
 // new events for the lost ones that had their offsets. Returns what the user must know of the target.
-// Errors: those of require_format().
 Result<std::vector<std::string>> continue_after_restore(const Parts& parts, connection::Kind kind, Definition& sink);
 
 // Returns the last restored entry if an undo has brought back the sink's dropped stream with its offsets.

@@ -302,9 +302,6 @@ Error Runner::serve(News& news) {
         if (table_revision() != revision) return true;  // the next run has its new columns
         if (const LogIndex last = last_removal().first; std::exchange(removal.first, last) != last && may_hold_rows())
             return true;
-        const bool depends_on_format = definition_.said.format == "iceberg" || definition_.said.is_lossless ||
-                                       definition_.has_tables() || definition_.has_topics();
-        if (depends_on_format && parts_.catalog.snapshot()->format != format) return true;
         const apply::ViewPtr view = parts_.catalog.snapshot()->view(definition_.said.relation);
         return must_end() || (definition_.is_keyed && (!view || view->id != news.relation));
     });
@@ -493,9 +490,6 @@ Result<std::string> Runner::answer(message::KeepLetter& question) {
     message::Letter& letter = question.letter;
     const auto catalog = parts_.catalog.snapshot();
     const apply::CatalogKind& kind = *apply::find_catalog_kind(dead_letter_kind);
-    if (catalog->format < kind.since)
-        return "dead letters need data " + format_text(kind.since) +
-               ". Upgrade all nodes and switch storage.hold_format off";
     if (letter.text.size() > kind.members.back().bytes_max)
         return std::string("the row is too large for a dead letter");
     if (const Status room = question.is_new ? check_room_for_letter(*catalog->objects, definition_) : Status(); !room)

@@ -2,7 +2,6 @@
 
 #include "adapters/file_store.h"
 #include "base/ascii.h"
-#include "base/format.h"
 #include "binder/tokens.h"
 #include "catalog/mirrored_topics.h"
 #include "connect/detail/calls.h"
@@ -167,8 +166,7 @@ Status check_tombstone_key(const Change& said, const record::Schema& schema) {
 }
 
 // For a sink that writes changing rows to files.
-Status bind_replaced_files(Format in_force, Definition& definition) {
-    TRY(require_format(in_force, Format::v5, "an Iceberg sink of rows that change"));
+Status bind_replaced_files(Definition& definition) {
     if (definition.said.from == Change::From::now || definition.said.from == Change::From::time)
         return invalid_connector(concat("the Iceberg table gets all rows of ", definition.said.relation,
                                         ", so this sink can only start FROM BEGINNING"));
@@ -177,12 +175,10 @@ Status bind_replaced_files(Format in_force, Definition& definition) {
 }
 
 // A source of files stores FROM NOW as a time just before now, because a bucket rounds its times to seconds.
-Status bind_first_file(const Parts& parts, Change& said) {
-    TRY(require_format(parts.catalog.snapshot()->format, Format::v8, "FROM for a source of files"));
-    if (said.from != Change::From::now) return {};
+void bind_first_file(const Parts& parts, Change& said) {
+    if (said.from != Change::From::now) return;
     said.from = Change::From::time;
     said.from_ms = (parts.clock.wall_ms() / 1000 - 1) * 1000;
-    return {};
 }
 
 Status check_files(const Parts& parts, const Change& source, std::vector<std::string>& warnings) {
@@ -195,14 +191,14 @@ Status check_files(const Parts& parts, const Change& source, std::vector<std::st
     if (days->last < days->first)
         return invalid_connector(
             concat("the range of days ends before it begins: write {", days->last, "..", days->first, '}'));
-    return require_format(parts.catalog.snapshot()->format, Format::v8, "a range of days");
+    return {};
 }
 
 // RESUME SOURCE ... FROM for a source of files. It stays in its epoch, because its position says which files it has
 // read.
 Status move_first_file(const Parts& parts, std::int64_t before_ms, Definition& source,
                        std::vector<std::string>& warnings) {
-    TRY(bind_first_file(parts, source.said));
+    bind_first_file(parts, source.said);
     const std::int64_t forgotten_ms =
         decode_progress(find_state(*parts.catalog.snapshot()->objects, source.id, progress_part).text)
             .forgotten_before_ms;
@@ -225,25 +221,6 @@ Status check_view_sink(apply::FlowType type, Kind kind, const Definition& sink) 
         case apply::FlowType::declared_table:
         case apply::FlowType::derived_table:
             break;  // the sink reads these as streams
-    }
-    return {};
-}
-
-// Call this after check_endpoint(). An older node would mistake an unknown kind of source for a source of files.
-Status check_format_of_source(const Change& said, Kind kind, Format in_force) {
-    switch (source_kind_of(said, kind).value()) {
-        case SourceKind::followed_files:
-            return require_format(in_force, Format::v4, "FOLLOW");
-        case SourceKind::mqtt:
-            return require_format(in_force, Format::v9, "a source of MQTT");
-        case SourceKind::postgres:
-            return require_format(in_force, Format::v4, "a PostgreSQL source");
-        case SourceKind::mysql:
-            return require_format(in_force, Format::v9, "a MySQL source");
-        case SourceKind::kafka_topics:  // prepare_source() checks it
-        case SourceKind::files:
-        case SourceKind::kafka_records:
-            break;
     }
     return {};
 }
@@ -304,11 +281,11 @@ Status bind_relation(const Parts& parts, const AskWorker& ask, Kind kind, Defini
                                      " needs FORMAT ICEBERG");
         if (definition.is_keyed && said.format == "records")
             return invalid_connector("FORMAT RECORDS is for streams, and " + stream->name + " is a table");
-        if (definition.is_keyed && is_iceberg) TRY(bind_replaced_files(present->format, definition));
+        if (definition.is_keyed && is_iceberg) TRY(bind_replaced_files(definition));
         if (said.deletes_on_tombstone && !definition.is_keyed) TRY(check_tombstone_key(said, stream->value->schema));
         for (const record::Column& column : stream->value->schema.columns) {
             columns.push_back(column.name);
-            if (present->format >= Format::v5) numbers.push_back(column.number);
+            numbers.push_back(column.number);
         }
     } else if (const auto* view = present->views.find(said.relation); view != nullptr && !said.is_source) {
         TRY(check_lossless_stream(definition, nullptr));
@@ -318,7 +295,7 @@ Status bind_relation(const Parts& parts, const AskWorker& ask, Kind kind, Defini
         const sql::CreateView create = TRY(sql::stored_view(view->value->statement));
         const bool replaces_files = is_iceberg && (has_replaced_files || !check_view_for_files(create, false));
         if (has_files(kind)) TRY(check_view_for_files(create, replaces_files));
-        if (replaces_files) TRY(bind_replaced_files(present->format, definition));
+        if (replaces_files) TRY(bind_replaced_files(definition));
         said.relation = view->name;
         TRY(check_view_sink(view->value->type, kind, definition));
         definition.relation_id = view->value->id.packed();
@@ -357,14 +334,6 @@ Status check_on_migration(const Parts& parts, bool has_tables, const Change& sai
 Result<Definition> new_definition(const Parts& parts, const AskWorker& ask, const Change& said,
                                   std::vector<std::string>& warnings) {
     const Kind kind = TRY(kind_of_endpoint(parts, said));
-    if (kind == Kind::clickhouse || kind == Kind::iceberg)
-        TRY(require_format(parts.catalog.snapshot()->format, Format::v6, "a sink to ClickHouse or an Iceberg catalog"));
-    if (said.is_source) TRY(check_format_of_source(said, kind, parts.catalog.snapshot()->format));
-    if (said.is_source && (said.format == "parquet" || said.format == "xlsx"))
-        TRY(require_format(parts.catalog.snapshot()->format, Format::v5, "a source with FORMAT PARQUET or XLSX"));
-    if (said.format == "records") TRY(require_format(parts.catalog.snapshot()->format, Format::v6, "FORMAT RECORDS"));
-    if (said.format == "records" && kind == Kind::kafka)
-        TRY(require_format(parts.catalog.snapshot()->format, Format::v8, "a sink to Kafka with FORMAT RECORDS"));
     TRY(check_on_migration(parts, said.is_source && traits_of(source_kind_of(said, kind).value()).has_tables, said));
     if (said.is_source && has_files(kind)) TRY(check_files(parts, said, warnings));
     Definition definition;
@@ -374,15 +343,14 @@ Result<Definition> new_definition(const Parts& parts, const AskWorker& ask, cons
     if (definition.mirrors_mysql) definition.said.copies_replaced = said.copies_replaced.value_or(true);
     definition.said.held_bytes_max = std::max<std::int64_t>(said.held_bytes_max, 0);
     TRY(check_lossless_clauses(definition, has_files(kind)));
-    if (said.is_source && has_files(kind) && said.from != Change::From::unsaid)
-        TRY(bind_first_file(parts, definition.said));
+    if (said.is_source && has_files(kind) && said.from != Change::From::unsaid) bind_first_file(parts, definition.said);
     definition.id = catalog::random_id();
     definition.created_in = parts.catalog.snapshot()->format;
     if (has_files(kind) && !said.is_source && said.every_ms == 0)
         definition.said.every_ms = said.is_lossless ? lossless_every_ms_default : every_ms_default;
     TRY(bind_relation(parts, ask, kind, definition, warnings));
     if (definition.makes_calls()) TRY(bind_call_clauses(parts, kind, definition));
-    TRY(check_call_limits(definition, kind, definition.created_in));
+    TRY(check_call_limits(definition, kind));
     if (said.is_source || kind == Kind::webhook) return definition;
     if (kind == Kind::postgresql) TRY(adapters::check_postgres_names(said.target, definition.columns));
     definition.checks_target = !said.overwrites;
@@ -474,34 +442,8 @@ Status alter_sink(const Parts& parts, const Change& statement, Definition& sink)
     if (statement.held_bytes_max != 0) sink.said.held_bytes_max = std::max<std::int64_t>(statement.held_bytes_max, 0);
     const Kind kind = TRY(kind_of_endpoint(parts, sink.said));
     TRY(check_lossless_clauses(sink, has_files(kind)));
-    TRY(check_call_limits(sink, kind, parts.catalog.snapshot()->format));
+    TRY(check_call_limits(sink, kind));
     return check_redis_clauses(kind, sink);
-}
-
-Status check_format(const Change& statement, Format in_force) {
-    if (statement.is_lossless || statement.held_bytes_max != 0) return require_format(in_force, Format::v8, "LOSSLESS");
-    if (statement.is_source && statement.ttl_ms != 0) return require_format(in_force, Format::v8, "REMEMBER");
-    if (statement.writes_in_parts) return require_format(in_force, Format::v7, "IN PARTS");
-    if (statement.with_groups || statement.verb == Change::Verb::promote)
-        return require_format(in_force, Format::v7, "a source that mirrors Kafka topics");
-    if (statement.copies_migrated || !statement.kept_columns.empty())
-        return require_format(in_force, Format::v7, "a source's ON MIGRATION or KEEP COLUMN");
-    if (statement.copies_replaced || statement.verb == Change::Verb::alter)
-        return require_format(
-            in_force, Format::v6,
-            statement.is_source ? "ON REPLACE, or a change of a source's tables," : "ALTER SINK ... SET");
-    if (statement.deletes_on_tombstone) return require_format(in_force, Format::v5, "DELETE ON TOMBSTONE");
-    if (statement.is_source && (!statement.tables.empty() || !statement.publication.empty()))
-        return require_format(in_force, Format::v5, "a source without INTO, or with PUBLICATION");
-    if (statement.is_source &&
-        (statement.stops_on_error || statement.continues_on_error || statement.verb == Change::Verb::verify))
-        return require_format(in_force, Format::v5, "a source's ON ERROR or VERIFY");
-    if (statement.stops_on_error) return require_format(in_force, Format::v4, "ON ERROR STOP");
-    if (!statement.key.empty() || statement.max_length > 0 || statement.ttl_ms > 0)
-        return require_format(in_force, Format::v4, "a sink's KEY, MAXLEN or TTL");
-    if (statement.verb == Change::Verb::verify) return require_format(in_force, Format::v4, "VERIFY");
-    const bool is_alter = statement.verb == Change::Verb::resend || statement.verb == Change::Verb::discard;
-    return is_alter || statement.skips ? require_format(in_force, Format::v4, "a sink's dead letter") : Status();
 }
 
 bool can_verify_source(const Parts& parts, const Definition& source, Kind kind) {
@@ -526,13 +468,11 @@ Result<catalog::Changed> request_verification(const Parts& parts, const Definiti
     const Kind kind = TRY(kind_of_endpoint(parts, definition.said));
     if (definition.said.is_source && !can_verify_source(parts, definition, kind))
         return invalid_connector("only a source that mirrors tables of a database or topics of Kafka can be verified");
-    if (!definition.said.is_source && !adapters::traits_of(kind, definition.file_format()).can_verify()) {
-        if (!definition.said.is_lossless)
-            return invalid_connector(
-                "only sinks to PostgreSQL, MongoDB, Redis, ClickHouse and Iceberg can be verified, and those with "
-                "LOSSLESS");
-        TRY(require_format(parts.catalog.snapshot()->format, Format::v9, "VERIFY of a lossless sink's files"));
-    }
+    if (!definition.said.is_source && !adapters::traits_of(kind, definition.file_format()).can_verify() &&
+        !definition.said.is_lossless)
+        return invalid_connector(
+            "only sinks to PostgreSQL, MongoDB, Redis, ClickHouse and Iceberg can be verified, and those with "
+            "LOSSLESS");
     if (definition.is_paused)
         return make_error(Errc::conflict, definition.noun(), ' ', definition.said.name, " is paused; resume it first");
     const std::string name = state_name(definition.id, request_part);
@@ -564,7 +504,6 @@ Status alter_file_source(const Parts& parts, const Change& statement, Definition
 
 // RESEND or DISCARD MISSING EVENTS.
 Status request_missing(const Parts& parts, const Change& statement, Definition& sink) {
-    TRY(require_format(parts.catalog.snapshot()->format, Format::v7, "ALTER SINK ... MISSING EVENTS"));
     if (sink.is_keyed || !sink.said.key.empty() || !sink.traits(TRY(kind_of_endpoint(parts, sink.said))).finds_missing)
         return invalid_connector(
             concat("MISSING EVENTS is for a stream's sink without KEY, into PostgreSQL, ClickHouse or "
@@ -604,7 +543,6 @@ Result<std::vector<std::string>> alter_source(const Parts& parts, const AskWorke
 // RESUME SINK without FROM, for a stream that an undo has brought back.
 Status resume_after_undo(const Parts& parts, const AskWorker& ask, LogIndex restored, Definition& sink,
                          std::vector<std::string>& warnings) {
-    TRY(require_format(parts.catalog.snapshot()->format, Format::v9, "after an undo, RESUME SINK without FROM"));
     const Definition before = sink;
     if (waits_after_restore(parts, sink)) sink.run_base = run_base_after_restore(parts);
     sink.missing_revision = 0;
@@ -714,7 +652,6 @@ Status check_view_for_files(const sql::CreateView& view, bool replaces_files) {
 Result<catalog::Changed> change_connector(const Parts& parts, const AskWorker& ask, const Change& statement) {
     TRY(parts.catalog.home().catch_up(leader_patience));
     const auto catalog = parts.catalog.snapshot();
-    TRY(check_format(statement, catalog->format));
     const bool is_held = apply::is_held(*catalog->objects);
     if (is_held &&
         ((statement.is_source && statement.from == Change::From::now) || statement.verb == Change::Verb::verify))

@@ -586,9 +586,9 @@ std::vector<statement::SinkState> sink_states(const Parts& parts, const std::str
             const DeadLetter& own = letter.value();
             state.dead_letters.push_back({own.partition, own.offset, own.key.value_or(""), own.error});
         }
-        // Before format 4, a refused row was only counted. With KEY, a later event removes the dead letter of
-        // an earlier one.
-        const bool loses_letters = sink.discard_until > 0 || sink.created_in < Format::v4 || !sink.said.key.empty();
+        // An old sink only counted its refused rows. With KEY, a later event removes the dead letter of an earlier one.
+        const bool loses_letters =
+            sink.discard_until > 0 || sink.created_in < since::sink_dead_letters || !sink.said.key.empty();
         if (loses_letters && progress.position.refused > std::ssize(state.dead_letters)) {
             for (const Refusal& refusal : decode_refusals(find_state(*present->objects, sink.id, errors_part).text))
                 state.maybe_discarded.push_back({refusal.partition, refusal.offset, {}, {}});

@@ -92,7 +92,7 @@ Status mark_topic(const Parts& parts, const Definition& source, const MirroredTo
     const record::StreamPtr stream = catalog->stream(topic.name);
     const bool is_closed = topic.state != TopicState::promoted;
     std::string text = catalog::TopicMark{source.id, source.said.name, is_closed, source.said.with_groups}.text();
-    if (is_closed && catalog->format >= Format::v8 && (stream == nullptr || !has_lower_limit(*stream, topic)))
+    if (is_closed && (stream == nullptr || !has_lower_limit(*stream, topic)))
         text += apply::kept_offsets_text(topic.firsts);
     const Revised present = find_object(*catalog->objects, state_kind, name);
     if (parts.is_trial || (present.id == source.id && present.text == text)) return {};
@@ -195,7 +195,6 @@ Result<std::vector<std::string>> prepare_topic_mirror(const Parts& parts, const 
         return Error{Errc::invalid_argument,
                      "a mirror of Kafka topics goes on where its streams end, so leave FROM out. To copy a topic "
                      "again, drop its stream"};
-    TRY(require_format(parts.catalog.snapshot()->format, Format::v7, "a source that mirrors Kafka topics"));
     if (!said.prefix.empty() || said.overwrites || said.from == From::now || said.from == From::time)
         return Error{Errc::invalid_argument,
                      "a mirror of Kafka topics keeps their names and all their records, so it has no PREFIX, OVERWRITE "

@@ -214,7 +214,7 @@ Result<record::StreamPtr> Job::stream() {
     if (found != nullptr && found->id.packed() == definition.relation_id) return found;
     const std::string resume = "RESUME SINK " + sql::quoted_if_needed(definition.said.name);
     std::string advice = concat("To read a new one of that name: ", resume, " FROM BEGINNING");
-    if (format >= Format::v9 && !definition.is_keyed)
+    if (!definition.is_keyed)
         advice.insert(0, concat("After an undo that keeps its offsets, ", resume, " goes on where the sink was. "));
     return with_reason(Reason::position_lost,
                        make_error(Errc::unsupported, "stream ", definition.said.relation, " was dropped. ",

@@ -189,8 +189,8 @@ const ListedTable* DatabaseSource::locate(Table& table, const std::vector<Listed
         if (renames == 0 && job_.definition.has_into()) name = patterns_of(job_.definition.said)[0];
         const auto found = std::ranges::find_if(listed, [&name](const ListedTable& one) { return one.matches(name); });
         // A migration may leave a view under the old name, for the application's older instances.
-        if (found == listed.end() || (!found->is_whole && found->id != state.id && job_.format >= Format::v7 &&
-                                      std::ranges::count(listed, state.id, &ListedTable::id) > 0))
+        if (found == listed.end() ||
+            (!found->is_whole && found->id != state.id && std::ranges::count(listed, state.id, &ListedTable::id) > 0))
             continue;
         later.resize(renames);
         return &*found;
@@ -208,7 +208,7 @@ bool DatabaseSource::may_follow(const SourceTable& state, const ListedTable& ren
     const auto has_name = [&name](const Table& other) {
         return other.at.state.target == name || std::ranges::count(other.at.state.later_targets, name) > 0;
     };
-    return job_.format >= Format::v7 && state.relation_id != 0 && !state.is_dropped && !state.database.empty() &&
+    return state.relation_id != 0 && !state.is_dropped && !state.database.empty() &&
            state.database == parts_.database.identity() && !covers_table(job_.definition.said.excepted, name) &&
            std::ranges::none_of(tables_, has_name);
 }
@@ -302,7 +302,7 @@ Status DatabaseSource::miss_table(Table& table) {
     const std::string missing = concat(table.at.database_name(), " has no table ", state.current_target(), " any more");
     const std::string drop = "DROP TABLE " + sql::quoted_if_needed(state.relation);
     std::string reader;
-    if (!table.events && job_.format >= Format::v7) {
+    if (!table.events) {
         reader = TRY(job_.ask(message::AnyReader{state.relation}));
         if (reader.empty()) {
             set_idle(table, MirrorState::retired, concat(missing, ". Its last rows stay until ", drop));

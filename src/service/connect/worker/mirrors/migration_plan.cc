@@ -36,11 +36,11 @@ bool holds_type(const record::Column& column, const std::string& type) {
 }
 
 // Whether ALTER COLUMN ... TYPE keeps each value of the column.
-bool converts_without_loss(const record::Column& column, const std::string& type, Format in_force) {
+bool converts_without_loss(const record::Column& column, const std::string& type) {
     if (type == "TEXT") return column.type != record::ColumnType::json && column.type != record::ColumnType::blob;
     const record::Column next = sql::column_of_type(column.name, type);
     if (sql::is_wider(column, next)) return true;
-    return in_force >= Format::v6 && !column.loses_digits() && holds_type(next, column.declared_type());
+    return !column.loses_digits() && holds_type(next, column.declared_type());
 }
 
 // Returns the clause that gives the mirror's rows what the database's older rows have in a new column. Empty: no
@@ -79,7 +79,7 @@ std::vector<MirroredColumn> columns_before(const PlannedMirror& table) {
     std::vector<MirroredColumn> columns = table.state.columns;
     const std::vector<std::int32_t>& numbers = table.state.first_numbers;
     for (const record::Column& own : row_columns(*table.stream))
-        if (table.format >= Format::v5 && own.number > 0 && own.number <= numbers.size() && own.path.size() == 1)
+        if (own.number > 0 && own.number <= numbers.size() && own.path.size() == 1)
             columns.push_back(
                 {numbers[own.number - 1], own.path[0].name, 0, own.declared_type(), own.path[0].name, own.number});
     return columns;
@@ -122,7 +122,7 @@ class MirrorPlanner {
         for (Pair& pair : pairs_)
             if (pair.own != nullptr) TRY(follow_masks(pair));
         const Status has_key = check_key();
-        if (!has_key && (!options_.retypes || table_.format < Format::v6 || before_.empty())) return has_key.error();
+        if (!has_key && (!options_.retypes || before_.empty())) return has_key.error();
         changes_key_ = !has_key;
         for (Pair& pair : pairs_)
             TRY(pair.own != nullptr ? follow_type(pair) : follow_addition(pair));
@@ -182,8 +182,7 @@ class MirrorPlanner {
             return;
         }
         // Later rows never had the column, so they must not get the DEFAULT of missing_value_clause().
-        if (options_.adds_defaults && table_.format >= Format::v7 && !column.is_dropped && own->default_keeps_null &&
-            !own->not_null)
+        if (options_.adds_defaults && !column.is_dropped && own->default_keeps_null && !own->not_null)
             plan_.clauses.push_back(concat("ALTER COLUMN ", sql::quoted_name(own->name), " DROP DEFAULT"));
         if (!std::exchange(column.is_dropped, true)) column.dropped_ms = table_.now_ms;
         kept_.push_back(std::move(column));
@@ -283,8 +282,8 @@ class MirrorPlanner {
             // The key of an exact DECIMAL keeps all digits, whatever its type says.
             const bool is_whole = key.own->is_exact() && (key.source.mirrored.is_decimal || key.type == "INTEGER");
             const bool is_text = key.own->written_type() == record::ColumnType::text;
-            const bool wants_type = options_.retypes && table_.format >= Format::v6 && key.has_new_type &&
-                                    !before_.empty() && !is_masked_column(mirror_, *key.own);
+            const bool wants_type =
+                options_.retypes && key.has_new_type && !before_.empty() && !is_masked_column(mirror_, *key.own);
             if (!is_whole && (!is_text || wants_type) &&
                 (key.own->declared_type() != key.type || key.own->loses_digits()))
                 unfit = concat("its key column ", key.own->name, " must be ", key.type,
@@ -309,11 +308,10 @@ class MirrorPlanner {
                              (changes_key_ && pair.source.is_key && own.loses_digits());
         if ((!retypes && !pair.is_replaced) || (is_key(&own) && !changes_key_)) return {};
         if (options_.retypes && !masks_.covers(own.path[0].name)) {
-            const bool has_no_rows = changes_key_ || (!table_.state.is_filled && table_.format >= Format::v6);
+            const bool has_no_rows = changes_key_ || !table_.state.is_filled;
             // TRUE and FALSE, as missing_value_clause() writes them, are no DEFAULT for another type.
             const bool has_unfit_default = own.default_keeps_null && own.type == record::ColumnType::boolean;
-            if (!has_no_rows &&
-                (pair.is_replaced || has_unfit_default || !converts_without_loss(own, pair.type, table_.format)))
+            if (!has_no_rows && (pair.is_replaced || has_unfit_default || !converts_without_loss(own, pair.type)))
                 pair.change = Pair::Change::stage;
             else if (retypes)
                 pair.change = Pair::Change::convert;
@@ -336,8 +334,8 @@ class MirrorPlanner {
         if (is_needed && (!options_.adds || is_taken(pair.name))) return misfit("it lacks the key column " + pair.name);
         if (!options_.adds || !(is_new || is_needed) || is_taken(pair.name)) return {};
         // A DEFAULT passes no MASK.
-        if (options_.adds_defaults && table_.format >= Format::v7 && table_.state.is_filled && !changes_key_ &&
-            !options_.stages_new_columns && !pair.is_replaced && mirror_.schema.masks.empty())
+        if (options_.adds_defaults && table_.state.is_filled && !changes_key_ && !options_.stages_new_columns &&
+            !pair.is_replaced && mirror_.schema.masks.empty())
             pair.default_clause = missing_value_clause(pair.source, pair.type);
         const bool has_values =
             (pair.source.has_missing && pair.default_clause.empty()) || options_.stages_new_columns || pair.is_replaced;
@@ -405,7 +403,6 @@ class MirrorPlanner {
         staging_clauses_.push_back(addition(concat(sql::staging_prefix, pair.source.number)));
         plan_.staged.push_back({index, path});
         plan_.lacks_values = true;
-        needs_dry_run_ |= table_.format >= Format::v6 || (pair.own != nullptr && is_read(pair.own));
         return {};
     }
 
@@ -449,11 +446,10 @@ class MirrorPlanner {
         write_suspension();
         plan_.final_clauses = plan_.clauses;
         for (const Pair& pair : pairs_) {
-            const bool has_number = pair.own != nullptr && table_.format >= Format::v5;
             plan_.columns.push_back({pair.source.number, pair.source.name, pair.source.type_id,
                                      pair.change == Pair::Change::stage ? "" : pair.type,
                                      pair.own != nullptr ? pair.own->path[0].name : "",
-                                     has_number ? pair.own->number : 0});
+                                     pair.own != nullptr ? pair.own->number : 0});
             plan_.columns.back().former_names = former_names(pair);
             TRY(write_change(pair, plan_.columns.size() - 1));
         }
@@ -463,7 +459,7 @@ class MirrorPlanner {
         // Sinks leave out the staging columns at a table's end.
         plan_.clauses.insert(plan_.clauses.end(), staging_clauses_.begin(), staging_clauses_.end());
         if (changes_key_ && plan_.clauses.empty()) plan_.clauses = plan_.final_clauses = {"SET FOLLOW MIGRATIONS ON"};
-        if (!needs_dry_run_ && !changes_key_) plan_.final_clauses.clear();
+        if (plan_.staged.empty() && !changes_key_) plan_.final_clauses.clear();
         for (const MirroredColumn& dropped : kept_)
             if (!is_paired(own_of(dropped))) plan_.columns.push_back(dropped);
         plan_.lacks_values |= changes_key_;
@@ -480,7 +476,7 @@ class MirrorPlanner {
     std::map<const record::Column*, std::string> names_;  // the mirror's columns that stay, with their next names
     std::vector<MirroredColumn> kept_;                    // dropped there, but not here
     std::vector<std::string> new_paths_, staging_clauses_;
-    bool changes_key_ = false, needs_dry_run_ = false;
+    bool changes_key_ = false;
     MigrationPlan plan_;
 };
 

@@ -30,7 +30,6 @@ struct PlannedMirror {
     record::StreamPtr stream;
     const SourceTable& state;
     std::string source;  // its name
-    Format format = format_newest;
     std::int64_t now_ms = 0;
 };
 

@@ -16,7 +16,7 @@ namespace {
 using adapters::DatabaseColumn;
 
 PlannedMirror planned_mirror(const FollowedTable& table) {
-    return {table.stream, table.state, table.job.definition.said.name, table.job.format, table.job.clock.wall_ms()};
+    return {table.stream, table.state, table.job.definition.said.name, table.job.clock.wall_ms()};
 }
 
 // Returns why the server refuses the ALTER. Empty: it was made, or would be.
@@ -72,7 +72,7 @@ Result<bool> follow_columns(FollowedTable& table, const adapters::DatabaseTable&
                                                            {true, true, false},
                                                            {true, false, false},
                                                            {}}};
-    const bool follows = table.job.format >= Format::v5 && follows_migrations(*table.stream, table.state.is_created);
+    const bool follows = follows_migrations(*table.stream, table.state.is_created);
     MigrationOptions options;
     options.stages_new_columns = stages_new_columns;
     options.read_columns = TRY(table.job.ask(message::ReadColumns{table.stream->name}));

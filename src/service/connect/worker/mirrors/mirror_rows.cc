@@ -74,8 +74,8 @@ Status MirrorRows::bind() {
         if (column.is_dropped) continue;
         copied_cells_[c] = static_cast<int>(source_columns_.size());
         source_columns_.push_back(c);
-        fields_.back().trims =
-            table_.source->columns[c].mirrored.is_padded && table_.job.definition.created_in >= Format::v6;
+        fields_.back().trims = table_.source->columns[c].mirrored.is_padded &&
+                               table_.job.definition.created_in >= since::mirrors_trim_padding;
     }
     for (const StagedColumn& staged : table_.staged) {
         const record::Column* const replaced = column_at(*mirror_, table_.state.columns[staged.column].path);

@@ -35,7 +35,7 @@ class DeadLetters {
 
     bool has(const adapters::Row& row) const { return numbers_.contains(identity_of(row)); }
     // Takes the place of the row's earlier letter. `passed`: the position after the row.
-    // Errors: too_large (there is no room, or the format in force has no dead letters), those of the channel.
+    // Errors: too_large (there is no room), those of the channel.
     Status keep(const adapters::Row& row, const std::string& error, std::int64_t passed) {
         DeadLetter letter = letter_of(row);
         letter.time_ms = job_.clock.wall_ms();

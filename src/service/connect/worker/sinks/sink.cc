@@ -115,7 +115,6 @@ class SinkRun {
                  .created_in = definition.created_in,
                  .first_columns = definition.columns,
                  .has_begun = progress_.has_begun || progress_.position != *progress_.start,
-                 .in_force = job_.format,
                  .deletes_on_tombstone = definition.said.deletes_on_tombstone,
                  .every_ms = definition.said.every_ms,
                  .max_length = definition.said.max_length,
@@ -186,7 +185,7 @@ class SinkRun {
 
     // Tells apply which columns it must not widen by itself, because this sink would stop.
     Status note_fixed_types() {
-        if (job_.format < Format::v6 || !traits_.reads_columns || traits_.replaces_files) return {};
+        if (!traits_.reads_columns || traits_.replaces_files) return {};
         const bool may_alter = target_->owns_columns(), retypes = traits_.retypes_keyed && job_.definition.is_keyed;
         std::string text =
             apply::fixed_types_text(may_alter && (retypes || traits_.widens_integers),
@@ -384,7 +383,7 @@ class SinkRun {
     Status commit() {
         // A repeated range keeps its token, so that it overwrites its own files. Any other range gets a new token, so
         // that a sink that was reset to an earlier state does not overwrite existing files.
-        if (has_whole_files() && !is_repeating() && job_.format >= Format::v9)
+        if (has_whole_files() && !is_repeating())
             progress_.range_token =
                 adapters::RangeName::new_token(progress_.filed_until() <= progress_.start->passed, os::random_u64());
         TRY(log_range(position_.passed));
@@ -1041,8 +1040,9 @@ adapters::Column column_of(const Job& job, const std::string& name, std::string_
     }
     if (sql_type == "INTERVAL") column.subtype = record::Subtype::interval;
     // The targets of older sinks have text there.
-    if (sql_type == "DATE" && job.definition.created_in >= Format::v5) column.subtype = record::Subtype::date;
-    if (sql_type == "TIME" && job.definition.created_in >= Format::v5) column.subtype = record::Subtype::time;
+    if (job.definition.created_in < since::sinks_write_dates) return column;
+    if (sql_type == "DATE") column.subtype = record::Subtype::date;
+    if (sql_type == "TIME") column.subtype = record::Subtype::time;
     return column;
 }
 

@@ -26,7 +26,7 @@ namespace weir::connect {
 inline std::map<std::uint32_t, std::string> known_column_names(const Job& job, const record::Stream& stream) {
     const Progress& progress = job.progress;
     const Definition& definition = job.definition;
-    if (progress.named_in >= Format::v5) return progress.column_names;
+    if (progress.named_in >= since::sinks_number_columns) return progress.column_names;
     std::map<std::uint32_t, std::string> known;
     for (std::size_t c = 0; c < definition.numbers.size(); c++)
         known[definition.numbers[c]] = definition.columns.at(c);
@@ -54,15 +54,15 @@ inline bool is_added_column(const Definition& sink, const adapters::Column& colu
 
 // Gives the relation's columns, which are the first ones of `stream`, the sink's names.
 inline void use_sink_names(Job& job, const record::Stream& stream, std::span<adapters::Column> columns) {
-    std::map<std::uint32_t, std::string> known, names;
-    if (job.format >= Format::v5) known = known_column_names(job, stream);
+    const std::map<std::uint32_t, std::string> known = known_column_names(job, stream);
+    std::map<std::uint32_t, std::string> names;
     for (std::size_t c = 0; c < columns.size(); c++)
         if (const auto found = known.find(stream.schema.columns[c].number); found != known.end()) names.insert(*found);
     // A table's column that is renamed to the name of a dropped one replaces it.
     for (auto& [number, name] : names) {
         const std::string& now = stream.schema.columns[static_cast<std::size_t>(stream.schema.numbered(number))].name;
         const bool had_name = job.progress.types.contains(now) || std::ranges::count(job.definition.columns, now) > 0;
-        if (stream.is_table() && job.format >= Format::v6 && had_name &&
+        if (stream.is_table() && had_name &&
             std::ranges::none_of(names, [&now](const auto& other) { return same_text(other.second, now); }))
             name = now;
     }
@@ -92,7 +92,7 @@ inline Status check_column_types(Job& job, const adapters::Traits& traits, const
                                  std::span<adapters::Column> columns) {
     Progress& progress = job.progress;
     const bool is_resumed = progress.types_revision != job.definition.revision;
-    const bool retypes = traits.retypes_keyed && job.definition.is_keyed && job.format >= Format::v6;
+    const bool retypes = traits.retypes_keyed && job.definition.is_keyed;
     std::map<std::string, std::string> types = is_resumed ? decltype(types)() : progress.types;
     for (std::size_t c = 0; c < std::min(columns.size(), declared.size()); c++) {
         const auto& [name, type] = declared[c];
@@ -103,8 +103,8 @@ inline Status check_column_types(Job& job, const adapters::Traits& traits, const
         const record::Column now = sql::column_of_type(name, type);
         const bool is_wider = sql::is_wider(sql::column_of_type(name, written), now);
         // A target with typed columns would round the values to its old scale.
-        const bool would_round = job.format >= Format::v6 && traits.widens_decimals &&
-                                 sql::has_more_places(sql::column_of_type(name, written), now);
+        const bool would_round =
+            traits.widens_decimals && sql::has_more_places(sql::column_of_type(name, written), now);
         if (!columns[c].new_type.empty()) {
             columns[c].is_widened = !is_resumed && (is_wider || would_round || !is_view);
             written = earlier->second;  // until the target has followed

@@ -242,7 +242,7 @@ class ShardViewReader final : public ViewReader {
         const sql::CreateView view = TRY(sql::stored_view(statement));
         if (!std::ranges::equal(view.items, shape_.columns, {}, &sql::ViewItem::name, &query::QueryColumn::name))
             return Error{Errc::recovering, "the view was altered"};
-        if (job_.format >= Format::v6) use_sink_names(job_, numbered_columns(view), relation_.columns);
+        use_sink_names(job_, numbered_columns(view), relation_.columns);
         DeclaredTypes declared;
         for (const query::QueryColumn& column : shape_.columns)
             declared.emplace_back(column.name, column.type);

@@ -80,7 +80,7 @@ void TopicGroups::notice_return(const Positions& positions, bool is_arriving, Lo
                         std::ranges::count(group.checksums, checksums.at(there.topic)) == 0;
     }
     // Members that are reading here would overwrite the position, so this waits until the group starts here again.
-    if (has_returned && (job_.format < Format::v8 || (local.has_members && !is_arriving))) return;
+    if (has_returned && local.has_members && !is_arriving) return;
     group.checksums.clear();
     for (const auto& [topic, checksum] : checksums)
         if (checksums.size() <= group_checksums_max) group.checksums.push_back(checksum);
