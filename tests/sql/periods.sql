@@ -68,24 +68,25 @@ SELECT count(*) AS n FROM flights WHERE day >= '1995' AND day < '1995-04' AND da
 --> 3
 --> no warnings
 
--- A change takes the rows of both readings.
+-- A change takes the rows that its SELECT shows.
 CREATE VIEW spring AS SELECT id FROM flights WHERE search('day:[1995-01 TO 1995-03]');
 UPDATE flights SET more = NULL WHERE search('day:[1995-01 TO 1995-03]');
---> changed: 1
---> warning: a SELECT shows 3
+--> changed: 3
+--> no warnings
 UPDATE flights SET more = NULL WHERE NOT search('day:[1995-01 TO 1995-03]');
 --> changed: 3
---> warning: only the 3 rows of both readings
-UPDATE flights SET more = NULL WHERE search('day:<=1995-02');
+--> no warnings
+UPDATE flights SET more = NULL WHERE search('at:<=1995-02');
 --> changed: 2
 --> no warnings
 UPDATE flights SET more = NULL FROM spring WHERE spring.id = flights.id;
---> changed: 1
+--> changed: 3
+DELETE FROM flights WHERE search('day:1995-03');
+--> changed: 2
 DELETE FROM flights WHERE id IN (SELECT id FROM spring);
 --> changed: 1
---> warning: both readings
 DELETE FROM flights WHERE search('day:>1995');
 --> changed: 1
 SELECT string_agg(id, '' ORDER BY id) AS ids FROM flights;
 --> ids
---> 1345
+--> 15

@@ -556,8 +556,7 @@ class QueryWorker {
         if (explain) catalog_->explain_into(&notes);
         auto rewritten = sql::rewrite_query(
             explain ? explain->text : request.sql, [this](std::string_view name) { return catalog_->find(name); },
-            arguments_of(request), request.time_zone,
-            request.searches_added_digits ? sql::AddedDigits::searched : sql::AddedDigits::skipped);
+            arguments_of(request), request.time_zone);
         TRY(Status(catalog_->status()));
         sql::RewrittenQuery query = TRY(std::move(rewritten));
         if (!query.tables.empty())

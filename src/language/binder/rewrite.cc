@@ -65,12 +65,12 @@ std::string shown_type(std::string_view type) {
 }
 
 Result<RewrittenQuery> rewrite_query(std::string_view text, const FindShape& find, std::span<const Argument> arguments,
-                                     std::string_view zone, AddedDigits digits) {
+                                     std::string_view zone) {
     text = text.substr(0, text.find_last_not_of(" \t\r\n") + 1);  // what is missing is missing behind the last word
     const auto parsed = TRY(read_query(text, syntax::Grammar::weir));
     if (calls_search(parsed.tree)) {
         const ExpandedSearches expanded = TRY(expand_searches(
-            text, parsed.tree, binder::query_searches(parsed.tree, *parsed.root, find, false), arguments, digits));
+            text, parsed.tree, binder::query_searches(parsed.tree, *parsed.root, find, false), arguments));
         Result<RewrittenQuery> written =
             with_known_origin(rewrite_query(expanded.text.sql, find, arguments, zone), expanded.text.places);
         if (!written) {

@@ -108,9 +108,6 @@ struct Member {
     bool operator==(const Member&) const = default;
 };
 
-// Whether the words of a search also match the digits that the server has added to an event (record/added_digits.h).
-enum class AddedDigits : std::uint8_t { skipped, searched };
-
 // A call of search().
 struct CalledSearch {
     TableShape shape;  // of its relation, with only the columns that it may read
@@ -153,8 +150,7 @@ using FindShape = std::function<const TableShape*(std::string_view name)>;
 // compared with what is no time, ago() or bucket() of what is no duration), unsupported (a window outside of a view),
 // too_large. `zone`: see typing/time_zone.h; empty: UTC.
 Result<RewrittenQuery> rewrite_query(std::string_view text, const FindShape& find,
-                                     std::span<const Argument> arguments = {}, std::string_view zone = {},
-                                     AddedDigits digits = AddedDigits::skipped);
+                                     std::span<const Argument> arguments = {}, std::string_view zone = {});
 
 // What an expression is used as.
 enum class Role : std::uint8_t {

@@ -22,9 +22,8 @@ namespace weir::sql {
 
 // What a year or a month without a day means in a term (periods.h).
 enum class Periods : std::uint8_t {
-    whole,     // the whole year or month
-    as_text,   // as before SEMANTICS 10: text that sorts before every day of the period
-    unwarned,  // like as_text, but written as SQL that causes no warning
+    whole,    // the whole year or month
+    as_text,  // as before SEMANTICS 10: text that sorts before every day of the period
 };
 inline Periods periods_of(int semantics) {
     return semantics == 0 || semantics >= 10 ? Periods::whole : Periods::as_text;
@@ -71,9 +70,8 @@ struct ExpandedSearches {
 };
 
 // Replaces each search() by its condition. `is_view`: the query is that of a materialized view.
-// Errors: invalid_argument, also for a search that is a parameter if there are no `arguments`.
+// Errors: invalid_argument, also for a search that is a parameter.
 Result<ExpandedSearches> write_searches(const Placed& query, const FindShape& find, bool is_view = false,
-                                        AddedDigits digits = AddedDigits::skipped, Periods periods = Periods::whole,
-                                        std::span<const Argument> arguments = {});
+                                        Periods periods = Periods::whole);
 
 }  // namespace weir::sql

@@ -88,7 +88,7 @@ Result<NamedShape> searched_relation(const syntax::Tree& tree, const syntax::Exp
 
 Result<std::string> condition_of_call(const syntax::Tree& tree, const syntax::Expr& call,
                                       const binder::SearchCall& place, std::span<const Argument> arguments,
-                                      AddedDigits digits, Periods periods, ExpandedSearches& out) {
+                                      Periods periods, ExpandedSearches& out) {
     const syntax::Expr* given = search_argument(call);
     const bool is_parameter = given->kind == syntax::Kind::parameter;
     if ((!is_parameter && given->kind != syntax::Kind::string && given->kind != syntax::Kind::null) ||
@@ -111,7 +111,7 @@ Result<std::string> condition_of_call(const syntax::Tree& tree, const syntax::Ex
     std::optional<record::SessionZone> zone;
     if (const syntax::Expr* name = search_zone(call)) zone = TRY(record::SessionZone::of(name->text));
     const Result<Search> compiled = compile_search_in(
-        zone, text, relation.shape, is_alone ? "" : quoted_if_needed(relation.qualifier) + ".", digits, periods);
+        zone, text, relation.shape, is_alone ? "" : quoted_if_needed(relation.qualifier) + ".", periods);
     if (!compiled) return tree.error(given->token, compiled.error().detail);
     const Search& search = compiled.value();
     CalledSearch called{relation.shape, std::string(text), search_zone(call) != nullptr ? search_zone(call)->text : ""};
@@ -148,7 +148,7 @@ bool is_in_search(const syntax::Tree& tree, std::int64_t position) {
 
 Result<ExpandedSearches> expand_searches(std::string_view text, const syntax::Tree& tree,
                                          const binder::SearchCalls& calls, std::span<const Argument> arguments,
-                                         AddedDigits digits, Periods periods) {
+                                         Periods periods) {
     ExpandedSearches out;
     std::vector<Edit> edits = number_parameters(tree);
     std::size_t bytes = 0;
@@ -156,8 +156,8 @@ Result<ExpandedSearches> expand_searches(std::string_view text, const syntax::Tr
         if (!is_search_call(call)) continue;
         const auto place = calls.find(call.token);
         if (place == calls.end()) return tree.error(call.token, "search() cannot be used here");
-        edits.push_back(replacing(tree, call.span,
-                                  TRY(condition_of_call(tree, call, place->second, arguments, digits, periods, out))));
+        edits.push_back(
+            replacing(tree, call.span, TRY(condition_of_call(tree, call, place->second, arguments, periods, out))));
         bytes += edits.back().text.size();
         if (bytes > limits::sql_bytes_max)
             return tree.error(call.token,
@@ -228,16 +228,15 @@ Result<std::string> renamed_in_searches(std::string_view text, const FindShape& 
     return apply_edits(text, 0, text.size(), edits).sql;
 }
 
-Result<ExpandedSearches> write_searches(const Placed& query, const FindShape& find, bool is_view, AddedDigits digits,
-                                        Periods periods, std::span<const Argument> arguments) {
+Result<ExpandedSearches> write_searches(const Placed& query, const FindShape& find, bool is_view, Periods periods) {
     const auto parsed = syntax::read_query(query.sql, syntax::Grammar::weir);
     if (!parsed || !calls_search(parsed.value().tree)) return ExpandedSearches{query};
     const syntax::Tree& tree = parsed.value().tree;
-    ExpandedSearches written = TRY(
-        with_origin(expand_searches(query.sql, tree, binder::query_searches(tree, *parsed.value().root, find, is_view),
-                                    arguments, digits, periods),
-                    query.places));
-    if (written.has_parameter && arguments.empty())
+    ExpandedSearches written =
+        TRY(with_origin(expand_searches(query.sql, tree,
+                                        binder::query_searches(tree, *parsed.value().root, find, is_view), {}, periods),
+                        query.places));
+    if (written.has_parameter)
         return Error{Errc::invalid_argument, "only a query can search for a parameter; write the search in quotes"};
     written.text.places = through(written.text.places, query.places);
     return written;
@@ -252,8 +251,7 @@ Status write_searches(std::string& text, Places& places, const std::vector<Named
         if (expr.kind == syntax::Kind::parameter) return Error{Errc::invalid_argument, "a flow takes no parameters"};
         if (is_search_call(expr)) calls[expr.token] = {sources};
     }
-    Placed written =
-        TRY(with_origin(expand_searches(text, tree, calls, {}, AddedDigits::skipped, periods), places)).text;
+    Placed written = TRY(with_origin(expand_searches(text, tree, calls, {}, periods), places)).text;
     places = through(written.places, places);
     text = std::move(written.sql);
     return {};

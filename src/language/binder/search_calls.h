@@ -24,13 +24,12 @@ bool is_in_search(const syntax::Tree& tree, std::int64_t position);
 
 // As compile_search(). A time without an offset is in `zone`, or else in the zone of the query.
 Result<Search> compile_search_in(const std::optional<record::SessionZone>& zone, std::string_view text,
-                                 const TableShape& shape, const std::string& prefix, AddedDigits digits,
-                                 Periods periods = Periods::whole);
+                                 const TableShape& shape, const std::string& prefix, Periods periods = Periods::whole);
 
 // `tree` is that of `text`, and `calls` are the binder's. Errors: invalid_argument with a position.
 Result<ExpandedSearches> expand_searches(std::string_view text, const syntax::Tree& tree,
                                          const binder::SearchCalls& calls, std::span<const Argument> arguments = {},
-                                         AddedDigits digits = AddedDigits::skipped, Periods periods = Periods::whole);
+                                         Periods periods = Periods::whole);
 
 // Replaces each search() in one expression of a flow. If that does not parse, it stays unchanged, and the planner
 // reports the error.

@@ -115,7 +115,7 @@ Status write_searches(CreateView& view, const FindStream& find, int semantics) {
         const record::StreamPtr source = find(name);
         return source == nullptr ? nullptr : &(last = source_shape(*source));
     };
-    view.query = TRY(write_searches(view.query, shapes, true, AddedDigits::skipped, periods)).text;
+    view.query = TRY(write_searches(view.query, shapes, true, periods)).text;
     if (view.is_row_view) return {};
     const std::vector<NamedShape> sources = flow_sources(view.stream, view.alias, view.joins, find);
     return for_each_view_text(

@@ -18,7 +18,6 @@
 #include "statement/reading/query_health.h"
 #include "statement/refreshing/refreshed_views.h"
 #include "statement/row_fate.h"
-#include "statement/warnings/both_readings.h"
 #include "statement/warnings/doubts.h"
 #include "statement/warnings/source_warnings.h"
 #include "statement/warnings/wait_warning.h"
@@ -77,15 +76,10 @@ std::optional<Outcome> check_role(const Run& run, const sql::Statement& statemen
     const bool is_sending = run.caller.is_per_customer && only_sends_events(statement);
     const Status may_run = is_sending ? keys.check_sends(run.caller, "INSERT") : check_may_query(run, statement);
     if (auto refused = refusal(may_run, Cause::access)) return refused;
-    if (run.caller.streams.has_customers()) {
-        if (!std::holds_alternative<sql::Select>(statement))
-            return Outcome{
-                Error{Errc::forbidden, "a customer can only run a SELECT; name no customer for other statements"},
-                Cause::access};
-        const Status known =
-            require_format(run.context.catalog.snapshot()->format, Format::v9, "a query for a customer");
-        if (auto refused = refusal(known, Cause::statement)) return refused;
-    }
+    if (run.caller.streams.has_customers() && !std::holds_alternative<sql::Select>(statement))
+        return Outcome{
+            Error{Errc::forbidden, "a customer can only run a SELECT; name no customer for other statements"},
+            Cause::access};
     if (uses_allow_mixing(*run.context.catalog.snapshot(), statement))
         if (auto refused = refusal(keys.check_unlimited(run.caller, "ALLOW MIXING"), Cause::access)) return refused;
     if (std::holds_alternative<sql::CancelQuery>(statement))
@@ -205,19 +199,6 @@ std::optional<Request> respelled_query(const Request& sent, const sql::Statement
     return request;
 }
 
-Outcome perform_narrowed(const Run& run, NarrowedChange change) {
-    const sql::Statement statement = TRY(sql::parse(change.text));
-    Request request = run.request;
-    if (request.logged_text.empty()) request.logged_text = request.text;
-    request.text = std::move(change.text);
-    request.deletion = std::get_if<sql::DeleteRows>(&statement);
-    const Run narrowed{run.context, run.caller, request, run.sink};
-    Outcome outcome = request.deletion != nullptr ? perform(narrowed, *request.deletion)
-                                                  : perform(narrowed, std::get<sql::Update>(statement));
-    if (outcome.summary) add_all(outcome.summary.value().warnings, change.doubts);
-    return outcome;
-}
-
 // Only check_change() needs to tell the two kinds of not_a_number apart.
 void give_public_codes(Warnings& warnings) {
     for (Warning& warning : std::exchange(warnings, {})) {
@@ -258,10 +239,8 @@ Outcome execute(const Context& context, const auth::Caller& caller, const Reques
     RowFate fate = TRY(fate_of_rows(run, parsed));
     SqlWatch stored_sql(run, parsed);
     const auto before = context.catalog.snapshot();
-    std::optional<NarrowedChange> narrowed = TRY(with_both_readings(run, parsed));
     Outcome outcome = std::visit(
         [&](auto& one) -> Outcome {
-            if (narrowed) return perform_narrowed(run, std::move(*narrowed));
             if constexpr (requires { one.sent; }) one.sent = {caller.name, request.text, request.owner};
             return perform(run, one);
         },

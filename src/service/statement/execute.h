@@ -54,7 +54,6 @@ struct Request {
     std::int64_t series_rows_max = 0;
     bool has_exact_parameters = false;  // both as in query::QueryRequest
     std::uint64_t amount_parameters = 0;
-    bool searches_added_digits = false;  // as in query::QueryRequest
     // The numbers of the parameters whose conditions are tested before any condition that can fail
     // (tokens/token_conditions.h).
     std::vector<std::uint32_t> first_parameters = {};

@@ -1,4 +1,4 @@
-"""Parameters in changes, and the types of parameters that wait for data format 9. laws/parameters.py generates more."""
+"""Parameters in changes, and the types of parameters. laws/parameters.py generates more."""
 import json
 
 from support.harness import Server, wait_for
@@ -96,8 +96,6 @@ def test_parameters_in_ordinary_statements_raise_no_doubt():
 
 def test_parameters_of_saved_queries_work_in_arrays_and_subqueries():
     query = "CREATE QUERY listed (:p INTEGER) AS SELECT id FROM t WHERE id = ANY (ARRAY[:p, 1]) ORDER BY 1"
-    with Server(env={"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
-        assert server.sql_answer(query)[0] == 503
     with Server() as server:
         server.sql("CREATE TABLE t (id INTEGER PRIMARY KEY)")
         server.sql("INSERT INTO t VALUES (1), (2), (3)")
@@ -127,34 +125,30 @@ def test_parameters_beside_a_time_keep_the_zone_and_their_meaning_in_any_place()
             ["2026-01-28", "2026-01-31T23:29:59.000Z"]]
         assert answer(server, "SELECT ts - greatest('2 days', '10 days') FROM s") == (200, ["unreadable_value"])
         assert answer(server, "SELECT length + ? FROM s", "1 month") == (200, ["mixed_types"])
-        status, _, body = server.sql_answer("DELETE FROM s WHERE search('ts:2026-01')")
-        assert status == 400 and "with their days" in str(body), body
+        assert answer(server, "DELETE FROM s WHERE search('ts:2026-02')") == (200, [])
+        assert server.sql("SELECT count(*) FROM s") == [[1]]
+        assert answer(server, "DELETE FROM s WHERE search('ts:2026-01')") == (200, [])
+        assert server.sql("SELECT count(*) FROM s") == [[0]]
 
 
-def test_parameters_of_a_search_take_the_rows_of_both_readings():
+def test_parameters_of_a_search_change_the_rows_of_the_whole_period():
     with Server() as server:
         server.sql("CREATE TABLE t (id INTEGER PRIMARY KEY, day DATE, n INTEGER)")
-        server.sql("INSERT INTO t VALUES (1, '1995-02-10', 0), (2, '1995-03-10', 0)")
+        server.sql("INSERT INTO t VALUES (1, '1995-02-10', 0), (2, '1995-03-10', 0), (3, '1995-04-01', 0)")
         update = "UPDATE t SET n = ? WHERE search(?, day) AND id > ?"
-        assert answer(server, update, 5, "day:[1995-01 TO 1995-03]", 0, careful=True)[0] == 400
-        assert answer(server, update, 5, "day:[1995-01 TO 1995-03]", 0) == (200, ["changed_meaning"])
-        assert server.sql("SELECT n FROM t ORDER BY id") == [[5], [0]]
-        for where in "", " WHERE id > 0":
-            update = "UPDATE t SET n = CASE WHEN search(?, day) THEN ? ELSE n END" + where
-            assert answer(server, update, "day:<=1995-03", 7, careful=True)[0] == 400
-            assert answer(server, update, "day:<=1995-03", 7) == (200, ["changed_meaning"])
-            assert server.sql("SELECT n FROM t ORDER BY id") == [[7], [7]]
-            assert answer(server, update, "day:>=1995-02", 0, careful=True) == (200, [])
+        assert answer(server, update, 5, "day:[1995-01 TO 1995-03]", 0, careful=True) == (200, [])
+        assert server.sql("SELECT n FROM t ORDER BY id") == [[5], [5], [0]]
+        update = "UPDATE t SET n = CASE WHEN search(?, day) THEN ? ELSE n END"
+        assert answer(server, update, "day:<=1995-03", 7, careful=True) == (200, [])
+        assert server.sql("SELECT n FROM t ORDER BY id") == [[7], [7], [0]]
 
 
-def test_parameters_of_type_interval_and_periods_in_flows_wait_for_their_format():
+def test_parameters_of_type_interval_and_periods_in_flows():
     query = "CREATE QUERY q (:age INTERVAL DEFAULT '1 day') AS SELECT count(*) AS n FROM s WHERE day > now() - :age"
     view = "CREATE OR REPLACE MATERIALIZED VIEW {} AS SELECT count(*) AS n FROM s WHERE search('day:<=1995-03')"
     stream = "CREATE OR REPLACE STREAM {} AS SELECT day FROM s WHERE search('day:<=1995-03')"
-    with Server(env={"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
-        assert server.sql_answer("CREATE QUERY q (:age INTERVAL) AS SELECT :age AS age")[0] == 503
     with Server() as server:
-        wait_for(lambda: server.sql_answer("CREATE STREAM s (day DATE)")[0] == 200, "the format")
+        server.sql("CREATE STREAM s (day DATE)")
         server.sql("INSERT INTO s VALUES ('1995-02-10'), ('1995-03-10')")
         for statement in query, view.format("old") + " SEMANTICS 9", stream.format("old_days") + " SEMANTICS 9", \
                 view.format("new"), stream.format("new_days"):

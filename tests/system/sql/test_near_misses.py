@@ -125,7 +125,7 @@ def push(server, values, **headers):
     assert status == 204, answer
 
 
-def test_words_skip_added_digits_but_no_delete_matches_more():
+def test_words_skip_added_digits_in_a_query_and_in_a_delete():
     with Server() as server:
         push(server, [[f"1772698500{n * 1009:09}", "status 503" if n < 3 else "fine"] for n in range(600)])
         server.post("own", '{"timestamp":"2026-03-05T08:15:00.000503000Z","event_id":"a"}')
@@ -138,19 +138,18 @@ def test_words_skip_added_digits_but_no_delete_matches_more():
         for text, want in {"503": 3, "NOT 503": 597, event_id: 1, f'"{time[11:]}"': 1, "2026": 600, "/^$/": 0}.items():
             assert server.sql(f"SELECT count(*) FROM loki_logs WHERE {call(text)}") == [[want]], text
         assert server.sql("SELECT count(*) FROM own WHERE search('503')") == [[1]]
-        [[without]] = server.sql("SELECT count(*) FROM loki_logs WHERE _value NOT LIKE '%503%'")
-        assert without < 597
+        assert server.sql("SELECT count(*) FROM loki_logs WHERE _value NOT LIKE '%503%'")[0][0] < 597
         inner = "(SELECT event_id FROM loki_logs WHERE search('503'))"
-        for condition, want in (("search('503')", 3), (f"event_id IN {inner}", 3), ("search('NOT 503')", without),
-                                ("NOT search('503')", without), (f"event_id NOT IN {inner}", without),
+        for condition, want in (("search('503')", 3), (f"event_id IN {inner}", 3), ("search('NOT 503')", 597),
+                                ("NOT search('503')", 597), (f"event_id NOT IN {inner}", 597),
                                 ("event_id IN (SELECT event_id FROM failures)", 3),
-                                ("event_id NOT IN (SELECT event_id FROM failures)", without)):
+                                ("event_id NOT IN (SELECT event_id FROM failures)", 597)):
             notice = answer_to(server, "EXPLAIN DELETE FROM loki_logs WHERE " + condition)["notice"]
             assert f" {want} of 600 " in notice, (condition, notice)
         server.sql("CREATE TABLE ids (id TEXT PRIMARY KEY)")
         server.sql("INSERT INTO ids SELECT event_id FROM loki_logs")
         assert len(server.sql(f"DELETE FROM ids WHERE id IN {inner} RETURNING id")) == 3
-        assert len(server.sql(f"DELETE FROM ids WHERE id NOT IN {inner} RETURNING id")) == without
+        assert len(server.sql(f"DELETE FROM ids WHERE id NOT IN {inner} RETURNING id")) == 597
         server.sql("DELETE FROM loki_logs USING failures f WHERE f.event_id = loki_logs.event_id AND ? = 1", params=[1])
         assert server.sql("SELECT count(*) FROM loki_logs") == [[597]]
 

@@ -7,7 +7,6 @@
 #include "binder/search_calls.h"
 #include "binder/tokens.h"
 #include "binder/type_set.h"
-#include "record/added_digits.h"
 #include "record/event_fields.h"
 #include "record/json.h"
 #include "record/json_look_up.h"
@@ -62,15 +61,6 @@ bool looks_like_subnet(std::string_view text) {
            (std::ranges::count(text, '.') == 3 || std::ranges::count(text, ':') >= 2);
 }
 
-// The server's added digits are hashes and times, so plain text with any other letter cannot match them.
-bool may_match_added_digits(std::string_view pattern) {
-    const auto is_class = [](char a, char b) { return a == '\\' && is_letter_or_digit(b); };
-    const bool is_plain = pattern.find_first_of("([{|?*") == pattern.npos &&
-                          std::ranges::adjacent_find(pattern, is_class) == pattern.end();
-    return !record::seeks_added_digits(pattern) &&
-           (!is_plain || lower_ascii(pattern).find_first_of("ghijklmnopqrsuvwxy") == pattern.npos);
-}
-
 struct SearchCondition {
     std::string sql;
     bool may_be_null = false;
@@ -87,13 +77,8 @@ SearchCondition joined_conditions(const std::vector<SearchCondition>& parts, std
 class SearchCompiler {
   public:
     SearchCompiler(const TableShape& shape, const std::string& prefix, const std::optional<record::SessionZone>& zone,
-                   AddedDigits digits, Periods periods)
-        : shape_(shape),
-          prefix_(prefix),
-          zone_(zone),
-          digits_(digits),
-          periods_(periods),
-          log_(log_sql(shape, prefix)) {}
+                   Periods periods)
+        : shape_(shape), prefix_(prefix), zone_(zone), periods_(periods), log_(log_sql(shape, prefix)) {}
 
     Result<Search> compile(std::string_view text) {
         tokens_ = search_tokens(
@@ -194,9 +179,7 @@ class SearchCompiler {
     }
 
     SearchCondition has_text(const std::string& pattern) const {
-        const bool reads_all = digits_ == AddedDigits::searched && may_match_added_digits(pattern);
-        const std::string call =
-            concat(reads_all ? "weir_has_any_text(" : "weir_has_text(", quote_string(pattern), ", ");
+        const std::string call = concat("weir_has_text(", quote_string(pattern), ", ");
         const std::string key = further_argument("_key"), headers = further_argument("_headers");
         // Other columns only repeat parts of a stream's event.
         const bool has_all = shape_.is_encoded ? !log_.event.empty() && log_.event != prefix_ + "_value"
@@ -292,11 +275,6 @@ class SearchCompiler {
         const binder::TypeSet type = binder::set_named(column.second);
         if (zone_ && (type.is_time() || type.has(binder::of::microseconds)) && !type.has(binder::of::local))
             value = zone_->with_offset(value).value_or(value);
-        const bool is_month = period_of(value) && !period_of(value)->is_year;
-        if (periods_ == Periods::unwarned && is_month && (type.is_pure_time() || type.has(binder::of::microseconds)))
-            return make_error(Errc::invalid_argument, "a month was no time before SEMANTICS 10");
-        if (periods_ == Periods::unwarned && type.is(binder::of::date) && period_of(value))
-            return SearchCondition{concat("CAST(", sql_of(column), " AS TEXT) ", sign, " ", quote_string(value)), true};
         const bool is_truth = type.is(binder::of::boolean) && (same_word(value, "true") || same_word(value, "false"));
         const bool is_bare = is_truth || (!type.may_be_text() && record::number_of_text(value));
         if (is_bare || !type.is(binder::of::number | binder::of::decimal | binder::of::boolean))
@@ -454,7 +432,6 @@ class SearchCompiler {
     const TableShape& shape_;
     const std::string& prefix_;
     const std::optional<record::SessionZone>& zone_;
-    const AddedDigits digits_;
     const Periods periods_;
     const LogSql log_;
     std::vector<SearchToken> tokens_;
@@ -465,16 +442,15 @@ class SearchCompiler {
 }  // namespace
 
 Result<Search> compile_search(std::string_view text, const TableShape& shape, const std::string& prefix) {
-    return compile_search_in(std::nullopt, text, shape, prefix, AddedDigits::skipped);
+    return compile_search_in(std::nullopt, text, shape, prefix);
 }
 
 Result<Search> compile_search_in(const std::optional<record::SessionZone>& zone, std::string_view text,
-                                 const TableShape& shape, const std::string& prefix, AddedDigits digits,
-                                 Periods periods) {
+                                 const TableShape& shape, const std::string& prefix, Periods periods) {
     if (text.size() > search_bytes_max || text.find('\0') != text.npos || !record::is_utf8(text))
         return make_error(Errc::invalid_argument, "a search must be UTF-8 text of at most ", search_bytes_max,
                           " bytes, without NUL");
-    return SearchCompiler(shape, prefix, zone, digits, periods).compile(text);
+    return SearchCompiler(shape, prefix, zone, periods).compile(text);
 }
 
 LogSql log_sql(const TableShape& shape, const std::string& prefix) {

@@ -124,29 +124,8 @@ std::string Translator::returning_clause(const Change& change, const Relation& t
             {change.target.alias.value_or(target.name), "_deleted", made("_deleted", Type::boolean), false, true});
     Selected returned;
     for (const syntax::Item& item : change.returning) {
-        // PostgreSQL refuses a bare name that a joined table has too, but programs for version 0.5 get the target's.
         Scope own = scope;
-        for (std::size_t i = target.columns.size(); i < own.fields.size() && item.value != nullptr; ++i) {
-            Field& field = own.fields[i];
-            const auto is_bare = [&field](const Expr& part) {
-                return part.path.size() == 1 && same_text(part.path[0].text, field.name);
-            };
-            if (!contains(*item.value, is_bare) || is_on("weir.strict") ||
-                syntax::find_named(target.columns, field.name, &Column::name) == nullptr)
-                continue;
-            field.needs_table = true;
-            notice(concat("in RETURNING, ", field.name, " is ambiguous, and means the column of ", target.name,
-                          ": qualify it"));
-        }
-        const std::size_t first_joined = returned.items.size() + target.columns.size();
         items({.items = {item}, .from = {change.target}}, own, returned);
-        // Programs for version 0.5 expect only the target's columns, and may look them up by name.
-        for (std::size_t i = first_joined; item.table.empty() && i < returned.items.size(); ++i)
-            if (const std::string& name = returned.items[i].name;
-                syntax::find_named(target.columns, name, &Column::name))
-                notice(concat("RETURNING * includes the joined tables, so it has several columns called ", name,
-                              ": write ", syntax::quoted_if_needed(change.target.alias.value_or(target.name)),
-                              ".* for only the changed row"));
         if (!own.returned.empty()) fail(item.span.first, "0A000", "RETURNING must give one row for each changed row");
         if (error_) return {};
     }

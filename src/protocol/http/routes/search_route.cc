@@ -166,7 +166,7 @@ Result<Answer> handle_search(const RouteContext& context, const Call& call, cons
     if (!zone_name.empty()) zone = TRY(record::SessionZone::of(zone_name));
     const std::string text(parameter(parameters, "q").value_or(""));
     const SampledStream of = TRY(sampled_stream(context, call));
-    const sql::Search search = TRY(sql::compile_search_in(zone, text, of.shape, "", sql::AddedDigits::skipped));
+    const sql::Search search = TRY(sql::compile_search_in(zone, text, of.shape, ""));
     std::string terms = "[";
     const std::optional<Warnings> of_query = warnings_of_query(context, call, of.stream->name, text, zone_name);
     Warnings warnings;

@@ -30,16 +30,13 @@
 #include "statement/refreshing/refresh_run.h"
 #include "statement/warnings/doubts.h"
 #include "statement/warnings/wait_warning.h"
-#include "statement/writing/composed_query.h"
 #include "statement/writing/table_edit.h"
 
 #include <algorithm>
-#include <bit>
 #include <chrono>
 #include <future>
 #include <memory>
 #include <span>
-#include <unordered_set>
 
 namespace weir::statement {
 namespace {
@@ -64,15 +61,13 @@ class Deletion {
         TRY(catch_up());
         // An entry that comes after that, such as an alert's, may not become visible until this DELETE has made room.
         if (home_.disk_full() && is_of_letters()) search_.wait_only_for(home_.visible());
-        TRY(require_format(all_->format, Format::v4, "DELETE"));
-        if (statement_.forgets_ids) TRY(require_format(all_->format, Format::v5, "FORGET IDS"));
         TRY(explain_refusal(run_.request, check_protection(run_, statement_), refusals_));
         if (!statement_.is_explained) TRY(check_can_begin());
         TRY(search_.check_join());
         TRY(search_target());
         if (statement_.forgets_ids) TRY(check_has_ids());
         TRY(search_below());
-        TRY(check_refreshed());
+        warn_of_refreshed();
         note_emptied_table();
         TRY(search_answers());
         TRY(search_transactions());
@@ -125,8 +120,7 @@ class Deletion {
     // rewrites no file and so also works on a full disk. Otherwise returns null.
     record::StreamPtr table_with_keys() const {
         const record::StreamPtr table = visible_->stream(statement_.name);
-        const bool is_alone = all_->format >= Format::v7 && !statement_.cascade;
-        return table != nullptr && table->is_table() && is_alone ? table : nullptr;
+        return table != nullptr && table->is_table() && !statement_.cascade ? table : nullptr;
     }
 
     bool is_of_letters() const {
@@ -147,7 +141,7 @@ class Deletion {
         if (TRY(try_to_catch_up())) return {};
         if (!statement_.is_explained && home_.disk_full()) {
             TRY(check_disk());
-            if (is_of_letters() && all_->format >= Format::v7) {
+            if (is_of_letters()) {
                 TRY(log_entry(log::Erase{log::staging_stream, log::Erase::Step::hidden_events}));
                 if (TRY(try_to_catch_up())) return {};
             }
@@ -205,7 +199,7 @@ class Deletion {
             return make_error(Errc::not_found, "there is no stream, table or view named ", name);
         Doomed doomed{concat(owner->name, suffix), is_late ? "late rows" : "dead letters", owner->id};
         TRY(is_late ? search_.find_rows(doomed, nullptr) : search_.find_dead_letters(doomed));
-        if (!doomed.offsets.empty() && !is_late && is_any_disk_full(run_.context) && all_->format >= Format::v7)
+        if (!doomed.offsets.empty() && !is_late && is_any_disk_full(run_.context))
             trim_ = log::Trim{owner->id, dead_letter_partition, TRY(search_.first_kept_letter(doomed))};
         streams_.push_back(owner->name);
         parts_.push_back({std::move(doomed)});
@@ -400,9 +394,7 @@ class Deletion {
 
     // After FORGET IDS, a view that the DELETE does not reach counts resent events twice. This notes that fault.
     void note_counts_twice(const apply::ViewDefinition& flow) {
-        if (!statement_.forgets_ids || parts_[0].doomed.count == 0 || all_->format < Format::v7 ||
-            !counts_resent_events(*all_, flow))
-            return;
+        if (!statement_.forgets_ids || parts_[0].doomed.count == 0 || !counts_resent_events(*all_, flow)) return;
         for (const ObjectId source : flow.sources) {
             const record::StreamPtr stream = catalog::find_stream(*all_, {}, source);
             if (stream != nullptr && !stream->is_table() && std::ranges::count(reached_, source) > 0)
@@ -436,20 +428,17 @@ class Deletion {
         return join_with(names, ", ");
     }
 
-    // If its refresh fails, CASCADE empties a refreshed view and stops the flows that join it. That needs format 8.
-    Status check_refreshed() {
+    // If its refresh fails, CASCADE empties a refreshed view and stops the flows that join it.
+    void warn_of_refreshed() {
         for (const ObjectId view : refreshed_) {
             const std::vector<std::string> joiners = joiners_of(view);
-            if (joiners.empty()) continue;
-            TRY(require_format(all_->format, Format::v8, "CASCADE into a refreshed view that a flow joins"));
-            if (apply::RefreshState::of(*all_->objects, view).failure.empty()) continue;
+            if (joiners.empty() || apply::RefreshState::of(*all_->objects, view).failure.empty()) continue;
             warnings_.emplace_back(WarningCode::stops_flows,
                                    concat("the last refresh of a view below ", parts_[0].doomed.name,
                                           " has failed (see SHOW HEALTH). If it fails again, CASCADE empties the "
                                           "view and stops ",
                                           flow_list(joiners)));
         }
-        return {};
     }
 
     // A TRUNCATE is often followed by a load, and the events in between find no partner.
@@ -458,7 +447,7 @@ class Deletion {
         if (target.kind != "table" || !(target.count > 0) || !search_.names_no_column()) return;
         const std::vector<std::string> joiners = joiners_of(target.id);
         if (joiners.empty()) return;
-        if (all_->format >= Format::v8) faults_.push_back(apply::emptied_table(target.id));
+        faults_.push_back(apply::emptied_table(target.id));
         warnings_.emplace_back(
             WarningCode::flow_behavior,
             concat("until ", target.name, " has rows again, new events find no partner in ", flow_list(joiners),
@@ -680,7 +669,7 @@ class Deletion {
         const std::string text = logged_text();
         log::Mark mark{log::Mark::Kind::deletion, text};
         if (const record::StreamPtr object = all_->source(parts_[0].doomed.name)) mark.object = object->id;
-        if (all_->format >= Format::v7 && sql::same_word(sql::first_word(run_.request.logged_text), "TRUNCATE"))
+        if (sql::same_word(sql::first_word(run_.request.logged_text), "TRUNCATE"))
             mark.statement = "TRUNCATE " + sql::quoted_if_needed(statement_.name);
         mark_ = catalog::mark_for_archive(*all_, mark);
         std::int64_t deleted = 0;
@@ -843,85 +832,20 @@ Result<sql::DeleteRows> with_written_searches(const Run& run, sql::DeleteRows de
                               "remove that term");
     }
     deletion.condition = written.value().text.sql.substr(head.size());
-    // A search skips the digits that the server has added to an event (record/added_digits.h). Under a NOT, that would
-    // delete more than earlier versions did. So an event must match both with and without those digits.
-    const std::string with_digits =
-        TRY(sql::write_searches({whole}, find, false, sql::AddedDigits::searched)).text.sql.substr(head.size());
-    if (with_digits != deletion.condition) {
-        deletion.condition = concat("(", deletion.condition, "\n) AND (", with_digits, "\n)");
-        --deletion.condition_position;
-    }
     return deletion;
-}
-
-// Whether the query, with the plain views that it reads, may have a search for which added digits matter.
-bool may_search_added_digits(const Run& run, const std::string& query, const sql::FindShape& find) {
-    const Result<std::optional<ExpandedQuery>> expanded = ExpandedQuery::make(run, query);
-    if (!expanded) return false;
-    const sql::Placed whole{expanded.value() ? expanded.value()->text() : query};
-    const auto skipped = sql::write_searches(whole, find);
-    const auto searched = sql::write_searches(whole, find, false, sql::AddedDigits::searched);
-    return !skipped || !searched || skipped.value().text.sql != searched.value().text.sql;
-}
-
-// Returns a hash of each row that the statement matches.
-Result<std::unordered_set<std::size_t>> matched_rows(const Run& run, const ComposedQuery& query, bool reads_digits) {
-    Request request = run.request;
-    request.searches_added_digits = reads_digits;
-    request.on_read = nullptr;
-    std::unordered_set<std::size_t> hashes;
-    const auto take = [&hashes](const std::vector<store::Value>& row) -> Status {
-        if (std::ssize(hashes) > deleted_rows_max) return Error{Errc::too_large, "too many rows to compare"};
-        std::string text;
-        for (const store::Value& value : row)
-            append_all(text, value.integer, " ", std::bit_cast<std::int64_t>(value.real), " ", value.text.size(), " ",
-                       value.text);
-        hashes.insert(std::hash<std::string>()(text));
-        return {};
-    };
-    RowTaker rows(take, [&run] { return !run.context.stopping && run.sink.wanted(); });
-    TRY(query.read({run.context, run.caller, request, rows}, run.context.catalog.home().committed(), nullptr, rows));
-    return hashes;
-}
-
-// with_written_searches() does not reach the searches in plain views, or those of a DELETE that keeps the history. They
-// either all skip the added digits, as a query does, or all read them. Returns whether skipping them matches a proper
-// subset of the rows, because only then may the DELETE skip them.
-bool is_narrower_without_digits(const Run& run, const sql::DeleteRows& statement, const sql::DeleteRows& written,
-                                const sql::FindShape& find) {
-    const std::string target = sql::quoted_name(statement.name), alias = sql::quoted_name(statement.qualifier());
-    const std::string& condition = keeps_history(run.request, statement) ? statement.condition : written.condition;
-    if (!may_search_added_digits(run, concat("SELECT 1 FROM ", target, " AS ", alias, " WHERE ", condition), find))
-        return false;
-    const sql::TableShape* shape = find(statement.name);
-    const bool has_offsets = shape != nullptr && std::ranges::any_of(shape->columns, [](const auto& column) {
-                                 return column.first == "_offset";
-                             });
-    ComposedQuery query(statement);
-    query.add(has_offsets ? concat("SELECT ", alias, "._partition, ", alias, "._offset")
-                          : concat("SELECT ", alias, ".*"));
-    query.add_matches(target);
-    const auto wide = matched_rows(run, query, true);
-    if (!wide || wide.value().empty()) return false;  // the statement itself reports an error
-    const auto narrow = matched_rows(run, query, false);
-    return narrow && narrow.value().size() < wide.value().size() &&
-           std::ranges::all_of(narrow.value(), [&wide](std::size_t row) { return wide.value().contains(row); });
 }
 
 }  // namespace
 
-Outcome perform(const Run& asked, const sql::DeleteRows& statement) {
-    const auto visible = catalog::within(asked.context.catalog.snapshot(), asked.caller.streams);
+Outcome perform(const Run& run, const sql::DeleteRows& statement) {
+    const auto visible = catalog::within(run.context.catalog.snapshot(), run.caller.streams);
     sql::TableShape last;
     const sql::FindShape find = [&](std::string_view name) {
         const record::StreamPtr source = visible->source(visible->declared_name(std::string(name)));
         return source == nullptr ? nullptr : &(last = sql::source_shape(*source));
     };
-    const Result<sql::DeleteRows> written = with_written_searches(asked, statement, find);
+    const Result<sql::DeleteRows> written = with_written_searches(run, statement, find);
     if (!written) return {written.error(), Cause::statement};
-    Request request = asked.request;
-    request.searches_added_digits = !is_narrower_without_digits(asked, statement, written.value(), find);
-    const Run run{asked.context, asked.caller, request, asked.sink, asked.shows, asked.table, asked.returning};
     if (keeps_history(run.request, statement)) return delete_table_rows(run, statement);
     query::QueryLog::Running listed(run.context.queries.log(), run.context.clock, asker_of(run.caller),
                                     sql::without_literals(run.request.text), run.request.arrived_us);

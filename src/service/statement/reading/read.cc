@@ -82,17 +82,14 @@ Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::st
     if (expanded) query.sql = expanded->text();
     if (!run.request.first_parameters.empty())
         query.sql = with_token_conditions_first(query.sql, run.request.first_parameters);
-    if (context.catalog.snapshot()->format >= Format::v7) {
-        if (expanded) query.bindings = expanded->bindings();
-        if (!run.request.binding.empty()) query.bindings.push_back({"", run.request.binding});
-    }
+    if (expanded) query.bindings = expanded->bindings();
+    if (!run.request.binding.empty()) query.bindings.push_back({"", run.request.binding});
     query.parameters = run.request.parameters;
     query.timeout_ms = std::max<std::int64_t>(1, left_ms - (clock.monotonic_us() - began_us) / 1000);
     query.rows_max = run.request.rows_max;
     query.series_rows_max = run.request.series_rows_max;
     query.has_exact_parameters = run.request.has_exact_parameters;
     if (query.has_exact_parameters) query.amount_parameters = run.request.amount_parameters;
-    query.searches_added_digits = run.request.searches_added_digits;
     // A near miss counts events that the query's conditions may hide from the holder of a token or a link, or from
     // the customer to whom a backend passes the answer of a saved query.
     query.wants_near_misses = !run.request.hides_causes && !query.has_exact_parameters;
@@ -185,8 +182,7 @@ Outcome perform(const Run& run, const sql::Select&) {
 // SHOW has a worker of its own and is not listed, so it can be polled while all other workers are busy.
 Outcome perform(const Run& run, const sql::Show& show) {
     std::string text = sql::show_sql(show);
-    // An older program in shard 0 would not know the table.
-    if (show.what == sql::Show::What::tables && run.context.catalog.snapshot()->format >= Format::v4)
+    if (show.what == sql::Show::What::tables)
         text = "SELECT * FROM (" + text + ") UNION ALL SELECT name, 'plain view' FROM sys.plain_views ORDER BY name";
     Run showing = run;
     showing.shows = true;

@@ -26,8 +26,6 @@ Result<std::string> explained_count(const Run& run, std::string_view verb, std::
 
 // Returns the doubts of the request's INSERT, UPDATE or DELETE that its queries cannot find. Errors: those of queries.
 Result<Warnings> change_doubts(const Run& run);
-// Calls `use` with the tables that the caller sees. Errors: those of queries.
-Status with_shapes(const Run& run, const std::function<void(const sql::FindShape&)>& use);
 
 // definition_doubts.cc
 

@@ -59,11 +59,6 @@ class NameChecker {
         return doubts;
     }
 
-    Status with_shapes(const std::function<void(const sql::FindShape&)>& use) {
-        use([this](std::string_view name) { return shape_of(name); });
-        return described_;
-    }
-
   private:
     using Members = std::set<std::string>;
 
@@ -169,10 +164,6 @@ void add_almost_now(const syntax::Tree& tree, Warnings& doubts) {
 Result<Warnings> name_doubts(const Context& context, const auth::Caller& caller, const Request& request, SqlUse use,
                              const FindNames& find_names) {
     return NameChecker(context, caller, request).run(use, find_names);
-}
-
-Status with_shapes(const Run& run, const std::function<void(const sql::FindShape&)>& use) {
-    return NameChecker(run.context, run.caller, run.request).with_shapes(use);
 }
 
 Result<Warnings> change_doubts(const Run& run) {
