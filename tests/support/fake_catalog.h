@@ -174,12 +174,6 @@ class FakeCatalog : public catalog::Catalog {
         next->format = snapshot_ ? snapshot_->format : format_newest;
         snapshot_ = next;
     }
-    void set_format(Format format) {
-        std::lock_guard lock(mutex_);
-        auto next = std::make_shared<catalog::CatalogSnapshot>(*snapshot_);
-        next->format = format;
-        snapshot_ = next;
-    }
     std::shared_ptr<const catalog::CatalogSnapshot> snapshot() const override {
         std::lock_guard lock(mutex_);
         return snapshot_;

@@ -31,30 +31,27 @@ struct QueryRequest {
     std::vector<OwnedValue> parameters;  // a REAL may have all digits that were sent as its text
     std::int64_t timeout_ms = 10'000;
     std::int64_t rows_max = 10'000;
-    std::int64_t now_ms = 0;        // what now() means
-    std::int64_t append_ms = 0;     // the append clock's time, by which partitions are idle
-    std::vector<TableRows> tables;  // that the caller brings; the pool adds the server tables that `sql` names
-    sql::StreamScope scope = {};    // other streams do not exist for this query
-    std::string leader = {};        // what system tables show as a stream's leader
-    bool is_admin = false;          // of all streams: it may read sys.audit
-    // Another shard can read these two from format 6 on.
-    std::string time_zone = {};  // of the query (binder/typing/time_zone.h); empty: UTC
-    bool wants_buckets = false;  // in the result's columns
-    // Another shard can read this from format 7 on.
+    std::int64_t now_ms = 0;           // what now() means
+    std::int64_t append_ms = 0;        // the append clock's time, by which partitions are idle
+    std::vector<TableRows> tables;     // that the caller brings; the pool adds the server tables that `sql` names
+    sql::StreamScope scope = {};       // other streams do not exist for this query
+    std::string leader = {};           // what system tables show as a stream's leader
+    bool is_admin = false;             // of all streams: it may read sys.audit
+    std::string time_zone = {};        // of the query (binder/typing/time_zone.h); empty: UTC
+    bool wants_buckets = false;        // in the result's columns
     std::int64_t series_rows_max = 0;  // see store::ReadLimits
-    // Of the stored SQL that `sql` was made from (bindings.h). Another shard can read them from format 7 on.
+    // Of the stored SQL that `sql` was made from (bindings.h).
     struct Binding {
         std::string view;  // empty: the query itself
         std::string encoded;
     };
     std::vector<Binding> bindings = {};
-    // Another shard can read these two from format 7 on.
     bool has_exact_parameters = false;  // see sql::Argument
     bool wants_identities = false;      // in the summary
-    // If bit N is set, has_exact_parameters does not apply to parameter N, counted from 0. Needs format 8.
+    // If bit N is set, has_exact_parameters does not apply to parameter N, counted from 0.
     std::uint64_t amount_parameters = 0;
-    bool searches_added_digits = false;  // see sql::AddedDigits. Needs format 8
-    bool wants_near_misses = false;      // of its searches (near_misses.cc). Needs format 8
+    bool searches_added_digits = false;  // only version 0.9 sends this flag, and it is ignored
+    bool wants_near_misses = false;      // of its searches (near_misses.cc)
 };
 
 struct QueryColumn {

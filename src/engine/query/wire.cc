@@ -213,10 +213,11 @@ Result<Hello> read_hello(std::string_view body) {
 std::string query_frame(const QueryRequest& request) {
     return frame_of(FrameType::query, [&](MessageWriter& out) {
         query_fields(out, request);
-        const bool needs_format7 = request.series_rows_max > 0 || has_binding_fields(request);
-        if (request.wants_buckets || !request.time_zone.empty() || needs_format7)
+        // Version 0.9 refuses a query whose last fields have only defaults.
+        const bool has_series_field = request.series_rows_max > 0 || has_binding_fields(request);
+        if (request.wants_buckets || !request.time_zone.empty() || has_series_field)
             out(request.time_zone, request.wants_buckets);
-        if (needs_format7) out(request.series_rows_max);
+        if (has_series_field) out(request.series_rows_max);
         if (has_binding_fields(request)) binding_fields(out, request);
         if (request.has_exact_parameters && request.amount_parameters != 0) out(request.amount_parameters);
     });

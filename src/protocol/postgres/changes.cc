@@ -359,7 +359,6 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
                      .is_translated = command.is_translated && !portal.translation.error,
                      .time_zone = zone == "UTC" ? "" : zone,
                      .held = may_hold ? &rows : nullptr,
-                     .must_hold = change.returns_rows || (may_hold && is_in_block) || !portal.further_parts.empty(),
                      .holds_edits = may_edit && holds_edits,
                      .earlier = may_edit ? held_.find(change.table) : nullptr,
                      .reads_held = TRY(rows_of(portal.held))};

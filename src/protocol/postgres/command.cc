@@ -665,7 +665,7 @@ std::string with_column_clauses(const Command& command, ColumnClauses clauses) {
         if (clauses.bits && (is_small || type.take_any({"integer", "int", "int4"})) && !type.is_any({"bits", "("}))
             insert(type.position(), is_small ? "BITS 16" : "BITS 32");
         const std::optional<std::size_t> end = end_of_nullable_default(in, clauses.set_if_absent);
-        if (end && *end >= copied && clauses.if_absent) insert(*end, "IF ABSENT");
+        if (end && *end >= copied) insert(*end, "IF ABSENT");
     } while (in.take(","));
     return text + command.text.substr(copied);
 }

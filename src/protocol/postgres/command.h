@@ -100,8 +100,7 @@ Checked<Command> parse_command(std::string_view statement);
 
 // What the columns of a CREATE or ALTER TABLE need to mean what they mean in PostgreSQL.
 struct ColumnClauses {
-    bool if_absent = false;      // a new column's DEFAULT does not replace a NULL
-    bool set_if_absent = false;  // nor does that of SET DEFAULT
+    bool set_if_absent = false;  // SET DEFAULT does not replace a NULL, just as a new column's DEFAULT
     bool bits = false;           // `integer` and `smallint` have their ranges
 };
 std::string with_column_clauses(const Command& command, ColumnClauses clauses);

@@ -145,18 +145,6 @@ Checked<Warnings> run_request(const statement::Context& context, const Job& job,
                               JobSink& sink, bool is_translated, const OwnStatement* change = nullptr,
                               const statement::TranslateView& translate = {}) {
     statement::Outcome outcome = statement::execute(context, job.caller, request, sink, translate);
-    const bool is_insert = outcome.elsewhere && sql::same_word(sql::first_word(request.text), "INSERT");
-    if (is_insert && change != nullptr && change->must_hold) {
-        const Status can_hold =
-            require_format(context.catalog.snapshot()->format, Format::v5,
-                           "inside a transaction block or with RETURNING, an INSERT into another shard");
-        if (!can_hold) return Problem{"25001", can_hold.error().detail};
-    }
-    if (outcome.elsewhere && job.caller.careful) {
-        const Status can_say = require_format(context.catalog.snapshot()->format, Format::v8,
-                                              "in a careful session, a statement for another shard");
-        if (!can_say) return problem_of(can_say.error());
-    }
     if (const std::optional<ShardId> shard = outcome.elsewhere)
         outcome.summary = change != nullptr
                               ? statement::change_rows_in_shard(context, *shard, job.caller, request)
@@ -419,8 +407,7 @@ std::string Engine::own_text(const Job& job, const Command& command, bool set_if
     // CREATE OR REPLACE is our own statement, and cannot add IF ABSENT to a table's columns.
     const bool adds_columns =
         command.tag == "ALTER TABLE" || (command.tag == "CREATE TABLE" && !command.is_destructive);
-    const bool if_absent = context_.catalog.snapshot()->format >= Format::v6;
-    if (adds_columns && !defines_query) return with_column_clauses(command, {if_absent, set_if_absent, job.is_strict});
+    if (adds_columns && !defines_query) return with_column_clauses(command, {set_if_absent, job.is_strict});
     if (!defines_query) return command.text;
     return without_public(
         command.text, [&](const std::string& name) { return relation(job, name) && !relation(job, "public." + name); });

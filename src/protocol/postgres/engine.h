@@ -46,11 +46,10 @@ struct Answer {
 // How one of our own statements runs.
 struct OwnStatement {
     std::string text;
-    bool is_translated = false;           // the client has not written `text`
-    std::string time_zone = {};           // as in statement::Request
-    statement::HeldRows* held = nullptr;  // as there, but it stays empty if another shard has stored the rows at once
-    bool must_hold = false;               // fail if the rows cannot be held
-    bool holds_edits = false;             // as in statement::Request
+    bool is_translated = false;                               // the client has not written `text`
+    std::string time_zone = {};                               // as in statement::Request
+    statement::HeldRows* held = nullptr;                      // as there
+    bool holds_edits = false;                                 // as in statement::Request
     const statement::HeldRows* earlier = nullptr;             // as there
     std::vector<const statement::HeldRows*> reads_held = {};  // as in statement::held_table()
     statement::TranslateView translate_view = {};
@@ -85,7 +84,7 @@ class Engine {
     Checked<Answer> run_query(const Job& job, const std::string& text, const pgsql::Translation& translation,
                               const std::string& time_zone, std::span<const statement::HeldRows* const> held = {});
     Checked<Answer> run_own(const Job& job, const Command& command, const OwnStatement& own);
-    // Refuses Outline::deletes_all for anything but a table. Earlier versions did so, and scripts may rely on that.
+    // Refuses Outline::deletes_all for anything but a table. One statement must not empty a stream by accident.
     Checked<> check_deletes_all(const Job& job, const Command& command);
     Checked<bool> is_declared_table(const Job& job, std::string_view name);
     Checked<> check_held(const statement::HeldRows& rows) const;

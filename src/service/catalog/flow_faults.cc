@@ -93,7 +93,6 @@ std::string wait_text(const CatalogSnapshot& present, const AwaitedPartition& aw
 std::vector<log::Section> flow_fault_changes(const CatalogSnapshot& present,
                                              const std::map<ObjectId, AwaitedPartition>& waits) {
     std::vector<log::Section> changes;
-    if (present.format < Format::v7) return changes;
     std::set<std::string, std::less<>> kept;
     for (const auto& [flow, awaited] : waits) {
         const std::string& name = *kept.insert(wait_name(flow)).first;

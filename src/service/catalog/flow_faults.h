@@ -4,7 +4,7 @@
 //   "deleted ID"   the view still counts events that DELETE ... FORGET IDS has removed
 //   "joined ID"    the flow has joined events with a table that lacked its rows (definitions/partial_joins.h)
 //
-// ID is the flow's. So a fault survives a rename, and ends with a rebuild. They need format 7.
+// ID is the flow's. So a fault survives a rename, and ends with a rebuild.
 #pragma once
 
 #include "catalog/catalog.h"

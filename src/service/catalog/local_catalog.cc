@@ -135,31 +135,12 @@ Status check_view(const CatalogSnapshot& present, const record::Stream& stream, 
 }
 
 // Checks the view, and gives it what SEMANTICS 4 stores of its expressions.
-Status settle_view(const CatalogSnapshot& present, const record::Stream& stream, sql::CreateView& statement,
-                   bool has_said) {
+Status settle_view(const CatalogSnapshot& present, const record::Stream& stream, sql::CreateView& statement) {
     if (statement.is_row_view) {
-        Result<apply::FlowPlan> plan = apply::plan_flow(stream, statement, streams_of(present));
-        if (!plan && !has_said && statement.semantics < sql::view_semantics) {
-            sql::CreateView later = statement;
-            for (const Format format : {Format::v5, Format::v6, Format::v7}) {
-                later.semantics = sql::newest_semantics(format, true);
-                if (format > present.format && apply::plan_flow(stream, later, streams_of(present)))
-                    TRY(require_format(present.format, format, "a join, a subquery or another step of this view"));
-            }
-        }
-        statement.printed = TRY(std::move(plan)).printed;
-        TRY(require_format(present.format, Format::v4, "a view that does more than group one stream"));
+        statement.printed = TRY(apply::plan_flow(stream, statement, streams_of(present))).printed;
         return sql::check_length(sql::canonical(statement), "with its expressions printed");
     }
-    const Status sound = check_view(present, stream, statement);
-    for (const Format format : {Format::v4, Format::v7}) {
-        if (sound || has_said || format <= present.format) continue;
-        sql::CreateView later = statement;
-        later.semantics = sql::newest_semantics(format);
-        if (check_view(present, stream, later))
-            TRY(require_format(present.format, format, "a function or an operator of this view"));
-    }
-    TRY(Status(sound));
+    TRY(check_view(present, stream, statement));
     auto stored = sql::stored_view(sql::canonical(statement));  // the text that apply will read
     if (!stored) return make_error(stored.error().code, "with its members written out: ", stored.error().detail);
     if (statement.semantics < 4) return {};
@@ -342,7 +323,6 @@ Status settle_earlier_defaults(sql::CreateStream& statement) {
 Status take_default_retain(sql::CreateStream& stream, std::int64_t default_ms, Format in_force) {
     if (stream.is_table || stream.query || stream.retain_ms != sql::CreateStream().retain_ms) return {};
     stream.retain_ms = stream.schema.lenient ? default_ms : std::max(default_ms, stream.schema.dedup_within_ms);
-    if (default_ms == record::retain_forever_ms) TRY(require_format(in_force, Format::v3, "RETAIN FOREVER"));
     TRY(sql::check_retain_min(stream));
     return sql::check_id_lifetime(stream, in_force);
 }
@@ -395,13 +375,6 @@ Status check_not_plain_view(const CatalogSnapshot& present, const std::string& n
                       "query, or ALTER VIEW ... RENAME TO for a new name");
 }
 
-// Apply would refuse it with advice that loses the old rows.
-Status check_buckets_can_be_kept(const CatalogSnapshot& present, const sql::CreateView& view) {
-    const record::StreamPtr stream = present.stream(view.stream);
-    if (stream == nullptr || !sql::event_bucket_key(view, stream->schema)) return {};
-    return require_format(present.format, Format::v6, "KEEP HISTORY with time_bucket()");
-}
-
 // Returns the materialized view that an ALTER names. Null: there is none, and the statement says IF EXISTS.
 Result<ViewPtr> view_to_alter(const CatalogSnapshot& present, const std::string& name, bool if_exists) {
     const ViewPtr view = present.flow(name);
@@ -424,7 +397,7 @@ std::string mark_of_loss(const CatalogSnapshot& present, const record::Stream& s
     std::vector<std::string> actions;
     actions.reserve(loss.columns.size() + 1);
     for (const std::string& column : loss.columns)
-        if (present.format >= Format::v7) actions.push_back("DROP COLUMN " + sql::quoted_if_needed(column));
+        actions.push_back("DROP COLUMN " + sql::quoted_if_needed(column));
     const auto kind = actions.empty() ? log::Mark::Kind::retention : log::Mark::Kind::column;
     if (loss.has_shorter_retain || loss.has_lower_max)
         actions.push_back(
@@ -707,9 +680,9 @@ Result<Changed> LocalCatalog::create(const sql::CreateStream& as_written) {
         TRY(check_shard(*present, statement));
         const apply::NameType type = settled.is_table ? apply::NameType::table : apply::NameType::stream;
         const std::uint64_t epoch = TRY(claim({{}, settled.name, type}, false, statement.if_not_exists));
-        const std::string owner = present->format >= Format::v4 ? settled.sent.owner : "";
-        auto changed = create_object({log::ObjectKind::stream, settled.name, sql::canonical(settled), epoch, owner}, {},
-                                     settled.sent);
+        auto changed =
+            create_object({log::ObjectKind::stream, settled.name, sql::canonical(settled), epoch, settled.sent.owner},
+                          {}, settled.sent);
         if (has_lapsed(changed, epoch)) continue;
         if (changed && settled.query) TRY(wait_built(changed.value().id, settled.name));
         if (changed || !statement.if_not_exists || changed.error().code != Errc::already_exists) return changed;
@@ -734,7 +707,7 @@ Result<Changed> LocalCatalog::redefine(const record::Stream& stream, sql::Create
         if (record::has_now_default(column) && column.number > stream.schema.last_number && !next.query)
             column.earlier_defaults = {{sql::quote_string(record::format_rfc3339(now_ms))}};
         // The table's stored changes may have a dropped column's values at the new column's path.
-        if (has_dropped_columns && column.number > stream.schema.last_number && snapshot()->format >= Format::v7)
+        if (has_dropped_columns && column.number > stream.schema.last_number)
             column.earlier_defaults = {
                 {.sql = record::has_now_default(column) ? column.earlier_defaults[0].sql : column.default_sql,
                  .is_forced = true}};
@@ -745,14 +718,6 @@ Result<Changed> LocalCatalog::redefine(const record::Stream& stream, sql::Create
                               ", because existing views and CHECKs may use that word in its SQL "
                               "meaning: choose another name and add FROM '$.",
                               name, "'");
-    }
-    for (const record::Column& column : next.schema.columns) {
-        const int old = stream.schema.numbered(column.number);
-        if (old < 0) continue;
-        const record::Column& before = stream.schema.columns[static_cast<std::size_t>(old)];
-        if (sql::has_more_places(before, column) &&
-            (stream.is_table() || !apply::readers_of_column(*snapshot(), stream, before.name).empty()))
-            TRY(require_format(snapshot()->format, Format::v6, "a DECIMAL with more places in a table or under flows"));
     }
     // The columns of a SELECT get their numbers when the stored text is read.
     const sql::CreateStream numbered = next.query ? TRY(sql::parse_as<sql::CreateStream>(sql::definition(next))) : next;
@@ -767,16 +732,13 @@ Result<Changed> LocalCatalog::redefine(const record::Stream& stream, sql::Create
     if (definition_of(stream.statement) == statement) return Changed{false, stream.id, shard_->visible()};
     log::DefineStream define{stream.id, stream.version + 1, stream.name, statement, author_of(sent, statement)};
     if (has_new_key) define.key = ids_from_now ? log::DefineStream::Key::from_now : log::DefineStream::Key::changed;
-    if (const auto present = snapshot(); present->format >= Format::v5) {
-        record::Stream later = stream;
-        later.statement = statement;
-        later = sql::stream_of(TRY(stream_of(later)), statement);
-        later.id = stream.id;
-        define.migrates = migration != nullptr;
-        define.readers = TRY(apply::restated_readers(
-            *present, stream, std::make_shared<record::Stream>(std::move(later)), define.migrates));
-    }
-    if (define.migrates) TRY(require_format(snapshot()->format, Format::v6, "following this migration"));
+    record::Stream later = stream;
+    later.statement = statement;
+    later = sql::stream_of(TRY(stream_of(later)), statement);
+    later.id = stream.id;
+    define.migrates = migration != nullptr;
+    define.readers = TRY(apply::restated_readers(*snapshot(), stream,
+                                                 std::make_shared<record::Stream>(std::move(later)), define.migrates));
     if (migration != nullptr && migration->is_dry_run) return Changed{false, stream.id, shard_->visible()};
     return change(define, stream.id, {}, mark);
 }
@@ -785,8 +747,6 @@ Result<Changed> LocalCatalog::redefine(const record::Stream& stream, sql::Create
 Result<Changed> LocalCatalog::replace(const record::Stream& stream, const sql::CreateStream& statement) {
     auto present = TRY(stream_of(stream));
     TRY(sql::check_change(present, statement));
-    if (statement.is_table && statement.schema.columns.size() != present.schema.columns.size())
-        TRY(require_format(snapshot()->format, Format::v5, "a new column of a table"));
     if (const std::string loss = sql::loss_text(present, statement); !loss.empty())
         return make_error(Errc::conflict, "OR REPLACE never removes events, but ", loss,
                           ". If that is intended, use ALTER STREAM ", stream.name, " SET ...");
@@ -874,8 +834,6 @@ Result<Changed> LocalCatalog::create(const sql::CreateView& sent) {
     sql::CreateView as_written = TRY(with_own_searches(*snapshot(), sql::without_history(sent)));
     as_written.allows_partial = false;  // it only concerns plans
     TRY(sql::check_new_name(as_written.name, snapshot()->format));
-    if (sent.is_protected) TRY(require_format(snapshot()->format, Format::v7, "PROTECTED"));
-    TRY(sql::require_format_of(sent.customers, snapshot()->format));
     // OR REPLACE never removes a view's protection. Adding protection or changing who may read the view needs no build.
     if (const ViewPtr old = snapshot()->flow(snapshot()->declared_name(sent.name));
         sent.or_replace && old && old->as_table) {
@@ -895,16 +853,9 @@ Result<Changed> LocalCatalog::create(const sql::CreateView& sent) {
     sql::settle(statement, sql::newest_semantics(format, statement.is_row_view));
     if (statement.semantics >= (statement.is_row_view ? 5 : 4))
         TRY(sql::require_semantics(format, statement.semantics));
-    if (statement.from_retained) TRY(require_format(format, Format::v3, "FROM RETAINED"));
-    if (statement.keeps_history) TRY(require_format(format, Format::v5, "KEEP HISTORY"));
-    if (statement.key_pairs_max > 0) TRY(require_format(format, Format::v8, "MAX ... PAIRS PER KEY"));
     if (statement.rebuilds)
         return make_error(Errc::invalid_argument, "REBUILD is a statement of its own: ALTER MATERIALIZED VIEW ",
                           sql::quoted_if_needed(statement.name), " REBUILD");
-    if (statement.semantics >= 3 && !statement.is_row_view) {
-        const std::string_view feature = sql::third_feature(statement);
-        TRY(require_format(format, Format::v3, feature.empty() ? "SEMANTICS 3" : feature));
-    }
     for (;;) {  // as above
         if (statement.if_not_exists) TRY(wait_settled(statement.name));
         const auto present = snapshot();
@@ -939,16 +890,15 @@ Result<Changed> LocalCatalog::create(const sql::CreateView& sent) {
         if (sent.semantics != 0 && !sent.is_semantics_implied)
             TRY(apply::check_decimal_sources(sent.semantics, TRY(sql::flow_reads(as_written, streams_of(*present))),
                                              streams_of(*present)));
-        TRY(settle_view(*present, *stream, statement, sent.semantics != 0));
+        TRY(settle_view(*present, *stream, statement));
         if (!statement.is_refreshed()) TRY(check_no_staging_column(*present, statement));
         if (replaced)
             TRY(apply::check_may_lose(*present, replaced->name,
                                       sql::removal_text(*replaced, TRY(sql::stored_view(sql::canonical(statement))))));
-        if (replaced && statement.keeps_history) TRY(check_buckets_can_be_kept(*present, *replaced));
         if (replaced && statement.keeps_history && apply::groups_by_buckets(*present, *replaced)) {
             statement = TRY(apply::with_kept_buckets(*present->views.find(statement.name)->value, statement,
                                                      sent.semantics != 0 && !sent.is_semantics_implied));
-            TRY(settle_view(*present, *stream, statement, true));
+            TRY(settle_view(*present, *stream, statement));
         } else if (replaced) {
             sql::keep_first_names(statement, *replaced);
         }
@@ -965,7 +915,6 @@ Result<Changed> LocalCatalog::create(const sql::CreateView& sent) {
 
 Result<Changed> LocalCatalog::rebuild(const sql::RebuildView& statement) {
     TRY(may_change());
-    TRY(require_format(snapshot()->format, Format::v5, "ALTER MATERIALIZED VIEW ... REBUILD"));
     TRY(wait_settled(statement.name));
     const ViewPtr view = TRY(view_to_alter(*snapshot(), statement.name, statement.if_exists));
     if (view == nullptr) return Changed{false, {}, shard_->visible()};
@@ -974,7 +923,6 @@ Result<Changed> LocalCatalog::rebuild(const sql::RebuildView& statement) {
         return make_error(Errc::conflict, view->name,
                           " was created FROM NOW, and a rebuild would also count earlier events. If that is "
                           "intended, use CREATE OR REPLACE MATERIALIZED VIEW without FROM NOW");
-    if (statement.keeps_history) TRY(check_buckets_can_be_kept(*snapshot(), again));
     if (statement.keeps_history && apply::groups_by_buckets(*snapshot(), again))
         ++again.revision;  // see apply::with_kept_buckets()
     else
@@ -1010,8 +958,7 @@ HealthReport::Ptr LocalCatalog::health() const {
 
 Result<Changed> LocalCatalog::alter(const sql::AlterView& statement) {
     TRY(may_change());
-    TRY(require_format(snapshot()->format, Format::v6, "ALTER of a view's columns or name"));
-    if (!statement.new_name.empty()) TRY(sql::check_new_name(statement.new_name, Format::v6));
+    if (!statement.new_name.empty()) TRY(sql::check_new_name(statement.new_name, snapshot()->format));
     TRY(wait_settled(statement.name));
     const auto present = snapshot();
     TRY(check_not_plain_view(*present, statement.name));
@@ -1025,10 +972,7 @@ Result<Changed> LocalCatalog::alter(const sql::AlterView& statement) {
         return set_clauses(*view, statement.protects.value_or(view->as_table->is_protected),
                            statement.customers.value_or(TRY(sql::stored_view(view->statement)).customers),
                            statement.sent);
-    if (statement.accepts_deleted) {
-        TRY(require_format(present->format, Format::v7, "ACCEPT DELETED EVENTS"));
-        return accept_deleted_events(*this, view->id);
-    }
+    if (statement.accepts_deleted) return accept_deleted_events(*this, view->id);
     const record::StreamPtr root = present->root_stream(view->name);
     if (root == nullptr) return make_error(Errc::conflict, view->name, " is being dropped");
     const sql::CreateView stored = TRY(sql::stored_view(view->statement));
@@ -1038,7 +982,7 @@ Result<Changed> LocalCatalog::alter(const sql::AlterView& statement) {
         TRY(apply::check_unguarded(*present, view->name, concat("column ", dropped.name, " would be dropped")));
     if (statement.changes_columns()) next = TRY(with_members(*present, std::move(next), stored.semantics));
     // Its positions are in the stored text, which the sender has not seen.
-    if (Status sound = settle_view(*present, *root, next, true); !sound)
+    if (Status sound = settle_view(*present, *root, next); !sound)
         return Error{sound.error().code, sound.error().detail};
     if (!statement.changes_columns()) return rename(*present, *view, std::move(next), statement.sent);
     TRY(check_no_staging_column(*present, next));
@@ -1057,8 +1001,6 @@ Result<Changed> LocalCatalog::alter(const sql::AlterView& statement) {
 // As with a new name, only the view's text changes.
 Result<Changed> LocalCatalog::set_clauses(const ViewDefinition& view, bool is_protected,
                                           const sql::CustomerClause& customers, const sql::Sent& sent) {
-    TRY(sql::require_format_of(customers, snapshot()->format));
-    TRY(require_format(snapshot()->format, Format::v7, "PROTECTED"));
     sql::CreateView next = TRY(sql::stored_view(view.statement));
     const bool has_new_clause = std::exchange(next.customers, customers) != customers;
     if (std::exchange(next.is_protected, is_protected) == is_protected && !has_new_clause)
@@ -1187,7 +1129,6 @@ Result<Changed> LocalCatalog::put_object(const apply::CatalogKind& kind, std::st
 
 // The record comes first, because it keeps senders from creating the stream once more.
 Result<Changed> LocalCatalog::set_aside(const std::string& name, ObjectId id, LogIndex moment) {
-    TRY(require_format(snapshot()->format, Format::v7, "an undo in the place of a new stream"));
     sql::AlterStream statement;
     statement.new_name = name + replica::set_aside_suffix;
     const apply::UndoRecord record{apply::UndoRecord::State::appending, moment, {}, id};
@@ -1229,8 +1170,8 @@ Result<Changed> LocalCatalog::undo(const std::string& step, const std::string& k
 
 Result<Changed> LocalCatalog::drop_object(const apply::CatalogKind& kind, std::string_view name) {
     TRY(may_change());
-    if (snapshot()->format < kind.since) return apply::no_object(kind, name);
     const auto before = snapshot();
+    if (before->format < kind.since) return apply::no_object(kind, name);
     const Changed dropped = TRY(change(log::ObjectDrop{kind.name, std::string(name)}));
     if (kind.is_claimed) release_dropped(*before);
     return dropped;
@@ -1266,10 +1207,7 @@ Revised find_object(const apply::ObjectMap& objects, const char* kind, const std
 }
 
 std::string mark_for_archive(const CatalogSnapshot& present, const log::Mark& mark) {
-    if (!apply::archive_history(*present.objects)) return {};
-    if (present.format >= Format::v7) return log::encode_section(mark);
-    const auto last_kind = present.format < Format::v6 ? log::Mark::Kind::deletion : log::Mark::Kind::retention;
-    return mark.kind > last_kind ? std::string() : log::encode_section(log::Mark{mark.kind, mark.statement});
+    return apply::archive_history(*present.objects) ? log::encode_section(mark) : std::string();
 }
 
 Result<Changed> put_revised(Catalog& catalog, const char* kind, const std::string& name, const Revised& object) {

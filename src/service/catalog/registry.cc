@@ -172,7 +172,6 @@ Result<Registry::Candidate> Registry::prepare(const SentSchema& sent) {
             return {};
         };
         made.usable = compile();
-        if (!made.usable && catalog_.snapshot()->format < Format::v8) return made.usable.error();
         made.stored.text = *type == schemas::Type::protobuf || !record::is_json(sent.text)
                                ? source.text
                                : std::make_shared<const std::string>(record::compact_json(sent.text));
@@ -402,7 +401,7 @@ Result<SubjectVersion> Registry::add(const std::string& name, const SentSchema& 
             TRY(check_share(candidate, owner, all_subjects()));
             TRY(check_reserve(candidate));
         }
-        if (catalog_.snapshot()->format >= Format::v4) added.owner = owner;
+        added.owner = owner;
     }
     added.id = TRY(id_for(candidate, sent.id));
     own.versions.insert(place, added);

@@ -262,7 +262,7 @@ std::vector<Fault> hidden_field_notes(const apply::Definitions& present, std::sp
         const record::StreamPtr stream = present.stream(read.table);
         const int index =
             stream != nullptr && read.by == sql::ColumnRead::By::name ? stream->schema.column(read.column) : -1;
-        if (index < 0 || present.format < Format::v7) continue;
+        if (index < 0) continue;
         const record::Column& built_in = stream->schema.columns[static_cast<std::size_t>(index)];
         const record::Column* const field = apply::hidden_field_column(stream->schema, built_in);
         const auto reads_field = [&](const sql::ColumnRead& other) {

@@ -70,7 +70,6 @@ Result<LiveShard> LiveShard::decode(std::string_view bytes) {
 }
 
 Status check_can_undo(const CatalogSnapshot& present) {
-    TRY(require_format(present.format, Format::v6, "`weir archive undo`"));
     if (!apply::is_held(*present.objects)) return {};
     return Error{Errc::conflict, "this shard is on hold after a restore: run `weir archive resume` first"};
 }

@@ -408,8 +408,7 @@ class Intake::State {
         request->done = [reports = reports_, ticket](replica::IngestOutcome&& outcome) {
             reports->inbox.post({ticket, std::move(outcome)});
         };
-        const bool may_hold = !request->dry_run && parts_.catalog.snapshot()->format >= Format::v9;
-        request->hold_ms = may_hold ? job.work->plan.hold_ms : 0;
+        request->hold_ms = request->dry_run ? 0 : job.work->plan.hold_ms;
         const std::size_t bytes = request->body.size();
         if (asleep_ != &shard) wake_shard();
         if (!shard.take(std::move(*request))) return false;

@@ -119,7 +119,7 @@ Status insert_into(const Parts& parts, const record::StreamPtr& stream, std::str
         requests.push_back(std::move(*request));
     for (Warning& warning : lines.warnings)
         if (warning.count > 0) all.warnings.push_back(std::move(warning.message));
-    const bool may_hold = !mode.is_dry_run && !mode.rows_read && parts.catalog.snapshot()->format >= Format::v9;
+    const bool may_hold = !mode.is_dry_run && !mode.rows_read;
     Status status;
     std::vector<std::future<replica::IngestOutcome>> sent;
     for (replica::IngestRequest& request : requests) {

@@ -27,15 +27,6 @@ constexpr std::size_t ended_at_once_max = 32;     // so that weir-keys soon look
 constexpr const char* keys_on_hold =
     "stored keys do not work while shard 0 is on hold after a restore: run `weir archive resume` first";
 
-Format lowest_format(const Parts& parts) {
-    Format format = parts.catalog.snapshot()->format;
-    if (!cluster::is_sharded(parts.shards)) return format;
-    const auto states = parts.shards->states();
-    for (const cluster::ShardState& shard : *states)
-        format = std::min(format, shard.cluster.format);
-    return format;
-}
-
 }  // namespace
 
 Keyring::Keyring(Parts parts) : parts_(std::move(parts)) {
@@ -111,16 +102,12 @@ Status Keyring::load(bool catches_up) {
         return is_current && is_current.value() ? Status() : Error{Errc::recovering, "this node is catching up"};
     }
     if (!needs_keys_) return {};
-    const auto states = parts_.shards->states();
-    const auto first = std::ranges::find(*states, cluster::first_shard, &cluster::ShardState::id);
-    if (first == states->end() || first->cluster.format >= Format::v4) {
-        const std::string changed =
-            TRY(parts_.shards->ask(cluster::first_shard, cluster::ShardCall::keys,
-                                   static_cast<char>(Step::fetch) + fetched_digest_, fetch_patience));
-        if (changed.size() >= digest_digits) {
-            stored_.set(std::make_shared<const Stored>(TRY(decode(std::string_view(changed).substr(digest_digits)))));
-            fetched_digest_ = changed.substr(0, digest_digits);
-        }
+    const std::string changed =
+        TRY(parts_.shards->ask(cluster::first_shard, cluster::ShardCall::keys,
+                               static_cast<char>(Step::fetch) + fetched_digest_, fetch_patience));
+    if (changed.size() >= digest_digits) {
+        stored_.set(std::make_shared<const Stored>(TRY(decode(std::string_view(changed).substr(digest_digits)))));
+        fetched_digest_ = changed.substr(0, digest_digits);
     }
     is_loaded_ = true;
     return {};
@@ -225,7 +212,6 @@ Result<std::string> Keyring::answer(std::string_view call) {
 
 Status Keyring::change(Step step, std::string_view kind, const std::string& name, apply::ObjectBody body) {
     const apply::CatalogKind& its = *apply::find_catalog_kind(kind);
-    if (step == Step::put) TRY(require_format(lowest_format(parts_), Format::v4, "a " + its.noun));
     if (!is_in_first_shard()) {
         body.resize(its.members.size());
         const Stored one{{{its.name, name}, std::make_shared<const apply::CatalogObject>(apply::CatalogObject{body})}};
@@ -296,18 +282,11 @@ Status Keyring::put_key(const std::string& name, apply::ObjectBody body) {
 
 Result<std::string> Keyring::add_key(const auth::Caller& by, auth::ApiKey key, std::int64_t expires_at_ms) {
     TRY(check_may_add(by, expires_at_ms));
-    if (key.is_strict) TRY(require_format(lowest_format(parts_), Format::v7, "a strict key"));
-    if (key.is_careful) TRY(require_format(lowest_format(parts_), Format::v8, "a careful key"));
-    if (key.needs_customer)
-        TRY(require_format(lowest_format(parts_), Format::v9, "a key whose tokens need a customer"));
-    // An older node would ignore the limit.
-    if (key.is_per_customer) TRY(require_format(lowest_format(parts_), Format::v10, "a per-customer key"));
     return store_key(key, expires_at_ms, by.name);
 }
 
 Result<std::string> Keyring::add_public_key(const auth::Caller& by, auth::PublicKey key, std::int64_t expires_at_ms) {
     TRY(check_may_add(by, expires_at_ms));
-    TRY(require_format(lowest_format(parts_), Format::v6, "a public key"));
     std::string text = concat(auth::public_prefix, os::random_secret());
     key.key.sha256 = os::Sha256().of(text);
     TRY(put_key(key.key.name, public_key_body(key, expires_at_ms, by.name)));
@@ -319,7 +298,7 @@ Result<std::string> Keyring::store_key(auth::ApiKey& key, std::int64_t expires_a
     std::string secret = os::random_secret();
     key.sha256 = os::Sha256().of(secret);
     key.scram = TRY(auth::make_scram_verifier(secret));
-    TRY(put_key(key.name, key_body(key, expires_at_ms, made_by, lowest_format(parts_))));
+    TRY(put_key(key.name, key_body(key, expires_at_ms, made_by)));
     return secret;
 }
 

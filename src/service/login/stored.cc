@@ -163,8 +163,7 @@ Result<Stored> decode(std::string_view bytes) {
     return stored;
 }
 
-apply::ObjectBody key_body(const auth::ApiKey& key, std::int64_t expires_at_ms, std::string_view made_by,
-                           Format format) {
+apply::ObjectBody key_body(const auth::ApiKey& key, std::int64_t expires_at_ms, std::string_view made_by) {
     return {os::hex_of(key.sha256),
             auth::role_name(key.role),
             key.streams.text(","),
@@ -172,13 +171,12 @@ apply::ObjectBody key_body(const auth::ApiKey& key, std::int64_t expires_at_ms, 
             std::to_string(key.limit.events_per_second),
             std::to_string(key.limit.bytes_per_second),
             std::to_string(expires_at_ms),
-            format >= Format::v5 ? json_object({{"made_by", made_by},
-                                                {"scram", key.scram},
-                                                JsonMember("strict", "on").only_if(key.is_strict),
-                                                JsonMember("careful", "on").only_if(key.is_careful),
-                                                JsonMember("needs_customer", "on").only_if(key.needs_customer),
-                                                JsonMember("per_customer", "on").only_if(key.is_per_customer)})
-                                 : ""};
+            json_object({{"made_by", made_by},
+                         {"scram", key.scram},
+                         JsonMember("strict", "on").only_if(key.is_strict),
+                         JsonMember("careful", "on").only_if(key.is_careful),
+                         JsonMember("needs_customer", "on").only_if(key.needs_customer),
+                         JsonMember("per_customer", "on").only_if(key.is_per_customer)})};
 }
 
 apply::ObjectBody public_key_body(const auth::PublicKey& key, std::int64_t expires_at_ms, std::string_view made_by) {

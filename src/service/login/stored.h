@@ -66,9 +66,7 @@ Stored stored_in(const apply::ObjectMap& objects);
 std::string encode(const Stored& stored);
 Result<Stored> decode(std::string_view bytes);  // errors: corrupt
 
-// It leaves out what `format` cannot store.
-apply::ObjectBody key_body(const auth::ApiKey& key, std::int64_t expires_at_ms, std::string_view made_by = {},
-                           Format format = format_newest);
+apply::ObjectBody key_body(const auth::ApiKey& key, std::int64_t expires_at_ms, std::string_view made_by = {});
 apply::ObjectBody public_key_body(const auth::PublicKey& key, std::int64_t expires_at_ms, std::string_view made_by);
 std::vector<std::string> comma_list(std::string_view text);
 // Errors: invalid_argument. `text`: patterns with commas between them.

@@ -2,7 +2,7 @@ room(statement LEVEL 11 SOURCES
   copy_in.cc customers.cc definitions.cc doubts.cc execute.cc freshness.cc groups.cc held_query.cc held_rows.cc
   other_shards.cc plan.cc refresher.cc row_fate.cc schemas.cc stored_sql.cc visible.cc write_turns.cc
   detail/account.cc
-  reading/gather.cc reading/older_shards.cc reading/placement.cc reading/plain_views.cc reading/query_health.cc reading/read.cc
+  reading/gather.cc reading/placement.cc reading/plain_views.cc reading/query_health.cc reading/read.cc
   writing/arrival_order.cc writing/composed_query.cc writing/insert.cc writing/returning.cc writing/row_events.cc
   writing/table_edit.cc writing/table_rows.cc writing/update.cc
   deleting/cascade.cc deleting/delete.cc deleting/delete_guard.cc deleting/delete_search.cc deleting/full_disk.cc

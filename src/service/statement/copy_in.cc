@@ -46,8 +46,7 @@ void copy_call_fields(auto& wire, auto& target, auto& values) {
 
 void copied_batch_fields(auto& wire, auto& batch) {
     wire(batch.id, batch.busy, batch.is_refused, batch.stored, batch.duplicates, batch.rejected, batch.first_rejected,
-         batch.first_rejection, batch.bytes, batch.warnings);
-    if (wire.goes_on()) wire(batch.first_reason);  // version 0.4 sends none, and ignores it
+         batch.first_rejection, batch.bytes, batch.warnings, batch.first_reason);
 }
 
 std::string copy_text(const CopyTarget& target) {
@@ -166,8 +165,6 @@ Status CopyIn::open() {
         EachRow none;
         shard_ = TRY(place_statement({context_, caller_, request, none}, insert));
     }
-    if (shard_ != context_.catalog.home().id())
-        TRY(require_format(context_.catalog.snapshot()->format, Format::v5, "COPY into another shard"));
     target_.id = TRY(copy_in_shard(context_, shard_, caller_, target_, {})).id;
     return {};
 }

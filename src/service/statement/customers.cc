@@ -75,7 +75,7 @@ OpenRelations open_relations_here(const apply::Definitions& present) {
 OpenRelations open_relations_elsewhere(const Context& context, bool with_columns) {
     constexpr std::int64_t patience_ms = 2'000;
     OpenRelations all;
-    if (!cluster::is_sharded(context.shards) || context.catalog.snapshot()->format < Format::v9) return all;
+    if (!cluster::is_sharded(context.shards)) return all;
     const Request request{
         .text = with_columns ? "SELECT a.name, a.customer_column, c.\"column\" FROM sys.customer_access a "
                                "LEFT JOIN sys.columns c ON c.\"table\" = a.name AND (a.allows_mixing OR a.name NOT IN "

@@ -20,12 +20,10 @@ namespace {
 using Positions = std::vector<query::GroupPosition>;
 
 enum class Question : std::uint8_t {
-    commits,   // group, "": all          -> positions without their streams
-    lags,      // scope, those of a shard -> the same, complete
-    offsets,   // as for find_offsets()   -> stream u64, {offset i64 | end offset i64}
-    restores,  // {stream u64 | partition i32 | offset i64 | committed at i64} -> {offset i64}
-    misses,    // as `lags`, and each position of the answer ends with `missed`. Needs format 9
-    skips,     // as `misses`, followed by `skipped`. Needs format 10
+    commits,      // group, "": all          -> positions without their streams
+    offsets = 2,  // as for find_offsets()   -> stream u64, {offset i64 | end offset i64}
+    restores,     // {stream u64 | partition i32 | offset i64 | committed at i64} -> {offset i64}
+    lags = 5,     // scope, those of a shard -> the same, complete. Each position ends with `missed` and `skipped`
 };
 
 constexpr std::chrono::seconds groups_patience{10};
@@ -35,19 +33,18 @@ std::string call_of(Question question) {
     return {static_cast<char>(question)};
 }
 
-std::string with_positions(std::string bytes, const Positions& positions, Question asked = Question::lags) {
+std::string with_positions(std::string bytes, const Positions& positions, bool has_losses = false) {
     MessageWriter out(bytes);
     for (const query::GroupPosition& one : positions) {
         out(one.group, one.stream, one.member, one.at.stream, one.at.partition, one.end_offset);
         for (const auto* number : {&one.committed, &one.lag, &one.lag_ms})
             out.i64(number->value_or(-1));
-        if (asked >= Question::misses) out(one.missed);
-        if (asked >= Question::skips) out(one.skipped);
+        if (has_losses) out(one.missed, one.skipped);
     }
     return bytes;
 }
 
-Result<Positions> positions_in(std::string_view bytes, Question asked = Question::lags) {
+Result<Positions> positions_in(std::string_view bytes, bool has_losses = false) {
     Positions positions;
     MessageReader in(bytes);
     while (!in.at_end()) {
@@ -55,8 +52,7 @@ Result<Positions> positions_in(std::string_view bytes, Question asked = Question
         in(one.group, one.stream, one.member, one.at.stream, one.at.partition, one.end_offset);
         for (auto* number : {&one.committed, &one.lag, &one.lag_ms})
             if (const std::int64_t value = in.i64(); value >= 0) *number = value;
-        if (asked >= Question::misses) in(one.missed);
-        if (asked >= Question::skips) in(one.skipped);
+        if (has_losses) in(one.missed, one.skipped);
     }
     if (!in.ok()) return malformed_call();
     return positions;
@@ -156,18 +152,14 @@ Result<Positions> group_positions(const Context& context, std::optional<std::str
     for (query::GroupPosition& one : TRY(group_commits(context, group)))
         by_shard[one.at.stream.shard].push_back(std::move(one));
     const std::vector<ShardId> others = cluster::other_shards(*context.shards);
-    const Format format = context.catalog.snapshot()->format;
-    const Question asked = format >= Format::v10  ? Question::skips
-                           : format >= Format::v9 ? Question::misses
-                                                  : Question::lags;
     Positions all;
     for (const auto& [shard, positions] : by_shard) {
         if (shard != context.shards->own() && std::ranges::count(others, shard) == 0) continue;  // it was removed
-        std::string call = call_of(asked);
+        std::string call = call_of(Question::lags);
         WireWriter out(call);
         write_scope(out, scope);
         Positions complete =
-            TRY(positions_in(TRY(ask_shard(context, shard, with_positions(std::move(call), positions))), asked));
+            TRY(positions_in(TRY(ask_shard(context, shard, with_positions(std::move(call), positions))), true));
         std::ranges::move(complete, std::back_inserter(all));
     }
     query::sort_positions(all);
@@ -203,15 +195,15 @@ Result<std::string> answer_groups(const Context& context, std::string_view bytes
     const auto question = static_cast<Question>(in.u8());
     if (question == Question::offsets) return answer_offsets(context, in);
     if (question == Question::restores) return answer_restores(context, in);
+    if (question != Question::commits && question != Question::lags) return malformed_call();
     const sql::StreamScope scope = question != Question::commits ? TRY(read_scope(in)) : sql::StreamScope();
     const std::string_view rest = in.take(in.left());
     const auto reader = TRY(open_snapshot(context));
     if (question == Question::commits) {
         Positions commits = TRY(query::read_commits(*reader, rest.empty() ? std::nullopt : std::optional(rest)));
         // Who needs a shard that is down finds that out with the next question.
-        if (context.catalog.snapshot()->format >= Format::v4)
-            for (const ShardId shard : cluster::other_shards(*context.shards))
-                (void)follow_restores(*context.shards, shard, commits);
+        for (const ShardId shard : cluster::other_shards(*context.shards))
+            (void)follow_restores(*context.shards, shard, commits);
         return with_positions({}, commits);
     }
     Positions positions = TRY(positions_in(rest));
@@ -221,7 +213,7 @@ Result<std::string> answer_groups(const Context& context, std::string_view bytes
     };
     TRY(query::add_lag_times(*reader, *context.disk, context.catalog.home().data_dir(),
                              {context.clock.wall_ms(), has_time}, positions));
-    return with_positions({}, positions, question);
+    return with_positions({}, positions, true);
 }
 
 }  // namespace weir::statement

@@ -37,7 +37,7 @@ Result<StreamOffsets> find_offsets(const Context& context, std::string_view stre
                                    const WantedOffset& wanted);
 
 // Moves back those of `commits` that are of `shard` and went beyond its backup: see query::offset_after_restores().
-// Needs format 4. Blocks. Errors: not_leader (the shard is down), corrupt, io.
+// Blocks. Errors: not_leader (the shard is down), corrupt, io.
 Status follow_restores(cluster::Shards& shards, ShardId shard, std::vector<query::GroupPosition>& commits);
 
 Result<std::string> answer_groups(const Context& context, std::string_view bytes);

@@ -16,8 +16,7 @@ Result<query::QuerySummary> store_held(const Context& context, const auth::Calle
 // Fails as store_held() would if this node knows that the stream has been dropped or renamed.
 Status check_held(const Context& context, const HeldRows& rows);
 
-// Runs a change of rows whose Outcome::elsewhere is `shard`, with the request's zone. Before format 5, it stores
-// the rows even with Request::held, and warns that the zone is not applied.
+// Runs a change of rows whose Outcome::elsewhere is `shard`, with the request's zone.
 Result<query::QuerySummary> change_rows_in_shard(const Context& context, ShardId shard, const auth::Caller& caller,
                                                  const Request& request);
 

@@ -18,10 +18,8 @@ namespace weir::statement {
 namespace {
 
 constexpr std::chrono::seconds change_patience{40};  // longer than the catalog's own
-// The flags of a caller. The last two need format 8, because an older node takes any set bit for the first.
-constexpr int only_reads_bit = 1, careful_bit = 2, careless_bit = 4;
-// No key has these before formats 10 and 9, and the nodes of format 9 ignore bits that they do not know.
-constexpr int per_customer_bit = 8, needs_customer_bit = 16;
+// The flags of a caller.
+constexpr int only_reads_bit = 1, careful_bit = 2, careless_bit = 4, per_customer_bit = 8, needs_customer_bit = 16;
 
 class NoRows final : public query::ResultSink {
   public:
@@ -33,7 +31,7 @@ Result<std::string> answer_change(const Context& context, std::string_view bytes
     WireReader in(bytes);
     const auth::Caller caller = TRY(read_caller(in));
     Request request{.text = std::string(in.bytes())};
-    if (!in.at_end()) request.owner = in.bytes();
+    if (!in.at_end()) request.owner = in.bytes();  // version 0.9 leaves out an empty one
     for (bool is_known = true; in.ok() && !in.at_end();) {
         const store::Value value = query::get_value(in, is_known);
         if (!is_known || !in.ok()) return malformed_call();
@@ -44,7 +42,7 @@ Result<std::string> answer_change(const Context& context, std::string_view bytes
     request.committed = context.catalog.home().committed();
     NoRows sink;
     const query::QuerySummary summary = TRY(execute(context, caller, request, sink).summary);
-    std::string answer;  // version 0.2 sends and reads none
+    std::string answer;
     MessageWriter out(answer);
     out(summary.rows, summary.applied_index);
     for (const Warning& warning : summary.warnings)
@@ -109,7 +107,7 @@ Result<query::QuerySummary> change_on_node(cluster::Shards& shards, std::string_
     WireWriter out(bytes);
     write_caller(out, caller);
     out.bytes(text);
-    if (!owner.empty() || !parameters.empty()) out.bytes(owner);  // version 0.2 does not read so far
+    out.bytes(owner);
     for (const query::OwnedValue& value : parameters)
         query::put_value(out, query::borrow(value));
     const bool is_insert = sql::same_word(sql::first_word(text), "INSERT");

@@ -574,7 +574,7 @@ class Planner {
                                                     const catalog::ViewDefinition& view,
                                                     const sql::CreateView& wanted) const {
         const std::optional<Proposal> none;
-        if (present.format < Format::v6 || wanted.from_retained || view.state.is_stopped()) return none;
+        if (wanted.from_retained || view.state.is_stopped()) return none;
         const sql::CreateView stored = TRY(sql::stored_view(view.statement));
         const std::vector<sql::AlterView> alterations =
             sql::column_alterations(stored, as_stored(present, stored, wanted));

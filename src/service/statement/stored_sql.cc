@@ -93,8 +93,7 @@ Result<Warnings> doubts_of_checks(SqlCheck& check, const std::string& parameters
 Result<catalog::Changed> save_sql(const Context& context, const apply::CatalogKind& kind, const std::string& name,
                                   apply::ObjectBody body) {
     body.resize(kind.members.size());
-    if (const Format format = context.catalog.snapshot()->format;
-        format < Format::v7 || !check_ready(context) || !apply::check_object(kind, name, body, format))
+    if (!check_ready(context) || !apply::check_object(kind, name, body, context.catalog.snapshot()->format))
         return context.catalog.put_object(kind, name, std::move(body));  // which gives the error, if there is one
     (void)catch_up_with_leader(context);
     SqlCheck check(context);
@@ -176,7 +175,7 @@ std::uint32_t review_checksum(const Context& context) {
     for (const auto& view : present->views)
         checksum = crc32c(checksum, view.value->statement);
     const std::size_t names = cluster::is_sharded(context.shards) ? context.shards->directory()->names.size() : 0;
-    return crc32c(checksum, concat(format_text(present->format), ' ', names));
+    return crc32c(checksum, std::to_string(names));
 }
 
 }  // namespace weir::statement

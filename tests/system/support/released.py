@@ -7,7 +7,7 @@ import tarfile
 import time
 
 from support import harness
-from support.harness import Server, becomes_true
+from support.harness import becomes_true
 
 RELEASED = os.path.join(harness.ROOT, "tests", "system", "released", "efb9b14")
 WITH_CLUSTERS = os.path.join(harness.ROOT, "tests", "system", "released", "533dc04")

@@ -90,21 +90,18 @@ TEST_CASE("A body of any size gets one receipt, and leaves nothing in the ledger
     }
 }
 
-TEST_CASE("A request may be held for as long as its door says, from format 9 on") {
-    for (const Format format : {Format::v8, Format::v9}) {
-        Node node;
-        node.catalog.set_format(format);
-        Door door(node);
-        Plan plan;
-        plan.stream = "fresh";
-        plan.shape = record::BodyShape::ndjson;
-        plan.hold_ms = 7;
-        std::string body = event_of(0);
-        body.reserve(body.size() + record::JsonDecoder::padding_bytes);
-        door.intake.submit(1, std::move(plan), std::move(body), door.budget.lease(Account::bodies));
-        CHECK(door.receipt().outcome.accepted == 1);
-        CHECK(node.catalog.shard.last_hold_ms == (format == Format::v9 ? 7 : 0));
-    }
+TEST_CASE("A request may be held for as long as its door says") {
+    Node node;
+    Door door(node);
+    Plan plan;
+    plan.stream = "fresh";
+    plan.shape = record::BodyShape::ndjson;
+    plan.hold_ms = 7;
+    std::string body = event_of(0);
+    body.reserve(body.size() + record::JsonDecoder::padding_bytes);
+    door.intake.submit(1, std::move(plan), std::move(body), door.budget.lease(Account::bodies));
+    CHECK(door.receipt().outcome.accepted == 1);
+    CHECK(node.catalog.shard.last_hold_ms == 7);
 }
 
 TEST_CASE("Several threads decode bodies side by side, and each body is stored once") {
@@ -266,9 +263,28 @@ TEST_CASE("A batch that Kafka would refuse is refused, with the same reason") {
     f(batch_with(std::string(2000, 'v')), Errc::too_large, BatchFault::none);
     f(batch_with(std::string(16 * limits::mib, 'v'), record::Codec::zstd), Errc::too_large, BatchFault::none);
     f(good, Errc::not_found, BatchFault::none, 1);
-    node.catalog.set_format(Format::v2);
-    f(good, Errc::recovering, BatchFault::none);
     CHECK(node.catalog.shard.bodies.empty());
+}
+
+TEST_CASE("A stored CHECK without SEMANTICS keeps its rules") {
+    const auto f = [](const std::string& semantics, std::size_t want_rejected) {
+        Node node;
+        auto stream = std::make_shared<record::Stream>(*test::make_stream("s", 9));
+        const std::string text = "CREATE STREAM s (a TEXT CHECK (lower(a) <> 'é')" + semantics + ")";
+        stream->schema = std::get<sql::CreateStream>(sql::parse(text).value()).schema;
+        node.catalog.set({stream});
+        std::size_t rejected = SIZE_MAX;
+        node.catalog.shard.reply = [&rejected](const replica::IngestRequest& request) {
+            rejected = request.events->rejected.size();
+            return replica::IngestOutcome();
+        };
+        Door door(node);
+        door.submit("s", R"({"a":"É"})");
+        door.receipt();
+        CHECK(rejected == want_rejected);
+    };
+    f("", 0);  // lower() only knew ASCII
+    f(" SEMANTICS 11", 1);
 }
 
 TEST_CASE("The first sender of events to a topic is told that it has no dedup") {

@@ -42,18 +42,19 @@ TEST_CASE("a stored key counts until it expires, and only beside an unlimited ad
     REQUIRE(!decode(encode(stored).substr(0, 30)));
 }
 
-TEST_CASE("a stored key has its maker and its verifier from format 5 on") {
+TEST_CASE("a stored key has its maker and its verifier, unless version 0.3 stored it") {
     auth::ApiKey shop = key_named("shop", auth::Role::reader);
     shop.scram = "verifier";
-    const auto listed = [&shop](Format format, std::size_t members_sent) {
-        const apply::ObjectBody body = key_body(shop, 0, "oidc:\"7\"", format);
+    const auto listed = [](const apply::ObjectBody& body, std::size_t members_sent) {
         CHECK(apply::stored_members(*apply::find_catalog_kind(key_kind), body) == members_sent);
         return in_force({}, decode(encode({object_of(key_kind, "shop", body)})).value(), 0).listed.at(0);
     };
-    CHECK(listed(Format::v5, 8).made_by == "oidc:\"7\"");
-    CHECK(listed(Format::v5, 8).key == shop);
-    CHECK(listed(Format::v4, 7).made_by.empty());
-    CHECK(listed(Format::v4, 7).key.scram.empty());
+    apply::ObjectBody body = key_body(shop, 0, "oidc:\"7\"");
+    CHECK(listed(body, 8).made_by == "oidc:\"7\"");
+    CHECK(listed(body, 8).key == shop);
+    body.back().clear();  // as version 0.3 stored it
+    CHECK(listed(body, 7).made_by.empty());
+    CHECK(listed(body, 7).key.scram.empty());
 }
 
 TEST_CASE("a login ends at its time, and when its key changes") {

@@ -63,9 +63,7 @@ Groups::Groups(Broker& broker, obs::Metrics& metrics)
 Code Groups::follow_leadership() {
     const Leadership now = broker_.leadership();
     const bool coordinates = now.is_here && broker_.home().id() == cluster::first_shard;
-    const Code code = !coordinates || broker_.is_stopping()                   ? Code::not_coordinator
-                      : broker_.parts.catalog.snapshot()->format < Format::v3 ? Code::coordinator_not_available
-                                                                              : Code::none;
+    const Code code = !coordinates || broker_.is_stopping() ? Code::not_coordinator : Code::none;
     if (coordinator_ && (code != Code::none || now.term != term_)) std::exchange(coordinator_, nullptr)->resign();
     if (code == Code::none && !coordinator_ && !is_loading_) load();
     return code;

@@ -160,8 +160,6 @@ void Participant::ask(ShardId shard, Request request, const log::StagingStep& st
 void Participant::serve(Request request, const log::StagingStep& step, Done done) {
     if (!broker_.leadership().is_here || broker_.is_stopping())
         return done(Error{Errc::not_leader, "this node is not the leader"});
-    const Status allowed = require_format(broker_.parts.catalog.snapshot()->format, Format::v4, "a transaction");
-    if (!allowed) return done(allowed.error());
     if (request == Request::fate) return broker_.transactions.tell_fate(step, std::move(done));
     if (request == Request::owner) return broker_.transactions.tell_owner(step, std::move(done));
     if (request == Request::commit) return commit(step, std::move(done));

@@ -107,7 +107,6 @@ bool Transactions::has_timed_out(const ProducerClaim& claim, const log::Transact
 void Transactions::begin(const TurnPtr& turn) {
     broker_.groups.coordinate([this, turn](Code code, Coordinator*) {
         if (code != Code::none) return finish(turn, code);
-        if (broker_.parts.catalog.snapshot()->format < Format::v4) return finish(turn, Code::coordinator_not_available);
         turn->term = broker_.groups.term();
         if (std::exchange(senders_term_, turn->term) != turn->term) senders_.clear();
         broker_.read([this, turn, name = turn->now.name](Tables& tables) {

@@ -1,10 +1,8 @@
 // ConsumerGroupHeartbeat (KIP-848), with which a member joins, stays and leaves.
-#include "base/format.h"
 #include "base/text.h"
 #include "cluster/shard_calls.h"
 #include "kafka/detail/broker.h"
 #include "kafka/requests/readers.h"
-#include "obs/log.h"
 #include "store/whole_match.h"
 
 #include <algorithm>
@@ -77,21 +75,8 @@ HeartbeatAnswer check_heartbeat(const Call& call, const ConsumerHeartbeat& sent)
     return {};
 }
 
-// Clients that can fall back to the classic protocol do so only after this code.
-void refuse_for_format(Call& call, const std::string& group, const Error& error) {
-    if (call.broker.may_warn())
-        obs::log(obs::Level::warning, "kafka_group_refused",
-                 {{"group", printable(group)}, {"peer", call.client->caller.peer}, {"why", error.detail}});
-    answer_heartbeat(call, {Code::unsupported_version, error.detail + ". Until then, use group.protocol=classic"});
-}
-
 void coordinate_heartbeat(const CallPtr& call, const std::shared_ptr<HeartbeatSent>& sent) {
     call->broker.groups.coordinate([call, sent](Code code, Coordinator* coordinator) {
-        // A node that is starting, or does not lead, may not know the format yet.
-        const bool knows_format = coordinator != nullptr || code == Code::coordinator_not_available;
-        const Status format =
-            require_format(call->broker.parts.catalog.snapshot()->format, Format::v5, "group.protocol=consumer");
-        if (knows_format && !format) return refuse_for_format(*call, sent->heartbeat.member.group, format.error());
         if (coordinator == nullptr) return answer_heartbeat(*call, {code});
         coordinator->consumer_heartbeat(sent->heartbeat,
                                         [call](const HeartbeatAnswer& answer) { answer_heartbeat(*call, answer); });

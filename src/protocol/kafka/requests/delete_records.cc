@@ -1,6 +1,5 @@
 // DeleteRecords: an entry for each partition moves its start. While a view is being built from the stream, the entry
 // does nothing, and is proposed again until the request's timeout.
-#include "base/format.h"
 #include "kafka/detail/broker.h"
 #include "kafka/requests/readers.h"
 #include "planner/protection.h"
@@ -79,7 +78,6 @@ Code check_trim(const Call& call, const FoundTopic& topic, PartitionNo partition
         call.broker.auth.note_protected(call.client->caller, guard->name);
         return Code::policy_violation;
     }
-    if (present->format < Format::v3) return Code::leader_not_available;
     return Broker::check_leader(call.broker.leadership(), -1);
 }
 

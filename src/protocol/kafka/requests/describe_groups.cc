@@ -152,7 +152,6 @@ using ListedGroups = std::map<std::string, GroupDescription>;
 // coordinator it would say that there are no groups.
 bool is_whole_list(const Call& call, Code code, Freshness freshness) {
     const Broker& broker = call.broker;
-    if (broker.home().ready() && broker.parts.catalog.snapshot()->format < Format::v3) return true;
     if (broker.home().id() == cluster::first_shard && freshness == Freshness::unknown) return false;
     if (code != Code::not_coordinator) return code == Code::none;
     const std::int32_t coordinator = call.brokers_by_shard()[cluster::first_shard].leader.id;

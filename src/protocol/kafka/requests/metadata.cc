@@ -184,12 +184,8 @@ Coordinated coordinator_of(const Call& call, std::string_view key, bool is_group
     if (!is_group && call.check_transaction(key, Need::any) == Code::transactional_id_authorization_failed)
         return {Code::transactional_id_authorization_failed,
                 "this API key may only use transactional ids that match its groups"};
-    const Format in_force = call.broker.parts.catalog.snapshot()->format;
-    const Status format = is_group ? require_format(in_force, Format::v3, "a consumer group")
-                                   : require_format(in_force, Format::v4, "a transaction");
     if (brokers.leader.id < 0 || !call.broker.home().ready())
         return {Code::coordinator_not_available, "there is no leader with a Kafka port now"};
-    if (!format) return {Code::coordinator_not_available, format.error().detail};
     return {Code::none, "", brokers.leader};
 }
 

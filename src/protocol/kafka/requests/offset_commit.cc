@@ -82,10 +82,8 @@ Action read_offset_commit(Reader& in) {
             refuse_streams(*call, coordinator->replacing_streams(claim, section.offsets), *topics, section.offsets);
             code = coordinator->check_commit(claim, section.offsets);
             if (code != Code::none || section.offsets.empty()) return answer_commit(*call, *topics, code);
-            if (call->broker.parts.catalog.snapshot()->format >= Format::v10) {
-                const std::vector<log::GroupOffset> starts = call->broker.fetches.read_starts(*call, section.offsets);
-                section.offsets.insert(section.offsets.begin(), starts.begin(), starts.end());
-            }
+            const std::vector<log::GroupOffset> starts = call->broker.fetches.read_starts(*call, section.offsets);
+            section.offsets.insert(section.offsets.begin(), starts.begin(), starts.end());
             call->broker.groups.commit(std::move(section),
                                        [call, topics](Code stored) { answer_commit(*call, *topics, stored); });
         });

@@ -32,7 +32,7 @@ using GroupsAsked = std::shared_ptr<std::vector<OffsetsAsked>>;
 
 // A restored shard gives out some offsets a second time, and the group must not skip those records.
 void follow_restored_shards(const Call& call, ShownOffsets& shown) {
-    if (call.survey == nullptr || call.broker.parts.catalog.snapshot()->format < Format::v4) return;
+    if (call.survey == nullptr) return;
     for (const auto& [id, shard] : call.survey->shards) {
         if (shard.log == 0) continue;
         std::vector<query::GroupPosition> commits;

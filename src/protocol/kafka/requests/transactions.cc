@@ -1,5 +1,4 @@
 // InitProducerId, AddPartitionsToTxn, AddOffsetsToTxn and EndTxn.
-#include "base/format.h"
 #include "kafka/detail/broker.h"
 #include "kafka/requests/readers.h"
 
@@ -25,8 +24,7 @@ void init_idempotent(const CallPtr& call) {
     constexpr Code try_again = Code::coordinator_load_in_progress;
     Broker& broker = call->broker;
     if (const Code code = call->check(Need::send); code != Code::none) return answer_producer_id(*call, code);
-    if (!broker.home().ready() || broker.parts.catalog.snapshot()->format < Format::v3)
-        return answer_producer_id(*call, try_again);
+    if (!broker.home().ready()) return answer_producer_id(*call, try_again);
     broker.new_producer([call](std::int64_t id) { answer_producer_id(*call, id < 0 ? try_again : Code::none, id); });
 }
 

@@ -181,7 +181,7 @@ void bind_first_file(const Parts& parts, Change& said) {
     said.from_ms = (parts.clock.wall_ms() / 1000 - 1) * 1000;
 }
 
-Status check_files(const Parts& parts, const Change& source, std::vector<std::string>& warnings) {
+Status check_files(const Change& source, std::vector<std::string>& warnings) {
     if (source.format == "records")
         warnings.emplace_back(
             "DELETE does not reach these files, so they can bring back a person who was erased. Repeat such "
@@ -335,7 +335,7 @@ Result<Definition> new_definition(const Parts& parts, const AskWorker& ask, cons
                                   std::vector<std::string>& warnings) {
     const Kind kind = TRY(kind_of_endpoint(parts, said));
     TRY(check_on_migration(parts, said.is_source && traits_of(source_kind_of(said, kind).value()).has_tables, said));
-    if (said.is_source && has_files(kind)) TRY(check_files(parts, said, warnings));
+    if (said.is_source && has_files(kind)) TRY(check_files(said, warnings));
     Definition definition;
     definition.said = said;
     definition.mirrors_mysql = kind == Kind::mysql;

@@ -1,6 +1,5 @@
 // From a Kafka client's record batch to the request that a shard takes. A topic that keeps every record with its own
 // time needs no look at the values. Any other stream checks them as it does events that come over HTTP.
-#include "base/format.h"
 #include "catalog/undo.h"
 #include "intake/detail/decoder.h"
 #include "intake/detail/masker.h"
@@ -138,8 +137,6 @@ Step Decoder::find_topic(Work& work) {
     shard::Handle& home = parts_.catalog.home();
     if (!home.ready()) return end_with(work, home.not_ready());
     const auto snapshot = parts_.catalog.snapshot();
-    if (const Status allowed = require_format(snapshot->format, Format::v3, "producing"); !allowed)
-        return end_with(work, allowed.error());
     if (const Status open = catalog::check_not_appending(*snapshot, work.plan.stream); !open)
         return end_with(work, open.error());
     record::StreamPtr stream = snapshot->stream(work.plan.stream);
@@ -279,8 +276,7 @@ Step Decoder::check_records(Work& work, std::unique_ptr<replica::ClientBatch> ba
                 sent.timestamp_ms = record::event_time_is_append_time;
         }
         // A null value that is left in a table has no key, and must become a dead letter.
-        const bool takes_tombstones =
-            schema.needs_keys() && !work.stream->is_table() && parts_.catalog.snapshot()->format >= Format::v5;
+        const bool takes_tombstones = schema.needs_keys() && !work.stream->is_table();
         decoder_.decode_records(schema, batch->records, batch->reader.bytes(), now, shard.fingerprint_key(),
                                 check.value(), *events, takes_tombstones);
         if (events->unchecked) return Step::wants_thread;

@@ -3,7 +3,6 @@
 #include "base/ascii.h"
 #include "base/check.h"
 #include "base/encodings.h"
-#include "base/format.h"
 #include "base/json_text.h"
 #include "base/limits.h"
 #include "base/text.h"
@@ -127,20 +126,19 @@ void add_unreadable(Work& work, record::DecodedEvents& events) {
         work.rejected.push_back(rejection.index);
 }
 
-void warn_of_near_members(Work& work, const record::DecodedEvents& events, const catalog::Catalog& catalog) {
+void warn_of_near_members(Work& work, const record::DecodedEvents& events) {
     constexpr std::size_t named_max = 5;
     const record::Stream& stream = *work.stream;
     if (stream.schema.lenient) return;  // nobody chose its columns
     const std::vector<record::NearMember> near = record::near_members(stream.schema, events, work.json());
     if (near.empty()) return;
     // Unlike SET FROM, ADD FROM works while flows read the column, and hides no stored value.
-    const char* const clause = catalog.snapshot()->format >= Format::v6 ? " ADD FROM " : " SET FROM ";
     std::string message, changes;
     for (std::size_t i = 0; i < std::min(near.size(), named_max); ++i) {
         const record::Column& column = stream.schema.columns[near[i].column];
         append_all(message, i == 0 ? "" : "; ", "column ", column.name, " reads ", column.path_text,
                    ", but an event has ", near[i].path);
-        append_all(changes, i == 0 ? "" : ",", " ALTER COLUMN ", sql::quoted_if_needed(column.name), clause,
+        append_all(changes, i == 0 ? "" : ",", " ALTER COLUMN ", sql::quoted_if_needed(column.name), " ADD FROM ",
                    sql::quote_string(near[i].path));
     }
     append_all(message, ". Correct the sender, or run ALTER ", stream.is_table() ? "TABLE " : "STREAM ",
@@ -346,17 +344,13 @@ Status Decoder::make_lines(Work& work) const {
     return {};
 }
 
-// Errors: too_large (also: for here), recovering.
+// Errors: too_large (also: for here).
 Status Decoder::add_request_member(Work& work) const {
     const record::Schema& schema = work.stream->schema;
-    const Format format = parts_.catalog.snapshot()->format;
-    const bool is_hook = !work.plan.is_public;
     const std::string fields = wanted_request_fields(schema, work.plan.request_fields);
-    const Positions positions = is_hook && format >= Format::v7 ? wanted_positions(schema) : Positions::none;
+    const Positions positions = work.plan.is_public ? Positions::none : wanted_positions(schema);
     StampedBody made = TRY(
         with_request_member(work.shape, work.json(), fields, positions, std::min(bytes_max_, limits::body_bytes_max)));
-    if (is_hook && made.events > 1 && record::has_request_key(schema) && !record::guesses_id(schema))
-        TRY(require_format(format, Format::v7, "a batch whose events share their DEDUP KEY from $._request"));
     const std::size_t unreadable = work.translated ? work.translated->unreadable.size() : 0;
     if (work.plan.is_public && made.events + unreadable > public_events_max)
         return Error{Errc::too_large, "too many events in one request; nothing was stored"};
@@ -419,10 +413,9 @@ void Decoder::warn_of_unread_values(Work& work) {
 // Names the statement after which a value of the wrong type is accepted.
 void Decoder::add_advice(const Work& work, record::DecodedEvents& events) const {
     const record::Schema& schema = work.stream->schema;
-    const bool can_alter =
-        !events.rejected.empty() && !work.stream->is_table() && parts_.catalog.snapshot()->format >= Format::v4;
+    if (work.stream->is_table()) return;
     for (record::Rejection& rejection : events.rejected) {
-        if (!can_alter || rejection.fitting_type.empty() || rejection.column == schema.partition_by ||
+        if (rejection.fitting_type.empty() || rejection.column == schema.partition_by ||
             rejection.column == schema.event_time || std::ranges::count(schema.dedup_key, rejection.column) > 0)
             continue;
         const std::string advice = concat(
@@ -485,9 +478,8 @@ Step Decoder::decode(Work& work) {
     if (work.refused != record::Reject::none) {
         record::JsonDecoder::refuse(stream.schema, work.body, work.refused, work.refused_message, *events);
     } else {
-        const bool is_format_3 = parts_.catalog.snapshot()->format >= Format::v3;
         decoder_.decode(stream.schema, work.shape, work.json(), now_ms(shard), shard.fingerprint_key(), check.value(),
-                        *events, is_format_3 ? record::reader_version : record::ReaderVersion::second);
+                        *events);
     }
     if (events->unchecked) {
         work.has_slow_checks = true;
@@ -507,7 +499,7 @@ Step Decoder::decode(Work& work) {
     }
     add_advice(work, *events);
     warn_of_extra_digits(work, *events);
-    warn_of_near_members(work, *events, parts_.catalog);
+    warn_of_near_members(work, *events);
     warn_of_quoted_json(work, *events);
     warn_of_unread_values(work);
     for (record::Rejection& rejection : events->rejected) {
@@ -535,8 +527,7 @@ std::string Decoder::mark_of(const record::Stream& stream, const record::Decoded
     for (std::size_t row = 0; row < events.raw.size(); row++)
         count += deleted.present[row] != 0 && deleted.number[row] != 0 ? 1 : 0;
     if (count == 0) return {};
-    const auto present = parts_.catalog.snapshot();
-    if (present->format < Format::v7 || !apply::archive_history(*present->objects)) return {};
+    if (!apply::archive_history(*parts_.catalog.snapshot()->objects)) return {};
     return concat("the deletion of ", people_count_of(count, "row"), " of ", sql::quoted_if_needed(stream.name));
 }
 
@@ -569,7 +560,7 @@ Step Decoder::make_request(Work& work, record::EventsPtr events, shard::Handle& 
     const bool is_read_again = events_bytes > replica::carried_bytes_max || !work.stream->schema.reads_only_value();
     if (is_read_again && !request.dry_run) request.events->drop_columns();
     request.content_type = work.plan.content_type;
-    request.is_public = work.plan.is_public && parts_.catalog.snapshot()->format >= Format::v7;
+    request.is_public = work.plan.is_public;
     return Step::decoded;
 }
 

@@ -2,7 +2,7 @@
 //
 //   call:    is placed u8 | stream | content type | has documents u8 | is translated u8 | bytes of its lines u64 |
 //            count u32, {index u32 | reason u8 | message | offset u32 | size u32} of unreadable records | the body
-//            If `is translated` is 2, the owner and its size u8 follow. Version 0.2 ignores those bytes of a body.
+//            If `is translated` is 2, the owner and its size u8 follow.
 //   answer:  count u32, {index u32} of rejected events | the outcome (replica/request_wire.h)
 //            Empty: the stream is in another shard.
 #pragma once

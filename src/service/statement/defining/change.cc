@@ -171,18 +171,6 @@ void warn_of_plan(const Run& run, const std::string& name, Outcome& outcome) {
         warnings.emplace_back(WarningCode::flow_behavior, std::move(wait));
 }
 
-// A DECIMAL or a TIMESTAMP(6) column that is created before format 5 stays a REAL or a TIMESTAMP.
-void warn_of_lost_digits(const record::Column& column, Format in_force, Outcome& outcome) {
-    if (!outcome.summary || !outcome.has_changed || in_force >= Format::v5 || !column.loses_digits()) return;
-    const bool is_decimal = column.subtype == record::Subtype::decimal;
-    outcome.summary.value().warnings.emplace_back(
-        WarningCode::lost_digits,
-        concat("column ", column.name,
-               is_decimal ? " is held as a REAL with about 15 digits, because an exact DECIMAL needs "
-                          : " is held as milliseconds, because an exact TIMESTAMP(6) needs ",
-               format_text(Format::v5), "; once that is in force, ALTER COLUMN ... TYPE makes it exact"));
-}
-
 // The outcome of a statement about a name that the caller's key does not see. Nothing: the statement may run,
 // and `name` has its declared letter case.
 std::optional<Outcome> check_visible(const Run& run, const char* kind, std::string& name, bool if_exists) {
@@ -421,8 +409,6 @@ Outcome perform(const Run& run, const sql::CreateStream& as_written) {
     if (!create.query && record::has_now_defaults(create.schema))
         TRY(check_takes_json(run, "DEFAULT now()", create.name, create.schema.subject));
     Outcome outcome = changed(run, catalog.create(create));
-    for (const record::Column& column : create.schema.columns)
-        warn_of_lost_digits(column, present->format, outcome);
     if (const record::StreamPtr made = catalog.snapshot()->stream(create.name); made != nullptr && outcome.has_changed)
         std::ranges::move(warnings_of_columns(create, *made), std::back_inserter(outcome.summary.value().warnings));
     if (writes) warn_of_doubts(run, as_written, outcome);

@@ -45,14 +45,10 @@ class ColumnChangeCheck {
             if (change.kind == ColumnChangeKind::drop) dropped.push_back(change.name);
         TRY(check_hidden_readers(dropped));
         warn_of_calls(dropped);
-        if (present_.format < Format::v5) return std::move(warnings_);
-        // From format 7 on, DROP COLUMN changes only the definition, and then frees space.
-        const auto moves_rows = [this](const sql::AlterStream::ColumnChange& change) {
-            return change.kind == ColumnChangeKind::type ||
-                   (change.kind == ColumnChangeKind::drop && present_.format < Format::v7);
-        };
-        if (stream_.is_table() && (!alter_.columns.empty() || std::ranges::any_of(alter_.changes, moves_rows)))
-            TRY(check_disk_space(run_.context));
+        // DROP COLUMN changes only the definition, and then frees space.
+        const bool retypes =
+            std::ranges::count(alter_.changes, ColumnChangeKind::type, &sql::AlterStream::ColumnChange::kind) > 0;
+        if (stream_.is_table() && (!alter_.columns.empty() || retypes)) TRY(check_disk_space(run_.context));
         TRY(check_room_for_new_types());
         warn_of_tokens();
         warn_of_types();
@@ -216,7 +212,7 @@ class ColumnChangeCheck {
             const char* const stopping = stream_.is_table() ? " AND statement NOT LIKE '%'') FORMAT iceberg%'" : "";
             const std::string sinks = names_of(ask_for_warning(sinks_of(stream_.name) + stopping));
             if (sinks.empty()) return;
-            if (stream_.is_table() && present_.format >= Format::v6) {
+            if (stream_.is_table()) {
                 warnings_.emplace_back(
                     WarningCode::affects_connector,
                     concat("a PostgreSQL or ClickHouse sink that has not created its table stops at the new type of ",
@@ -286,37 +282,20 @@ class ColumnChangeCheck {
         return check_disk_space(run_.context);
     }
 
-    NamedTexts readers_among(NamedTexts queries) const {
-        std::erase_if(queries, [this](const auto& query) {
-            return !apply::reads_renamed_column(present_, query.second, renaming_);
-        });
-        return queries;
-    }
-
-    // Plain views are in shard 0, and one entry cannot change two shards. Before format 7 they have no binding,
-    // so they would read the wrong column instead of failing.
+    // Any plain view of the stream may be in the way, and the refusal would name it.
     Status check_plain_views() const {
-        const cluster::Shards* shards = run_.context.shards;
-        const bool is_elsewhere =
-            present_.format < Format::v7 && cluster::is_sharded(shards) && shards->own() != cluster::first_shard;
-        if (!is_elsewhere && !run_.caller.streams.is_limited()) return {};
+        if (!run_.caller.streams.is_limited()) return {};
         const std::string all = "SELECT name, sql FROM sys.plain_views";
-        const NamedTexts views = TRY(ask(unlimited_, all)), readers = readers_among(views);
-        if (run_.caller.streams.is_limited()) {
-            // Any view of the stream may be in the way, and the refusal would name it.
-            const NamedTexts seen = TRY(ask(run_.caller, all));
-            for (const auto& [name, text] : views) {
-                const auto reads = sql::query_reads(text, [](std::string_view) { return nullptr; });
-                const bool reads_it = reads && (sql::find_named(reads.value().tables, stream_.name) ||
-                                                sql::find_named(reads.value().tables, renaming_.changes_table));
-                if (reads_it && !seen.contains(name))
-                    return run_.context.auth.check_unlimited(
-                        run_.caller, "renaming a column of " + stream_.name + " with views that the key does not see");
-            }
+        const NamedTexts views = TRY(ask(unlimited_, all)), seen = TRY(ask(run_.caller, all));
+        for (const auto& [name, text] : views) {
+            const auto reads = sql::query_reads(text, [](std::string_view) { return nullptr; });
+            const bool reads_it = reads && (sql::find_named(reads.value().tables, stream_.name) ||
+                                            sql::find_named(reads.value().tables, renaming_.changes_table));
+            if (reads_it && !seen.contains(name))
+                return run_.context.auth.check_unlimited(
+                    run_.caller, "renaming a column of " + stream_.name + " with views that the key does not see");
         }
-        if (!is_elsewhere || readers.empty()) return {};
-        return make_error(Errc::conflict, "the column is read by plain views, which are in another shard than ",
-                          stream_.name, ": ", names_of(readers), ". Drop them first, and create them again afterwards");
+        return {};
     }
 
     // A sink calls a term of GROUP BY that its view does not select by that term's text.

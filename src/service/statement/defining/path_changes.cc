@@ -184,8 +184,7 @@ bool is_mirror(const Run& run, const record::Stream& table) {
 Warnings add_paths_of_new_names(const Run& run, sql::AlterStream& alter) {
     const auto present = run.context.catalog.snapshot();
     const record::StreamPtr stream = present->stream(alter.name);
-    if (stream == nullptr || present->format < Format::v6 ||
-        std::ranges::count(alter.changes, PathChange::Kind::name, &PathChange::kind) == 0)
+    if (stream == nullptr || std::ranges::count(alter.changes, PathChange::Kind::name, &PathChange::kind) == 0)
         return {};
     const std::optional<record::Schema> next = schema_after(*stream, alter);
     if (!next) return {};

@@ -65,7 +65,6 @@ Status check_protection(const Run& run, const sql::DeleteRows& deletion) {
 Status check_protection(const Run& run, const std::string& plain_view, PlainViewChange change) {
     const Context& context = run.context;
     const auto present = context.catalog.snapshot();
-    if (present->format < Format::v7) return {};
     const bool is_rename = change == PlainViewChange::rename;
     const auto is_among = [&](std::string_view inputs) {
         const std::string query = concat("SELECT 1 FROM ", inputs);

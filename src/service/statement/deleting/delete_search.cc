@@ -249,8 +249,7 @@ Status DeleteSearch::find_rows(Doomed& doomed, const record::Stream* shape) {
     std::int64_t rows = 0;
     constexpr std::size_t row_key_bytes_max = 1024, row_keys_bytes_max = 32 << 20, map_node_bytes = 96;
     std::size_t bytes = 0;
-    if (shape != nullptr && shape->is_table() && !shape->view && run_.context.catalog.snapshot()->format >= Format::v7)
-        doomed.row_keys.emplace();
+    if (shape != nullptr && shape->is_table() && !shape->view) doomed.row_keys.emplace();
     TRY(select(concat("SELECT _row_key, _is_state", doomed.row_keys ? ", _group" : "") +
                    from(sql::quoted_name(concat(doomed.name, apply::keys_suffix))),
                " AND (_is_state = 0 OR _is_state = 1 AND " + is_known + ")", [&](const Values& row) {

@@ -161,11 +161,7 @@ std::vector<apply::StoredSql> SqlCheck::objects_elsewhere() {
         if (kind != nullptr && bound && !objects().contains({kind->name, name}))
             found.push_back({kind, name, {}, {{std::string(row[2].text), std::move(bound).value()}}});
     });
-    (void)read_rows(own_run(), context_.own_queries,
-                    present_->format >= Format::v7
-                        ? "SELECT kind, name, part, binding FROM sys.stored_sql"
-                        : "SELECT 'query', name, '', json_object('sql', sql) FROM sys.queries",
-                    rows);
+    (void)read_rows(own_run(), context_.own_queries, "SELECT kind, name, part, binding FROM sys.stored_sql", rows);
     return found;
 }
 
@@ -196,7 +192,7 @@ bool SqlCheck::complete(apply::StoredSql& object) {
         text.bound = std::move(next);
         is_changed = is_here;
     }
-    return is_changed && present_->format >= Format::v7 &&
+    return is_changed &&
            object.rebinding().body[*apply::binding_place(*object.kind)].size() <= apply::binding_member().bytes_max;
 }
 

@@ -4,7 +4,7 @@
 //   call:    flags u8 | count u32, {shard u16 | index u64} of min_index | the query (query/sent_rows.h)
 //   answer:  is behind u8 | stale ms i64, -1: not stale | the faults, if they are wanted | the result
 //
-// The flags are "is system" and, from format 6 on, "wants the faults of what the query reads".
+// The flags are "is system" and "wants the faults of what the query reads".
 #include "base/message.h"
 #include "binder/tokens.h"
 #include "query/groups.h"
@@ -82,20 +82,8 @@ class Gatherer {
             std::max<std::int64_t>((run_.request.deadline_us() - context.clock.monotonic_us()) / 1000, 1);
         std::string call;
         MessageWriter out(call);
-        const bool wants_faults =
-            run_.request.worst_health && !is_system && context.catalog.snapshot()->format >= Format::v6;
-        const Format format = context.catalog.snapshot()->format;
-        if (!asked.time_zone.empty())
-            TRY(require_format(format, Format::v6, "a time zone in a query of another shard"));
-        asked.wants_buckets = asked.wants_buckets && format >= Format::v6;
-        if (format < Format::v7) asked.series_rows_max = 0;
-        asked.has_exact_parameters = asked.has_exact_parameters && format >= Format::v7;
-        if (format < Format::v8) asked.amount_parameters = 0;
-        if (format < Format::v8) asked.searches_added_digits = asked.wants_near_misses = false;
-        for (query::OwnedValue& value : asked.parameters)
-            // Before format 9, a boolean parameter is sent as an integer, without its text "true" or "false".
-            if (format < Format::v9 && value.type == store::ValueType::integer) value.text.clear();
-        asked.wants_identities = !is_system && format >= Format::v7;
+        const bool wants_faults = run_.request.worst_health && !is_system;
+        asked.wants_identities = !is_system;
         rows_call_fields(out, is_system, wants_faults, run_.request.min_index);
         out.raw(query::encode_query(asked));
         std::vector<std::pair<ShardId, std::string>> calls;
@@ -219,8 +207,6 @@ Result<query::TableRows> ask_first_shard(const Run& run, std::string text) {
 }
 
 Result<query::TableRows> explain_in_shard(const Run& run, ShardId shard, Warnings& warnings) {
-    TRY(require_format(run.context.catalog.snapshot()->format, Format::v8,
-                       "EXPLAIN EVENTS of a stream in another shard"));
     query::QueryRequest query;
     query.sql = run.request.text;
     query.parameters = run.request.parameters;

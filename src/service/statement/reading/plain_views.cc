@@ -74,10 +74,7 @@ Result<std::optional<apply::PlainView>> look_up_view(const Run& run, const std::
     }
     if (is_placed_table(run, name)) return std::optional<apply::PlainView>();
     const std::string is_it = "lower(name) = " + sql::quote_string(lower_ascii(name));
-    const std::string binding =
-        present->format < Format::v7
-            ? "''"
-            : "(SELECT binding FROM sys.stored_sql WHERE kind = 'plain_view' AND " + is_it + ")";
+    const std::string binding = "(SELECT binding FROM sys.stored_sql WHERE kind = 'plain_view' AND " + is_it + ")";
     const query::TableRows found = TRY(
         ask_first_shard(run, concat("SELECT name, sql, columns, ", binding, " FROM sys.plain_views WHERE ", is_it)));
     if (found.rows.empty()) return std::optional<apply::PlainView>();
@@ -107,9 +104,9 @@ std::vector<query::QueryRequest::Binding> ExpandedQuery::bindings() const {
 Result<std::optional<ExpandedQuery>> ExpandedQuery::make(const Run& run, const std::string& text,
                                                          const apply::PlainView* candidate) {
     const auto present = run.context.catalog.snapshot();
-    const bool may_have_views = candidate != nullptr || apply::has_plain_views(*present->objects) ||
-                                (cluster::is_sharded(run.context.shards) && present->format >= Format::v4 &&
-                                 run.context.shards->own() != cluster::first_shard);
+    const bool may_have_views =
+        candidate != nullptr || apply::has_plain_views(*present->objects) ||
+        (cluster::is_sharded(run.context.shards) && run.context.shards->own() != cluster::first_shard);
     if (!may_have_views) return std::optional<ExpandedQuery>();
     const std::optional<query::ExplainStatement> explain = query::read_explain(text);
     if (explain && explain->is_view) return std::optional<ExpandedQuery>();
@@ -234,7 +231,6 @@ Outcome perform(const Run& run, const sql::CreatePlainView& create) {
         return {run.context.auth.check_unlimited(run.caller, "the name " + create.name).error(), Cause::access};
     TRY(check_ready(run.context));
     const auto present = run.context.catalog.snapshot();
-    TRY(require_format(present->format, Format::v4, "CREATE VIEW"));
     apply::PlainView view{create.name, create.query, create.columns};
     std::optional<std::string> same_query_columns;  // as stored, if the view has this query already
     if (const auto before = apply::find_plain_view(*present->objects, create.name)) {

@@ -155,7 +155,7 @@ void note_partial_join(const Run& run, const std::string& name, Outcome& outcome
     catalog::Catalog& catalog = run.context.catalog;
     const auto present = catalog.snapshot();
     const apply::ViewPtr flow = present->flow(present->declared_name(name));
-    if (!outcome.summary || !outcome.has_changed || flow == nullptr || present->format < Format::v8) return;
+    if (!outcome.summary || !outcome.has_changed || flow == nullptr) return;
     if (flow->traits().follows_rows) return;
     const catalog::HealthReport::Ptr health = catalog.health();
     for (const auto& [table_name, table] : present->views) {

@@ -97,9 +97,8 @@ class RefreshedDefinition {
         const auto exact = sql::exact_column_types(
             inputs.expanded, [this](std::string_view name) { return check_.relations.find(name); });
         for (std::size_t c = 0; c < names.size(); ++c) {
-            const bool is_exact = exact && c < exact.value().size() &&
-                                  sql::shown_type(exact.value()[c]) == result_types_[c] &&
-                                  (!sql::is_days_type(exact.value()[c]) || check_.definitions().format >= Format::v8);
+            const bool is_exact =
+                exact && c < exact.value().size() && sql::shown_type(exact.value()[c]) == result_types_[c];
             sql::set_note(view_, concat(sql::printed_column, names[c]),
                           is_exact ? sql::stored_type(exact.value()[c]) : result_types_[c]);
             sql::set_note(view_, concat(sql::printed_result, result_names_[c]), result_types_[c]);
@@ -228,7 +227,6 @@ Status refresh_now(const Context& context, ObjectId view, std::int64_t deadline_
 Outcome create_refreshed_view(const Run& run, const sql::CreateView& create) {
     catalog::Catalog& catalog = run.context.catalog;
     (void)catch_up_with_leader(run.context);
-    TRY(require_format(catalog.snapshot()->format, Format::v7, "REFRESH EVERY"));
     const auto before = catalog.snapshot();
     if (create.if_not_exists && before->views.find(create.name) != nullptr &&
         before->streams.find(create.name) == nullptr)
@@ -275,8 +273,7 @@ Error with_refresh_advice(const Context& context, const auth::Caller& caller, st
     const Errc code = refusal.code;
     const bool is_about_query = code == Errc::invalid_argument || code == Errc::unsupported ||
                                 code == Errc::forbidden || code == Errc::not_found;
-    if (!is_about_query || caller.role != auth::Role::admin || context.catalog.snapshot()->format < Format::v7)
-        return refusal;
+    if (!is_about_query || caller.role != auth::Role::admin) return refusal;
     std::optional<sql::AsRefreshed> other = sql::as_refreshed(statement);
     if (!other || !caller.streams.has(other->view.name)) return refusal;
     const auto time_of_stream = [&context](const std::string& name) {

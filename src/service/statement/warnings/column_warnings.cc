@@ -161,10 +161,10 @@ Warnings warnings_of_columns(const sql::CreateStream& create, const record::Stre
                                          column.declared_type(), ". A value with more places keeps them all"));
         if (c < create.schema.columns.size() && create.schema.columns[c].names_uuid &&
             column.subtype != record::Subtype::uuid)
-            warnings.emplace_back(
-                WarningCode::unmatched_key,
-                concat("column ", column.name, " is held as TEXT, so a UUID in capitals is another value. With ",
-                       format_text(Format::v5), ", a new column or ALTER COLUMN ... TYPE UUID mends that"));
+            warnings.emplace_back(WarningCode::unmatched_key,
+                                  concat("column ", column.name,
+                                         " is stored as TEXT, so a UUID in capitals is another value. "
+                                         "To correct that, use ALTER COLUMN ... TYPE UUID"));
     }
     return warnings;
 }

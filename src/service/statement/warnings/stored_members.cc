@@ -25,14 +25,13 @@ void warn_of_stored_members(const Run& run, const record::Stream& stream, const 
             .text = text, .arrived_us = run.context.clock.monotonic_us(), .committed = run.request.committed};
         if (!read_rows({run.context, run.caller, request, rows}, run.context.own_queries, text, rows)) break;
     }
-    const char* const clause = run.context.catalog.snapshot()->format >= Format::v6 ? " ADD FROM " : " SET FROM ";
     for (const auto& [index, path] : paths) {
         const record::Column& column = schema.columns[index];
         warnings.emplace_back(WarningCode::unknown_member,
                               concat("column ", column.name, " reads ", column.path_text, ", but stored events have ",
                                      path, ", so it is NULL for them. To read that member, run ALTER STREAM ",
                                      sql::quoted_if_needed(stream.name), " ALTER COLUMN ",
-                                     sql::quoted_if_needed(column.name), clause, sql::quote_string(path)));
+                                     sql::quoted_if_needed(column.name), " ADD FROM ", sql::quote_string(path)));
     }
 }
 

@@ -60,11 +60,6 @@ bool Returning::is_star_of_matches(const sql::ReturnedItem& item) const {
     return item.star && !change_.from.text.empty() && !sql::same_word(*item.star, change_.qualifier());
 }
 
-bool Returning::reads_matches() const {
-    return !matched_names_.empty() ||
-           std::ranges::any_of(change_.returning, [this](const auto& item) { return is_star_of_matches(item); });
-}
-
 // If all items are plain columns of the target, this makes them the inputs and returns true. They need no query then.
 bool Returning::list_columns() {
     if (change_.selection && !change_.selection->head.text.empty()) return false;

@@ -25,7 +25,6 @@ class Returning {
     static Result<Returning> of(const Run& run, const sql::RowChange& change, Columns shown);
 
     const Columns& target_inputs() const { return inputs_; }
-    bool reads_matches() const;
     // Adds the other inputs to the items of the query that finds the rows.
     void add_match_inputs(ComposedQuery& query) const;
 

@@ -12,9 +12,6 @@
 
 namespace weir::statement {
 
-inline constexpr const char* edit_feature =
-    "UPDATE, an ON CONFLICT that keeps old values, or a DELETE with RETURNING or inside a transaction";
-
 struct TableEdit {
     enum class Kind : std::uint8_t { update, merge, deletion } kind = Kind::update;
     const sql::RowChange& change;

@@ -51,7 +51,6 @@ Result<record::StreamPtr> edited_table(const Run& run, const TableEdit& edit) {
 }
 
 Status check_can_edit(const Run& run, const record::Stream& table) {
-    TRY(require_format(run.context.catalog.snapshot()->format, Format::v6, edit_feature));
     if (is_mirror(run, table))
         return make_error(
             Errc::conflict, table.name,
@@ -66,7 +65,7 @@ std::string marked_statement(const Run& run, const TableEdit& edit) {
     const auto present = run.context.catalog.snapshot();
     const bool is_update = !edit.assignments.empty();  // also ON CONFLICT DO UPDATE
     if (!(is_update || edit.kind == TableEdit::Kind::deletion) || edit.change.selection ||
-        !apply::archive_history(*present->objects) || present->format < (is_update ? Format::v8 : Format::v7))
+        !apply::archive_history(*present->objects))
         return {};
     const Request& request = run.request;
     std::string text = sql::without_literals(request.logged_text.empty() ? request.text : request.logged_text);
@@ -82,7 +81,7 @@ std::string marked_statement(const Run& run, const TableEdit& edit) {
 // An edit without rows sends no request that could carry its mark. It has succeeded even if the mark fails.
 void mark_empty_edit(const Run& run, const record::Stream& table, const std::string& statement) {
     shard::Handle& home = run.context.catalog.home();
-    if (statement.empty() || run.context.catalog.snapshot()->format < Format::v8 || home.disk_full()) return;
+    if (statement.empty() || home.disk_full()) return;
     const auto promise = std::make_shared<std::promise<void>>();
     const std::future<void> applied = promise->get_future();
     // Apply calls no completion for an entry that has only a mark, so this adds an empty tick.
