@@ -162,18 +162,12 @@ def test_activity_audit_lists_changes_at_once_and_sums_refusals_and_reads() -> N
         assert Client(server, "shop").sql("SELECT * FROM sys.usage") == [] and bi.sql("SELECT * FROM sys.usage") != []
 
 
-def test_activity_writes_nothing_when_idle_or_in_format_2() -> None:
+def test_activity_writes_nothing_when_idle() -> None:
     def entries_of_a_restart() -> int:
         before = ops.get("/v1/cluster")["shards"][0]["committed"]
         restart(server)
         return int(ops.get("/v1/cluster")["shards"][0]["committed"] - before)
 
-    with Server(env={**keys(), "WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
-        ops = Client(server, "ops")
-        ops.sql("CREATE STREAM s (id TEXT)")
-        assert ops.send("s")[0] == 200 and Client(server, "guess").send("s")[0] == 401
-        restart(server)
-        assert ops.sql("SELECT * FROM sys.audit") == [] and ops.sql("SELECT * FROM sys.usage") == []
     with Server(env=keys()) as server:
         ops = Client(server, "ops")
         assert ops.ask("GET", "/metrics")[0] == 200

@@ -14,7 +14,6 @@ from support.customers import answer
 from support.harness import ROOT, Server, wait_for
 from support.kafka import PRODUCE, batch
 from support.kafka_port import KafkaServer, Wire, one_partition, pack
-from support.released import WITH_CUSTOMERS, unpack
 from support.serving import KEYS, ask, bearer, mint, refusal, rows, sql
 from support.sharded import Sharded
 
@@ -231,18 +230,6 @@ def test_per_customer_key_of_the_example_refuses_a_lost_site() -> None:
             body = json.dumps({"queries": ["top_pages"], "dashboard": "site_visits", **lost})
             status, detail = refusal(server.request("POST", "/v1/tokens", body, bearer(key)))
             assert status in (400, 403) and "customers" in detail, (lost, detail)
-
-
-def test_per_customer_key_waits_for_format_10() -> None:
-    with tempfile.TemporaryDirectory(prefix="weir-test-") as data:
-        unpack(WITH_CUSTOMERS, "clean", data + "/d")
-        with Server(data, env=KEYS | {"WEIR_STORAGE_HOLD_FORMAT": "true"}) as held:
-            path = "/v1/keys/k?role=reader&per_customer=true"
-            status, detail = refusal(held.request("POST", path, "", bearer("ops")))
-            assert status == 503 and "a per-customer key needs data format 10" in detail, detail
-            add_key(held, "older", "role=reader&needs_customer=true")
-        with Server(data, env=KEYS) as raised:
-            add_key(raised, "k", "role=reader&per_customer=true")
 
 
 def test_per_customer_key_and_warnings_hold_across_shards() -> None:

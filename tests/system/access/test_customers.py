@@ -377,15 +377,3 @@ def test_customers_in_a_file_of_definitions() -> None:
         assert access(server)["events"] == "org"
         assert len(applies(server, script, "--allow-drop", "events,pages")) == 2
         assert set(access(server).values()) == {"closed", "common"}
-
-
-def test_customers_wait_for_format_9() -> None:
-    with Server(env=KEYS | {"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
-        for statement in "CREATE STREAM s (org TEXT)", "CREATE QUERY top AS SELECT 1 AS n":
-            server.request("POST", "/v1/sql", statement, bearer("ops"))
-        for statement in ["CREATE STREAM t (org TEXT) PER CUSTOMER (org)", "ALTER STREAM s SET FOR ALL CUSTOMERS",
-                          "CREATE MATERIALIZED VIEW v PER CUSTOMER NONE AS SELECT window_start, count(*) AS n "
-                          "FROM TUMBLE(s, 1m) GROUP BY 1"]:
-            assert "format 9" in refused(server, statement, 503), statement
-        assert "format 9" in refused(server, "SELECT 1", 503, url="?customer=7")
-        assert "format 9" in refusal(mint(server, queries=["top"], customers=[7], parameters=None))[1]

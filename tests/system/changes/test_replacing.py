@@ -6,7 +6,7 @@ import random
 import pytest
 
 from support.evolving import columns_of, doctor, send, warnings_of
-from support.harness import FORMAT, Server, wait_for, wait_live
+from support.harness import Server, wait_live
 from support.keys import Client, keys_variable
 from support.listeners import Tail
 from support.postgres import PostgresServer, connect
@@ -264,34 +264,6 @@ def test_replacing_keeps_history_without_a_build_when_all_events_are_gone():
         assert server.sql("SELECT n, events FROM v ORDER BY 1") == [[5, None], [6, 1]]
         replace(server, "v", view.format("").replace("sum(n)", "CAST(sum(n) AS REAL)") + " KEEP HISTORY")
         assert server.sql("SELECT n / 2, typeof(n) FROM v ORDER BY 1") == [[2.5, "real"], [3, "real"]]
-
-
-@pytest.mark.slow
-def test_replacing_waits_for_format_5_and_bounds_what_was_removed_before():
-    with Server(env={"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
-        server.sql("CREATE STREAM s (n INTEGER, ts TIMESTAMP, EVENT TIME ts MAX FUTURE 1s) PARTITIONS 1")
-        view = "SELECT window_start, sum({}) AS n FROM TUMBLE(s, 1s) GROUP BY window_start"
-        server.sql("CREATE MATERIALIZED VIEW v AS " + view.format("n"))
-        for statement in ("ALTER MATERIALIZED VIEW v REBUILD",
-                          f"CREATE OR REPLACE MATERIALIZED VIEW v AS {view.format('n * 2')} KEEP HISTORY"):
-            assert "format 5" in refusal(server, statement, 503)
-        send(server, "s", {"n": 5, "ts": START})
-        expire_all(server, "s")
-        send(server, "s", {"n": 0, "ts": START + HOUR})
-        server.stop()
-        server.env["WEIR_STORAGE_HOLD_FORMAT"] = "false"
-        server.start()
-        wait_for(lambda: server.sql("SELECT format FROM sys.nodes") == [[FORMAT]], "the format")
-        # Nobody knows the time of the removed event, so all windows up to its arrival must be final.
-        rebuild = "ALTER MATERIALIZED VIEW v REBUILD KEEP HISTORY"
-        assert "is not final yet" in refusal(server, rebuild)
-
-        def is_accepted():
-            server.sql("INSERT INTO s VALUES (0, now())")
-            return server.sql_answer(rebuild)[0] == 200
-        becomes(is_accepted, True, "the rebuild")
-        settled(server)
-        assert server.sql("SELECT sum(n) FROM v") == [[5]]
 
 
 def test_replacing_makes_the_sinks_write_all_rows_again():

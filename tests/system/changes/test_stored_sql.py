@@ -3,12 +3,14 @@ import dataclasses
 import json
 import os
 import random
+import tempfile
 from typing import Any
 
 import pytest
 
 from support.applying import apply
 from support.harness import Server, wait_for
+from support.released import WITH_FLOWS, unpack
 from support.sharded import Sharded
 from support.stored_sql import (FOLLOWING, LEAK, OWN, PIPELINE, QUERIES, SITES, Keyed, answer_of, fill, read,
                                 rows_or_why, run, token_for)
@@ -221,22 +223,12 @@ def test_stored_sql_fails_after_a_rename_in_another_shard() -> None:
         assert results() == [OWN] * 4
 
 
-def test_stored_sql_and_its_tokens_pass_the_raise_of_the_format() -> None:
-    with Keyed(WEIR_STORAGE_HOLD_FORMAT="true") as server:
-        run(server, "CREATE STREAM visits (site_id INTEGER, page TEXT); "
-                    "CREATE STREAM sites (site_id INTEGER, owner TEXT)")
-        server.post("visits", '{"site_id": 1, "page": "/ann"}\n{"site_id": 2, "page": "/bob"}')
-        server.post("sites", '{"site_id": 1, "owner": "ann"}')
-        answer_of(server.request("PUT", "/v1/queries/q", json.dumps({"sql": LEAK})))
-        token = token_for(server, queries=["q"])
-        assert server.sql("SELECT name FROM sys.stored_sql") == []
-        server.stop()
-        server.env["WEIR_STORAGE_HOLD_FORMAT"] = "false"
-        server.start()
-        wait_for(lambda: server.sql("SELECT name FROM sys.stored_sql") == [["q"]], "the binding")
-        assert read(server, "/v1/queries/q/rows", token) == OWN
-        run(server, "ALTER STREAM sites RENAME COLUMN site_id TO id")
-        assert read(server, "/v1/queries/q/rows", token) == OWN
+def test_stored_sql_of_version_0_2_gets_its_binding() -> None:
+    with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:
+        unpack(WITH_FLOWS, "clean", folder + "/d")
+        with Server(folder) as server:
+            binding = "SELECT binding FROM sys.stored_sql WHERE kind = 'query' AND name = 'kept'"
+            wait_for(lambda: "access" in str(server.sql(binding)), "the binding")
 
 
 def test_stored_sql_reads_the_member_of_a_dropped_declaration() -> None:

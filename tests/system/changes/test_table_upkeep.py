@@ -259,14 +259,12 @@ def test_table_upkeep_erases_what_format_6_and_many_updates_have_left():
 
     with tempfile.TemporaryDirectory() as folder:
         unpack(WITH_STORED_TABLES, "clean", folder + "/d")
-        with Server(folder, env={"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
+        with open(folder + "/d/shards/0/view.db", "rb") as file:
+            assert file.read(56)[52:] == bytes(4)  # it has no pointer maps
+        with Server(folder) as server:
             server.sql("CREATE TABLE churned (k TEXT PRIMARY KEY, note TEXT)")
             update(server)
             server.sql("ALTER TABLE churned ADD COLUMN n INTEGER DEFAULT 7")
-            assert server.stop() == 0
-            with open(folder + "/d/shards/0/view.db", "rb") as file:  # version 0.5 can still use it
-                assert file.read(56)[52:] == bytes(4) and b"_x BLOB, c2" not in file.read()
-        with Server(folder) as server:
             update(server)
             kept = server.sql("SELECT * FROM churned WHERE k LIKE '% ' ORDER BY k")
             assert in_view_db(server)

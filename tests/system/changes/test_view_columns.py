@@ -4,7 +4,7 @@ import random
 
 import pytest
 
-from support.applying import alter, applies, change, definitions, edited, matches_its_definitions, planned, refuses
+from support.applying import alter, applies, change, edited, matches_its_definitions, planned, refuses
 from support.evolving import columns_of, doctor, send
 from support.harness import Server, wait_for
 from support.keys import Client, keys_variable
@@ -318,16 +318,6 @@ def test_view_columns_stay_within_a_keys_scope_and_work_on_each_port_and_shard()
         alter(home, "v", "RENAME TO w")
         home.sql(EVENTS.format("v") + " SHARD 0")
         assert home.sql("SELECT * FROM w") == [[1, 3]]
-
-
-def test_view_columns_wait_for_format_6():
-    with Server(env={"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
-        script = ("CREATE STREAM s (n INTEGER); CREATE MATERIALIZED VIEW v AS SELECT window_start, count(*) AS c "
-                  "FROM TUMBLE(s, 1h) GROUP BY window_start")
-        applies(server, script)
-        assert "format 6" in refusal(server, "ALTER MATERIALIZED VIEW v RENAME c TO d", 503)
-        assert applies(server, edited(script, "AS c", "AS d") + " ALLOW PARTIAL") == ["rebuild v"]
-        assert "PARTIAL" not in definitions(server)
 
 
 TOTALS = f"""{EVENTS.format('s')};

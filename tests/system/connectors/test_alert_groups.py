@@ -84,12 +84,6 @@ def test_alert_groups_without_each_are_one_incident_that_names_new_groups() -> N
         chat.hears("timed", "firing")
 
 
-def test_alert_groups_wait_for_their_format() -> None:
-    with Server(env={"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
-        status, _, body = server.sql_answer("CREATE ALERT a AS SELECT 1 AS x EACH (x)")
-        assert status == 503 and b"EACH needs data format 6" in body, body
-
-
 def test_alert_groups_survive_a_failover() -> None:
     with Chat() as chat, Cluster(env=chat.env()) as cluster:
         cluster.start()

@@ -190,9 +190,3 @@ def test_mail_waits_for_a_slow_server_after_the_last_dot():
         assert alert_row(server, "down", "undelivered") == [1]
         reports(server, "", 0)
         assert len(slow.mails()) == 1
-
-
-def test_mail_waits_for_its_format():
-    with MailServer() as mail, \
-            Server(env={**settings(mail.folder, ops=mail.url("")), "WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
-        refused(server, "CREATE ALERT a AS SELECT 1 TO ops", 503, "an alert by mail needs data format 8")

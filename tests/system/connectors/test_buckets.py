@@ -104,12 +104,3 @@ def test_buckets_can_be_part_of_the_host_name():
             server.sql("CREATE SINK out FROM s INTO lake('out') EVERY 100ms")
             becomes(lambda: len(store.under("out/")), 1, "the sink's file")
             shows(server, "SELECT name FROM sys.sources WHERE error LIKE '%SecondLevelDomain%'", [["refused"]])
-
-
-def test_buckets_new_clauses_wait_for_format_8():
-    with tempfile.TemporaryDirectory() as folder, \
-            Server(env=settings(None, files="file://" + folder) | {"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
-        server.sql(STREAM)
-        for clause in "FROM NOW", "REMEMBER 1d":
-            status, _, answer = server.sql_answer("CREATE SOURCE drops FROM files('*') INTO s " + clause)
-            assert status == 503 and b"format 8" in answer, answer

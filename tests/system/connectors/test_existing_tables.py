@@ -13,10 +13,9 @@ import json
 import pytest
 
 from support.harness import Server
-from support.released import server_of_format_5
 from support.restores import warnings_of
 from support.sinks import respects_its_table
-from support.targets import STREAM, Folder, PostgresTarget, becomes, events, settings
+from support.targets import STREAM, PostgresTarget, becomes, events, settings
 
 
 class PostgresTable:
@@ -66,10 +65,3 @@ def test_existing_table_is_read_by_create_and_a_trigger_may_fill_it():
 
         server.sql("CREATE SINK keyed FROM s INTO out('keyed') KEY (id)")
         assert b"without KEY" in server.sql_answer("ALTER SINK keyed RESEND MISSING EVENTS")[2]
-
-
-def test_existing_table_gets_missing_events_only_from_format_7_on():
-    with Folder() as files, server_of_format_5(files.folder, settings(None, out=files.url)) as server:
-        server.sql(STREAM)
-        server.sql("CREATE SINK a FROM s INTO out('t') FORMAT ICEBERG")
-        assert b"needs data format 7" in server.sql_answer("ALTER SINK a RESEND MISSING EVENTS")[2]

@@ -11,7 +11,6 @@ import pytest
 from support.applying import applies
 from support.calls import LETTERS, connection, has, refusal, sink
 from support.harness import PATIENCE, Server, wait_for
-from support.released import server_of_format_5
 from support.services import Service
 from support.sinks import connections, private_file
 from support.targets import becomes
@@ -163,16 +162,6 @@ def test_http_sinks_have_limits_where_those_apply():
                           ("s INTO out('f') TIMEOUT 1s", "HTTP address"),
                           ("s INTO scorer ATTEMPTS 0 RETURNING INTO a", "at least 1")]:
             assert why in refusal(server, "CREATE SINK other FROM " + rest), rest
-
-
-def test_http_sinks_limits_of_a_webhook_wait_for_format_7():
-    with Service(lambda _: {}) as service, tempfile.TemporaryDirectory(prefix="weir-test-") as folder:
-        with server_of_format_5(folder, connection(service.url)) as server:
-            server.sql(STREAM)
-            assert b"needs data format 7" in server.sql_answer(HOOK + " TIMEOUT 1m")[2]
-            server.sql(HOOK)
-            send(server, [1])
-            becomes(lambda: sink(server, "written"), [1], "the sink")
 
 
 def test_http_sinks_alerts_and_traces_log_in_with_oauth2():

@@ -261,7 +261,3 @@ def test_lossless_is_refused_where_it_cannot_keep_its_promise():
             server.sql("CREATE SINK x FROM k INTO lake('x') FORMAT RECORDS LOSSLESS")
             assert state_of(server, "x", "statement")[0].endswith("FORMAT records LOSSLESS EVERY 10m")
             assert "sink x is LOSSLESS" in refusal(server, "ALTER STREAM k SET ('cleanup.policy' = 'compact')")
-        with Server(env=env | {"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
-            server.sql("CREATE STREAM s (n INTEGER)")
-            status, _, answer = server.sql_answer(SINK)
-            assert status == 503 and b"format 8" in answer, answer

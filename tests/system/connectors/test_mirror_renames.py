@@ -1,14 +1,11 @@
 """Sources through renamed and dropped tables, names that another column takes, and copies into a stream of changes."""
 import re
-import tempfile
 
 import pytest
 
-from support.databases import LogicalPostgres
-from support.mirrors import (CHANGES, EQUAL, ORDERS, Case, begin, begin_with_view, columns_of, has_sum, side_by_side,
+from support.mirrors import (CHANGES, EQUAL, ORDERS, begin, begin_with_view, columns_of, has_sum, side_by_side,
                              table_is, table_of, verified, warnings_of)
-from support.released import server_of_format_5
-from support.targets import becomes, settings
+from support.targets import becomes
 
 SWAP = ["ALTER TABLE @.a ADD total_new int; UPDATE @.a SET total_new = total + 250",
         "ALTER TABLE @.a RENAME total TO total_old", "ALTER TABLE @.a RENAME total_new TO total"]
@@ -87,17 +84,6 @@ def dropped(t):
 @pytest.mark.costly
 def test_mirror_renames_of_tables_are_followed_and_dropped_ones_retire():
     side_by_side(renamed, renamed_away, renamed_with_into, alone=[dropped])
-
-
-def test_mirror_renames_wait_for_format_7():
-    with LogicalPostgres() as postgres, tempfile.TemporaryDirectory(prefix="weir-test-") as folder, \
-            server_of_format_5(folder, settings(None, held=postgres.url)) as server:
-        t = Case(postgres, server, "held", "held")
-        begin(t, ORDERS.format("int"))
-        t.there("ALTER TABLE @.a RENAME TO b")
-        has_tables(t, "@.a @_a stopped", "@.b @_b running")
-        for action in "ON MIGRATION CONTINUE", "KEEP COLUMN held_a.total":
-            assert b"needs data format 7" in server.sql_answer("ALTER SOURCE held " + action)[2]
 
 
 def swap_at_once(t):

@@ -136,12 +136,6 @@ def test_mqtt_stores_a_backlog_of_more_than_one_batch_in_order():
         assert server.sql("SELECT count(*) FROM s WHERE value = _offset") == [[12_000]]
 
 
-def test_mqtt_waits_for_format_9():
-    with Server(env=connection("mqtt://127.0.0.1") | {"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
-        assert "format 9" in server.sql_answer(SOURCE)[2].decode()
-        assert server.sql("SELECT name FROM sys.streams") == []
-
-
 def test_mqtt_acknowledges_nothing_while_the_disk_hangs():
     """rule: a broker is told only what is stored: the server is killed while it syncs a batch"""
     with Mosquitto("log_type all") as broker:

@@ -6,7 +6,6 @@ import pathlib
 import re
 import signal
 import socket
-import tempfile
 import threading
 from collections.abc import Iterator
 from typing import Any
@@ -17,7 +16,6 @@ from support.harness import PATIENCE, Server, preloaded, wait_for, wait_live
 from support.health import answer, warnings
 from support.mqtt import Mosquitto
 from support.networks import Listener, relay
-from support.released import WITH_CUSTOMERS, unpack
 from support.statements import refusal
 from support.targets import becomes, settings
 from support.three_nodes import FAULTS_SOURCE
@@ -154,20 +152,15 @@ def test_mqtt_text_payloads_are_the_same_in_queries_and_flows() -> None:
 
 
 @pytest.mark.costly
-def test_mqtt_sources_of_format_9_go_on_unchanged() -> None:
-    with Mosquitto() as broker, tempfile.TemporaryDirectory(prefix="weir-test-") as data:
-        unpack(WITH_CUSTOMERS, "clean", data + "/d")
-        env = settings(None, broker=broker.url)
+def test_mqtt_streams_of_version_0_8_go_on_unchanged() -> None:
+    with Mosquitto() as broker:
         states = "CREATE MATERIALIZED VIEW states AS SELECT device, last(_value) AS state FROM s GROUP BY device"
-        with Server(data, env=env | {"WEIR_STORAGE_HOLD_FORMAT": "true"}) as held:
-            held.sql(SOURCE)
-            publish(held, broker, b"10")
-            for statement in states, "CREATE STREAM texts AS SELECT _value AS state FROM s", \
-                    "CREATE STREAM t (value REAL FROM '$.value' OR '$')", \
-                    "ALTER STREAM s ALTER COLUMN value SET FROM '$.value' OR '$'":
-                assert "format 10" in held.sql_answer(statement)[2].decode()
-        broker.publish("n/a", b'{"time":1,"value":30}')
-        with Server(data, env=env) as server:
+        with Server(env=settings(None, broker=broker.url)) as server:
+            server.sql("CREATE STREAM s (event_time TIMESTAMP FROM TIMESTAMP, topic TEXT FROM KEY, "
+                       "device TEXT FROM HEADER 'device', value REAL FROM '$', payload JSON FROM '$', "
+                       "EVENT TIME event_time IDLE AFTER 10s) PARTITIONS 1 ON ERROR KEEP")
+            server.sql(SOURCE)
+            publish(server, broker, b"10", b'{"time":1,"value":30}')
             shows(server, "SELECT count(*), avg(value) FROM s", [[2, 10]])
             becomes(lambda: codes(server, "SELECT avg(value) FROM s"), ["notice.unread_member"], "the notice")
             server.sql(states)

@@ -2,9 +2,7 @@
 import pytest
 
 from support import mysql_cases as cases, mysql_settings
-from support.harness import Server
 from support.mysql import MariaDb, in_turn
-from support.targets import settings
 
 
 def test_mariadb_values_are_the_same_through_a_copy_and_through_the_binlog():
@@ -69,9 +67,3 @@ def test_mariadb_tells_of_merged_keys_and_local_times_and_adds_null_columns_with
 @pytest.mark.costly
 def test_mariadb_as_a_broken_replica_causes_a_warning():
     mysql_settings.broken_replica(MariaDb)
-
-
-def test_a_mysql_source_waits_for_its_format():
-    with Server(env={"WEIR_STORAGE_HOLD_FORMAT": "true", **settings(None, db="mysql://weir@127.0.0.1:1")}) as server:
-        status, _, answer = server.sql_answer("CREATE SOURCE shop FROM db('shop.a') INTO a")
-        assert status != 200 and b"a MySQL source needs data format 9" in answer, answer

@@ -14,13 +14,13 @@ import pytest
 from support.archives import Vault
 from support.connectors import state_of, stops
 from support.disks import leave_free, small_disk
-from support.harness import FORMAT, Server, preloaded, wait_for
+from support.harness import Server, preloaded, wait_for
 from support.kafka import batch, delete_records, produce, retried
 from support.kafka_port import KafkaServer, Wire
 from support.networks import Store
 from support.old_events import (SINK, STREAM, catches_up, follow_advice, load_back, once, send, send_files,
                                 take_snapshot)
-from support.released import CLOCK_SOURCE, WITH_JOINED_REFRESHES, unpack
+from support.released import CLOCK_SOURCE
 from support.sinks import verify
 from support.targets import becomes, settings
 from support.topic_mirrors import shows, warnings
@@ -97,34 +97,6 @@ def test_old_events_a_repeat_replaces_its_file_and_a_disk_snapshot_does_not():
         send_files(server, range(30, 40))
         assert len(store.names()) == 4 and verify(server, "cold") == {}
         assert load_back(server) == once(range(40)) and not source_warnings(server)
-
-
-@pytest.mark.slow
-def test_old_events_wait_for_their_format():
-    with tempfile.TemporaryDirectory() as data, MoodyStore() as store, Vault(lake=lake_of(store)) as vault:
-        unpack(WITH_JOINED_REFRESHES, "clean", data + "/d")
-        with Server(data, env=vault.env | {"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
-            server.sql(STREAM.format(1))
-            server.sql(SINK.format("cold"))
-            send_files(server, range(3), range(3, 6))
-            vault.wait_for(server)
-            server.sql("DROP STREAM s")
-            vault.undo(server, "s")
-            for statement in "ALTER SINK cold VERIFY", "RESUME SINK cold":
-                assert b"needs data format 9" in server.sql_answer(statement)[2], statement
-            assert follow_advice(server, "cold") == "RESUME SINK cold FROM BEGINNING"
-            catches_up(server)
-            store.instead = lambda request: (Store.answer(store, request), (403, ""))[1]  # stored, but not confirmed
-            send(server, range(6, 9))
-            wait_for(lambda: len(store.files) == 4, "the file")
-        del store.instead
-        with Server(data, env=vault.env) as server:
-            shows(server, "SELECT format FROM sys.nodes", [[FORMAT]])
-            catches_up(server)
-            send_files(server, range(9, 12))
-            last_parts = sorted(name.split("-")[-1].split(".")[0] for name in store.files)
-            assert last_parts[:4] == ["3", "6", "6", "9"] and [part[0] for part in last_parts[4:]] == ["t"]
-            assert verify(server, "cold") == {} and load_back(server) == once(range(12))
 
 
 @pytest.mark.costly

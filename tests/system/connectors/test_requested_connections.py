@@ -227,14 +227,12 @@ def test_a_requested_connection_is_missing_after_a_restore_until_it_is_set_again
             assert copy.sql("SELECT origin, state FROM sys.connections") == [["added", "ready"]]
 
 
-def test_a_request_adds_no_connection_without_the_setting_the_format_or_the_right():
+def test_a_request_adds_no_connection_without_the_setting_or_the_right():
     with Listener() as chat, Listener() as other, reserve_port() as held, tempfile.TemporaryDirectory() as folder:
         with Server() as server:
             assert refused(put(server, "chat", chat.url), 403, "outbound.allow")["outbound_allow"] == chat.host
             assert server.metric("weir_outbound_refusals_total") == 1
             assert not os.path.exists(server.data + "/d/secrets")
-        with Server(env=allowing(chat.host) | {"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
-            refused(put(server, "chat", chat.url), 503, "format 9")
         own = f"127.0.0.1:{held.getsockname()[1]}"
         config = pathlib.Path(folder, "weir.toml")
         config.write_text(f'outbound.allow = ["*", "{chat.host}", "{own}"]')

@@ -2,17 +2,15 @@
 import hashlib
 import json
 import subprocess
-import tempfile
 import time
 
 import pytest
 
 from support import harness
 from support.connectors import state_of, stops
-from support.harness import Server, problem, wait_for
+from support.harness import Server, wait_for
 from support.kafka import TOPIC, batch, produce
 from support.kafka_port import KafkaServer, kcat
-from support.released import WITH_FLOWS, unpack
 from support.services import Service
 from support.targets import STREAM, Folder, PostgresTarget, Receiver, Redis, becomes, events, settings
 from support.three_nodes import Cluster
@@ -270,19 +268,3 @@ def test_sink_refusals_of_files_come_after_the_rows_before_them():
         server.sql("RESUME SINK k SKIP")
         becomes(lambda: state_of(server, "k", "state, written, refused"), ["running", 2, 1], "after SKIP")
         assert resend(server, "k")[0] == 7 and letters(server, "k") == [2**53 + 1]
-
-
-def test_sink_refusals_make_it_wait_in_format_3():
-    with tempfile.TemporaryDirectory() as data, Receiver() as hook:
-        unpack(WITH_FLOWS, "clean", data + "/d")
-        with Server(data, env={**settings(hook.folder, hook=hook.url), "WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
-            server.sql(STREAM + " PARTITIONS 1")
-            server.post("s", events(range(12, 15)))
-            server.sql("CREATE SINK k FROM s INTO hook")
-            waits(server, "k", "format 4", "offset 1")
-            assert problem(server.sql_answer("RESUME SINK k SKIP"))[0] == 503 and hook.numbers() == [12]
-            server.kill()
-            server.env["WEIR_STORAGE_HOLD_FORMAT"] = "false"
-            server.start()
-            becomes(hook.numbers, [12, 14], "in format 4")
-            becomes(lambda: letters(server, "k"), [13], "the dead letter")

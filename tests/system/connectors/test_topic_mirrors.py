@@ -161,13 +161,6 @@ def test_topic_mirror_imports_each_schema_before_its_records():
         assert new.sql("SELECT count(*) FROM t") == [[3]]
 
 
-def test_topic_mirror_waits_for_format_7():
-    with KafkaServer(env={"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
-        for statement in "CREATE SOURCE old FROM kafka('*') WITH GROUPS", "ALTER SOURCE old PROMOTE ALL":
-            status, _, answer = server.sql_answer(statement)
-            assert status == 503 and b"format 7" in answer, answer
-
-
 def test_topic_mirror_gives_a_group_its_newest_position_until_it_commits():
     with both() as (old, wire, new, _), contextlib.closing(Wire(new.kafka)) as here:
         def position(group):

@@ -76,10 +76,3 @@ def test_declared_files_give_log_times_a_year():
         assert server.sql("SELECT count(at), min(at) FROM log") == [[3004, "2018-03-05T07:15:00.000Z"]]
         assert b"needs a year" in server.sql_answer("ALTER STREAM log ADD COLUMN due TIMESTAMP FORMAT '%b %d'")[2]
         assert b"--year takes" in server.cli("produce", "log", "--year", "19", input=b"").stderr
-
-
-def test_declared_files_wait_for_format_7():
-    with Server(env={"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
-        for statement in LOG, "CREATE STREAM s (n REAL FORMAT 'spreadsheet')":
-            assert server.sql_answer(statement)[0] == 503
-        assert "would reject 1" in declare(server, "s", "a,b\n1,1\n#REF!,2\n3,3\n", "--format", "csv", "--dry-run")

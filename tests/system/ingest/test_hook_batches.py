@@ -98,17 +98,6 @@ def test_hook_batches_of_public_keys_and_api_keys_have_no_positions():
         assert rows(server, "SELECT ip FROM visits ORDER BY 1") == [["127.0.0.1"], ["a"]]
 
 
-def test_hook_batches_wait_for_format_7():
-    with Server(env=HOOK | {"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
-        server.sql(EVENTS)
-        assert [send_signed(server, numbered(some)) for some in ([0], [0, 1])] == [200, 503]
-        server.stop()
-        del server.env["WEIR_STORAGE_HOLD_FORMAT"]
-        server.start()
-        wait_for(lambda: send_signed(server, numbered([0, 1])) == 200, "format 7")
-        assert server.sql("SELECT n FROM events ORDER BY n") == [[0], [1]]
-
-
 class Relay(http.server.ThreadingHTTPServer):
     """Passes requests to the receiver's present port. It can lose the answers, so that a batch stays in doubt."""
 

@@ -657,14 +657,3 @@ def test_hooks_functions_for_urls_and_user_agents_are_frozen_in_queries_and_flow
             assert server.sql(f"SELECT t, {calls} FROM {name} ORDER BY n") == want
             wait_for(lambda: server.sql(f"SELECT count(*) FROM {name}_parts") == [[len(cases)]], "the flow")
             assert server.sql(f"SELECT t, a, b, c FROM {name}_parts ORDER BY n") == want
-
-
-def test_hooks_public_keys_and_the_functions_in_flows_wait_for_format_6():
-    with Server(env=KEYS | {"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
-        rows(server, VISITS)
-        status, _, body = server.request("POST", "/v1/keys/site?role=public&streams=visits&origins=*", None, OPS)
-        assert status == 503 and b"format 6" in body, body
-        assert server.request("POST", "/v1/sql", "CREATE STREAM hosts AS SELECT url_host(id) AS h FROM visits", OPS)[
-            0
-        ] in (400, 503)
-        assert rows(server, "SELECT url_host('//a')") == [["a"]]

@@ -249,10 +249,3 @@ def test_one_sender_with_large_first_rows_gets_those_that_fit():
         assert "too large" in warnings(server, "SELECT k FROM v")
         send_events(server, "t", [{"k": 0, "g": 0, "text": ""}])
         assert server.sql("SELECT count(*) FROM v") == [[6]] and warnings(server, "SELECT k FROM v") == ""
-
-
-def test_one_sender_untrusted_clocks_wait_for_format_7():
-    with Server(env={"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
-        server.sql("CREATE STREAM s (clocks TIMESTAMP, EVENT TIME clocks)")
-        for text in "ALTER STREAM s SET", "CREATE STREAM u (t TIMESTAMP) EVENT TIME t":
-            assert b"format 7" in server.sql_answer(text + " CLOCKS UNTRUSTED")[2]

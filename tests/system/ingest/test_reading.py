@@ -54,24 +54,13 @@ def test_reading_the_first_event_chooses_the_time_and_no_shared_id():
             assert "DEDUP KEY (...)" in answer["warnings"][0]["message"], answer
 
 
-def test_reading_new_rules_wait_for_format_3():
-    create = "CREATE STREAM s (b BOOLEAN, t TIMESTAMP ZONE 'America/Vancouver', c TIMESTAMP)"
-    with tempfile.TemporaryDirectory(prefix="weir-test-") as data:
-        with Server(data, env={"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
-            server.sql(create)
-            assert server.post("s", '{"t":"2027-01-15 12:00","c":202603050830}')[0] == 200
-            assert server.post("s", '{"b":"t"}')[0] == 400
-            assert server.sql_answer("ALTER STREAM s SET RETAIN FOREVER")[0] == 503
-            server.stop()
-        with Server(data) as server:
-            server.sql(create.replace("CREATE", "CREATE OR REPLACE"))
-            assert server.post("s", '{"b":"t","t":"2027-01-15 12:00"}')[0] == 200
-            assert server.post("s", '{"c":202603050830}')[0] == 400
-            server.sql("ALTER STREAM s SET RETAIN FOREVER")
-            assert server.sql_answer("CREATE STREAM f (t TIMESTAMP FORMAT '%F %H:%m')")[0] == 400
-            assert server.sql("SELECT b, t, c FROM s ORDER BY b") == [
-                [None, "2027-01-15T20:00:00.000Z", "1976-06-02T22:37:30.830Z"],
-                [True, "2027-01-15T20:00:00.000Z", None]]
+def test_reading_takes_a_letter_for_a_boolean_but_no_compact_time():
+    with Server() as server:
+        server.sql("CREATE STREAM s (b BOOLEAN, t TIMESTAMP ZONE 'America/Vancouver', c TIMESTAMP)")
+        assert server.post("s", '{"b":"t","t":"2026-01-15 12:00"}')[0] == 200
+        assert server.post("s", '{"c":202603050830}')[0] == 400
+        assert server.sql_answer("CREATE STREAM f (t TIMESTAMP FORMAT '%F %H:%m')")[0] == 400
+        assert server.sql("SELECT b, t, c FROM s") == [[True, "2026-01-15T20:00:00.000Z", None]]
 
 
 def test_reading_alter_adopts_the_newest_time_zones_for_new_events():

@@ -15,10 +15,3 @@ def test_short_retain_of_an_undeclared_stream_keeps_the_ids():
         server.start()
         status, answer = server.post("s", '{"event_id": "a"}\n{"event_id": "b"}')
         assert (status, answer["accepted"], answer["duplicates"]) == (200, 1, 1), answer
-
-
-def test_short_retain_waits_for_format_6():
-    with Server(env={"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
-        server.post("s", '{"event_id": "a"}')
-        status, _, answer = server.sql_answer("ALTER STREAM s SET RETAIN 1h")
-        assert status != 200 and b"format 6" in answer, answer

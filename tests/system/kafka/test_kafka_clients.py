@@ -80,13 +80,6 @@ def test_kafka_clients_a_config_that_is_set_to_its_default_stays_set():
         assert set_configs(wire, "t") == {"segment.ms": WEEK}
 
 
-def test_kafka_clients_explicit_defaults_wait_for_the_format():
-    with KafkaServer(env={"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
-        server.sql("CREATE STREAM t (n INTEGER)")
-        status, _, body = server.sql_answer("ALTER STREAM t SET ('explicit.defaults' = 'retention.ms')")
-        assert status == 503 and b"explicit.defaults needs data format 6" in body, body
-
-
 def test_kafka_clients_a_null_value_deletes_the_row_of_a_declared_table():
     with KafkaServer() as server:
         at, row = server.kafka, b'{"sku":"a","n":1}'

@@ -12,12 +12,11 @@ from support.kafka import DESCRIBE_GROUPS, logged_in
 from support.kafka_port import KafkaServer, Wire, kafka_address, pack
 from support.kafka_transactions import Producer, ask_flexible
 from support.keys import Client, keys_variable
-from support.released import WITH_DELETIONS, unpack
 from support.sharded import Sharded
 
 CONSUMER_HEARTBEAT, CONSUMER_DESCRIBE = 68, 69
 LOADING, NOT_AVAILABLE, NOT_COORDINATOR, ILLEGAL_GENERATION, UNKNOWN_MEMBER, REBALANCING = 14, 15, 16, 22, 25, 27
-TOPIC_REFUSED, GROUP_REFUSED, UNSUPPORTED_VERSION, INVALID_REQUEST, NO_SUCH_GROUP = 29, 30, 35, 42, 69
+TOPIC_REFUSED, GROUP_REFUSED, INVALID_REQUEST, NO_SUCH_GROUP = 29, 30, 42, 69
 FENCED_EPOCH, UNRELEASED_INSTANCE, UNSUPPORTED_ASSIGNOR, STALE_EPOCH, INVALID_PATTERN = 110, 111, 112, 113, 128
 UNKNOWN_TOPIC, UNKNOWN_TOPIC_ID = 3, 100
 LONG_SESSIONS = {"WEIR_KAFKA_GROUP_SESSION_TIMEOUT": "10m"}
@@ -315,23 +314,6 @@ def test_kafka_consumer_protocol_changes_nothing_on_a_full_disk() -> None:
         os.unlink(ballast)
         wait_for(lambda: b.send(0) == 0, "room on the disk")
         assert settle(a, b) == [1, 1]
-
-
-def test_kafka_consumer_protocol_waits_for_data_format_5() -> None:
-    with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:
-        unpack(WITH_DELETIONS, "clean", os.path.join(folder, "d"))
-        with KafkaServer(data=folder, env={"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
-            wire = Wire(server.kafka)
-            assert wire.create("fresh") == 0
-            wire.join_alone("moving", "fresh")
-            member = Member(wire, "a", "fresh", group="moving")
-            assert member.send(0) == UNSUPPORTED_VERSION and "format 5" in member.message
-            with open(server.log.name) as log:
-                assert "kafka_group_refused" in log.read()
-        with KafkaServer(data=folder) as server:
-            member.wire = Wire(server.kafka)
-            wait_for(lambda: member.send(0) == 0, "format 5")
-            assert server.sql("SELECT type, members FROM sys.groups WHERE group_name = 'moving'") == [["consumer", 2]]
 
 
 def test_kafka_clients_cannot_create_consumer_offsets() -> None:

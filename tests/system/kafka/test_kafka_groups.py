@@ -234,17 +234,6 @@ def test_kafka_skipped_records_follow_the_fetches_and_the_start_of_the_partition
         assert server.sql("SELECT DISTINCT missed FROM sys.group_offsets WHERE skipped > 0") == [[5]]
 
 
-def test_kafka_groups_and_topics_wait_for_the_data_format() -> None:
-    with KafkaServer(env={"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
-        send_numbers(server, range(3))
-        wire = Wire(server.kafka)
-        assert wire.offset_at("s", -1) == (0, 3) and wire.fetch("s", 0) == (0, 3, [range(3)])
-        _, code, message, *_ = wire.ask(kafka.FIND_COORDINATOR, 1, pack("Sb", "g", 0), "ihSiSi")
-        assert code == 15 and "format 3" in message
-        assert [wire.commit("g", "s", 1), wire.create("t")] == [15, 5]
-        assert server.request("POST", "/v1/groups/g/reset?stream=s&to=end")[0] == 503
-
-
 def under_one_leader(cluster: Cluster, steps: Callable[[Node], Any]) -> Any:
     """Runs the steps with the leader. Again if they fail and there was an election, as on an overloaded machine."""
     def term() -> Any:

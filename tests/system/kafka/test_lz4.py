@@ -102,18 +102,15 @@ def test_lz4_and_zstd_share_a_topic_through_kills_and_restarts() -> None:
 def test_lz4_waits_for_a_topic_of_an_earlier_format_to_ask_for_it() -> None:
     with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:
         unpack(WITH_CUSTOMERS, "clean", folder + "/d")  # it has format 9
-        with KafkaServer(data=folder, env={"WEIR_STORAGE_HOLD_FORMAT": "true"}) as held:
-            held.sql(CREATE + " WITH ('compression.type' = 'lz4')")
-            send(held.kafka, 0)
-        with KafkaServer(data=folder) as server:
-            server.sql("ALTER STREAM t SET RETAIN 30d")
-            send(server.kafka, 100)
-            server.sql(CODEC.format("DEFAULT"))
-            send(server.kafka, 200)
-            server.sql(CODEC.format("'lz4'"))
-            send(server.kafka, 300)
-            check_consumers(server.kafka, range(400))
-            assert codecs(fetched_by(server.kafka, LIBRDKAFKA)) == [0, 0, 0, LZ4]
+        with KafkaServer(data=folder) as server, contextlib.closing(Wire(server.kafka)) as wire:
+            introduce(wire, LIBRDKAFKA)
+            for setting, codec in ("RETAIN 30d", 0), ("('compression.type' = DEFAULT)", 0), \
+                    ("('compression.type' = 'lz4')", LZ4):
+                server.sql("ALTER STREAM ledger SET " + setting)
+                sent = batch([(b"k", event(n)) for n in range(100)])
+                code, offset = retried(lambda: produce(server.kafka, "ledger", sent))
+                server.sql("SELECT count(*) FROM ledger")  # it waits for what was acknowledged
+                assert code == 0 and codecs(fetch(wire, "ledger", offset)) == [codec], setting
 
 
 def test_lz4_batches_that_the_server_has_rebuilt_reach_views_and_consumers() -> None:

@@ -464,7 +464,7 @@ def test_archive_hold_leaves_the_slot_of_a_mirror_alone():
                     "the source stops")
 
 
-def test_archive_has_its_connection_to_itself_and_waits_for_the_format():
+def test_archive_has_its_connection_to_itself():
     with Vault(hook="http://127.0.0.1:9/") as vault:
         def refusal(**env):
             return refused_start(vault.folder, vault.env | env)
@@ -474,11 +474,8 @@ def test_archive_has_its_connection_to_itself_and_waits_for_the_format():
         assert "from 100ms to 30s" in refusal(WEIR_ARCHIVE_EVERY="1h")
         assert "has a reader_key_id" in refusal(WEIR_CONNECTIONS='{vault = {url = "s3://k@lake?endpoint=http://'
                                                 '127.0.0.1:9", reader_key_id = "r", reader_secret_file = "/none"}}')
-        with Server(data=vault.folder, env=vault.env | {"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
-            becomes(lambda: server.sql("SELECT error LIKE '%format 5%' FROM sys.archive"), [[1]], "the reason")
-            server.sql(STREAM)
-            assert not os.listdir(vault.path)
         with Server(data=vault.folder, env=vault.env) as server:
+            server.sql(STREAM)
             for statement in "CREATE SINK k FROM s INTO vault('s')", "CREATE SOURCE k FROM vault('*') INTO s":
                 answer = server.sql_answer(statement)
                 assert problem(answer)[0] == 400 and b"belongs to the archive" in answer[2], answer

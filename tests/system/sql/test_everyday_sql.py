@@ -1,10 +1,12 @@
 """The SQL that people type from habit: the answer of a real PostgreSQL with the same rows, or a message that helps."""
 import json
 import random
+import tempfile
 
 from support.databases import Postgres
 from support.everyday_sql import COLUMNS, load, orders, same
-from support.harness import Server, wait_for, wait_live
+from support.harness import Server, wait_live
+from support.released import RELEASED, unpack
 
 # Asked of every row.
 VALUES = """
@@ -325,14 +327,6 @@ def test_everyday_casts_keep_digits_and_doubtful_values_warn():
             assert answer["rows"] == rows and warning in " ".join(answer["warnings"]), answer
 
 
-def test_an_everyday_cast_with_colons_in_a_view_names_the_held_format():
-    with Server(env={"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
-        server.sql("CREATE STREAM s (n TEXT)")
-        status, _, body = server.sql_answer(
-            "CREATE MATERIALIZED VIEW v AS SELECT sum(n::int) AS total FROM TUMBLE(s, 1d) GROUP BY window_start")
-        assert status == 503 and "hold_format" in json.loads(body)["detail"], body
-
-
 def test_everyday_percentiles_in_views_are_those_of_queries() -> None:
     items = ("median(x) AS a, percentile_cont(0.9) WITHIN GROUP (ORDER BY x) AS b, percentile_disc(n, 0.25) AS c, "
              "percentile_disc(0.5) WITHIN GROUP (ORDER BY n ASC) FILTER (WHERE n > 3) + 1 AS d")
@@ -366,15 +360,15 @@ def test_everyday_percentiles_in_views_are_those_of_queries() -> None:
 
 def test_everyday_new_checks_mean_what_queries_do_and_old_ones_keep_their_rules() -> None:
     old = "a TEXT CHECK (lower(a) <> 'é'), n INTEGER CHECK (n > 0)"
-    with Server(env={"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
-        server.sql(f"CREATE STREAM old ({old})")
-        assert server.sql_answer("CREATE STREAM t (a TEXT CHECK (a ILIKE 'x') SEMANTICS 3)")[0] == 503
-        server.stop()
-        server.env["WEIR_STORAGE_HOLD_FORMAT"] = "false"
-        server.start()
-        wait_for(lambda: server.sql_answer("CREATE STREAM probe (n INTEGER) RETAIN FOREVER")[0] == 200, "format 3")
-        server.sql(f"CREATE OR REPLACE STREAM old ({old})")
-        server.sql("ALTER STREAM old ADD COLUMN b TEXT CHECK (lower(b) <> 'é')")
+    with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:
+        unpack(RELEASED, "clean", folder + "/d")
+        with Server(folder) as server:
+            stored = json.loads(server.request("GET", "/v1/streams/access")[2])["settings"]["statement"]
+            server.sql(stored.replace("CREATE STREAM", "CREATE OR REPLACE STREAM"))
+            server.sql("ALTER STREAM access ADD COLUMN b TEXT CHECK (lower(b) <> 'é')")
+            stored = json.loads(server.request("GET", "/v1/streams/access")[2])["settings"]["statement"]
+            assert "CHECK (bytes >= 0) FROM" in stored and "CHECK (lower(b) <> 'é') SEMANTICS" in stored, stored
+    with Server() as server:
         new = (f"CREATE OR REPLACE STREAM new ({old}, ts TIMESTAMP CHECK (ts::date <> '2026-03-06'), "
                "c TEXT CHECK (c ~ '^x'))")
         server.sql(new)
@@ -384,8 +378,8 @@ def test_everyday_new_checks_mean_what_queries_do_and_old_ones_keep_their_rules(
         assert "CHECK (c ~ '^x') SEMANTICS 11" in stated and "CHECK (n > 0)," in stated, stated
         for again in new, stated.replace("CREATE STREAM", "CREATE OR REPLACE STREAM"):
             server.sql(again)
-        for stream, event, accepted in [("old", {"a": "É"}, 1), ("old", {"b": "É"}, 0), ("new", {"a": "É"}, 0),
-                                        ("new", {"ts": "2026-03-06T10:00:00Z"}, 0), ("new", {"c": "yx"}, 0),
+        for stream, event, accepted in [("new", {"a": "É"}, 0), ("new", {"c": "yx"}, 0),
+                                        ("new", {"ts": "2026-03-06T10:00:00Z"}, 0),
                                         ("new", {"ts": "2026-03-07T10:00:00Z", "c": "xy", "a": "e", "n": 1}, 1)]:
             assert server.post(stream, json.dumps(event))[1]["accepted"] == accepted, (stream, event)
         assert "CHECK (c ~ '^x')" in str(server.sql("SELECT message FROM new_dead_letters"))

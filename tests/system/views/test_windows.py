@@ -5,7 +5,7 @@ import random
 
 import pytest
 
-from support.harness import Server, problem, wait_for
+from support.harness import Server, wait_for
 from support.listeners import Tail
 from support.row_views import send
 from support.statements import settled
@@ -194,16 +194,3 @@ def test_windows_are_replaced_from_retained_events_only_when_the_statement_says_
         assert server.sql("SELECT x FROM v") == [[3], [3]]
         server.sql(view.format("n * 10") + " FROM RETAINED")
         wait_for(lambda: server.sql("SELECT x FROM v") == [[20], [20]], "the new view answers")
-
-
-def test_windows_of_new_kinds_wait_for_format_3():
-    with Server(env={"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
-        server.sql(STREAM)
-        for rest in ("count(*) FROM s", "count(*) FROM HOP(s, 2h, 1h) GROUP BY window_start",
-                     "count(*) FROM SESSION(s, 1h) GROUP BY window_start",
-                     "stddev(n) FROM TUMBLE(s, 1h) GROUP BY window_start",
-                     "count(*) FROM TUMBLE(s, 1h) GROUP BY window_start FROM RETAINED"):
-            assert problem(server.sql_answer("CREATE MATERIALIZED VIEW v AS SELECT " + rest))[0] == 503
-        server.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start FROM TUMBLE(s, 1w) GROUP BY window_start")
-        send(server, "s", [{"ts": ms(2024, 3, 27)}])
-        assert server.sql("SELECT epoch_ms(window_start) FROM v") == [[ms(2024, 3, 21)]]  # a Thursday
