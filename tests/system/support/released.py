@@ -87,8 +87,3 @@ def knows_its_events(server, keyed_at="0:81"):
     first = {"stream": "typed", "accepted": 1, "duplicates": 0, "rejected": 0,
              "partitions": [{"partition": 1, "base_offset": 18, "count": 1}], "applied_index": keyed_at}
     assert first.items() <= json.loads(answer).items(), answer
-
-
-def server_of_format_5(folder, env):
-    unpack(os.path.join(harness.ROOT, "tests", "system", "released", "14ec06f"), "clean", folder + "/d")
-    return Server(data=folder, env={**env, "WEIR_STORAGE_HOLD_FORMAT": "true"})
