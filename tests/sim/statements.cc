@@ -39,7 +39,7 @@ Result<log::CatalogPut> creation_of(const std::string& text, const apply::Defini
     }
     auto& view = std::get<sql::CreateView>(parsed);
     view.is_row_view = view.is_row_view || present.source(view.stream)->is_table();
-    sql::settle(view, sql::view_semantics);
+    sql::settle(view, semantics_newest);
     const sql::CreateView stored = TRY(sql::stored_view(sql::canonical(view)));
     view.printed = TRY(apply::plan_flow(*present.root_stream(view.stream), stored, find)).printed;
     return log::CatalogPut{log::ObjectKind::view, view.name, sql::canonical(view)};

@@ -65,7 +65,7 @@ class PlannedFlows {
     void add_view(ObjectId id, sql::CreateView create) {
         const record::StreamPtr source = all_.source(create.stream);
         create.is_row_view = create.is_row_view || source->is_table();
-        sql::settle(create, sql::view_semantics);
+        sql::settle(create, semantics_newest);
         const record::Stream root = source != nullptr ? *source : record::Stream();
         create.printed = need(apply::plan_flow(root, create, find())).printed;
         apply::ViewDefinition flow{id, create.name, id, sql::definition(create), apply::FlowState::live()};

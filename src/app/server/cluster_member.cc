@@ -1,5 +1,6 @@
 #include "server/cluster_member.h"
 
+#include "base/format_rules.h"
 #include "base/limits.h"
 #include "cluster/founding.h"
 #include "cluster/roster.h"
@@ -112,7 +113,7 @@ Result<bool> ClusterMember::prepare_directory() {
     const log::RecoveredShard own = TRY(read_own_log(disk_, settings_.data_dir, identity_.shard));
     TRY(make_directory_id(disk_, settings_.data_dir, own.start.incarnation, identity_));
     const bool has_shard = TRY(disk_.exists(shard::shard_dir(settings_.data_dir, identity_.shard)));
-    const std::uint64_t entries_when_empty = identity_.format == Format::v2 ? 1 : 2;
+    const std::uint64_t entries_when_empty = identity_.format < since::raised_logs ? 1 : 2;
     return own.last_index().value <= entries_when_empty && (own.start.incarnation != 0 || !has_shard);
 }
 

@@ -27,7 +27,7 @@ std::string identity_file(const std::string& data_dir) {
 }
 
 std::string identity_text(const Identity& identity) {
-    const bool is_first = identity.format == Format::v2 && identity.directory_id.empty();
+    const bool is_first = identity.format == format_oldest && identity.directory_id.empty();
     std::string text = concat(identity_head, is_first ? 1 : static_cast<std::uint32_t>(identity.format), "\nid ",
                               identity.id, "\nhash_seed ", hex(identity.hash_seed), "\n");
     if (!identity.directory_id.empty()) text += "directory " + identity.directory_id + "\n";
@@ -81,8 +81,9 @@ ShardId shard_in_identity(std::string_view text) {
 
 // What the first line says; format 1 counts as 2.
 Format format_of(std::string_view text) {
-    if (!text.starts_with(identity_head)) return Format::v2;
-    return std::max(static_cast<Format>(leading_number<std::uint32_t>(text.substr(identity_head.size()))), Format::v2);
+    if (!text.starts_with(identity_head)) return format_oldest;
+    return std::max(static_cast<Format>(leading_number<std::uint32_t>(text.substr(identity_head.size()))),
+                    format_oldest);
 }
 
 }  // namespace

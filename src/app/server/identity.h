@@ -28,10 +28,10 @@ struct Identity {
     // write-ahead log, so a log that was lost or exchanged is noticed. This is not `id`, because a backup from before
     // the cluster has the same `id` and none of the votes. "": the directory was never used in a cluster.
     std::string directory_id = {};
-    std::string cluster_id = {};  // 32 hex digits; "": not in a cluster
-    Format format = Format::v2;   // the newest that the directory may hold
-    ShardId shard = {};           // of its data
-    std::string home_id = {};     // see cluster::Hello
+    std::string cluster_id = {};    // 32 hex digits; "": not in a cluster
+    Format format = format_oldest;  // the newest that the directory may hold
+    ShardId shard = {};             // of its data
+    std::string home_id = {};       // see cluster::Hello
 };
 
 // Reads the identity, or makes it in a directory that has no data yet. Errors: corrupt (unreadable, or data without an
@@ -57,7 +57,7 @@ Status check_log(const std::string& node, const Identity& identity, std::uint64_
 
 // For a restored backup: a new identity whose fingerprints have `hash_seed`. Errors: io, disk_full.
 Result<Identity> make_identity(os::Disk& disk, const std::string& data_dir, std::uint64_t hash_seed,
-                               Format format = Format::v2, ShardId shard = {}, const std::string& home_id = {});
+                               Format format = format_oldest, ShardId shard = {}, const std::string& home_id = {});
 
 // For a directory without events: removes its log and its shard, and stores that it holds `shard` from now on.
 // Errors: io, disk_full.

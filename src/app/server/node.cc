@@ -74,9 +74,8 @@ std::unique_ptr<query::Compactor> start_compactor(const shard::LocalShard& shard
     options.threads = std::clamp<std::size_t>(memory_bytes / (256 * limits::mib), 1, cores);
     options.shard = [&shard, &catalog] {
         const bool has_time = shard.can_read() && shard.backlog_bytes() < limits::apply_queue_bytes_max / 2;
-        return query::CompactorOptions::Shard{
-            has_time,          shard.visible(), shard.checkpointed(), shard.format(), shard.plain_logged_bytes(),
-            catalog.snapshot()};
+        return query::CompactorOptions::Shard{has_time, shard.visible(), shard.checkpointed(),
+                                              shard.plain_logged_bytes(), catalog.snapshot()};
     };
     auto compactor = query::Compactor::make(std::move(options), disk, clock);
     register_compactor_metrics(metrics, compactor->counters());

@@ -9,6 +9,7 @@
 #include "apply/flows/build.h"
 #include "apply/ids/dedup_ids.h"
 #include "base/check.h"
+#include "base/format_rules.h"
 #include "base/limits.h"
 #include "definitions/archive_objects.h"
 #include "definitions/kept_offsets.h"
@@ -139,7 +140,7 @@ Status Applier::apply(log::Committed&& committed) {
         checkpoints_.add_log_bytes(bytes ? bytes->size() : committed.buffer->bytes);
         held_.push_back(bytes ? std::shared_ptr<const void>(std::move(bytes)) : std::move(committed.buffer));
     }
-    if (present_.format >= Format::v4) position_.add_to_history(committed.is_command);
+    if (present_.format >= since::log_history) position_.add_to_history(committed.is_command);
     if (is_new_term && recovered_ && outputs_.term_began) {  // in line with the answers to statements
         const log::ControlDone tell = [this, term = applied_term()](LogIndex, const Status&) {
             outputs_.term_began(term);
@@ -304,7 +305,7 @@ void Applier::stop_view(View& view, const std::string& why) {
 
 void Applier::set_stopped(View& view, const std::string& why) {
     view.state = FlowState::stopped(why);
-    if (present_.format >= Format::v6) {
+    if (present_.format >= since::stop_times) {
         // How far the log is when a build stops differs between replicas.
         view.state.stopped_ms = view.build ? view.created_at_ms : last_append_ms();
         // A view of tables or views has no Build: it reads all their rows in the entry that creates it.
@@ -416,7 +417,7 @@ Status Applier::apply_retain(const log::Retain& proposed) {
         if (retain.is_for_disk) disk_cuts_->note_cut(stream, p, offset);
         for (const log::SegmentState& segment : log.state().segments)
             if (segment.base_offset < offset) purge_->note_expired(segment.last_append_ms);
-        if (p != dead_letter_partition && format() >= Format::v5) stream.note_removal(log, offset);
+        if (p != dead_letter_partition && format() >= since::removal_times) stream.note_removal(log, offset);
         unlink_later(log.advance_start(offset), false);
         stream.touched_partitions.insert(p);
         drop_late_rows(stream, p, log.start_offset());
@@ -708,17 +709,13 @@ StreamFacts Applier::facts_of(const Stream& stream, bool with_recent) const {
     facts.key_version = stream.key_version;
     facts.uses_lz4 = stream.allows_lz4 && !sql::asks_for_zstd(stream.def->schema);
     facts.awaits_ids = stream.id_change.is_pending();
-    bool can_cut = false;
     for (const auto& partition : stream.partitions) {
         facts.end_offsets.push_back(partition->end_offset());
         const std::vector<log::SegmentState> segments = partition->state().stated_segments();
         facts.bytes += static_cast<std::int64_t>(log::plain_bytes_of(segments));
         if (!segments.empty())
             facts.oldest_append_ms = std::min(facts.oldest_append_ms, segments.front().last_append_ms);
-        can_cut = can_cut || segments.size() > 1;
     }
-    // Before format 6, MAX keeps the last segment also on a full disk: without another there is nothing to ask for.
-    if (!can_cut && format() < Format::v6) facts.bytes = 0;
     facts.dead_end_offset = stream.dead->end_offset();
     facts.dead_bytes = log::plain_bytes_of(stream.dead->state().segments);
     const std::vector<log::SegmentState> dead = stream.dead->state().stated_segments();

@@ -7,6 +7,7 @@
 #include "apply/flows/build.h"
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "base/format_rules.h"
 #include "definitions/tables.h"
 #include "durable/field_sampler.h"
 #include "os/thread.h"
@@ -179,7 +180,7 @@ Status Applier::write_stream_rows(Stream& stream) {
                                          rewrites.expired.index.value));
     }
     const auto lacks_offsets = [](const auto& log) { return log->start_offset() > 0 || log->state().gaps_below() > 0; };
-    if (format() >= Format::v7 && std::ranges::any_of(stream.partitions, lacks_offsets)) {
+    if (format() >= since::lost_offsets && std::ranges::any_of(stream.partitions, lacks_offsets)) {
         const bool has_deletions = std::ranges::any_of(stream.partitions, [](const auto& log) {
             return log->rewrites().sealed_below > log->rewrites().compacted_below;
         });

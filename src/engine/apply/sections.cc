@@ -7,6 +7,7 @@
 #include "apply/flows/flows.h"
 #include "apply/ids/dedup_ids.h"
 #include "apply/undo/undo.h"
+#include "base/format_rules.h"
 #include "base/limits.h"
 #include "definitions/registry.h"
 #include "definitions/resent.h"
@@ -35,7 +36,7 @@ class Applier::Sections {
         part_ = part;
         const bool may_redefine = may_change_definitions(section);
         TRY(std::visit(*this, section));
-        return may_redefine && self_.present_.format >= Format::v9 ? follow_customer_access() : Status();
+        return may_redefine && self_.present_.format >= since::customer_access ? follow_customer_access() : Status();
     }
 
     Status finish() {
@@ -305,15 +306,17 @@ class Applier::Sections {
 
     Status operator()(const log::RaiseFormat& raise) {
         if (raise.to <= self_.present_.format) return answer({});  // two leaders may both have proposed it
-        if (self_.present_.format < Format::v6 && raise.to >= Format::v6)
+        if (self_.present_.format < since::columns_follow_schemas && raise.to >= since::columns_follow_schemas)
             TRY(note_earlier_misfits(self_.present_, self_.objects_.snapshot(), [this](const log::ObjectPut& put) {
                 return self_.change_objects(self_.objects_.put(put, append_ms_));
             }));
-        if (self_.present_.format < Format::v6 && raise.to >= Format::v6) TRY(self_.flows_->migrate_tables());
+        if (self_.present_.format < since::stored_table_rows && raise.to >= since::stored_table_rows)
+            TRY(self_.flows_->migrate_tables());
         // Formats 7 and 8 change what a row view does at a limit, and each replica builds at its own pace. So all
         // builds must have read the earlier events before the format changes.
-        if (raise.to >= Format::v7) TRY(self_.flows_->catch_up_row_builds());
-        const bool resolves_schemas = self_.present_.format < Format::v7 && raise.to >= Format::v7;
+        if (raise.to >= since::oversized_rows) TRY(self_.flows_->catch_up_row_builds());
+        const bool resolves_schemas =
+            self_.present_.format < since::schema_resolution && raise.to >= since::schema_resolution;
         self_.present_.format = raise.to;
         for (const auto& [id, stream] : self_.streams_) {
             Status bound = resolves_schemas ? self_.bind_schemas(*stream, append_ms_, {}, true) : Status();
@@ -381,7 +384,7 @@ class Applier::Sections {
             for (const auto& partition : stream->partitions) {
                 const log::PartitionState& state = partition->state();
                 spans.push_back({has_lost_start(*stream, state) ? state.start_offset : 0, state.end_offset,
-                                 self_.present_.format >= Format::v10});
+                                 self_.present_.format >= since::skipped_offsets});
             }
             return spans;
         };

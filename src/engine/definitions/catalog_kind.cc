@@ -2,10 +2,11 @@
 
 #include "base/check.h"
 #include "base/limits.h"
+#include "binder/companions.h"
 #include "definitions/kinds/kinds.h"
 #include "definitions/stored_sql.h"
 #include "log/entry.h"
-#include "sql/settle_stream.h"
+#include "sql/relation_statements.h"
 #include "store/database.h"
 
 #include <algorithm>
@@ -33,8 +34,7 @@ const CatalogKind* find_catalog_kind(std::string_view name) {
 
 Status check_object(const CatalogKind& kind, std::string_view name, const ObjectBody& body, Format in_force) {
     CHECK(body.size() == kind.members.size());
-    if (!kind.plural.empty() || (kind.is_claimed && !sql::companion_suffix(name).empty()))
-        TRY(sql::check_new_name(name, in_force));
+    if (!kind.plural.empty() || (kind.is_claimed && !sql::companion_suffix(name).empty())) TRY(sql::check_name(name));
     for (std::size_t i = 0; i < body.size(); i++) {
         const CatalogKind::Member& member = kind.members[i];
         if (member.is_required && body[i].find_first_not_of(" \t\r\n") == std::string::npos)
@@ -55,17 +55,12 @@ Status check_object(const CatalogKind& kind, std::string_view name, const Object
             TRY(require_format(in_force, kind.members[i].since,
                                concat("a ", kind.noun, " with ", kind.members[i].name)));
     }
-    if (&kind == find_catalog_kind(log::saved_query_kind_name)) {
-        TRY(require_format_of_parameters(body, in_force));
-        TRY(require_format_of_display(body, in_force));
-    }
-    if (kind.name == "dashboard") TRY(require_format_of_dashboard(body, in_force));
     return {};
 }
 
 std::size_t stored_members(const CatalogKind& kind, const ObjectBody& body) {
     std::size_t count = body.size();
-    while (count > 0 && body[count - 1].empty() && kind.members[count - 1].since > Format::v3)
+    while (count > 0 && body[count - 1].empty() && kind.members[count - 1].is_appended)
         --count;
     return count;
 }

@@ -29,15 +29,16 @@ struct CatalogKind {
         std::string name;
         std::size_t bytes_max = 0;
         bool is_required = false;
-        bool is_json = false;       // any JSON value, stored as its text; otherwise a string
-        Format since = Format::v3;  // a value needs this format
+        bool is_json = false;          // any JSON value, stored as its text; otherwise a string
+        bool is_appended = false;      // it came later than its kind (see stored_members())
+        Format since = format_oldest;  // a value needs this format
     };
 
-    std::string name;         // as it is stored: "query"
-    std::string plural = {};  // "queries": sys.queries, /v1/queries. "": it has neither, and any name
-    std::string noun, nouns;  // for messages: "saved query", "saved queries"
-    Format since = Format::v3;
-    std::vector<Member> members;  // stored by position: add new ones at the end
+    std::string name;              // as it is stored: "query"
+    std::string plural = {};       // "queries": sys.queries, /v1/queries. "": it has neither, and any name
+    std::string noun, nouns;       // for messages: "saved query", "saved queries"
+    Format since = format_oldest;  // an object needs this format
+    std::vector<Member> members;   // stored by position: add new ones at the end, with `is_appended`
     // Of all objects of the kind. Apply enforces them, so they must be the same on all nodes of a cluster.
     std::size_t count_max = 0, bytes_max = 0;
     // What else makes a body invalid; may be null. It runs before the entry is proposed, never in apply.
@@ -55,8 +56,8 @@ const CatalogKind* find_catalog_kind(std::string_view name);  // null: there is 
 // Whether an object may be stored. `body` has one text for each member.
 // Errors: invalid_argument, too_large; recovering if it needs a newer format than `in_force`.
 Status check_object(const CatalogKind& kind, std::string_view name, const ObjectBody& body, Format in_force);
-// How many members of `body` go into the log and the checkpoint. Absent ones at the end that came after format 3 are
-// left out, because older programs refuse an object with more members than they know.
+// How many members of `body` go into the log and the checkpoint. Appended members at the end are left out if they
+// are absent, because older programs refuse an object with more members than they know.
 std::size_t stored_members(const CatalogKind& kind, const ObjectBody& body);
 Error no_object(const CatalogKind& kind, std::string_view name);  // not_found
 

@@ -12,7 +12,7 @@ struct CopyPoint {  // the last entry that a copy contains
     LogIndex index;
     Term term;
     std::int64_t append_time_ms = INT64_MIN;
-    Format format = Format::v2;  // in force there
+    Format format = format_oldest;  // in force there
 };
 
 }  // namespace weir::apply

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "base/format.h"
+#include "base/format_rules.h"
 #include "base/ids.h"
 #include "base/name_map.h"
 #include "base/result.h"
@@ -77,7 +78,7 @@ struct Definitions {
         bool dropping = false;
     };
     LogIndex index;
-    Format format = Format::v2;  // in force
+    Format format = format_oldest;  // in force
     NameMap<record::StreamPtr> streams;
     NameMap<ViewPtr> views;    // all flows
     std::vector<Loose> loose;  // those of statements under way: few
@@ -101,7 +102,7 @@ struct Definitions {
     }
     // What a flow can read under this name; null: nothing. A row view's text may have it in another letter case.
     record::StreamPtr source(std::string_view name) const {
-        const std::string declared = format >= Format::v4 ? declared_name(name) : std::string(name);
+        const std::string declared = format >= since::sources_ignore_case ? declared_name(name) : std::string(name);
         if (record::StreamPtr found = stream(declared)) return found;
         const ViewPtr found = flow(declared);
         return found != nullptr ? found->as_table : nullptr;

@@ -164,10 +164,10 @@ CatalogKinds registry_kinds() {
              .members = {registry_member("subject"),
                          registry_member("latest"),
                          registry_member("ids"),
-                         {.name = "misfits", .bytes_max = SIZE_MAX, .since = Format::v6},
-                         {.name = "changes", .bytes_max = SIZE_MAX, .since = Format::v7},
-                         {.name = "undecoded", .bytes_max = SIZE_MAX, .since = Format::v7},
-                         {.name = "adjustments", .bytes_max = SIZE_MAX, .since = Format::v7}},
+                         {.name = "misfits", .bytes_max = SIZE_MAX, .is_appended = true},
+                         {.name = "changes", .bytes_max = SIZE_MAX, .is_appended = true},
+                         {.name = "undecoded", .bytes_max = SIZE_MAX, .is_appended = true},
+                         {.name = "adjustments", .bytes_max = SIZE_MAX, .is_appended = true}},
              .count_max = limits::streams_max,
              .bytes_max = SIZE_MAX}};
 }

@@ -23,7 +23,6 @@ struct DashboardMember {
     static constexpr std::size_t title = 0, columns = 1, tiles = 2, range = 3, variables = 4, time_zone = 5;
 };
 
-// The types after `timestamp` need format 7, and `interval` needs format 9.
 enum class ParameterType : std::uint8_t { text, integer, real, boolean, timestamp, date, decimal, uuid, interval };
 constexpr auto enum_names(ParameterType /*unused*/) {
     return std::array{"TEXT", "INTEGER", "REAL", "BOOLEAN", "TIMESTAMP", "DATE", "DECIMAL", "UUID", "INTERVAL"};

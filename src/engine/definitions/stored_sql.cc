@@ -124,7 +124,7 @@ Json bindings_json(const StoredSql& object) {
 }  // namespace
 
 CatalogKind::Member binding_member() {
-    return {.name = "binding", .bytes_max = limits::mib, .is_json = true, .since = Format::v7};
+    return {.name = "binding", .bytes_max = limits::mib, .is_json = true, .is_appended = true};
 }
 
 bool is_binding(const CatalogKind::Member& member) {

@@ -66,7 +66,6 @@ CatalogKinds undo_kinds() {
                      .plural = "undos",
                      .noun = "undo",
                      .nouns = "undos",
-                     .since = Format::v6,
                      .members = {},
                      .count_max = 2'000,
                      .bytes_max = 16 * limits::mib};

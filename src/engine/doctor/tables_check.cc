@@ -1,5 +1,6 @@
 #include "doctor/tables_check.h"
 
+#include "base/format_rules.h"
 #include "dedup/known_ids.h"
 #include "definitions/tables.h"
 #include "doctor/recompute.h"
@@ -164,9 +165,9 @@ class Comparison {
         return table;
     }
     Result<WantedTable> catalog_objects() const {
-        const bool in_format2 = records_.applied.format == Format::v2;
+        const bool has_objects = records_.applied.format >= since::catalog_objects;
         WantedTable table{"_queries", {"name", "created_at", "updated_at", "sql", "description"}};
-        if (!in_format2) {
+        if (has_objects) {
             table = {"_catalog_objects", {"kind", "name", "created_at", "updated_at"}, 2};
             for (std::size_t i = 0; i < CatalogKind::members_max; i++)
                 table.columns.push_back(concat("m", i));
@@ -175,9 +176,9 @@ class Comparison {
         for (const auto& [name, object] : stored) {
             Fields values{field(object->created_at_ms), field(object->updated_at_ms)};
             for (const std::string& member : object->body)
-                values.push_back(member.empty() && !in_format2 ? "NULL" : field(member));
+                values.push_back(member.empty() && has_objects ? "NULL" : field(member));
             values.resize(table.columns.size() - table.keys, "NULL");
-            table.rows[in_format2 ? fields_of(name.second) : fields_of(name.first, name.second)] = values;
+            table.rows[has_objects ? fields_of(name.first, name.second) : fields_of(name.second)] = values;
         }
         return table;
     }

@@ -43,7 +43,7 @@ struct AppliedRecord {
     std::string engine;                     // SQLite's version: what expressions mean is part of the replicated state
     std::int64_t after_gap_ms = INT64_MIN;  // the last append that came limits::append_gap_ms after the one before
     std::vector<log::Leap> leaps = {};      // of append time, oldest first
-    Format format = Format::v2;
+    Format format = format_oldest;
     log::History history = {};  // from format 4 on
     log::Leaps leaps_followed() const { return log::followed(leaps, append_time_ms); }
     std::string encode() const;

@@ -1,6 +1,7 @@
 #include "durable/object_store.h"
 
 #include "base/check.h"
+#include "base/format_rules.h"
 #include "base/limits.h"
 #include "base/wire.h"
 #include "definitions/stored_sql.h"
@@ -13,7 +14,7 @@
 namespace weir::apply {
 namespace {
 
-constexpr char object_prefix = 'k', format2_prefix = 'q';
+constexpr char object_prefix = 'k', apart_prefix = 'q';
 
 // The kind of an object that has so many members. Errors: corrupt.
 Result<const CatalogKind*> known_kind(std::string_view name, std::size_t members) {
@@ -23,33 +24,32 @@ Result<const CatalogKind*> known_kind(std::string_view name, std::size_t members
                       " was written by a newer version: upgrade Weirhouse on this node");
 }
 
-std::string encode_object(const CatalogKind& kind, const CatalogObject& object, bool in_format2) {
+std::string encode_object(const CatalogKind& kind, const CatalogObject& object, bool is_apart) {
     std::string bytes;
     WireWriter out(bytes);
-    for (std::size_t i = 0; in_format2 && i < log::saved_query_members; i++)
+    for (std::size_t i = 0; is_apart && i < log::saved_query_members; i++)
         out.bytes(object.body[i]);
     out.i64(object.created_at_ms);
     out.i64(object.updated_at_ms);
-    for (std::size_t i = 0; !in_format2 && i < stored_members(kind, object.body); i++)
+    for (std::size_t i = 0; !is_apart && i < stored_members(kind, object.body); i++)
         out.bytes(object.body[i]);
     return bytes;
 }
 
 // `object` null: deletes the row.
-Status write_object_row(store::Database& database, const ObjectName& name, const CatalogObject* object,
-                        bool in_format2) {
+Status write_object_row(store::Database& database, const ObjectName& name, const CatalogObject* object, bool is_apart) {
     // All four number their parameters alike: kind, name, created_at, updated_at, members.
     if (object == nullptr) {
-        return database.run(in_format2 ? "DELETE FROM _queries WHERE name = ?2"
-                                       : "DELETE FROM _catalog_objects WHERE kind = ?1 AND name = ?2",
+        return database.run(is_apart ? "DELETE FROM _queries WHERE name = ?2"
+                                     : "DELETE FROM _catalog_objects WHERE kind = ?1 AND name = ?2",
                             name.first, name.second);
     }
     const auto put = TRY(database.prepare(
-        in_format2
+        is_apart
             ? "INSERT OR REPLACE INTO _queries VALUES (?2, ?5, ?6, ?3, ?4)"
             : "INSERT OR REPLACE INTO _catalog_objects VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12)"));
-    for (std::size_t i = 0; i < (in_format2 ? log::saved_query_members : object->body.size()); i++) {
-        if (object->body[i].empty() && !in_format2) continue;  // NULL, like members that are added later
+    for (std::size_t i = 0; i < (is_apart ? log::saved_query_members : object->body.size()); i++) {
+        if (object->body[i].empty() && !is_apart) continue;  // NULL, like members that are added later
         put->bind(5 + static_cast<int>(i), store::Value::of(object->body[i]));
     }
     return put->run(name.first, name.second, object->created_at_ms, object->updated_at_ms);
@@ -66,20 +66,20 @@ std::size_t object_bytes(const ObjectName& name, const ObjectBody& body) {
 }
 
 Result<NamedObject> decode_object(std::string_view key, std::string_view value) {
-    const bool in_format2 = key.starts_with(format2_prefix);
-    const std::size_t kind_end = in_format2 ? 0 : key.find('\0');
+    const bool is_apart = key.starts_with(apart_prefix);
+    const std::size_t kind_end = is_apart ? 0 : key.find('\0');
     CatalogObject object;
     WireReader in(value);
-    for (std::size_t i = 0; in_format2 && i < log::saved_query_members; i++)
+    for (std::size_t i = 0; is_apart && i < log::saved_query_members; i++)
         object.body.emplace_back(in.bytes());
     object.created_at_ms = in.i64();
     object.updated_at_ms = in.i64();
-    while (!in_format2 && in.ok() && !in.at_end() && object.body.size() < CatalogKind::members_max)
+    while (!is_apart && in.ok() && !in.at_end() && object.body.size() < CatalogKind::members_max)
         object.body.emplace_back(in.bytes());
     if (!in.ok() || !in.at_end() || kind_end == std::string_view::npos)
         return Error{Errc::corrupt, "a catalog object's record in the checkpoint is malformed"};
     const CatalogKind* kind =
-        TRY(known_kind(in_format2 ? log::saved_query_kind_name : key.substr(1, kind_end - 1), object.body.size()));
+        TRY(known_kind(is_apart ? log::saved_query_kind_name : key.substr(1, kind_end - 1), object.body.size()));
     object.body.resize(kind->members.size());
     return NamedObject(ObjectName(kind->name, key.substr(kind_end + 1)),
                        std::make_shared<const CatalogObject>(std::move(object)));
@@ -91,7 +91,7 @@ Result<ObjectMap> read_objects(stream::StateReader& state) {
         objects.put(TRY(decode_object(key, value)));
         return {};
     };
-    for (const char prefix : {object_prefix, format2_prefix})
+    for (const char prefix : {object_prefix, apart_prefix})
         TRY(scan_state(state, std::string(1, prefix), add));
     return objects;
 }
@@ -163,28 +163,28 @@ Result<RowWrite> ObjectStore::drop(const log::ObjectDrop& section) {
     return changed(name);
 }
 
-bool ObjectStore::is_in_format2(const ObjectName& name) const {
-    return format_ == Format::v2 && name.first == log::saved_query_kind_name;
+bool ObjectStore::is_stored_apart(const ObjectName& name) const {
+    return format_ < since::catalog_objects && name.first == log::saved_query_kind_name;
 }
 
 RowWrite ObjectStore::changed(const ObjectName& name) {
     snapshot_.reset();
     changed_.insert(name);
     const auto at = objects_.find(name);
-    return [name, object = at == objects_.end() ? nullptr : at->second, in_format2 = is_in_format2(name)](
-               store::Database& database) { return write_object_row(database, name, object.get(), in_format2); };
+    return [name, object = at == objects_.end() ? nullptr : at->second, is_apart = is_stored_apart(name)](
+               store::Database& database) { return write_object_row(database, name, object.get(), is_apart); };
 }
 
 RowWrite ObjectStore::raise_format(Format to) {
     CHECK(to > format_);
-    if (format_ != Format::v2) {  // only that format keeps saved queries in a place of their own
+    if (format_ >= since::catalog_objects) {  // only the oldest format keeps saved queries in a place of their own
         format_ = to;
         return [](store::Database&) { return Status(); };
     }
     for (const auto& [name, object] : objects_)
         changed_.insert(name);
     for (const ObjectName& name : changed_)  // also those that were dropped since the last checkpoint
-        if (is_in_format2(name)) moved_keys_.push_back(format2_prefix + name.second);
+        if (is_stored_apart(name)) moved_keys_.push_back(apart_prefix + name.second);
     format_ = to;
     return [](store::Database& database) {
         return database.exec("INSERT INTO _catalog_objects(kind, name, created_at, updated_at, m0, m1) SELECT " +
@@ -198,11 +198,11 @@ Status ObjectStore::collect(stream::StateChanges& changes) {
     for (std::string& key : std::exchange(moved_keys_, {}))
         TRY(changes.add({std::move(key), std::nullopt}));
     for (const ObjectName& name : std::exchange(changed_, {})) {
-        const bool in_format2 = is_in_format2(name);
-        stream::StateChange change{in_format2 ? format2_prefix + name.second
-                                              : object_prefix + name.first + '\0' + name.second};
+        const bool is_apart = is_stored_apart(name);
+        stream::StateChange change{is_apart ? apart_prefix + name.second
+                                            : object_prefix + name.first + '\0' + name.second};
         if (const auto at = objects_.find(name); at != objects_.end())
-            change.value = encode_object(*TRY(known_kind(name.first, 0)), *at->second, in_format2);
+            change.value = encode_object(*TRY(known_kind(name.first, 0)), *at->second, is_apart);
         TRY(changes.add(std::move(change)));
     }
     return {};

@@ -56,14 +56,14 @@ class ObjectStore {
     std::shared_ptr<const ObjectMap> snapshot();
 
   private:
-    bool is_in_format2(const ObjectName& name) const;
+    bool is_stored_apart(const ObjectName& name) const;
     RowWrite changed(const ObjectName& name);
 
     struct Total {
         std::size_t count = 0, bytes = 0;
     };
 
-    Format format_ = Format::v2;
+    Format format_ = format_oldest;
     ObjectMap objects_;
     bool has_replaced_ = false;
     std::map<std::string, Total> totals_;        // by kind

@@ -1,6 +1,7 @@
 #include "durable/view_database.h"
 
 #include "base/check.h"
+#include "base/format_rules.h"
 #include "base/limits.h"
 #include "base/wire.h"
 #include "definitions/resent.h"
@@ -177,8 +178,8 @@ Status ViewDatabase::rewrite(std::uint64_t free_bytes, Format in_force) {
     while (TRY(listed->step()))
         append_all(triggers, listed->column(0).text, ';');
     listed.reset();
-    Status done =
-        in_force >= Format::v7 ? connection_->rewrite_for_erasure(free_bytes) : connection_->rewrite(free_bytes);
+    Status done = in_force >= since::shrinking_views ? connection_->rewrite_for_erasure(free_bytes)
+                                                     : connection_->rewrite(free_bytes);
     // Only `corrupt` stops the callers. Without its triggers, a copy of wide rows would miss changes.
     if (const Status restored = exec(triggers); !restored) return Error{Errc::corrupt, restored.error().detail};
     return done;
@@ -201,9 +202,9 @@ Status ViewDatabase::truncate_log_at_start() {
 }
 
 Status ViewDatabase::upgrade_file(Format in_force) {
-    if (in_force <= tried_format_) return {};
+    if (in_force < since::page_checksums || in_force <= tried_format_) return {};
     tried_format_ = in_force;
-    if (in_force >= Format::v7 ? connection_->can_shrink() : connection_->has_checksums()) return {};
+    if (in_force >= since::shrinking_views ? connection_->can_shrink() : connection_->has_checksums()) return {};
     const std::uint64_t free_bytes = TRY(disk_.free_bytes(options_.dir));
     Status added = rewrite(free_bytes - std::min(free_bytes, limits::disk_reserve_bytes), in_force);
     if (added || added.error().code == Errc::corrupt) return added;

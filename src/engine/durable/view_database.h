@@ -112,7 +112,7 @@ class ViewDatabase {
     std::uint64_t file_bytes_at_start_ = 0, log_bytes_ = 0;
     TableUndo undo_{*this};
     bool in_transaction_ = false, is_reading_ = false;
-    Format tried_format_ = Format::v3;  // by upgrade_file()
+    Format tried_format_ = format_oldest;  // by upgrade_file()
     bool has_dropped_ = false;
     bool log_copy_waits_ = false;
     bool holds_readers_ = false;

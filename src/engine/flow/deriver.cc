@@ -171,8 +171,9 @@ class Projection {
         for (const std::size_t end : ends_) {
             if (!times_.empty()) timed.timestamp_ms = times_[next_time++].value_or(0);
             const std::string_view event = std::string_view(events_).substr(begin, end - begin);
-            TRY(event.empty() ? log.add(plan_.first_partition + partition, origin, origin.value, origin.reader)
-                              : log.add(plan_.first_partition + partition, timed, event, record::ReaderVersion::third));
+            TRY(event.empty()
+                    ? log.add(plan_.first_partition + partition, origin, origin.value, origin.reader)
+                    : log.add(plan_.first_partition + partition, timed, event, record::ReaderVersion::strict));
             begin = end;
         }
         events_.clear();

@@ -57,7 +57,7 @@ class DerivedLog {
   private:
     struct Open {
         record::BatchBuilder builder;
-        record::ReaderVersion reader = record::ReaderVersion::first;
+        record::ReaderVersion reader = record::ReaderVersion::plain;
     };
     Status end_batch(PartitionNo partition, Open& open);
     Status count_bytes(std::size_t bytes);

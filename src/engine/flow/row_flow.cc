@@ -1,5 +1,6 @@
 #include "flow/row_flow.h"
 
+#include "base/semantics_rules.h"
 #include "base/wire.h"
 #include "flow/steps/row_join.h"
 #include "os/thread.h"
@@ -31,7 +32,7 @@ Result<std::unique_ptr<RowFlow>> RowFlow::open(sql::RowPlan plan, stream::Timeli
         std::ranges::copy(step.plan.right_schema.columns, std::back_inserter(schema.columns));
         const auto compile = [&schema](const std::vector<std::string>& sql) {
             return store::Expression::compile(schema, sql, store::Use::again, {.batch_bytes = 16 * limits::mib},
-                                              store::Semantics::ninth);
+                                              semantics_newest);
         };
         std::vector<std::string> computed;
         for (const sql::RowTerm& term : step.plan.terms)

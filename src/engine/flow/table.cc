@@ -1,5 +1,6 @@
 #include "flow/table.h"
 
+#include "base/format_rules.h"
 #include "base/limits.h"
 #include "base/reason.h"
 #include "base/wire.h"
@@ -554,7 +555,7 @@ Status Table::rewrite_rows(record::StreamPtr changes, const record::StreamPtr& t
         converted = item.substr(0, item_head_bytes);
         return converter.convert(cells_of(item), converted) ? Status() : malformed_row();
     };
-    if (stored_ && in_force >= Format::v7 && converter.only_adds_defaults() &&
+    if (stored_ && in_force >= since::tables_altered_in_place && converter.only_adds_defaults() &&
         TRY(stored_->alter_in_place(changes_, convert)))
         return {};
     if (stored_) return stored_->rewrite(changes_, convert);

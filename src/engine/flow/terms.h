@@ -3,6 +3,7 @@
 
 #include "base/limits.h"
 #include "base/result.h"
+#include "base/semantics_rules.h"
 #include "record/columns.h"
 #include "store/expression.h"
 #include "stream/aggregation.h"
@@ -33,7 +34,7 @@ class Terms {
         }
         if (expressions.empty()) return {};
         expression_ = TRY(store::Expression::compile(schema, expressions, store::Use::again,
-                                                     {.batch_bytes = 16 * limits::mib}, store::Semantics::ninth));
+                                                     {.batch_bytes = 16 * limits::mib}, semantics_newest));
         return {};
     }
     // One term, which is 1 where the condition holds and else 0. An empty condition makes none.

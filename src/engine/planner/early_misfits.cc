@@ -1,5 +1,6 @@
 #include "planner/early_misfits.h"
 
+#include "base/format_rules.h"
 #include "definitions/stored_stream.h"
 #include "planner/schema_changes.h"
 #include "sql/column_paths.h"
@@ -198,7 +199,8 @@ Status note_earlier_misfits(const Definitions& present, const std::shared_ptr<co
              Subject::of(TRY(find({subject_kind_name, binding.subject})).get()).versions) {
             const auto bound = std::ranges::find(binding.versions, version.id, &StreamBinding::Version::id);
             if (bound == binding.versions.end()) continue;
-            change = {version.version, TRY(fields_of_version(find, version.id, bound->mapping, Format::v6)),
+            change = {version.version,
+                      TRY(fields_of_version(find, version.id, bound->mapping, since::columns_follow_schemas)),
                       std::move(change.fields)};
             add_misfits(stream.schema, change, blank, binding.misfits);
         }

@@ -2,6 +2,7 @@
 
 #include "base/limits.h"
 #include "base/reason.h"
+#include "base/semantics_rules.h"
 #include "binder/rewrite.h"
 #include "binder/search.h"
 #include "binder/tokens.h"
@@ -47,7 +48,8 @@ void add_once(std::vector<record::StreamPtr>& all, const record::StreamPtr& one)
 
 Status check_joined_view(const Join& join, const record::Stream& table, int semantics) {
     if (!table.view) return {};
-    if (semantics < 4) return refusal_at(join.position, "a join with a view needs SEMANTICS 4");
+    if (semantics < since::joins_with_views)
+        return refusal_at(join.position, needs_semantics("a join with a view", since::joins_with_views));
     if (table.primary_key.empty()) {
         return refusal_at(join.position, "a stream joins a view by its key, and " + table.name +
                                              " has only one row: give it a GROUP BY, and join on that");
@@ -62,8 +64,7 @@ Status check_joined_view(const Join& join, const record::Stream& table, int sema
 
 Result<FlowPlan> plan_row_view(const sql::CreateView& statement, const sql::FindStream& find) {
     FlowPlan plan;
-    const auto semantics =
-        static_cast<store::Semantics>(statement.semantics == 0 ? sql::view_semantics : statement.semantics);
+    const int semantics = statement.semantics == 0 ? semantics_newest : statement.semantics;
     sql::RowPlan& rows = plan.rows.emplace(
         TRY(sql::plan_rows(statement, find, [semantics](const record::Schema& schema, const std::string& sql) {
             return store::check_constants(schema, sql, store::Use::again, semantics);
@@ -71,7 +72,8 @@ Result<FlowPlan> plan_row_view(const sql::CreateView& statement, const sql::Find
     for (sql::RowStep& step : rows.steps) {
         if (step.source == nullptr) continue;
         add_once(step.source->is_table() ? plan.followed : plan.inputs, step.source);
-        step.gets_old_rows = statement.semantics >= 7 && step.source->is_table() && !step.source->view;
+        step.gets_old_rows =
+            statement.semantics >= since::tables_give_old_rows && step.source->is_table() && !step.source->view;
     }
     if (statement.is_refreshed()) {
         std::vector<record::StreamPtr>& queried = plan.queried.emplace();
@@ -196,8 +198,9 @@ class FlowPlanner {
         TRY(check_joined_view(join, table, expressions_.semantics()));
         const record::Column& last_key = table.schema.columns[static_cast<std::size_t>(table.primary_key.back())];
         const bool is_by_time = last_key.written_type() == record::ColumnType::timestamp;
-        if (join.is_asof && !is_by_time && expressions_.semantics() < 4)
-            return refusal_at(join.position, "ASOF on a key that is no TIMESTAMP needs SEMANTICS 4");
+        if (join.is_asof && !is_by_time && expressions_.semantics() < since::joins_with_views)
+            return refusal_at(join.position,
+                              needs_semantics("ASOF on a key that is no TIMESTAMP", since::joins_with_views));
         if (join.is_asof && last_key.type == record::ColumnType::json) {
             return refusal_at(join.position, "ASOF needs a PRIMARY KEY that ends in a column with an order, and ",
                               last_key.name, " is ", last_key.declared_type(), ": CAST it in the definition of ",
@@ -232,7 +235,7 @@ class FlowPlanner {
                                   last_key.name + " is a BLOB, and this is none: for an address, write inet(x)");
             }
             sql::KeyLookUp look_up{given->right, given->op == "<"};
-            if (expressions_.semantics() >= 5) {
+            if (expressions_.semantics() >= since::joins_convert_keys) {
                 const record::Column& own = row_.schema().columns[column];
                 look_up = sql::key_look_up(given->right, expressions_.type_of(given->right.sql, shape_), given->op,
                                            own.name, sql::shape_type(own));
@@ -301,7 +304,7 @@ Status plan_projection(const sql::CreateStream& statement, const sql::FlowQuery&
     projection.columns = statement.schema.columns;
     if (!statement.query->event_time.sql.empty()) projection.time_column = statement.schema.event_time;
     projection.future_allowed_ms = statement.schema.future_allowed_ms();
-    projection.checks_integers = expressions.semantics() >= 4;
+    projection.checks_integers = expressions.semantics() >= since::checked_integers;
     projection.is_token.resize(projection.columns.size());
     if (query.is_from_topic) return plan_from_topic(query, row, projection);
     for (std::size_t c = 0; c < std::min(query.items.size(), projection.columns.size()); ++c)
@@ -351,7 +354,7 @@ record::Column item_column(const std::string& name, const sql::Placed& bound, in
     record::Column column = sql::member_column(name, std::nullopt);
     if (plain >= 0) {
         types::copy_type(column, row.schema().columns[static_cast<std::size_t>(plain)]);
-    } else if (query.semantics < 4) {
+    } else if (query.semantics < since::typed_expressions) {
         column = sql::member_column(name, sql::computed_type(bound.sql, row.schema()));
     } else {
         sql::FlowExpressions expressions(query.semantics, query.printed);
@@ -627,7 +630,8 @@ Result<sql::CreateStream> settled_as(int semantics, sql::CreateStream statement,
     const bool replaces = present != nullptr && present->query;
     query.semantics = semantics;
     // The expressions that stay keep their meaning, also those of an earlier SEMANTICS.
-    query.printed = replaces && semantics >= 4 ? TRY(plan_flow(*present, find)).printed : std::vector<sql::Printed>();
+    query.printed = replaces && semantics >= since::printed_expressions ? TRY(plan_flow(*present, find)).printed
+                                                                        : std::vector<sql::Printed>();
     if (replaces && query.is_from_topic && present->query->is_from_topic && sent.schema.columns.empty())
         query.items = extended_topic_items(*present, TRY(source_of(query, find))->schema);
     record::Stream source = TRY(settle_selects(statement, find));
@@ -637,7 +641,7 @@ Result<sql::CreateStream> settled_as(int semantics, sql::CreateStream statement,
     }
     // A compacted topic is kept for ever, but nothing compacts the table's changes.
     if (query.is_from_topic) source.retain_ms = std::min(source.retain_ms, sql::CreateStream().retain_ms);
-    if (replaces && semantics >= 4 && (statement.is_table || !query.is_whole_event()))
+    if (replaces && semantics >= since::typed_expressions && (statement.is_table || !query.is_whole_event()))
         keep_column_types(statement, *present);
     statement.check_places.clear();
     statement.default_places.clear();
@@ -665,7 +669,7 @@ Result<sql::CreateStream> settled_as(int semantics, sql::CreateStream statement,
         statement.schema.revision = present->schema.revision + (grows ? 1 : 0);
     }
     TRY(plan_flow(statement, find));
-    if (semantics >= 4) {  // by the text that apply will read
+    if (semantics >= since::printed_expressions) {  // by the text that apply will read
         query.printed = TRY(plan_flow(TRY(sql::parse_as<sql::CreateStream>(sql::canonical(statement))), find)).printed;
     }
     TRY(sql::check_length(sql::canonical(statement), "with its columns written out"));
@@ -692,7 +696,7 @@ Result<FlowPlan> plan_flow(const sql::CreateStream& statement, const sql::FindSt
     plan.inputs.push_back(TRY(source_of(query, wider)));
     const record::Schema& source = plan.inputs[0]->schema;
     sql::JoinedRow row = TRY(sql::JoinedRow::make(query.stream, source, query.alias, query.joins, wider));
-    sql::FlowExpressions expressions(std::max(query.semantics, 3), query.printed);
+    sql::FlowExpressions expressions(std::max(query.semantics, since::derived_streams), query.printed);
     plan.over = TRY(plan_over(query, row, expressions));
     TRY(plan_projection(statement, query, row, plan, expressions));
     PartitionNo partitions = source.partitions;
@@ -766,9 +770,9 @@ bool needs_steps(const record::Stream& stream, sql::CreateView view, const sql::
     const sql::ViewWindow& window = view.window;
     if (view.lateness_ms || view.keep_ms >= 0 || view.emit != sql::EmitMode::changes || view.emit_every_ms > 0 ||
         view.from_now || view.keeps_history || window.offset_ms || !window.zone.empty() ||
-        (view.semantics != 0 && view.semantics < 7 && !view.is_semantics_implied))
+        (view.semantics != 0 && view.semantics < since::row_views_by_need && !view.is_semantics_implied))
         return false;
-    sql::settle(view, sql::view_semantics);
+    sql::settle(view, semantics_newest);
     const Result<FlowPlan> grouping = plan_flow(stream, view, find);
     if (grouping || (view.joins.empty() && (grouping.error().reason != Reason::no_such_column || window.size > 0)))
         return false;
@@ -777,7 +781,7 @@ bool needs_steps(const record::Stream& stream, sql::CreateView view, const sql::
 }
 
 Status check_decimal_sources(int semantics, const std::vector<sql::ColumnRead>& reads, const sql::FindStream& find) {
-    if (semantics == 0 || semantics >= 5) return {};
+    if (semantics == 0 || semantics >= since::exact_types) return {};
     for (const sql::ColumnRead& read : reads) {
         const record::StreamPtr source = find(read.table);
         const int column = source == nullptr ? -1 : source->schema.column(read.column);
@@ -785,7 +789,7 @@ Status check_decimal_sources(int semantics, const std::vector<sql::ColumnRead>& 
             return refusal_at(
                 -1, "column ", read.column, " of ", read.table, " is a ",
                 source->schema.columns[static_cast<std::size_t>(column)].is_exact() ? "DECIMAL" : "TIMESTAMP(6)",
-                ", which needs SEMANTICS 5: leave SEMANTICS out");
+                needs_semantics(", which", since::exact_types), ": leave SEMANTICS out");
     }
     return {};
 }
@@ -795,30 +799,18 @@ Result<sql::CreateStream> settle_flow(const sql::CreateStream& statement, const 
     sql::CreateStream flow = statement;
     if (flow.query) TRY(sql::name_event_times(*flow.query, find));
     const int needed = flow.query->semantics, said = flow.query->is_semantics_implied ? 0 : needed;
-    if (needed >= 4) TRY(sql::require_semantics(in_force, needed));
+    TRY(require_semantics(in_force, needed));
     if (said != 0 && !flow.query->is_from_topic)  // that only copies
         TRY(check_decimal_sources(said, TRY(sql::flow_reads(*flow.query, find)), find));
-    if (flow.query->is_from_topic) {
-        sql::CreateStream table = TRY(settled_as(said, flow, present, find));
-        if (!is_record_part(table.query->items.back()))
-            TRY(require_format(in_force, Format::v6, "a new column of a table FROM TOPIC"));
-        return table;
-    }
-    if (said != 0) return settled_as(said, flow, present, find);
-    const int newest = std::max(sql::newest_semantics(in_force), 3);
-    const int before = present != nullptr && present->query ? std::max(present->query->semantics, 3) : newest;
+    if (said != 0 || flow.query->is_from_topic) return settled_as(said, flow, present, find);
+    const int newest = newest_semantics(in_force);
+    const int before =
+        present != nullptr && present->query ? std::max(present->query->semantics, since::derived_streams) : newest;
     if (before < newest && before >= needed) {  // a statement that has not changed keeps its rules
         auto same = settled_as(before, flow, present, find);
         if (same && sql::query_text(*same.value().query) == sql::query_text(*present->query)) return same;
     }
-    auto settled = settled_as(newest, flow, present, find);
-    if (!settled && newest >= 4 && in_force < Format::v7 &&
-        settled_as(sql::newest_semantics(Format::v7), flow, present, find))
-        TRY(require_format(in_force, Format::v7, "a function of this statement"));
-    if (settled || newest >= 4) return settled;
-    auto later = settled_as(4, flow, present, find);
-    if (later) TRY(require_format(in_force, Format::v4, "a function or an operator of this statement"));
-    return later;
+    return settled_as(newest, flow, present, find);
 }
 
 }  // namespace weir::apply

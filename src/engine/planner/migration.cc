@@ -2,6 +2,7 @@
 
 #include "base/ascii.h"
 #include "base/crc32c.h"
+#include "base/semantics_rules.h"
 #include "base/text.h"
 #include "binder/tokens.h"
 #include "definitions/stored_stream.h"
@@ -120,7 +121,8 @@ class MigrationPlanner {
                                 &record::Column::stored_type))
             return Error{Errc::conflict, "its own columns would need other types"};
         next.query->printed.clear();
-        if (next.query->semantics < 4) return Error{Errc::conflict, "it keeps the rules of an earlier version"};
+        if (next.query->semantics < since::printed_expressions)
+            return Error{Errc::conflict, "it keeps the rules of an earlier version"};
         next.query->printed = TRY(plan_flow(next, after_)).printed;
         return sql::definition(std::move(next));
     }

@@ -1,5 +1,6 @@
 #include "planner/read_columns.h"
 
+#include "base/semantics_rules.h"
 #include "store/expression.h"
 
 #include <string>
@@ -18,8 +19,7 @@ void add_terms(const record::Schema& schema, const std::string& condition, const
         if (input.column < 0 && !input.sql.empty()) expressions.push_back(input.sql);
     }
     if (expressions.empty()) return;
-    const auto compiled =
-        store::Expression::compile(schema, expressions, store::Use::again, {}, store::Semantics::ninth);
+    const auto compiled = store::Expression::compile(schema, expressions, store::Use::again, {}, semantics_newest);
     for (std::size_t c = 0; c < schema.columns.size(); ++c)
         if (!compiled || compiled.value()->columns_used()[c]) read.insert(c);
 }

@@ -1,6 +1,7 @@
 #include "planner/replace_view.h"
 
 #include "base/ascii.h"
+#include "base/format_rules.h"
 #include "base/text.h"
 #include "binder/tokens.h"
 #include "definitions/stored_stream.h"
@@ -219,10 +220,10 @@ Status check_chains(const std::vector<ViewPtr>& flows, const ViewDefinition& old
     return {};
 }
 
-// Nodes of format 5 compare only the tokens, and all nodes must refuse the same entries.
+// An older format compares only the tokens, and a replay must refuse the same entries.
 bool has_same_groups(const sql::CreateView& before, const sql::CreateView& next, Format in_force) {
     return sql::group_tokens(before) == sql::group_tokens(next) ||
-           (in_force >= Format::v6 && sql::has_same_group_terms(before, next));
+           (in_force >= since::history_by_meaning && sql::has_same_group_terms(before, next));
 }
 
 bool has_same_windows(const sql::CreateView& before, const sql::CreateView& next) {
@@ -239,7 +240,7 @@ Status check_rollup(const ViewDefinition& reader, const ViewDefinition& old, con
     const sql::CreateView before = TRY(sql::stored_view(old.statement));
     if (before.is_row_view)
         return make_error(Errc::conflict, "is a rollup of this rollup, so it cannot follow: drop it first");
-    const bool may_be_read = in_force >= Format::v6 || same_text(before.stream, next.stream);
+    const bool may_be_read = in_force >= since::history_by_meaning || same_text(before.stream, next.stream);
     if (may_be_read && has_same_windows(before, next) && has_same_groups(before, next, in_force)) return {};
     return make_error(Errc::conflict, "has its own KEEP, so the new view must also read FROM ",
                       sql::source_text(before), ", with the same GROUP BY");
@@ -279,16 +280,14 @@ Status check_same_windows(const ViewDefinition& old, const sql::CreateView& next
     if (next.revision > 0) return check_same_buckets(old, before, next);
     const sql::WindowKind kind = before.window.kind;
     if (before.is_row_view || (kind != sql::WindowKind::tumble && kind != sql::WindowKind::hop))
-        return refusal("it needs a view that groups a stream by TUMBLE or HOP",
-                       in_force < Format::v6 ? "" : ", or by time_bucket() of its EVENT TIME",
-                       ". Leave it out, or use FROM RETAINED",
-                       before.is_row_view || in_force < Format::v6
-                           ? ""
-                           : ". To add a column and keep all rows, use ALTER MATERIALIZED VIEW ... ADD COLUMN");
-    const bool is_sixth = in_force >= Format::v6;
-    if (!has_same_windows(before, next) || (!is_sixth && !same_text(before.stream, next.stream)))
-        return refusal(is_sixth ? "the new view must have the windows of " : "the new view must also read FROM ",
-                       sql::source_text(before), ". Or use FROM RETAINED");
+        return refusal(
+            "it needs a view that groups a stream by TUMBLE or HOP, or by time_bucket() of its EVENT TIME. Leave it "
+            "out, or use FROM RETAINED",
+            before.is_row_view ? ""
+                               : ". To add a column and keep all rows, use ALTER MATERIALIZED VIEW ... ADD COLUMN");
+    const bool is_by_meaning = in_force >= since::history_by_meaning;
+    if (!has_same_windows(before, next) || (!is_by_meaning && !same_text(before.stream, next.stream)))
+        return refusal("the new view must have the windows of ", sql::source_text(before), ". Or use FROM RETAINED");
     if (!has_same_groups(before, next, in_force))
         return refusal("the new view must have the same GROUP BY. Or use FROM RETAINED");
     const std::vector<int> kept = kept_view_columns(before, next, in_force);
@@ -299,7 +298,7 @@ Status check_same_windows(const ViewDefinition& old, const sql::CreateView& next
             type_in_view(*old.as_table, before.items[static_cast<std::size_t>(kept[c])].name);
         const std::string* const is = type_in_view(next_columns, column.name);
         if (was == nullptr || is == nullptr) continue;
-        const bool widens = is_sixth && next.items[c].key < 0 && *was == "INTEGER" && *is == "REAL";
+        const bool widens = is_by_meaning && next.items[c].key < 0 && *was == "INTEGER" && *is == "REAL";
         if (*was != *is && !widens)
             return refusal("the column ", column.name, " would be ", shown_type(*is), " instead of ", shown_type(*was),
                            ". CAST it, or give it another name");
@@ -317,7 +316,7 @@ std::vector<int> kept_view_columns(const sql::CreateView& old, const sql::Create
         const sql::ViewItem* same = sql::find_named(old.items, item.name, &sql::ViewItem::name);
         if (next.revision > 0) {  // a column may be dropped and added in one statement
             if (same != nullptr && (item.revision != same->revision || !is_equal(*same))) same = nullptr;
-        } else if (in_force >= Format::v6 && (same == nullptr || !is_equal(*same))) {
+        } else if (in_force >= since::history_by_meaning && (same == nullptr || !is_equal(*same))) {
             if (const auto equal = std::ranges::find_if(old.items, is_equal); equal != old.items.end()) same = &*equal;
         }
         kept.push_back(same == nullptr ? -1 : static_cast<int>(same - old.items.data()));
@@ -327,7 +326,8 @@ std::vector<int> kept_view_columns(const sql::CreateView& old, const sql::Create
 
 bool groups_by_buckets(const Definitions& present, const sql::CreateView& view) {
     const record::StreamPtr stream = present.stream(view.stream);
-    return present.format >= Format::v6 && stream != nullptr && sql::event_bucket_key(view, stream->schema);
+    return present.format >= since::history_of_buckets && stream != nullptr &&
+           sql::event_bucket_key(view, stream->schema);
 }
 
 Result<sql::CreateView> with_kept_buckets(const ViewDefinition& old, const sql::CreateView& next, bool says_semantics) {

@@ -3,7 +3,7 @@
 #include "base/ascii.h"
 #include "base/crc32c.h"
 #include "base/limits.h"
-#include "base/number_text.h"
+#include "base/semantics_rules.h"
 #include "base/text.h"
 #include "binder/tokens.h"
 #include "definitions/plain_view.h"
@@ -80,14 +80,15 @@ Result<std::string> widened_statement(const Definitions& present, const ViewDefi
             TRY(printed_again(view.printed, planner(view, root, before), planner(view, root, after)));
         const FlowPlan plan = TRY(planner(view, root, after)(printed));
         TRY(check_same_results(TRY(planner(view, root, before)(view.printed)), plan));
-        if (view.semantics >= 4) view.printed = view.is_row_view ? plan.printed : printed;  // with its columns' types
+        if (view.semantics >= since::printed_expressions)
+            view.printed = view.is_row_view ? plan.printed : printed;  // with its columns' types
         statement = sql::definition(std::move(view));
     } else {
         const sql::CreateStream old = TRY(stored_stream(flow.name, flow.statement));
         sql::CreateStream next = old;
         TRY(widen_columns(next, before, after));
         const PrintedList printed = TRY(printed_again(old.query->printed, planner(old, before), planner(next, after)));
-        if (next.query->semantics >= 4) next.query->printed = printed;
+        if (next.query->semantics >= since::printed_expressions) next.query->printed = printed;
         TRY(check_same_results(TRY(plan_flow(old, before)), TRY(plan_flow(next, after))));
         statement = sql::definition(std::move(next));
     }
@@ -120,7 +121,7 @@ class Restater {
         if (root == nullptr) return Error{Errc::conflict, "what it reads is being dropped"};
         const PrintedList printed =
             TRY(printed_again(old.printed, planner(old, root->name, before_), planner(next, root->name, after_)));
-        if (next.semantics >= 4) next.printed = printed;
+        if (next.semantics >= since::printed_expressions) next.printed = printed;
         return sql::definition(std::move(next));
     }
 
@@ -132,7 +133,7 @@ class Restater {
         if (sql::definition(next) == sql::definition(old)) return flow.statement;
         const PrintedList printed =
             TRY(printed_again(old.query->printed, planner(old, before_), planner(next, after_)));
-        if (next.query->semantics >= 4) next.query->printed = printed;
+        if (next.query->semantics >= since::printed_expressions) next.query->printed = printed;
         return sql::definition(std::move(next));
     }
 
@@ -221,7 +222,9 @@ void restate_stored_sql(const Definitions& present, const sql::Renaming& renamin
                         std::vector<std::string>& obstacles) {
     sql::TableShape shape;
     Relations relations = relations_in(present, shape);
-    const auto fits = [](const StoredSql& one) { return check_object(*one.kind, one.name, one.stored(), Format::v7); };
+    const auto fits = [](const StoredSql& one) {
+        return check_object(*one.kind, one.name, one.stored(), format_newest);
+    };
     for (const StoredSql& object : StoredSql::all(*present.objects, renaming.table)) {
         const bool is_view = object.kind->name == plain_view_kind_name;
         Status followed;
@@ -239,13 +242,8 @@ void restate_stored_sql(const Definitions& present, const sql::Renaming& renamin
             next = renamed_object(object, relations, renaming, followed = std::move(size));
         if (is_view && !followed)
             obstacles.push_back(concat(object.name, " cannot follow: ", followed.error().detail));
-        else if (present.format >= Format::v7)
+        else
             readers.push_back(next.restatement());
-        else if (is_view && next.texts[0].bound.sql != object.texts[0].bound.sql)
-            readers.push_back({{},
-                               object.name,
-                               leading_number<std::uint64_t>(object.body[PlainViewMember::revision]),
-                               next.texts[0].bound.sql});
     }
 }
 
@@ -255,7 +253,7 @@ sql::FindShape query_shapes(const Definitions& present, sql::TableShape& shape) 
     return [&present, &shape](std::string_view name) -> const sql::TableShape* {
         const auto identified = [&](const record::Stream& source, sql::TableShape columns) {
             shape = std::move(columns);
-            if (present.format >= Format::v5) shape.identities = sql::column_identities(source);
+            shape.identities = sql::column_identities(source);
             return &shape;
         };
         if (const record::StreamPtr source = present.source(name))
@@ -295,8 +293,7 @@ Result<std::vector<log::Restated>> restated_readers(const Definitions& present, 
     }
     const Restater restater(present, from, to);
     const bool renames = !restater.renaming().columns.empty();
-    const std::vector<std::string> undeclared =
-        present.format >= Format::v8 ? undeclared_members(from.schema, to->schema) : std::vector<std::string>();
+    const std::vector<std::string> undeclared = undeclared_members(from.schema, to->schema);
     if (!renames && undeclared.empty()) return readers;
     std::vector<std::string> obstacles;
     const auto add = [&](log::Restated reader, const std::string& before, const Result<std::string>& text) {

@@ -1,6 +1,7 @@
 #include "planner/schema_columns.h"
 
 #include "base/encodings.h"
+#include "base/format_rules.h"
 #include "base/limits.h"
 #include "binder/tokens.h"
 #include "planner/widening.h"
@@ -173,11 +174,12 @@ Result<VersionFields> fields_of_version(const FindObject& find, std::int32_t id,
     const auto graph = std::make_shared<const schemas::TypeGraph>(schema.value()->graph());
     for (const std::size_t branch : graph->branches_of(graph->root))
         for (const schemas::TypeGraph::Member& member : graph->nodes[branch].members)
-            if (in_force >= Format::v4) exact_types.emplace(member.name, graph->nodes[member.type].exact_type);
+            if (in_force >= since::typed_schema_columns)
+                exact_types.emplace(member.name, graph->nodes[member.type].exact_type);
     for (schemas::Field& field : schema.value()->fields()) {
         const std::string& exact = exact_types[field.name];
         std::string type = exact.empty() ? std::string(field.is_untyped ? "ANY" : record::type_name(field.type))
-                                         : concat(exact, in_force >= Format::v5 ? " EXACT" : "");
+                                         : concat(exact, in_force >= since::exact_schema_columns ? " EXACT" : "");
         fields.push_back({std::move(field), std::move(type), graph});
     }
     return fields;

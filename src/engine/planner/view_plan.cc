@@ -1,6 +1,7 @@
 #include "planner/view_plan.h"
 
 #include "base/reason.h"
+#include "base/semantics_rules.h"
 #include "binder/tokens.h"
 #include "definitions/tables.h"
 #include "record/calendar.h"
@@ -78,8 +79,7 @@ void explain_window_bound(Error& error) {
 }
 
 // Whether they compile. One by one only to tell which does not.
-Status check_expressions(const record::Schema& schema, const std::vector<Placed>& expressions,
-                         store::Semantics semantics) {
+Status check_expressions(const record::Schema& schema, const std::vector<Placed>& expressions, int semantics) {
     std::vector<std::string> all;
     all.reserve(expressions.size());
     for (const Placed& expression : expressions)
@@ -139,7 +139,7 @@ class RowPlanner {
           types_(std::move(types)),
           expressions_(expressions),
           bucket_(statement.revision > 0 ? sql::event_bucket_key(statement, schema) : std::nullopt) {
-        if (statement.semantics >= 4) slots_ = sql::slot_shape(statement, schema, expressions);
+        if (statement.semantics >= since::typed_expressions) slots_ = sql::slot_shape(statement, schema, expressions);
     }
 
     // An average of times is a REAL in the operator's row, and a TIMESTAMP to everybody else.
@@ -169,7 +169,7 @@ class RowPlanner {
     // `what` starts an error message.
     Result<std::string> plan(std::vector<sql::RowPiece> pieces, sql::Role role, const std::string& what) {
         sql::TableShape row = slots_;
-        if (plan_.semantics < store::Semantics::fourth) write_early_terms(pieces, row);
+        if (plan_.semantics < since::typed_expressions) write_early_terms(pieces, row);
         SlotTerms terms;
         for (std::size_t slot = 0; slot < types_.size(); ++slot)
             terms.emplace(concat("weir_slot_", slot), term(slot));
@@ -187,14 +187,14 @@ class RowPlanner {
             if (piece.key < 0 && piece.aggregate < 0) continue;
             const std::size_t slot = piece.slot(plan_.keys.size());
             const SlotType& type = types_.at(slot);
-            if (plan_.semantics >= store::Semantics::third && is_told_only(type)) {
+            if (plan_.semantics >= since::postgres_syntax && is_told_only(type)) {
                 row.columns.emplace_back(concat("weir_slot_", slot), type.told);
                 continue;
             }
             row.columns.emplace_back(term(slot), type.stored);
             // The call changes no value. It marks the term as one from JSON, which is compared as it is in a query.
             const bool is_json =
-                (type.told == sql::some_json || type.told == "JSON") && plan_.semantics != store::Semantics::first;
+                (type.told == sql::some_json || type.told == "JSON") && plan_.semantics >= since::converted_members;
             piece = {is_json ? "weir_json_like(" + term(slot) + ", NULL)" : term(slot), -1, -1, piece.places};
         }
     }
@@ -250,9 +250,9 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
     if (statement.window.kind == sql::WindowKind::session) aggregation.session_gap_ms = statement.window.size;
     aggregation.lateness_ms = statement.lateness_ms.value_or(stream::never_late_ms);
     aggregation.keep_ms = statement.keep_ms;
-    aggregation.always_has_row = statement.semantics >= 5 && statement.keys.empty();
-    aggregation.exact_sums = statement.semantics >= 2;
-    aggregation.semantics = static_cast<store::Semantics>(std::max(statement.semantics, 1));
+    aggregation.always_has_row = statement.semantics >= since::keyless_views_have_row && statement.keys.empty();
+    aggregation.exact_sums = statement.semantics >= since::exact_sums;
+    aggregation.semantics = std::max(statement.semantics, semantics_of_unstated_view);
     aggregation.delay_ms = stream.schema.delay_ms;
     aggregation.partitions = stream.schema.partitions;
 
@@ -315,7 +315,7 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
         if (item.aggregate != sql::AggregateKind::count_star)
             aggregate.input = TRY(
                 input_of(item.argument_sql, item.places, type, is_distinct ? sql::Role::distinct : sql::Role::value));
-        if (is_distinct && statement.semantics >= 5)
+        if (is_distinct && statement.semantics >= since::json_by_value)
             by_value(aggregate.input,
                      TRY(flow.bind({item.argument_sql, item.places}, shape, sql::Role::distinct)).type);
         const bool is_last = item.aggregate == sql::AggregateKind::last;

@@ -177,11 +177,8 @@ Result<record::Schema> fresh_columns(sql::CreateStream flow, const sql::FindStre
     for (const int key : std::exchange(flow.primary_key, {}))
         flow.query->primary_key.push_back({flow.schema.columns[static_cast<std::size_t>(key)].name});
     flow.schema = {};
-    // The oldest format that has its SEMANTICS. Only format 6 lets a table FROM TOPIC have columns after value_bytes.
-    Format format = flow.query->is_from_topic ? Format::v6 : Format::v5;
-    while (format < format_newest && !sql::require_semantics(format, flow.query->semantics))
-        format = static_cast<Format>(static_cast<int>(format) + 1);
-    return TRY(settle_flow(flow, nullptr, find, format)).schema;
+    // A stored flow names its SEMANTICS, so the format chooses nothing.
+    return TRY(settle_flow(flow, nullptr, find, format_newest)).schema;
 }
 
 // SELECT * keeps the bytes of events, and reads them by columns that were copied from its source.

@@ -116,7 +116,6 @@ class ShardCompactor final : public Compactor {
 
     Result<bool> step() override {
         shard_ = options_.shard();
-        format_ = shard_.format;
         if (is_stopping_ || !shard_.has_time) return false;
         const std::int64_t now_us = clock_.monotonic_us();
         if (yields_to_burst(now_us)) return false;
@@ -224,8 +223,7 @@ class ShardCompactor final : public Compactor {
         return go_on();
     }
     bool can_seal(const Stream& stream) const {
-        return stream.sealed != stream.durable && stream.sealed_at <= shard_.checkpointed &&
-               shard_.format >= Format::v3;
+        return stream.sealed != stream.durable && stream.sealed_at <= shard_.checkpointed;
     }
 
     // Those that are large enough to have work. The column files of all others go.
@@ -289,9 +287,7 @@ class ShardCompactor final : public Compactor {
                 if (!is_new && end - std::exchange(before->second, end) >= events_min) stream.busy.insert(of.partition);
             }
         }
-        // Before format 7, stored SQL does not list what it reads.
-        if (shard_.format < Format::v7 || (stream.scanned_us && now_us - *stream.scanned_us < scan_counts_us))
-            stream.busy.clear();
+        if (stream.scanned_us && now_us - *stream.scanned_us < scan_counts_us) stream.busy.clear();
         if (stream.busy.empty() || !shard_.definitions) return;
         if (!with_readers_) with_readers_ = streams_with_readers(*shard_.definitions);
         if (with_readers_->contains(parts.stream->id)) stream.busy.clear();
@@ -473,7 +469,7 @@ class ShardCompactor final : public Compactor {
         TRY(may_write());
         const std::vector<log::SegmentName> before = TRY(list_rewritten(parts, range.partition));
         const BuiltColumnFile built = TRY(build_column_file(
-            parts, range, [this] { return go_on(); }, true, indexes_words, format_));
+            parts, range, [this] { return go_on(); }, true, indexes_words));
         const ColumnFileName name{range.from, built.to, columns_in_name(parts.stream->schema), is_tail,
                                   stamp_of(before, range.from, built.to)};
         const std::string path = columns_dir(options_.shard_dir, parts.stream->id, range.partition) + "/" + name.text();
@@ -584,8 +580,7 @@ class ShardCompactor final : public Compactor {
     os::Disk& disk_;
     Clock& clock_;
     std::unique_ptr<store::Reader> reader_;
-    CompactorOptions::Shard shard_;            // as of the beginning of the step
-    std::atomic<Format> format_ = Format::v2;  // its format, for the tasks
+    CompactorOptions::Shard shard_;  // as of the beginning of the step
     std::map<ObjectId, Stream> streams_;
     std::map<ObjectId, Overhead> overheads_;
     std::optional<std::set<ObjectId>> with_readers_;  // found when it is needed, at most once between two revisits

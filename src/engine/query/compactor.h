@@ -7,7 +7,6 @@
 #pragma once
 
 #include "base/clock.h"
-#include "base/format.h"
 #include "base/ids.h"
 #include "base/result.h"
 #include "os/disk.h"
@@ -29,7 +28,6 @@ struct CompactorOptions {
     struct Shard {
         bool has_time = false;  // it has recovered, and apply is not behind
         LogIndex visible, checkpointed;
-        Format format = Format::v2;
         std::uint64_t logged_bytes = 0;                                   // by ingest, since the start
         std::shared_ptr<const apply::Definitions> definitions = nullptr;  // null: there are none
     };

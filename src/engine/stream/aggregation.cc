@@ -1,6 +1,7 @@
 #include "stream/aggregation.h"
 
 #include "base/check.h"
+#include "base/semantics_rules.h"
 #include "os/thread.h"
 #include "stream/detail/aggregate.h"
 #include "stream/detail/compiled_plan.h"
@@ -472,7 +473,7 @@ std::uint64_t SharedCache::grow(std::uint64_t held, std::uint64_t wanted) {
 }
 
 Status check_constants(const record::Schema& schema, const AggregationPlan& plan) {
-    const store::Semantics semantics = std::max(plan.semantics, store::Semantics::third);
+    const int semantics = std::max(plan.semantics, since::common_functions);
     const auto check = [semantics](const record::Schema& over, const std::string& sql) {
         return sql.empty() ? Status() : store::check_constants(over, sql, store::Use::again, semantics);
     };

@@ -33,6 +33,7 @@
 #include "base/ids.h"
 #include "base/limits.h"
 #include "base/result.h"
+#include "base/semantics_rules.h"
 #include "record/aggregate_kind.h"
 #include "record/columns.h"
 #include "store/expression.h"
@@ -101,9 +102,9 @@ struct AggregationPlan {
     std::string having_sql;                 // over row_term()s; empty: all
     std::vector<std::string> computed_sql;  // columns that are expressions over row_term()s
     Emit emit = Emit::changes;
-    std::int64_t emit_every_ms = 0;                        // of changes; 0: at once
-    store::Semantics semantics = store::Semantics::first;  // of what its expressions call
-    std::int64_t keep_ms = -1;                             // KEEP; -1: rows stay
+    std::int64_t emit_every_ms = 0;              // of changes; 0: at once
+    int semantics = semantics_of_unstated_view;  // of what its expressions call
+    std::int64_t keep_ms = -1;                   // KEEP; -1: rows stay
     bool exact_sums = false;
     bool always_has_row = false;  // it has no keys and no windows, and release_rows() makes its one group
     // What fit() sees to.

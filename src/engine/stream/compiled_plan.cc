@@ -33,7 +33,7 @@ std::size_t share_texts(KeyPlan& keys, AggregateLayout& layout, std::size_t comp
 }  // namespace
 
 Result<std::unique_ptr<store::Expression>> compile_condition(const record::Schema& schema, const std::string& sql,
-                                                             store::Semantics semantics) {
+                                                             int semantics) {
     if (sql.empty()) return std::unique_ptr<store::Expression>();
     return store::Expression::compile(schema, {"(" + sql + "\n) IS TRUE"}, store::Use::again, {}, semantics);
 }

@@ -9,6 +9,7 @@
 
 #include "base/limits.h"
 #include "base/result.h"
+#include "base/semantics_rules.h"
 #include "record/schema.h"
 #include "store/functions.h"
 #include "stream/aggregation.h"
@@ -35,7 +36,7 @@ struct IntervalJoinPlan {
     record::Schema joined;
     std::vector<JoinedColumn> columns;  // one for each of `joined`
     std::string condition_sql;          // the rest of ON, over `joined`; empty: none
-    store::Semantics semantics = store::present_semantics;
+    int semantics = since::common_functions;
 
     std::uint64_t partners_max = 10'000;  // that an event finds when it arrives, by key and time
     std::uint64_t partner_bytes_max = 16 * limits::mib;

@@ -9,6 +9,7 @@
 #include "base/number_text.h"
 #include "base/reason.h"
 #include "base/result.h"
+#include "base/semantics_rules.h"
 #include "base/wire.h"
 #include "record/exact_number.h"
 #include "record/json.h"
@@ -240,7 +241,7 @@ class Over final : public EventOperator, private detail::WaitingInput {
         waiting_ = TRY(timelines_.open('w', state));
         frames_ = TRY(timelines_.open('f', state));
         expiries_ = TRY(timelines_.open('x', state));
-        expressions_ = TRY(detail::compile_inputs(plan_.source, plan_.values, store::Semantics::ninth));
+        expressions_ = TRY(detail::compile_inputs(plan_.source, plan_.values, semantics_newest));
         TRY(read_first());
         const std::optional<std::string> stored = TRY(state.get(prefix_ + detail::view_meta_letter));
         if (!stored) return {};
@@ -473,7 +474,7 @@ class Over final : public EventOperator, private detail::WaitingInput {
 
 Result<std::unique_ptr<EventOperator>> open_over(OverPlan plan, const StateBudget& budget, StateReader& state,
                                                  std::string prefix) {
-    auto where = TRY(detail::compile_condition(plan.source, plan.where_sql, store::Semantics::ninth));
+    auto where = TRY(detail::compile_condition(plan.source, plan.where_sql, semantics_newest));
     auto over = std::make_unique<Over>(std::move(plan), std::move(where), budget, std::move(prefix));
     TRY(over->load(state));
     return std::unique_ptr<EventOperator>(std::move(over));

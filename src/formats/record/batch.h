@@ -81,7 +81,7 @@ class BatchBuilder {
     // `codec` none, lz4 or zstd compresses the records part; the other two are CHECKed. Precondition: !empty().
     // `reader`: by whose rules the events were accepted.
     std::string_view finish(std::int64_t base_offset, std::int32_t leader_epoch, Codec codec = Codec::none,
-                            ReaderVersion reader = ReaderVersion::first);
+                            ReaderVersion reader = ReaderVersion::plain);
     std::string take();  // after finish(): moves the bytes out; the object is as if reset
 
   private:
@@ -148,7 +148,7 @@ struct Record {
     bool has_value = false;  // false: Kafka's null value (tombstone)
     std::string_view value;
     std::string_view headers;                     // raw: varint count, then {key, value} pairs
-    ReaderVersion reader = ReaderVersion::first;  // of its batch
+    ReaderVersion reader = ReaderVersion::plain;  // of its batch
     // Ours, in the attributes that Kafka does not use: 1 + the partition of the stream's event that arrived just before
     // this one in the same entry; 0: none, or unknown. An entry has a batch for each partition, and this keeps the
     // order among them.
@@ -193,7 +193,7 @@ class RecordIterator {
     std::string_view bytes_, at_;
     std::int64_t base_offset_ = 0, base_ms_ = 0;
     std::int32_t count_ = 0, left_ = 0;
-    ReaderVersion reader_ = ReaderVersion::first;
+    ReaderVersion reader_ = ReaderVersion::plain;
     bool inflated_ = false;
 };
 

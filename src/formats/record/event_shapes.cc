@@ -48,7 +48,7 @@ bool is_read_by_shape(const Column& column, const detail::PlannedColumn& planned
 }
 
 bool has_shape(const StoredEvent& event) {
-    return !event.is_null && event.reader != ReaderVersion::first;
+    return !event.is_null && converts_values(event.reader);
 }
 
 detail::Token token_of_value(const EventShapes::Value& value) {

@@ -477,7 +477,7 @@ struct JsonDecoder::State {
         }
     };
 
-    void begin_call(const Call& next, ReaderVersion newest);
+    void begin_call(const Call& next);
     void end_call(ColumnCheck* check);
     void take_record(const Record& record, std::uint32_t index);
     void take_encoded(std::string_view value, std::uint32_t index);
@@ -547,9 +547,9 @@ std::span<const UnreadValues> JsonDecoder::unread_values() const {
 }
 
 void JsonDecoder::decode(const Schema& schema, BodyShape shape, std::string_view body, std::int64_t now_ms,
-                         const FingerprintKey& hash_key, ColumnCheck* check, DecodedEvents& out, ReaderVersion newest) {
+                         const FingerprintKey& hash_key, ColumnCheck* check, DecodedEvents& out) {
     State& s = *state_;
-    s.begin_call({&schema, body, now_ms, hash_key, shape == BodyShape::cloudevents, &out}, newest);
+    s.begin_call({&schema, body, now_ms, hash_key, shape == BodyShape::cloudevents, &out});
     if (shape == BodyShape::ndjson)
         s.decode_lines();
     else
@@ -561,7 +561,7 @@ void JsonDecoder::decode_records(const Schema& schema, std::span<const Record> r
                                  std::int64_t now_ms, const FingerprintKey& hash_key, ColumnCheck* check,
                                  DecodedEvents& out, bool takes_tombstones) {
     State& s = *state_;
-    s.begin_call({&schema, body, now_ms, hash_key, false, &out}, reader_version);
+    s.begin_call({&schema, body, now_ms, hash_key, false, &out});
     s.call.records = records;
     if (takes_tombstones)
         out.reader =
@@ -571,7 +571,7 @@ void JsonDecoder::decode_records(const Schema& schema, std::span<const Record> r
     s.end_call(check);
 }
 
-void JsonDecoder::State::begin_call(const Call& next, ReaderVersion newest) {
+void JsonDecoder::State::begin_call(const Call& next) {
     CHECK(next.body.size() <= limits::entry_bytes_max);
     if (!scanner.plan().fits(*next.schema)) {
         scanner.use(*next.schema);
@@ -580,7 +580,7 @@ void JsonDecoder::State::begin_call(const Call& next, ReaderVersion newest) {
     call = next;
     unread.clear();
     call.out->reset(*call.schema);
-    call.out->reader = call.record.reader = std::min(newest, plan_reader);
+    call.out->reader = call.record.reader = plan_reader;
     rows_made = 0;
 }
 
@@ -638,7 +638,7 @@ bool JsonDecoder::State::satisfies_subject(const char* begin, const char* end, s
 void JsonDecoder::refuse(const Schema& schema, std::string_view body, Reject reason, std::string message,
                          DecodedEvents& out) {
     out.reset(schema);
-    out.reader = ReaderVersion::second;  // nothing was read, and any format takes this one
+    out.reader = ReaderVersion::converting;  // nothing was read
     out.rejected.push_back(
         Rejection{0, reason, -1, detail::within_limit(std::move(message)), Slice{0, size32(body.size())}});
     out.lines = 1;
@@ -1087,8 +1087,8 @@ void JsonDecoder::State::take_stored(const Schema& schema, const StoredEvent& ev
     CHECK(stored_identity == schema.identity.value());
     CHECK(out.columns.size() == schema.columns.size());
     if (stored_scanner.plan().places() > 0) walk_stored(schema, event);
-    const bool is_first = event.reader == ReaderVersion::first;
-    const auto read_value = is_first ? detail::first_read_value : detail::read_value;
+    const bool converts = converts_values(event.reader);
+    const auto read_value = converts ? detail::read_value : detail::first_read_value;
     const std::size_t row = out.rows++;
     for (const std::size_t c : stored_columns) {
         ColumnData& column = out.columns[c];
@@ -1133,7 +1133,7 @@ void JsonDecoder::State::take_stored(const Schema& schema, const StoredEvent& ev
             put_value(column, sliced, row, cell);
         else
             put_absent(out, c, row, planned_column, default_of_event(schema.columns[c], planned_column, event),
-                       takes_default(schema.columns[c], read, stored_scanner.token(planned_column)) || is_first);
+                       takes_default(schema.columns[c], read, stored_scanner.token(planned_column)) || !converts);
     }
 }
 

@@ -107,7 +107,7 @@ struct DecodedEvents {
     bool too_many = false;
     // The CHECKs would take too long on this thread (ColumnCheck): nothing is decided, decode again elsewhere.
     bool unchecked = false;
-    ReaderVersion reader = ReaderVersion::second;  // by which they were read; their batch has to name it
+    ReaderVersion reader = ReaderVersion::converting;  // by which they were read; their batch has to name it
     void reset(const Schema& schema);
     // For events whose columns nobody will read: of `columns`, event times and what `key` points to are left.
     void drop_columns();
@@ -183,15 +183,13 @@ class JsonDecoder {
     // rejection with the whole body, but broken text or too much depth rejects only its element.
     // `ndjson`: cut at LF first; blank lines, a CR before the LF and a byte order mark
     // in front are skipped, blank lines counted in `index`.
-    // `newest`: the latest reader version that may be stored.
     // Cost: about 260 ns for an event of 260 bytes and 8 columns; a request costs 150 ns beside its events.
     void decode(const Schema& schema, BodyShape shape, std::string_view body, std::int64_t now_ms,
-                const FingerprintKey& hash_key, ColumnCheck* check, DecodedEvents& out,
-                ReaderVersion newest = reader_version);
+                const FingerprintKey& hash_key, ColumnCheck* check, DecodedEvents& out);
 
     // The same for the records of a client's batch, which point into `body`. One value is one event, and `index` is its
     // position. A record whose timestamp_ms is event_time_is_append_time has no time of its own.
-    // `takes_tombstones`: null values are tombstones, which needs format 5.
+    // `takes_tombstones`: null values are tombstones.
     void decode_records(const Schema& schema, std::span<const Record> records, std::string_view body,
                         std::int64_t now_ms, const FingerprintKey& hash_key, ColumnCheck* check, DecodedEvents& out,
                         bool takes_tombstones = false);

@@ -125,7 +125,7 @@ void add_yearless_time(const std::vector<std::string_view>& lines, LogLayout& la
     }
 }
 
-LogLayout layout_of_heads(const std::vector<std::string_view>& heads, bool may_lack_year) {
+LogLayout layout_of_heads(const std::vector<std::string_view>& heads) {
     const auto is_usual = [&heads](std::size_t count) { return count > 0 && count * 3 >= heads.size(); };
     LogLayout layout;
     std::string opened;
@@ -145,7 +145,7 @@ LogLayout layout_of_heads(const std::vector<std::string_view>& heads, bool may_l
     } else if (const std::size_t requests = matching_lines(heads, concat(rails_request_time, ")")); requests > 0) {
         add_log_time(heads, std::string(rails_request_time), requests, layout);
         layout.is_rails = true;
-    } else if (may_lack_year) {
+    } else {
         add_yearless_time(heads, layout);
     }
     layout.has_only_clock = layout.time.empty() && is_usual(matching_lines(heads, std::string(log_clock_alone))) &&
@@ -163,7 +163,7 @@ LogLayout layout_of_heads(const std::vector<std::string_view>& heads, bool may_l
 
 }  // namespace
 
-LogLayout log_layout_of(const std::vector<std::string>& lines, bool may_lack_year) {
+LogLayout log_layout_of(const std::vector<std::string>& lines) {
     const TextPattern file_name(concat("^(", log_file_name, ")")), date{std::string(date_in_file_name)};
     std::vector<std::string_view> heads, behind_names;
     // They are taken from the whole sample, because a log may begin with a banner.
@@ -174,8 +174,8 @@ LogLayout log_layout_of(const std::vector<std::string>& lines, bool may_lack_yea
         if (const auto name = file_name.find(head); name && date.find(*name))
             behind_names.push_back(head.substr(name->size()));
     }
-    if (behind_names.size() * 2 <= heads.size()) return layout_of_heads(heads, may_lack_year);
-    LogLayout layout = layout_of_heads(behind_names, may_lack_year);
+    if (behind_names.size() * 2 <= heads.size()) return layout_of_heads(heads);
+    LogLayout layout = layout_of_heads(behind_names);
     for (std::string* pattern : {&layout.time, &layout.level})
         if (pattern->starts_with('^')) pattern->insert(1, log_file_name);
     return layout;

@@ -18,6 +18,6 @@ struct LogLayout {
 };
 
 // Indented lines are left out, because they belong to stack traces.
-LogLayout log_layout_of(const std::vector<std::string>& lines, bool may_lack_year = true);
+LogLayout log_layout_of(const std::vector<std::string>& lines);
 
 }  // namespace weir::record

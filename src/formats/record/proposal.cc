@@ -155,7 +155,7 @@ Result<Proposal> propose_from(const Sample& sample) {
     if (sampled.table) note_units(sampled, proposal);
     propose_days(sample, sampled, proposal);
     choose_event_time(proposal);
-    propose_event_clock(sample, proposal);
+    propose_event_clock(proposal);
     choose_id(sample, sampled, proposal);
     propose_log_roles(sample, sampled, proposal);
     return proposal;

@@ -33,10 +33,8 @@ struct Sample {
     std::string stream{};
     std::vector<Column> present{};  // the columns that the stream has already
     std::int64_t now_ms = 0;
-    bool has_format_6 = true;  // so a column may have MATCH, and a DATE a FORMAT or the event time
     bool wants_dates = false;  // a column of days becomes a DATE, and not a TIMESTAMP
     std::string time_zone{};   // of times without an offset; empty: UTC
-    bool has_format_7 = true;  // so a FORMAT may lack the year, or be 'spreadsheet'
     // A sample of several tables lists the beginning of each, as a part of `bytes`. Their columns are united by name.
     struct File {
         std::string_view bytes;

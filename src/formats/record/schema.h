@@ -2,6 +2,8 @@
 // place. Built by sql/ from CREATE STREAM; read by every room above. Immutable once shared.
 #pragma once
 
+#include "base/semantics_rules.h"
+
 #include <array>
 #include <cstdint>
 #include <functional>
@@ -109,7 +111,7 @@ struct Column {
     bool is_untyped = false;
     // sql/ rewrites a CHECK into `check_sql`, by the rules of its SEMANTICS. This is what it was before.
     std::string check_as_written = {};
-    int check_semantics = 2;
+    int check_semantics = semantics_of_unstated_check;
     NumberFormat number_format = NumberFormat::plain;
     Subtype subtype = Subtype::none;
     std::uint8_t precision = 0, scale = 0;  // of a decimal, as in DecimalType
@@ -147,7 +149,9 @@ struct Column {
     std::string declared_type() const;  // "TEXT", "ANY", "DATE", "DECIMAL(12, 2)"
     std::string stored_type() const;    // as a stored definition has it: "DECIMAL(12, 2) EXACT"
     // What a definition says. Only the rewriting of SEMANTICS 2 can be applied to its own result.
-    const std::string& stated_check() const { return check_semantics >= 3 ? check_as_written : check_sql; }
+    const std::string& stated_check() const {
+        return check_semantics >= since::checks_as_written ? check_as_written : check_sql;
+    }
 };
 
 // keep: every record is stored, whatever its value is, and what a column cannot read is null.

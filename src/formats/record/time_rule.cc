@@ -65,7 +65,7 @@ Result<std::string> expanded(std::string_view format, bool may_lack_year = false
 // One text by the steps of a format.
 class Reader {
   public:
-    // `is_strict`: by the rules after ReaderVersion::second.
+    // `is_strict`: see reads_times_strictly().
     Reader(std::string_view steps, std::string_view text, bool is_strict)
         : steps_(steps), rest_(text), text_(text), is_strict_(is_strict) {}
 
@@ -305,7 +305,7 @@ std::string TimeRule::format_fault() const {
 }
 
 ReaderVersion TimeRule::reader() const {
-    return table_ == format_2_table ? ReaderVersion::third_with_zones_2025b : reader_version;
+    return table_ == oldest_table ? ReaderVersion::strict_with_zones_2025b : reader_version;
 }
 
 std::optional<std::int64_t> TimeRule::read_before(std::string_view text, std::int64_t arrival_ms,
@@ -321,7 +321,7 @@ std::optional<std::int64_t> TimeRule::read_before(std::string_view text, std::in
 std::optional<std::int64_t> TimeRule::read(std::string_view text, ReaderVersion reader,
                                            std::optional<TwelveMonths> months) const {
     if (lacks_year_ != months.has_value()) return std::nullopt;
-    const bool is_strict = reader > ReaderVersion::second;
+    const bool is_strict = reads_times_strictly(reader);
     std::optional<detail::LocalTime> time;
     if (is_date_serial()) {
         time = read_serial(text, serial_epoch_days_);

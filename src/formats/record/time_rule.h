@@ -11,7 +11,7 @@
 //
 // The FORMAT of an EVENT TIME may lack the year. That is chosen once, on arrival, and the record's timestamp keeps it.
 //
-// ReaderVersion::second ignored the name of %Z, and took numbers of any width.
+// ReaderVersion::converting ignored the name of %Z, and took numbers of any width.
 //
 // ZONE gives the offset of times that name none. Of an hour that occurs twice the first one is meant; one that is left
 // out is read with the offset before it. A column may have adopted a newer table of time zones; an event is read by the
@@ -49,7 +49,7 @@ class TimeRule {
     // For the FORMAT of a TIME. read() gives a time on the first day of 1970. Errors: invalid_argument.
     static Result<std::shared_ptr<const TimeRule>> make_for_time_of_day(const std::string& format);
     static std::string_view newest_table();
-    static constexpr std::string_view format_2_table = "2025b";  // the only one that older programs have
+    static constexpr std::string_view oldest_table = "2025b";  // the only one that older programs have
 
     const std::string& format() const { return format_; }   // empty: none
     const std::string& zone() const { return zone_name_; }  // empty: UTC

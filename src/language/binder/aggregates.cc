@@ -1,5 +1,6 @@
 #include "binder/aggregates.h"
 
+#include "base/semantics_rules.h"
 #include "binder/rewrite.h"
 #include "record/subtypes.h"
 
@@ -16,7 +17,8 @@ bool cuts_microseconds(AggregateKind kind, std::string_view argument) {
 
 std::string aggregate_type(AggregateKind kind, const std::string& given, int semantics) {
     std::string argument = cuts_microseconds(kind, given) ? "TIMESTAMP" : given;
-    if (given == "TIME" && semantics >= 7 && (kind == AggregateKind::sum || kind == AggregateKind::avg))
+    if (given == "TIME" && semantics >= since::time_of_day &&
+        (kind == AggregateKind::sum || kind == AggregateKind::avg))
         argument = "INTERVAL";
     if (const auto digits =
             old_decimal_named(argument) ? old_decimal_named(argument) : record::DecimalType::named(argument)) {
@@ -25,17 +27,19 @@ std::string aggregate_type(AggregateKind kind, const std::string& given, int sem
         return kind >= AggregateKind::approx_quantile ? "REAL" : argument;
     }
     const bool is_number = argument == "INTEGER" || argument == "REAL" || is_days_type(argument);
-    const bool is_duration =
-        argument == some_duration || (semantics >= 4 && (argument == "INTERVAL" || argument == real_duration));
+    const bool is_duration = argument == some_duration || (semantics >= since::typed_expressions &&
+                                                           (argument == "INTERVAL" || argument == real_duration));
     const bool gives_real = kind == AggregateKind::avg ||
                             (kind >= AggregateKind::approx_quantile && kind != AggregateKind::percentile_disc);
     if (is_duration && keeps_duration(kind)) return std::string(gives_real ? real_duration : argument);
     if (gives_real && is_days_type(argument) && keeps_duration(kind)) return std::string(real_days);
-    if (gives_real) return semantics >= 4 && is_mean(kind) && argument == "TIMESTAMP" ? argument : "REAL";
+    if (gives_real)
+        return semantics >= since::typed_expressions && is_mean(kind) && argument == "TIMESTAMP" ? argument : "REAL";
     if (kind == AggregateKind::percentile_disc && (argument == "TIMESTAMP" || argument == record::microseconds_type))
         return argument;
     if (kind != AggregateKind::sum && kind != AggregateKind::percentile_disc) return argument;
-    if (semantics >= 4 && (argument == "BOOLEAN" || argument == some_condition)) return "INTEGER";
+    if (semantics >= since::typed_expressions && (argument == "BOOLEAN" || argument == some_condition))
+        return "INTEGER";
     return is_number ? argument : std::string(some_number);
 }
 
@@ -47,7 +51,7 @@ AggregateArguments aggregate_arguments(AggregateKind kind, std::string_view valu
         return {.order = sort_function(value_type, semantics).empty() ? "" : "weir_json_key"};
     const bool sums = kind == sum || kind == avg;
     if (!sums && kind < approx_quantile) return {};
-    if (sums && value_type == "TIME" && semantics >= 7) return {.convert = "weir_since_midnight"};
+    if (sums && value_type == "TIME" && semantics >= since::time_of_day) return {.convert = "weir_since_midnight"};
     if (cuts_microseconds(kind, value_type)) return {.convert = "weir_us_floor"};
     if (value_type == record::microseconds_type) return {};
     if (is_decimal_type(value_type)) return {.convert = sums ? "" : "weir_exact_real", .is_exact = sums};
@@ -57,8 +61,9 @@ AggregateArguments aggregate_arguments(AggregateKind kind, std::string_view valu
 
 std::string_view sort_function(std::string_view type, int semantics) {
     // Before SEMANTICS 5, flows sort a declared JSON column as text.
-    const bool is_json = type == some_json || type == some_document || (type == "JSON" && semantics >= 5);
-    return is_json && semantics >= 3 ? "weir_json_order" : "";
+    const bool is_json =
+        type == some_json || type == some_document || (type == "JSON" && semantics >= since::json_by_value);
+    return is_json && semantics >= since::json_order ? "weir_json_order" : "";
 }
 
 bool is_mean(AggregateKind kind) {

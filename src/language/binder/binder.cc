@@ -3,6 +3,7 @@
 #include "base/ascii.h"
 #include "base/number_text.h"
 #include "base/reason.h"
+#include "base/semantics_rules.h"
 #include "base/text.h"
 #include "binder/doubts.h"
 #include "binder/tokens.h"
@@ -230,8 +231,9 @@ class Binder {
             value->type = of::json | of::computed;
         }
         TypeSet type = typed_.is_early() ? value->type : common_type(value->type);
-        if (typed_.semantics() < 9) type = type.without(of::days);
-        const bool stays_decimal = typed_.semantics() >= 5 && type.is_old_decimal() && type.is(of::real);
+        if (typed_.semantics() < since::lasting_days) type = type.without(of::days);
+        const bool stays_decimal =
+            typed_.semantics() >= since::exact_types && type.is_old_decimal() && type.is(of::real);
         return BoundExpression{TRY(print_in_place(expr, *value)),
                                stays_decimal ? old_decimal_name({0, type.scale}) : name_of(type)};
     }
@@ -502,7 +504,7 @@ class Binder {
     void convert(Node& node, const Scope& scope) {
         if (!converts_) return;
         TypeSet given;  // conversions do not keep this mark
-        if (typed_.semantics() >= 3) {
+        if (typed_.semantics() >= since::postgres_syntax) {
             make_plain(typed_, node);
             apply_time_zone(typed_, node);
             convert_times_of_day(typed_, node);
@@ -518,7 +520,7 @@ class Binder {
     // The member on the left of -> or ->> may be text that holds JSON, as in the lines of Loki and Docker. A flow
     // stores a bare name as `payload ->> '$.name'` (bind_members()), so that spelling must behave the same everywhere.
     void open_text(Node& document) {
-        if (!converts_ || typed_.semantics() < 9 || !document.is(Op::member)) return;
+        if (!converts_ || typed_.semantics() < since::json_inside_text || !document.is(Op::member)) return;
         const bool is_written_out =
             document.args[0]->kind == Kind::column && is_path_of_name(literal_of(*document.args[1]).value_or(""));
         if (document.written == nullptr || is_written_out)
@@ -618,8 +620,8 @@ class Binder {
         if (const auto bare = found.column != nullptr ? found.column->bare_column : std::nullopt;
             bare && std::ranges::count(out_.bare_columns, *bare) == 0)
             out_.bare_columns.push_back(*bare);
-        if (node.type.has(held_types) && typed_.semantics() < 5)
-            typed_.fail_near(node, concat("a ", held_name(node.type), " column needs SEMANTICS 5"));
+        if (node.type.has(held_types) && typed_.semantics() < since::exact_types)
+            typed_.fail_near(node, needs_semantics(concat("a ", held_name(node.type), " column"), since::exact_types));
         if (member) member_names_.push_back(member->name.substr(0, member->name.find('.')));
         if (member && !member->stream.empty() && std::ranges::count(out_.members, *member) == 0)
             out_.members.push_back(*member);
@@ -1422,7 +1424,7 @@ class Binder {
 
 Result<RewrittenQuery> bind_query(const syntax::Tree& tree, const Query& query, const FindShape& find,
                                   std::span<const Argument> arguments, std::string_view zone) {
-    return Binder(tree, view_semantics, &find, arguments, zone).statement(query);
+    return Binder(tree, semantics_newest, &find, arguments, zone).statement(query);
 }
 
 Result<BoundExpression> bind_expression(const syntax::Tree& tree, const Expr& expr, const TableShape& shape,
@@ -1437,31 +1439,31 @@ Result<Placed> bind_members(const syntax::Tree& tree, const Expr& expr, std::spa
         scope.sources.push_back(source_of(shape));
     for (const std::string& name : aliases)
         scope.aliases.push_back({name, of::unknown, true});
-    return Binder(tree, view_semantics, nullptr).members(expr, scope);
+    return Binder(tree, semantics_newest, nullptr).members(expr, scope);
 }
 
 Reads query_reads(const syntax::Tree& tree, const Query& query, const FindShape& find, bool is_view) {
-    return Binder(tree, view_semantics, &find).reads_of(query, is_view);
+    return Binder(tree, semantics_newest, &find).reads_of(query, is_view);
 }
 
 SearchCalls query_searches(const syntax::Tree& tree, const Query& query, const FindShape& find, bool is_view) {
-    return Binder(tree, view_semantics, &find).searches_of(query, is_view);
+    return Binder(tree, semantics_newest, &find).searches_of(query, is_view);
 }
 
 TableShape query_shape(const syntax::Tree& tree, const Query& query, const FindShape& find) {
-    return Binder(tree, view_semantics, &find).shape_of(query);
+    return Binder(tree, semantics_newest, &find).shape_of(query);
 }
 
 Meanings query_meanings(const syntax::Tree& tree, const Query& query, const FindShape& find) {
-    return Binder(tree, view_semantics, &find).meanings_of(query);
+    return Binder(tree, semantics_newest, &find).meanings_of(query);
 }
 
 std::vector<NameUse> name_uses(const syntax::Tree& tree, const Query& query, const FindShape& find, bool is_view) {
-    return Binder(tree, view_semantics, &find).uses_of(query, is_view);
+    return Binder(tree, semantics_newest, &find).uses_of(query, is_view);
 }
 
 std::vector<TimeBucket> query_buckets(const syntax::Tree& tree, const Query& query, const FindShape& find) {
-    return Binder(tree, view_semantics, &find).buckets_of(query);
+    return Binder(tree, semantics_newest, &find).buckets_of(query);
 }
 
 RewrittenQuery flow_as_query(const syntax::Tree& tree, const Query& query, const FindShape& find, int semantics) {
@@ -1472,7 +1474,7 @@ Reads expression_reads(const syntax::Tree& tree, const Expr& expr, std::span<con
     Scope scope;
     for (const NamedShape& source : sources)
         scope.sources.emplace_back(source_of(source.shape)).qualifier = source.qualifier;
-    return Binder(tree, view_semantics, nullptr).reads_of(expr, scope);
+    return Binder(tree, semantics_newest, nullptr).reads_of(expr, scope);
 }
 
 }  // namespace weir::sql::binder

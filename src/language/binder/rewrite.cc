@@ -1,6 +1,7 @@
 #include "binder/rewrite.h"
 
 #include "base/reason.h"
+#include "base/semantics_rules.h"
 #include "binder/binder.h"
 #include "binder/clauses/metric_rates.h"
 #include "binder/draws.h"
@@ -33,7 +34,7 @@ constexpr std::array<HiddenColumn, 6> hidden_columns = {{
     {"_key", "TEXT", "name the column that PARTITIONS BY or DEDUP KEY names"},
     {"_headers", "JSON", ask_the_stream},
     {"_value", "TEXT",
-     "only a flow over a stream can read it, with SEMANTICS 11 and data format 10. For JSON, give the stream a column "
+     "only a flow over a stream can read it, with SEMANTICS 11 or later. For JSON, give the stream a column "
      "for the whole event: ALTER STREAM ... ADD COLUMN event JSON FROM '$'"},
 }};
 
@@ -164,7 +165,8 @@ void explain_hidden_column(Error& error) {
 }
 
 Result<BoundExpression> bind_expression(std::string_view text, const TableShape& shape, int semantics, Role role) {
-    const auto parsed = TRY(read_expression(text, semantics >= 3 ? syntax::Grammar::weir : syntax::Grammar::sqlite));
+    const auto parsed = TRY(
+        read_expression(text, semantics >= since::postgres_syntax ? syntax::Grammar::weir : syntax::Grammar::sqlite));
     return binder::bind_expression(parsed.tree, *parsed.root, shape, semantics, role);
 }
 

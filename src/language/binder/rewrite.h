@@ -2,9 +2,9 @@
 #pragma once
 
 #include "base/result.h"
+#include "base/semantics_rules.h"
 #include "base/warning.h"
 #include "binder/places.h"
-#include "binder/semantics.h"
 #include "binder/time_bucket.h"
 #include "record/exact_number.h"
 #include "record/schema.h"
@@ -169,7 +169,8 @@ Result<BoundExpression> bind_expression(std::string_view text, const TableShape&
                                         Role role = Role::value);
 
 // Only the text of that: for a view's WHERE, the arguments of its aggregates, or a CHECK. `semantics`: see
-// view_semantics.
-Result<std::string> rewrite_expression(std::string_view text, const TableShape& shape, int semantics = 3);
+// base/semantics_rules.h.
+Result<std::string> rewrite_expression(std::string_view text, const TableShape& shape,
+                                       int semantics = since::postgres_syntax);
 
 }  // namespace weir::sql

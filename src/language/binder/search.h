@@ -8,6 +8,7 @@
 #pragma once
 
 #include "base/result.h"
+#include "base/semantics_rules.h"
 #include "base/warning.h"
 #include "binder/rewrite.h"
 #include "record/stream.h"
@@ -26,7 +27,7 @@ enum class Periods : std::uint8_t {
     as_text,  // as before SEMANTICS 10: text that sorts before every day of the period
 };
 inline Periods periods_of(int semantics) {
-    return semantics == 0 || semantics >= 10 ? Periods::whole : Periods::as_text;
+    return semantics == 0 || semantics >= since::whole_periods ? Periods::whole : Periods::as_text;
 }
 
 // How one term was read.

@@ -2,15 +2,14 @@
 #include "base/ascii.h"
 #include "base/limits.h"
 #include "base/reason.h"
+#include "base/semantics_rules.h"
 #include "binder/tokens.h"
-#include "record/now_default.h"
 #include "record/stream.h"
 #include "record/time.h"
 #include "record/time_rule.h"
 #include "sql/alter_columns.h"
 #include "sql/column_paths.h"
 #include "sql/customer_clause.h"
-#include "sql/flow_expressions.h"
 #include "sql/parse/parsers.h"
 #include "sql/settle_stream.h"
 #include "sql/statement.h"
@@ -297,32 +296,18 @@ bool same_column(const record::Column& a, const record::Column& b) {
 }
 
 // `before`: the column's rule so far, or null. A column keeps its table of time zones until it is told otherwise.
-Status settle_time_rule(record::Column& column, const record::TimeRule* before, Format in_force,
-                        bool is_event_time = false) {
+Status settle_time_rule(record::Column& column, const record::TimeRule* before, bool is_event_time = false) {
     using record::TimeRule;
     if (column.time_rule == nullptr) return {};
-    if (column.written_type() != record::ColumnType::timestamp)
-        TRY(require_format(in_force, Format::v6, "FORMAT of a " + column.declared_type()));
     const std::shared_ptr<const TimeRule> rule = column.time_rule;
-    if (rule->lacks_year()) {
-        // Only the record's timestamp keeps the year, and that has milliseconds.
-        if (!is_event_time || column.has_microseconds())
-            return make_error(
-                Errc::invalid_argument, "column ", column.name,
-                ": FORMAT needs a year, except in a TIMESTAMP without (6) that is created as the EVENT TIME");
-        TRY(require_format(in_force, Format::v7, "a FORMAT without a year"));
-    }
-    if (!rule->zone().empty() && !rule->names_table()) {
-        if (before != nullptr && before->zone() == rule->zone())
-            column.time_rule =
-                TRY(TimeRule::make(rule->format(), rule->zone(), before->table(), before->first_table(), true));
-        else if (in_force < Format::v3)
-            column.time_rule = TRY(TimeRule::make(rule->format(), rule->zone(), std::string(TimeRule::format_2_table)));
-    }
-    if (column.time_rule->table() > TimeRule::format_2_table)
-        TRY(require_format(in_force, Format::v3, "the table " + column.time_rule->table() + " of time zones"));
-    if (rule->is_date_serial()) TRY(require_format(in_force, Format::v3, "FORMAT '" + rule->format() + "'"));
-    const std::string fault = before == nullptr && in_force >= Format::v3 ? rule->format_fault() : std::string();
+    // Only the record's timestamp keeps the year, and that has milliseconds.
+    if (rule->lacks_year() && (!is_event_time || column.has_microseconds()))
+        return make_error(Errc::invalid_argument, "column ", column.name,
+                          ": FORMAT needs a year, except in a TIMESTAMP without (6) that is created as the EVENT TIME");
+    if (!rule->zone().empty() && !rule->names_table() && before != nullptr && before->zone() == rule->zone())
+        column.time_rule =
+            TRY(TimeRule::make(rule->format(), rule->zone(), before->table(), before->first_table(), true));
+    const std::string fault = before == nullptr ? rule->format_fault() : std::string();
     if (!fault.empty()) return make_error(Errc::invalid_argument, "column ", column.name, ": ", fault);
     return {};
 }
@@ -330,55 +315,26 @@ Status settle_time_rule(record::Column& column, const record::TimeRule* before, 
 // Whether it is the CHECK of `before`, stated again.
 bool restates_check(const record::Column& column, const record::Column* before) {
     if (before == nullptr || before->check_sql.empty()) return false;
-    if (column.check_semantics >= 3 && column.check_semantics != before->check_semantics) return false;
-    return before->check_semantics < 3 ? before->check_sql == column.check_sql
-                                       : before->check_as_written == column.check_as_written;
+    if (column.check_semantics >= since::checks_as_written && column.check_semantics != before->check_semantics)
+        return false;
+    return before->check_semantics < since::checks_as_written ? before->check_sql == column.check_sql
+                                                              : before->check_as_written == column.check_as_written;
 }
 
 Status settle_check(record::Column& column, Format in_force) {
     if (column.check_sql.empty()) return {};
-    if (column.check_semantics >= 3) return require_semantics(in_force, column.check_semantics);
+    if (column.check_semantics >= since::checks_as_written) return require_semantics(in_force, column.check_semantics);
     column.check_semantics = newest_semantics(in_force);
     return {};
 }
 
-// A CHECK that only a later SEMANTICS can read has to wait for its format.
-Status bind_checks(CreateStream& stream, std::size_t first) {
-    Status bound = rewrite_checks(stream, first, true);
-    if (bound) return bound;
-    CreateStream later = stream;
-    int semantics = 0;
-    for (record::Column& column : later.schema.columns)
-        semantics = std::max(semantics, std::exchange(column.check_semantics, 4));
-    if (semantics >= 4 || !rewrite_checks(later, first, true)) return bound;
-    return require_format(static_cast<Format>(semantics), Format::v4, "a function or an operator of this CHECK");
-}
-
-// A new DECIMAL or TIMESTAMP(6) column is exact as soon as the format allows it. `before`: the column so far, or null.
-Status settle_exactness(record::Column& column, const record::Column* before, Format in_force) {
+// A new DECIMAL, TIMESTAMP(6) or UUID column is exact. One that was stored as a number or as TEXT stays so.
+// `before`: the column so far, or null.
+void settle_exactness(record::Column& column, const record::Column* before) {
     const bool stays_old = before != nullptr && before->subtype == column.subtype;
-    if (column.loses_digits() && !stays_old && in_force >= Format::v5) column.make_exact();
-    return column.is_held() ? require_format(in_force, Format::v5, "an exact " + column.declared_type()) : Status();
-}
-
-// The same for a UUID column, which version 0.3 stored as TEXT.
-Status settle_uuid(record::Column& column, const record::Column* before, Format in_force) {
+    if (column.loses_digits() && !stays_old) column.make_exact();
     const bool stays_text = before != nullptr && before->stored_type() == "TEXT";
-    if (column.names_uuid && !stays_text && in_force >= Format::v5) column.subtype = record::Subtype::uuid;
-    return column.subtype == record::Subtype::uuid ? require_format(in_force, Format::v5, "UUID EXACT") : Status();
-}
-
-Status check_newer_parts(const record::Column& column, Format in_force) {
-    if (column.integer_bits != 0) TRY(require_format(in_force, Format::v7, "an integer of 16 or 32 bits"));
-    if (column.log_role != record::LogRole::none) TRY(require_format(in_force, Format::v7, "LOG LEVEL or LOG MESSAGE"));
-    if (column.match != nullptr && !column.match->pair.empty()) TRY(require_format(in_force, Format::v7, "PAIR"));
-    if (!column.further_paths.empty()) TRY(require_format(in_force, Format::v6, "a column with several paths"));
-    if (!column.further_paths.empty() && column.has_path({})) TRY(require_format(in_force, Format::v10, "OR '$'"));
-    if (column.source == record::ColumnSource::match) TRY(require_format(in_force, Format::v6, "MATCH"));
-    if (column.source == record::ColumnSource::key && !column.header.empty())
-        TRY(require_format(in_force, Format::v6, "FROM KEY with a path"));
-    if (record::has_now_default(column)) TRY(require_format(in_force, Format::v6, "DEFAULT now()"));
-    return column.default_keeps_null ? require_format(in_force, Format::v6, "IF ABSENT") : Status();
+    if (column.names_uuid && !stays_text) column.subtype = record::Subtype::uuid;
 }
 
 // A CREATE may leave out the paths that its columns have gained since, and the masks of those paths.
@@ -390,20 +346,10 @@ Status keep_gained_paths(record::Schema& schema, const record::Schema& present) 
     return {};
 }
 
-Status check_source(const record::Column& column, Format in_force) {
-    TRY(check_newer_parts(column, in_force));
-    if (column.subtype != record::Subtype::none)
-        TRY(require_format(in_force, Format::v4, "the type " + column.declared_type()));
-    if (column.number_format != record::NumberFormat::plain)
-        TRY(require_format(in_force, Format::v4, "FORMAT of a REAL"));
-    if (column.number_format == record::NumberFormat::spreadsheet)
-        TRY(require_format(in_force, Format::v7, "FORMAT 'spreadsheet'"));
-    if (column.source == record::ColumnSource::value) return {};
-    return require_format(in_force, Format::v3, "FROM " + column.path_text);
-}
-
-Status check_retain(std::int64_t retain_ms, Format in_force) {
-    return retain_ms == record::retain_forever_ms ? require_format(in_force, Format::v3, "RETAIN FOREVER") : Status{};
+Status settle_new_column(record::Column& column, Format in_force) {
+    TRY(settle_time_rule(column, nullptr));
+    settle_exactness(column, nullptr);
+    return settle_check(column, in_force);
 }
 
 }  // namespace
@@ -412,120 +358,43 @@ bool ids_outlive_events(const CreateStream& stream) {
     return !stream.schema.dedup_key.empty() && stream.schema.dedup_within_ms > stream.retain_ms;
 }
 
-Status check_id_lifetime(const CreateStream& stream, Format in_force) {
-    return ids_outlive_events(stream) ? require_format(in_force, Format::v6, "a RETAIN shorter than DEDUP WITHIN")
-                                      : Status{};
-}
-
 Status settle_stream(CreateStream& statement, const record::Schema* present, Format in_force) {
-    TRY(check_id_lifetime(statement, in_force));
-    if (statement.is_table || statement.query)
-        TRY(require_format(in_force, Format::v3, statement.is_table ? "a table" : "a derived stream"));
-    if (statement.query && statement.query->is_from_topic) TRY(require_format(in_force, Format::v5, "FROM TOPIC"));
-    if (statement.schema.event_time != statement.schema.time_column())
-        TRY(require_format(in_force, Format::v6, "a DATE or two columns as the EVENT TIME"));
-    if (statement.query && !statement.query->event_time.sql.empty())
-        TRY(require_format(in_force, Format::v6, "EVENT TIME behind a SELECT"));
-    if (statement.follows_migrations) TRY(require_format(in_force, Format::v6, "FOLLOW MIGRATIONS"));
-    if (statement.is_protected) TRY(require_format(in_force, Format::v7, "PROTECTED"));
-    TRY(require_format_of(statement.customers, in_force));
-    if (statement.retain_min_ms >= 0 || (statement.query && statement.query->retain_min_ms))
-        TRY(require_format(in_force, Format::v8, "RETAIN ... MIN"));
-    if (!statement.schema.trusts_clocks) TRY(require_format(in_force, Format::v7, "CLOCKS UNTRUSTED"));
     number_columns(statement.schema, present, statement.is_table);
     if (present != nullptr) TRY(keep_gained_paths(statement.schema, *present));
     statement.schema.revision = present != nullptr ? present->revision : 0;
     if (present != nullptr && present->may_have_tombstones()) remember_tombstones(statement.schema);
-    if (!statement.schema.masks.empty()) TRY(require_format(in_force, Format::v4, "MASK"));
     std::vector<std::size_t> restated;
     for (std::size_t c = 0; c < statement.schema.columns.size(); ++c) {
         record::Column& column = statement.schema.columns[c];
         const record::Column* before =
             present != nullptr && c < present->columns.size() ? &present->columns[c] : nullptr;
-        TRY(settle_time_rule(column, before != nullptr ? before->time_rule.get() : nullptr, in_force,
+        TRY(settle_time_rule(column, before != nullptr ? before->time_rule.get() : nullptr,
                              static_cast<int>(c) == statement.schema.time_column()));
-        TRY(check_source(column, in_force));
-        TRY(settle_exactness(column, before, in_force));
-        TRY(settle_uuid(column, before, in_force));
+        settle_exactness(column, before);
         if (restates_check(column, before)) {
             restated.push_back(c);
             column.check_sql.clear();
         }
         TRY(settle_check(column, in_force));
     }
-    TRY(in_force >= Format::v4 ? rewrite_checks(statement, 0, true) : bind_checks(statement, 0));
+    TRY(rewrite_checks(statement, 0, true));
     for (const std::size_t c : restated) {  // it keeps its rules
         statement.schema.columns[c].check_sql = present->columns[c].check_sql;
         statement.schema.columns[c].check_semantics = present->columns[c].check_semantics;
     }
-    if (!statement.query && std::ranges::any_of(statement.schema.columns, &record::Column::is_untyped))
-        TRY(require_format(in_force, Format::v4, "ANY in a topic"));
-    if (statement.schema.keeps_all()) TRY(require_format(in_force, Format::v3, "ON ERROR KEEP"));
-    if (!statement.schema.subject.empty()) TRY(require_format(in_force, Format::v3, "SCHEMA"));
-    if (!statement.schema.topic_configs.empty()) TRY(require_format(in_force, Format::v3, "WITH (...)"));
-    if (statement.schema.topic_configs.contains(keyless_table_config))
-        TRY(require_format(in_force, Format::v6, "a table without a key"));
-    if (statement.schema.topic_configs.contains(explicit_defaults_config))
-        TRY(require_format(in_force, Format::v6, "the topic config explicit.defaults"));
     for (const auto& [name, value] : statement.schema.topic_configs)
-        if (present == nullptr || present->topic_config(name) != value) TRY(check_honoured(name, value, in_force));
-    if (statement.or_replace && present != nullptr && statement.schema.partitions > present->partitions)
-        TRY(require_format(in_force, Format::v3, "adding partitions"));
-    return check_retain(statement.retain_ms, in_force);
+        if (present == nullptr || present->topic_config(name) != value) TRY(check_honoured(name, value));
+    return {};
 }
 
 Status settle_stream(AlterStream& statement, Format in_force) {
-    if (std::ranges::count(statement.configs, explicit_defaults_config, &ConfigChange::name) > 0)
-        TRY(require_format(in_force, Format::v6, "the topic config explicit.defaults"));
-    if (std::ranges::count(statement.configs, keyless_table_config, &ConfigChange::name) > 0)
-        TRY(require_format(in_force, Format::v6, "a table without a key"));
-    statement.keeps_numbers = in_force >= Format::v5;
-    if (statement.is_table) TRY(require_format(in_force, Format::v5, "ALTER TABLE"));
-    if (statement.follows_migrations) TRY(require_format(in_force, Format::v6, "FOLLOW MIGRATIONS"));
-    if (statement.protects) TRY(require_format(in_force, Format::v7, "PROTECTED"));
-    if (statement.customers) TRY(require_format_of(*statement.customers, in_force));
-    if (statement.trusts_clocks) TRY(require_format(in_force, Format::v7, "SET CLOCKS"));
-    if (statement.retain_min_ms && statement.retain_min_ms->value >= 0)
-        TRY(require_format(in_force, Format::v8, "RETAIN ... MIN"));
-    if (statement.schema_step) TRY(require_format(in_force, Format::v7, "DECODE AGAIN or ACCEPT SCHEMA CHANGES"));
-    if (statement.compacts) TRY(require_format(in_force, Format::v4, "COMPACT"));
-    if (statement.masks) TRY(require_format(in_force, Format::v4, "MASK"));
-    if (statement.dedup_key) TRY(require_format(in_force, Format::v5, "SET DEDUP KEY"));
-    if (!statement.new_name.empty()) TRY(require_format(in_force, Format::v4, "renaming a stream"));
-    for (AlterStream::ColumnChange& change : statement.changes) {
-        TRY(require_format(in_force, Format::v4, "changing a column"));
-        if (change.from_now) TRY(require_format(in_force, Format::v5, "a DEFAULT with FROM NOW"));
-        if (change.kind == AlterStream::ColumnChange::Kind::path) TRY(require_format(in_force, Format::v6, "ADD FROM"));
-        if (change.kind == AlterStream::ColumnChange::Kind::path && change.to.column.has_path({}))
-            TRY(require_format(in_force, Format::v10, "ADD FROM '$'"));
-        TRY(check_newer_parts(change.to.column, in_force));
-        TRY(settle_time_rule(change.to.column, nullptr, in_force));
-        TRY(settle_exactness(change.to.column, nullptr, in_force));
-        TRY(settle_uuid(change.to.column, nullptr, in_force));
-        TRY(settle_check(change.to.column, in_force));
-    }
-    for (AlterStream::NewColumn& added : statement.columns) {
-        TRY(settle_time_rule(added.column, nullptr, in_force));
-        TRY(check_source(added.column, in_force));
-        TRY(settle_exactness(added.column, nullptr, in_force));
-        TRY(settle_uuid(added.column, nullptr, in_force));
-        if (added.column.is_untyped) TRY(require_format(in_force, Format::v4, "ANY in a topic"));
-        TRY(settle_check(added.column, in_force));
-    }
-    if (statement.subject) TRY(require_format(in_force, Format::v3, "SET SCHEMA"));
-    if (statement.partitions) TRY(require_format(in_force, Format::v3, "SET PARTITIONS"));
-    if (!statement.configs.empty()) TRY(require_format(in_force, Format::v3, "setting a topic config"));
+    for (AlterStream::ColumnChange& change : statement.changes)
+        TRY(settle_new_column(change.to.column, in_force));
+    for (AlterStream::NewColumn& added : statement.columns)
+        TRY(settle_new_column(added.column, in_force));
     for (const ConfigChange& change : statement.configs)
-        TRY(check_honoured(change.name, change.value.value_or(""), in_force));
-    if (!statement.zone_table.empty()) TRY(require_format(in_force, Format::v3, "SET ZONE VERSION"));
-    return statement.retain_ms ? check_retain(statement.retain_ms->value, in_force) : Status{};
-}
-
-Status check_new_name(std::string_view name, Format in_force) {
-    TRY(check_name(name));
-    if (!companion_suffix(name).empty())
-        TRY(require_format(in_force, Format::v4, concat("a name that ends in ", companion_suffix(name))));
-    return is_digit(name[0]) ? require_format(in_force, Format::v3, "a name that begins with a digit") : Status{};
+        TRY(check_honoured(change.name, change.value.value_or("")));
+    return {};
 }
 
 Result<AlterStream> parse_alter_stream(Cursor& cursor) {
@@ -562,7 +431,6 @@ Result<CreateStream> altered(CreateStream stream, const AlterStream& as_written)
     if (statement.follows_migrations) stream.follows_migrations = statement.follows_migrations;
     stream.is_protected = statement.protects.value_or(stream.is_protected);
     TRY(follow_customer_column(stream, before, statement));
-    if (changes_columns && !statement.keeps_numbers) number_columns(schema, nullptr, stream.is_table);
     const auto stays = [](const record::Column& a, const record::Column& b) {
         return a.name == b.name && reads_alike(a, b) && !gains_paths(a, b);
     };
@@ -571,7 +439,7 @@ Result<CreateStream> altered(CreateStream stream, const AlterStream& as_written)
     TRY(extend_masks(schema));
     if (statement.masks) TRY(set_masks(stream, *statement.masks));
     TRY(check_masks(stream));
-    TRY(bind_checks(stream, changes_columns ? 0 : columns_before));
+    TRY(rewrite_checks(stream, changes_columns ? 0 : columns_before, true));
     for (record::Column& column : schema.columns) {
         const std::shared_ptr<const record::TimeRule> rule = column.time_rule;
         if (statement.zone_table.empty() || rule == nullptr || rule->zone().empty()) continue;

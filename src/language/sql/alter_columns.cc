@@ -9,6 +9,7 @@
 // still the present one.
 #include "sql/alter_columns.h"
 
+#include "base/format_rules.h"
 #include "base/reason.h"
 #include "base/text.h"
 #include "binder/reads.h"
@@ -146,7 +147,7 @@ bool reads_stored_alike(const record::Column& a, record::Column b) {
 }
 
 bool only_widens(record::Column a, const record::Column& b, Format in_force) {
-    if (!is_wider(a, b) && (in_force < Format::v6 || !has_more_places(a, b))) return false;
+    if (!is_wider(a, b) && (in_force < since::widened_scale || !has_more_places(a, b))) return false;
     a.scale = b.scale;
     a.type = b.type;
     a.precision = b.precision;
@@ -461,16 +462,6 @@ Status change_column(CreateStream& stream, const AlterStream::ColumnChange& chan
     return change.kind == ChangeKind::drop ? drop_column(stream, index, change.to.position) : Status();
 }
 
-Status check_kept_nulls(const record::Schema& from, const record::Schema& to, Format in_force) {
-    for (const record::Column& column : to.columns) {
-        const auto old = std::ranges::find(from.columns, column.number, &record::Column::number);
-        if (old != from.columns.end() && old->default_keeps_null != column.default_keeps_null &&
-            !column.earlier_defaults.empty())
-            return require_format(in_force, Format::v7, "adding IF ABSENT to a table's column");
-    }
-    return {};
-}
-
 bool reads_alike(const record::Column& a, const record::Column& b) {
     // With NOT NULL, the DEFAULT also stands in for what cannot be read.
     return a.stored_type() == b.stored_type() && keeps_paths(a, b) && a.default_keeps_null == b.default_keeps_null &&
@@ -483,10 +474,12 @@ std::vector<ColumnFate> column_fates(const record::Schema& from, const record::S
     std::vector<ColumnFate> fates;
     fates.reserve(from.columns.size());
     for (const record::Column& column : from.columns) {
-        const auto now = in_force >= Format::v5 ? std::ranges::find(to.columns, column.number, &record::Column::number)
-                                                : std::ranges::find(to.columns, column.name, &record::Column::name);
+        const auto now = in_force >= since::numbered_columns
+                             ? std::ranges::find(to.columns, column.number, &record::Column::number)
+                             : std::ranges::find(to.columns, column.name, &record::Column::name);
         const bool is_dropped = now == to.columns.end();
-        const bool is_widened = !is_dropped && in_force >= Format::v5 && only_widens(column, *now, in_force);
+        const bool is_widened =
+            !is_dropped && in_force >= since::widened_columns && only_widens(column, *now, in_force);
         fates.push_back({is_dropped ? -1 : static_cast<int>(now - to.columns.begin()),
                          is_dropped || (is_widened ? !column.is_exact() || has_more_places(column, *now)
                                                    : !reads_stored_alike(column, *now)),
@@ -550,7 +543,7 @@ bool has_earlier_defaults(const record::Schema& schema) {
     return false;
 }
 
-bool may_read_before_format_5(std::string_view statement, std::string_view column) {
+bool may_read_by_spelling(std::string_view statement, std::string_view column) {
     const auto derived = parse_as<CreateStream>(statement);
     return derived && derived.value().query ? mentions(query_text(*derived.value().query), column)
                                             : mentions(statement, column);

@@ -36,7 +36,7 @@ struct ColumnFate {
 };
 // Returns one for each column of `from`. Before format 5 a column is known by its name, so a renamed one was dropped.
 std::vector<ColumnFate> column_fates(const record::Schema& from, const record::Schema& to, Format in_force);
-// Returns the columns that have another name in `to`. Needs format 5.
+// Returns the columns that have another name in `to`.
 Renaming renaming_of(const record::Stream& from, const record::Schema& to);
 
 // Gives the columns of a CREATE the numbers and the earlier DEFAULTs that they have in `present`, or new numbers if
@@ -49,17 +49,14 @@ Result<bool> end_earlier_defaults(record::Schema& schema, const std::vector<std:
 // Whether some events have another DEFAULT than new ones, so that their bytes alone do not tell their values.
 bool has_earlier_defaults(const record::Schema& schema);
 
-// Whether version 0.3 takes a flow's statement to read this column. It goes by the words. Until format 5 every node
-// must refuse the same changes, so this must never change.
-bool may_read_before_format_5(std::string_view statement, std::string_view column);
+// Whether version 0.3 takes a flow's statement to read this column. It goes by the words. A replay before
+// since::numbered_columns must refuse the same changes, so this must never change.
+bool may_read_by_spelling(std::string_view statement, std::string_view column);
 
 // For a migration that changes the key. Between these two calls, the key's columns can change as any others.
 void remove_primary_key(CreateStream& table);
 Status set_primary_key(CreateStream& table, const std::vector<std::string>& names);
 bool has_new_primary_key(const record::Stream& from, const record::Stream& to);
 std::string follow_migrations_text(bool follows);  // the clause, with a space in front
-
-// Before format 7, IF ABSENT cannot come with a DEFAULT that leaves the stored events as they are.
-Status check_kept_nulls(const record::Schema& from, const record::Schema& to, Format in_force);
 
 }  // namespace weir::sql

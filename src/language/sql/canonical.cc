@@ -1,3 +1,4 @@
+#include "base/semantics_rules.h"
 #include "binder/tokens.h"
 #include "record/time.h"
 #include "record/time_rule.h"
@@ -66,8 +67,8 @@ std::string column_text(const record::Column& column) {
     if (column.not_null) out += " NOT NULL";
     if (!column.check_sql.empty()) {
         out += " CHECK (" + column.stated_check() + ")";
-        if (column.check_semantics >= 3) out += concat(" SEMANTICS ", column.check_semantics);
-        if (column.check_semantics >= 4) out += " PRINTED " + quote_string(column.check_sql);
+        if (column.check_semantics >= since::checks_as_written) out += concat(" SEMANTICS ", column.check_semantics);
+        if (column.check_semantics >= since::printed_expressions) out += " PRINTED " + quote_string(column.check_sql);
     }
     if (column.default_keeps_null)  // it also holds for earlier DEFAULTs
         append_all(out, " DEFAULT (", column.default_sql.empty() ? "NULL" : column.default_sql, ") IF ABSENT");
@@ -125,7 +126,8 @@ std::string query_text(const FlowQuery& query) {
     if (query.retain_ms) out += " RETAIN " + record::format_duration(*query.retain_ms);
     if (query.retain_bytes) out += " MAX " + format_size(*query.retain_bytes);
     if (query.retain_min_ms) out += " MIN " + record::format_duration(*query.retain_min_ms);
-    return out + (query.from_now ? " FROM NOW" : "") + semantics_text(std::max(query.semantics, 3), query.printed);
+    return out + (query.from_now ? " FROM NOW" : "") +
+           semantics_text(std::max(query.semantics, since::derived_streams), query.printed);
 }
 
 // Every default is written out: a later version's defaults must not change what an old entry means.
@@ -208,7 +210,7 @@ std::string canonical(const CreateView& statement) {
         return concat(
             out, " AS (", statement.query.sql, ")", keep,
             statement.key_pairs_max == 0 ? "" : concat(" MAX ", statement.key_pairs_max, " PAIRS PER KEY"), history,
-            semantics_text(statement.semantics == 0 ? view_semantics : statement.semantics, statement.printed), tail);
+            semantics_text(statement.semantics == 0 ? semantics_newest : statement.semantics, statement.printed), tail);
     }
     out += " AS SELECT ";
     for (const ViewItem& item : statement.items) {
@@ -226,7 +228,7 @@ std::string canonical(const CreateView& statement) {
     if (statement.emit_every_ms > 0) out += " EVERY " + record::format_duration(statement.emit_every_ms);
     if (statement.from_now) out += " FROM NOW";
     out += history;
-    if (statement.semantics > 1) out += semantics_text(statement.semantics, statement.printed);
+    if (statement.semantics >= since::stated_semantics) out += semantics_text(statement.semantics, statement.printed);
     return out + tail;
 }
 
@@ -255,12 +257,13 @@ std::string source_text(const CreateView& statement) {
     if (!window.zone.empty())
         out += concat(" ZONE ", quote_string(window.zone), " VERSION ", quote_string(window.zone_table));
     const std::int64_t offset_ms = window.offset_ms.value_or(0);
-    const bool is_default_zero = !slides_by_weeks(window) || statement.semantics == 1 || statement.semantics == 2;
+    const bool is_default_zero =
+        !slides_by_weeks(window) || (statement.semantics != 0 && statement.semantics < since::monday_weeks);
     if (!window.offset_ms || (offset_ms == 0 && is_default_zero)) return out;
     return out + (offset_ms < 0 ? " OFFSET -" : " OFFSET ") + record::format_duration(std::max(offset_ms, -offset_ms));
 }
 
-std::string_view third_feature(const CreateView& statement) {
+std::string_view general_view_feature(const CreateView& statement) {
     if (!statement.joins.empty()) return "JOIN";
     if (!statement.alias.empty()) return "an alias of the stream";
     if (statement.window.kind == WindowKind::none) return "a view without a window";
@@ -281,20 +284,21 @@ std::string_view third_feature(const CreateView& statement) {
 
 void settle(CreateView& statement, int semantics) {
     const bool is_implied = std::exchange(statement.is_semantics_implied, false);
-    const int oldest = is_implied                         ? statement.semantics
-                       : statement.is_row_view            ? 4
-                       : third_feature(statement).empty() ? 1
-                                                          : 3;
+    const int oldest = is_implied                                ? statement.semantics
+                       : statement.is_row_view                   ? since::row_views
+                       : general_view_feature(statement).empty() ? semantics_of_unstated_view
+                                                                 : since::general_views;
     if (statement.semantics == 0 || is_implied) statement.semantics = std::max(semantics, oldest);
-    if (!statement.lateness_ms && (statement.semantics == 1 || statement.emit == EmitMode::final_only))
+    if (!statement.lateness_ms &&
+        (statement.semantics < since::never_late_by_default || statement.emit == EmitMode::final_only))
         statement.lateness_ms = 0;
-    if (!statement.window.offset_ms && statement.semantics >= 3 && slides_by_weeks(statement.window))
+    if (!statement.window.offset_ms && statement.semantics >= since::monday_weeks && slides_by_weeks(statement.window))
         statement.window.offset_ms = first_monday_ms;
 }
 
 Result<CreateView> stored_view(std::string_view text) {
     auto view = TRY(parse_as<CreateView>(text));
-    settle(view, 1);
+    settle(view, semantics_of_unstated_view);
     return view;
 }
 

@@ -58,7 +58,6 @@ struct RowChange {
     std::string name = {}, alias = {};
     WrittenExpression from = {}, where = {};  // an INSERT has neither. `from` is also USING
     std::vector<ReturnedItem> returning = {};
-    std::size_t returning_position = 0;             // where that clause stands, or would
     std::optional<Selection> selection = {};        // the statement changes nothing
     std::vector<WrittenParameter> parameters = {};  // in the order of the text
 
@@ -76,7 +75,7 @@ struct Insert : RowChange {
     // In `query`, this replaces each DEFAULT of VALUES. It has the same length, so positions in errors stay right.
     static constexpr std::string_view default_text = "NULL   ";
     struct Default {
-        std::size_t row = 0, column = 0, position = 0;  // the last is in `query`
+        std::size_t row = 0, column = 0;
     };
     std::vector<std::string> columns;  // empty: all
     std::string query;

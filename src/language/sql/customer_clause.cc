@@ -45,10 +45,6 @@ bool may_have_customer_clause(std::string_view definition) {
     return definition.find(" CUSTOMER") != std::string_view::npos;
 }
 
-Status require_format_of(const CustomerClause& clause, Format in_force) {
-    return clause.is_said() ? require_format(in_force, Format::v9, "PER CUSTOMER or FOR ALL CUSTOMERS") : Status();
-}
-
 bool is_same_clause(const CustomerClause& a, const CustomerClause& b) {
     return a.kind == b.kind && a.allows_mixing == b.allows_mixing && same_word(a.column, b.column);
 }

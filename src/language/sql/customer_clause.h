@@ -5,7 +5,6 @@
 // ALTER also has PER CUSTOMER DEFAULT, which removes the clause. planner/customers.h decides whether a clause holds.
 #pragma once
 
-#include "base/format.h"
 #include "base/result.h"
 #include "record/schema.h"
 #include "sql/relation_statements.h"
@@ -28,7 +27,6 @@ std::string customer_text(const CustomerClause& clause);       // with a leading
 std::string set_customers_text(const CustomerClause& clause);  // "SET PER CUSTOMER (org)"
 // A quick test that avoids parsing. If it returns false, the stored definition has no customer clause.
 bool may_have_customer_clause(std::string_view definition);
-Status require_format_of(const CustomerClause& clause, Format in_force);
 
 bool is_same_clause(const CustomerClause& a, const CustomerClause& b);  // ignores the case of the column name
 // Returns why `weir apply` needs --allow-drop to replace `from` by `to`, or an empty string if `from` is no clause.

@@ -1,6 +1,7 @@
 #include "sql/definition_text.h"
 
 #include "base/ascii.h"
+#include "base/semantics_rules.h"
 #include "base/text.h"
 #include "binder/tokens.h"
 #include "sql/alter_view.h"
@@ -156,8 +157,8 @@ std::string written_text(CreateView view) {
         return concat(text.substr(0, place), "\n  ", query, clauses);
     }
     // The weeks of the first two versions begin on a Thursday, which has to be said today.
-    if (view.semantics < 3 && !view.window.offset_ms) view.window.offset_ms = 0;
-    view.semantics = view_semantics;
+    if (view.semantics < since::monday_weeks && !view.window.offset_ms) view.window.offset_ms = 0;
+    view.semantics = semantics_newest;
     return DefinitionPrinter(definition(std::move(view)), DefinitionPrinter::Part::head).print();
 }
 

@@ -1,5 +1,6 @@
 #include "sql/difference.h"
 
+#include "base/semantics_rules.h"
 #include "base/text.h"
 #include "binder/tokens.h"
 #include "record/stream.h"
@@ -218,9 +219,9 @@ class StreamComparison {
                        stored_.is_table ? "" : " FROM NOW"));
         // A CHECK of SEMANTICS 2 is stored as the parser has rewritten it.
         const SqlReading reading{stored.check_semantics, stored_.schema.column("payload") >= 0};
-        const bool has_same_check =
-            is_same_expression(check_text_of(stored), check_text_of(wanted), reading) ||
-            (stored.check_semantics < 3 && is_same_expression(stored.check_sql, wanted.check_sql, reading));
+        const bool has_same_check = is_same_expression(check_text_of(stored), check_text_of(wanted), reading) ||
+                                    (stored.check_semantics < since::checks_as_written &&
+                                     is_same_expression(stored.check_sql, wanted.check_sql, reading));
         if (!has_same_check)
             clauses.push_back(alter +
                               (wanted.check_sql.empty() ? "DROP CHECK" : "SET CHECK (" + check_text_of(wanted) + ")"));

@@ -62,7 +62,7 @@ struct FlowQuery {
     std::optional<std::int64_t> lateness_ms;
     std::int64_t lateness_position = -1;
     bool from_now = false;
-    int semantics = 0;                  // SEMANTICS: see view_semantics; 0: not said
+    int semantics = 0;                  // SEMANTICS: see base/semantics_rules.h; 0: not said
     bool is_semantics_implied = false;  // it is not said, and the syntax needs at least this one
     std::vector<Printed> printed;
     // As they were sent behind the SELECT. A stored definition has them with its columns.

@@ -1,5 +1,6 @@
 #include "sql/flow_doubts.h"
 
+#include "base/semantics_rules.h"
 #include "base/text.h"
 #include "binder/doubts.h"
 #include "binder/tokens.h"
@@ -14,12 +15,11 @@ namespace {
 
 // Returns false if the text is no query.
 bool add_doubts_of(const std::string& query, int semantics, const FindShape& find, FlowDoubts& all) {
-    constexpr int first_with_all_types = 5;
     const auto parsed = syntax::read_query(query, syntax::Grammar::weir);
     if (!parsed) return false;
     const RewrittenQuery bound =
         binder::flow_as_query(parsed.value().tree, *parsed.value().root, find,
-                              semantics == 0 ? view_semantics : std::max(semantics, first_with_all_types));
+                              semantics == 0 ? semantics_newest : std::max(semantics, since::exact_types));
     add_all(all.warnings, bound.warnings);
     all.members.insert(all.members.end(), bound.members.begin(), bound.members.end());
     all.ordered_texts.insert(all.ordered_texts.end(), bound.ordered_texts.begin(), bound.ordered_texts.end());

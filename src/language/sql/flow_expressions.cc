@@ -1,5 +1,6 @@
 #include "sql/flow_expressions.h"
 
+#include "base/semantics_rules.h"
 #include "binder/binder.h"
 #include "binder/tokens.h"
 #include "record/columns.h"
@@ -77,10 +78,10 @@ Result<BoundExpression> FlowExpressions::bind(const Placed& text, const TableSha
     if (const auto stored = std::ranges::find(stored_, written, &Printed::written); stored != stored_.end()) {
         bound = {{stored->sql, text.places}, stored->type};
     } else {
-        const Role bound_as = semantics_ >= 4 ? role : Role::value;
+        const Role bound_as = semantics_ >= since::typed_expressions ? role : Role::value;
         bound = TRY(with_origin(bind_expression(text.sql, shape, semantics_, bound_as), text.places));
         bound.text.places = through(bound.text.places, text.places);
-        if (semantics_ >= 8) bound.text = with_untyped_columns_hidden(bound.text, shape);
+        if (semantics_ >= since::untyped_operands) bound.text = with_untyped_columns_hidden(bound.text, shape);
     }
     const std::optional<Token> only = only_token(text.sql);
     const bool is_column = role == Role::value && only && only->is_name() && only->end() == text.sql.size();
@@ -184,7 +185,7 @@ void look_up_json(KeyLookUp& look_up, std::string_view key_name, bool is_canonic
 }
 
 std::string_view grouping_function(std::string_view type, int semantics) {
-    return semantics >= 5 && stored_type(type) == "JSON" ? "json_canonical" : "";
+    return semantics >= since::json_by_value && stored_type(type) == "JSON" ? "json_canonical" : "";
 }
 
 TableShape slot_shape(const CreateView& view, const record::Schema& schema, FlowExpressions& expressions) {
@@ -200,7 +201,7 @@ TableShape slot_shape(const CreateView& view, const record::Schema& schema, Flow
                 counts_rows(item.aggregate)
                     ? "INTEGER"
                     : aggregate_type(item.aggregate, expressions.type_of(item.argument_sql, stream), view.semantics);
-            add(view.semantics >= 4 && type == "TEXT" ? some_text : type);
+            add(view.semantics >= since::typed_expressions && type == "TEXT" ? some_text : type);
         }
     }
     return row;
@@ -227,7 +228,8 @@ std::string stored_type(std::string_view type) {
 
 std::string view_column_type(const std::string& type, int semantics) {
     // Before SEMANTICS 5, computed JSON is a string in the rows of a view, as it is in a query.
-    return semantics >= (type == some_document ? 5 : 4) ? stored_type(type) : type;
+    return semantics >= (type == some_document ? since::json_by_value : since::typed_expressions) ? stored_type(type)
+                                                                                                  : type;
 }
 
 Status write_members(FlowQuery& query, const JoinedRow& row) {

@@ -1,7 +1,6 @@
 // The expressions of one flow. Each is bound by the flow's SEMANTICS, or recalled from what its definition stores.
 #pragma once
 
-#include "base/format.h"
 #include "base/result.h"
 #include "binder/aggregates.h"
 #include "binder/rewrite.h"
@@ -17,19 +16,6 @@
 #include <vector>
 
 namespace weir::sql {
-
-// The SEMANTICS that new flows and CHECKs get. semantics.h lists the format that each one needs.
-inline int newest_semantics(Format in_force, bool is_row_view = false) {
-    if (in_force >= Format::v10) return view_semantics;
-    if (in_force >= Format::v6) return static_cast<int>(in_force) + 1;
-    return is_row_view && in_force == Format::v5 ? 6 : static_cast<int>(in_force);
-}
-
-// Errors: as require_format().
-inline Status require_semantics(Format in_force, int semantics) {
-    return require_format(in_force, static_cast<Format>(semantics <= 5 ? semantics : semantics - 1),
-                          concat("SEMANTICS ", semantics));
-}
 
 class FlowExpressions {
   public:

@@ -1,6 +1,7 @@
 #include "sql/flow_searches.h"
 
 #include "base/ascii.h"
+#include "base/semantics_rules.h"
 #include "binder/search.h"
 #include "binder/search_calls.h"
 #include "binder/tokens.h"
@@ -50,12 +51,13 @@ RecordColumns record_columns_of(std::string_view text, int semantics) {
     const RecordColumns all = record::record_column_names;
     if (std::ranges::any_of(names, is_reader) && std::ranges::any_of(names, is_part)) return all;
     const auto is_value = [](const Token& name) { return same_word(token_value(name), "_value"); };
-    return all.last((semantics == 0 || semantics >= 11) && std::ranges::any_of(names, is_value) ? 1 : 0);
+    return all.last(
+        (semantics == 0 || semantics >= since::value_without_search) && std::ranges::any_of(names, is_value) ? 1 : 0);
 }
 
 // Row views before SEMANTICS 8 never read records, although `WITH log_level(a)` in one looks like a call.
 RecordColumns record_columns_of(const CreateView& view) {
-    if (view.is_row_view && view.semantics != 0 && view.semantics < 8) return {};
+    if (view.is_row_view && view.semantics != 0 && view.semantics < since::searches) return {};
     if (view.is_row_view) return record_columns_of(view.query.sql, view.semantics);
     std::string all;
     (void)for_each_view_text(view, [&all](const std::string& text, const Places&) {

@@ -1,5 +1,6 @@
 #include "sql/join_interval.h"
 
+#include "base/semantics_rules.h"
 #include "binder/edits.h"
 #include "binder/tokens.h"
 #include "record/time.h"
@@ -46,7 +47,7 @@ class IntervalReader {
   private:
     // Narrows the interval by `a <= b`, or by `a < b`. False: that is no bound of it.
     bool at_most(const syntax::Expr& a, const syntax::Expr& b, bool is_strict) {
-        if (times_.semantics < 5 && (!is_early_form(a) || !is_early_form(b))) return false;
+        if (times_.semantics < since::summed_join_bounds && (!is_early_form(a) || !is_early_form(b))) return false;
         const bool is_distance = a.bare().is_call("abs") && a.bare().args.size() == 1;
         const std::optional<TimeSum> less = sum_of(is_distance ? *a.bare().args[0] : a), more = sum_of(b);
         if (!less || !more) return false;

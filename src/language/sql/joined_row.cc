@@ -1,6 +1,7 @@
 #include "sql/joined_row.h"
 
 #include "base/reason.h"
+#include "base/semantics_rules.h"
 #include "binder/edits.h"
 #include "binder/rewrite.h"
 #include "sql/parse/cursor.h"
@@ -247,7 +248,7 @@ std::optional<Comparison> comparison(const Placed& condition) {
 }
 
 std::optional<ColumnType> computed_type(const std::string& bound, const record::Schema& schema) {
-    const auto told = bind_expression(bound, stream_shape("", schema), 3);
+    const auto told = bind_expression(bound, stream_shape("", schema), since::postgres_syntax);
     for (const ColumnType type : {ColumnType::timestamp, ColumnType::boolean})
         if (told && told.value().type == record::type_name(type)) return type;
     const auto parsed = tree_of(bound);

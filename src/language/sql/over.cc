@@ -1,5 +1,6 @@
 #include "sql/over.h"
 
+#include "base/semantics_rules.h"
 #include "binder/edits.h"
 #include "binder/tokens.h"
 #include "sql/parse/cursor.h"
@@ -28,7 +29,7 @@ std::string_view over_fault(const syntax::Expr& call, int semantics) {
         return "OVER in a derived stream needs ORDER BY the event time alone, ascending. For a total or a ranking that "
                "later events change, use CREATE MATERIALIZED VIEW";
     const bool ignores_frame = call.is_call("lag") || call.is_call("lead") || call.is_call("row_number");
-    if (ignores_frame && semantics >= 7) return {};
+    if (ignores_frame && semantics >= since::all_frames) return {};
     const bool looks_ahead = !over.bounds.empty() && over.bounds[0].words.ends_with("FOLLOWING");
     if (over.unit == "GROUPS" || !over.exclude.empty() || looks_ahead ||
         (over.bounds.size() > 1 && over.bounds[1].words != "CURRENT ROW"))

@@ -3,6 +3,7 @@
 #include "base/ascii.h"
 #include "base/limits.h"
 #include "base/number_text.h"
+#include "base/semantics_rules.h"
 #include "base/text.h"
 #include "binder/edits.h"
 #include "binder/unnest.h"
@@ -74,7 +75,7 @@ Status parse_refresh_clause(Cursor& cursor, CreateView& view) {
     } else if (TRY(cursor.accept_once({"FROM", "RETAINED"}))) {
         view.from_retained = true;
     } else if (TRY(cursor.accept_once({"SEMANTICS"}))) {
-        view.semantics = static_cast<int>(TRY(cursor.integer("SEMANTICS", 7, view_semantics)));
+        view.semantics = static_cast<int>(TRY(cursor.integer("SEMANTICS", since::refreshed_views, semantics_newest)));
         view.printed = TRY(parse_printed(cursor));
         read_printed_columns(view);
         if (cursor.accept({"REVISION"})) TRY(parse_view_history(cursor, view));

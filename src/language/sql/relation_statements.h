@@ -18,7 +18,7 @@ struct Sent {
     std::string owner = {};  // of a new stream: see log::CatalogPut
 };
 
-// PER CUSTOMER or FOR ALL CUSTOMERS, as a statement has it (customer_clause.h). Needs format 9.
+// PER CUSTOMER or FOR ALL CUSTOMERS, as a statement has it (customer_clause.h).
 struct CustomerClause {
     enum class Kind : std::uint8_t {
         unsaid,  // no clause: a flow follows its inputs, and any other relation is closed to customers

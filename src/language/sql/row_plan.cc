@@ -2,6 +2,7 @@
 
 #include "base/limits.h"
 #include "base/number_text.h"
+#include "base/semantics_rules.h"
 #include "binder/search.h"
 #include "sql/alter_view.h"
 #include "sql/flow_searches.h"
@@ -132,7 +133,7 @@ record::Stream view_as_table(const CreateView& view, const TableShape& shape) {
                 expiry.columns.push_back(static_cast<int>(&item - view.items.data()));
     }
     // The key of a row view that groups nothing is that of a table.
-    rows.groups_by_value = view.semantics >= 5 && (!view.is_row_view || view.says_grouping);
+    rows.groups_by_value = view.semantics >= since::json_by_value && (!view.is_row_view || view.says_grouping);
     if (rows.has_windows)
         add_part(std::ranges::find(view.keys, ViewKey::Kind::window_start, &ViewKey::kind) - view.keys.begin(),
                  "window_start");

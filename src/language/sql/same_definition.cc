@@ -1,6 +1,7 @@
 #include "sql/same_definition.h"
 
 #include "base/ascii.h"
+#include "base/semantics_rules.h"
 #include "binder/tokens.h"
 #include "sql/alter_view.h"
 #include "sql/parse/parsers.h"
@@ -171,7 +172,7 @@ bool has_same_group_terms(const CreateView& stored, const CreateView& wanted) {
 bool is_same_flow(const FlowQuery& stored, const FlowQuery& wanted) {
     if (clauses_of_flow(stored) != clauses_of_flow(wanted)) return false;
     if (stored.is_from_topic) return true;
-    const int semantics = std::max(stored.semantics, 3);
+    const int semantics = std::max(stored.semantics, since::derived_streams);
     const auto is_same_select = [&](const FlowQuery* a, const FlowQuery* b) {
         const SqlReading reading = reading_of_flow(*a, semantics);
         const auto is_same_item = [&](const FlowItem& x, const FlowItem& y) {

@@ -1,5 +1,6 @@
 #include "sql/same_sql.h"
 
+#include "base/semantics_rules.h"
 #include "binder/edits.h"
 #include "binder/tokens.h"
 #include "record/time_math.h"
@@ -186,7 +187,7 @@ class TreeComparison {
 
     bool same(const syntax::Expr& first, const syntax::Expr& second) const {
         // Before SEMANTICS 4, the rules for a comparison or an interval depend on how it is written.
-        const bool is_early = reading_.semantics < 4;
+        const bool is_early = reading_.semantics < since::typed_expressions;
         const auto operation_of = is_early ? written_operation : usual_operation;
         const Operation x = operation_of(first.bare()), y = operation_of(second.bare());
         const syntax::Expr &a = *x.node, &b = *y.node;
@@ -241,7 +242,8 @@ class TreeComparison {
     // Before SEMANTICS 4, the rules depend on the word that names a type.
     bool same_cast(const syntax::Expr& a, const syntax::Expr& b) const {
         const syntax::TypeName &x = *a.type, &y = *b.type;
-        return (reading_.semantics < 4 ? x.word == y.word : usual_type_name(x.word) == usual_type_name(y.word)) &&
+        return (reading_.semantics < since::typed_expressions ? x.word == y.word
+                                                              : usual_type_name(x.word) == usual_type_name(y.word)) &&
                x.numbers == y.numbers && x.has_zone == y.has_zone && usual_cast_form(a) == usual_cast_form(b);
     }
 
@@ -314,7 +316,8 @@ class TreeComparison {
 template <class Read>
 bool has_same_tree(std::string_view a, std::string_view b, SqlReading reading, Read read) {
     if (a == b) return true;
-    const syntax::Grammar grammar = reading.semantics >= 3 ? syntax::Grammar::weir : syntax::Grammar::sqlite;
+    const syntax::Grammar grammar =
+        reading.semantics >= since::postgres_syntax ? syntax::Grammar::weir : syntax::Grammar::sqlite;
     const auto first = read(a, grammar), second = read(b, grammar);
     if (!first || !second) return false;
     reading.has_collations = reading.has_collations || has_collate_node(first.value().tree);

@@ -4,6 +4,7 @@
 // interval do not count either. Other texts that only compute the same, such as a + b and b + a, are different.
 #pragma once
 
+#include "base/semantics_rules.h"
 #include "sql/view_statements.h"
 
 #include <string>
@@ -13,7 +14,7 @@ namespace weir::sql {
 
 // How both texts are read.
 struct SqlReading {
-    int semantics = view_semantics;  // of the stored definition, which chooses the grammar
+    int semantics = semantics_newest;  // of the stored definition, which chooses the grammar
     // A bare name may be a member of an event, so its letter case counts. The case always counts in a name with dots,
     // and in the name of a query's column.
     bool has_bare_members = true;

@@ -7,18 +7,13 @@
 #include "record/schema.h"
 #include "sql/stream_statements.h"
 
-#include <string_view>
-
 namespace weir::sql {
 
 // For statements as they were sent, not for stored ones. `present`: of the stream that has this name, or null.
-// Errors: invalid_argument (a FORMAT that is a mistake), recovering (it needs format 3).
+// Errors: invalid_argument (a FORMAT that is a mistake), recovering (it needs a newer format).
 Status settle_stream(CreateStream& statement, const record::Schema* present, Format in_force);
 Status settle_stream(AlterStream& statement, Format in_force);
 // Only an undeclared stream may remember ids for longer than it keeps events, because nobody chose its DEDUP WITHIN.
 bool ids_outlive_events(const CreateStream& stream);
-Status check_id_lifetime(const CreateStream& stream, Format in_force);
-// check_name() for something that is created now. Errors: also recovering.
-Status check_new_name(std::string_view name, Format in_force);
 
 }  // namespace weir::sql

@@ -41,7 +41,7 @@ class StreamScope {
     std::span<const std::string> patterns() const;  // empty: all streams
     std::string text(std::string_view separator) const;
 
-    // Returns a scope with the same streams and these customers, which replace any earlier ones. Needs format 9.
+    // Returns a scope with the same streams and these customers, which replace any earlier ones.
     // Errors: invalid_argument (no customers, too many, or a name that is empty or too long).
     Result<StreamScope> for_customers(std::vector<std::string> customers) const;
     StreamScope without_customers() const;

@@ -39,8 +39,8 @@ struct CreateStream {
     bool states_retain = false;  // the parsed text has RETAIN or 'retention.ms' behind its list of columns
     // FOLLOW MIGRATIONS: a source may alter this table. If it is not said, only the source that has created it may.
     std::optional<bool> follows_migrations = {};
-    bool is_protected = false;        // needs format 7
-    std::int64_t retain_min_ms = -1;  // MIN, which needs format 8; -1: none
+    bool is_protected = false;
+    std::int64_t retain_min_ms = -1;  // MIN; -1: none
     CustomerClause customers = {};
 };
 
@@ -106,10 +106,9 @@ struct AlterStream {
     std::optional<std::vector<record::Mask>> masks = {};
     std::string new_name = {};  // of RENAME TO or SWAP WITH, which stand alone
     bool is_swap = false;
-    bool compacts = false;       // COMPACT, which stands alone too
-    bool is_table = false;       // ALTER TABLE
-    bool keeps_numbers = false;  // of columns. settle_stream() sets it if the format in force stores them
-    struct DedupKey {            // its WITHIN is dedup_within_ms
+    bool compacts = false;  // COMPACT, which stands alone too
+    bool is_table = false;  // ALTER TABLE
+    struct DedupKey {       // its WITHIN is dedup_within_ms
         std::vector<std::string> columns;
         std::int64_t position = -1;
         bool from_now = false;  // the ids of stored events are not read

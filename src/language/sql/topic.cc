@@ -159,10 +159,8 @@ std::string alter_topic_sql(std::string_view name, std::span<const ConfigChange>
     return concat("ALTER STREAM ", quoted_if_needed(name), " SET ", configs_sql(changes));
 }
 
-std::vector<ConfigChange> with_explicit_defaults(std::span<const ConfigChange> changes, const record::Schema& present,
-                                                 Format in_force) {
+std::vector<ConfigChange> with_explicit_defaults(std::span<const ConfigChange> changes, const record::Schema& present) {
     std::vector<ConfigChange> all(changes.begin(), changes.end());
-    if (in_force < Format::v6) return all;
     std::string list;
     for (const std::string_view name : config_items(explicit_defaults.choices)) {
         const auto change = std::ranges::find(changes, name, &ConfigChange::name);
@@ -189,11 +187,8 @@ Status check_topic_config(const ConfigChange& change) {
     return make_error(Errc::invalid_argument, "topic config ", change.name, " must be ", needed);
 }
 
-Status check_honoured(std::string_view name, std::string_view value, Format in_force) {
-    const std::size_t bytes = config_number<std::size_t>(value).value_or(0);
-    if (name != message_bytes || bytes <= limits::event_bytes_max) return {};
-    if (bytes <= limits::message_bytes_max)
-        return require_format(in_force, Format::v7, concat("max.message.bytes above ", limits::event_bytes_max));
+Status check_honoured(std::string_view name, std::string_view value) {
+    if (name != message_bytes || config_number<std::size_t>(value).value_or(0) <= limits::message_bytes_max) return {};
     return make_error(Errc::invalid_argument, "topic config max.message.bytes can be at most ",
                       limits::message_bytes_max, ", the size of the largest record: lower it, or leave it out");
 }

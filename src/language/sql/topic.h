@@ -5,7 +5,6 @@
 // `compact`, the stream has RETAIN FOREVER, and the retention configs are stored for the day when that changes.
 #pragma once
 
-#include "base/format.h"
 #include "base/result.h"
 #include "record/stream.h"
 #include "sql/stream_statements.h"
@@ -24,22 +23,21 @@ std::string create_topic_sql(std::string_view name, std::int32_t partitions, std
 std::string alter_topic_sql(std::string_view name, std::span<const ConfigChange> changes);  // `changes` not empty
 
 // Marks a stream that CREATE TABLE without a key has made, so that DROP TABLE and TRUNCATE can spare all other streams.
-// It needs format 6, and is not shown to Kafka's clients.
+// It is not shown to Kafka's clients.
 inline constexpr std::string_view keyless_table_config = "keyless.table";
 bool is_keyless_table(const record::Schema& schema);
 
 // A clause cannot say whether its default value was set. This config of our own lists those of the three for which it
-// was, so that a client reads back what it has set. It needs format 6, and is not shown to Kafka's clients.
+// was, so that a client reads back what it has set. It is not shown to Kafka's clients.
 inline constexpr std::string_view explicit_defaults_config = "explicit.defaults";
 // `changes`, and the change of that list which follows from them for a stream that has `present`.
-std::vector<ConfigChange> with_explicit_defaults(std::span<const ConfigChange> changes, const record::Schema& present,
-                                                 Format in_force);
+std::vector<ConfigChange> with_explicit_defaults(std::span<const ConfigChange> changes, const record::Schema& present);
 
 // Errors: invalid_argument (Kafka has no such config, or it cannot have this value).
 Status check_topic_config(const ConfigChange& change);
 // For a value that is set now; a stored statement may have one that the server cannot honour.
-// Errors: invalid_argument, recovering.
-Status check_honoured(std::string_view name, std::string_view value, Format in_force = format_newest);
+// Errors: invalid_argument.
+Status check_honoured(std::string_view name, std::string_view value);
 
 // Whether the changes give the stream the default retention: they unset retention.ms, or end compaction without one.
 bool resets_retention(const record::Schema& present, std::span<const ConfigChange> changes);

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "base/result.h"
+#include "base/semantics_rules.h"
 #include "binder/places.h"
-#include "binder/semantics.h"
 #include "record/aggregate_kind.h"
 #include "sql/flow.h"
 #include "sql/relation_statements.h"
@@ -119,7 +119,7 @@ struct CreateView {
     std::int64_t emit_every_ms = 0;     // of changes; 0: at once
     bool from_now = false;              // FROM NOW: what the stream held before the view is not in it
     bool from_retained = false;         // FROM RETAINED: OR REPLACE may lose the rows of events that RETAIN has removed
-    int semantics = 0;                  // SEMANTICS: see view_semantics; 0: not said
+    int semantics = 0;                  // SEMANTICS: see base/semantics_rules.h; 0: not said
     bool is_semantics_implied = false;  // it is not said, and the syntax needs at least this one
     Sent sent = {};
     std::string alias = {};  // of the stream; empty: none
@@ -133,12 +133,12 @@ struct CreateView {
     bool rebuilds = false;        // only in the log: it comes from a RebuildView, and repeats the view's definition
     bool says_grouping = false;   // `query` has the word GROUP, DISTINCT or PARTITION
     bool allows_partial = false;  // ALLOW PARTIAL: for `weir apply`, as in AlterView
-    // How many statements have added or dropped columns since its rows were computed. Both need format 6.
+    // How many statements have added or dropped columns since its rows were computed.
     std::uint32_t revision = 0;
     std::vector<ViewColumnHistory> histories = {};
-    RefreshRule refresh = {};         // needs format 7
-    bool is_protected = false;        // needs format 7
-    std::uint64_t key_pairs_max = 0;  // MAX n PAIRS PER KEY of a row view; 0: not said. Needs format 8
+    RefreshRule refresh = {};
+    bool is_protected = false;
+    std::uint64_t key_pairs_max = 0;  // MAX n PAIRS PER KEY of a row view; 0: not said
     CustomerClause customers = {};
 
     bool is_refreshed() const { return refresh.every_ms > 0; }
@@ -211,8 +211,8 @@ std::string definition(CreateView statement);
 
 // "TUMBLE(orders, 1d) ZONE 'Europe/Berlin' ...", or the stream's name: what follows FROM.
 std::string source_text(const CreateView& statement);
-// What the view uses that came with SEMANTICS 3, such as "HOP"; empty: nothing.
-std::string_view third_feature(const CreateView& statement);
+// What the view uses that came with since::general_views, such as "HOP"; empty: nothing.
+std::string_view general_view_feature(const CreateView& statement);
 // Gives the view these semantics, or the oldest that has all it uses, with their defaults, unless it names its own.
 void settle(CreateView& statement, int semantics);
 // A view's definition as the log, the checkpoint and the tables have it, settled. Errors: as parse(); corrupt: it is

@@ -1,6 +1,7 @@
 #include "types/functions.h"
 
 #include "base/concat.h"
+#include "base/semantics_rules.h"
 #include "types/words.h"
 
 #include <algorithm>
@@ -119,7 +120,7 @@ const Function* find_function(std::string_view name, std::size_t arguments) {
 }
 
 bool is_allowed(const Function& function, int semantics, bool in_flow) {
-    if (function.flows == Flows::rounded) return !in_flow || semantics >= static_cast<int>(Flows::since_4);
+    if (function.flows == Flows::rounded) return !in_flow || semantics >= since::query_functions;
     if (function.flows >= Flows::never || (function.kind != Kind::scalar && !in_flow)) return false;
     return semantics >= static_cast<int>(function.flows);
 }

@@ -66,7 +66,7 @@ enum class Flows : std::uint8_t {
     since_7 = 7,
     since_8,
     since_9,
-    rounded,  // in all CHECKs, and in flows since SEMANTICS 4, where it is correctly rounded
+    rounded = 100,  // in all CHECKs, and in flows since SEMANTICS 4, where it is correctly rounded
     never,
     clock,   // never: it reads the clock, which stands still during a query
     chance,  // never: each call gives another value

@@ -26,6 +26,7 @@ enum class Format : std::uint32_t {
     v10 = 10,  // version 0.9
     v11 = 11,
 };
+constexpr Format format_oldest = Format::v2;  // in force until the first entry log::RaiseFormat
 constexpr Format format_newest = Format::v11;
 // The last release's. A node opens every older format, but raises it to this one before it serves clients.
 constexpr Format format_served_min = Format::v10;

@@ -16,6 +16,7 @@ namespace weir::since {
 
 // Up to 10: sinks and sources, by the format that they were created in.
 
+constexpr Format sinks = Format::v3;                       // the format of a sink that names none
 constexpr Format sink_dead_letters = Format::v4;           // before, a refused row was only counted
 constexpr Format sinks_avoid_reserved_names = Format::v4;  // of a file's folder key and of Iceberg's own columns
 constexpr Format sinks_write_bson_dates = Format::v4;      // for the TIMESTAMP columns of an event
@@ -26,7 +27,16 @@ constexpr Format sinks_write_object_ids = Format::v6;      // for MongoDB keys o
 constexpr Format mirrors_trim_padding = Format::v6;        // of CHAR(n)
 constexpr Format sinks_refuse_misread_types = Format::v8;  // before, such a column only got a warning
 
-// Up to 10: a node's files, and the messages between nodes.
+// Up to 10: a node's files.
+
+// view.db erases in place, and can give its free pages back.
+constexpr Format shrinking_views = Format::v7;
+// The pages of view.db have checksums.
+constexpr Format page_checksums = Format::v4;
+// A backup has the API keys and the logins that were stored.
+constexpr Format stored_keys = Format::v4;
+// A new log has one more entry, which raises the format.
+constexpr Format raised_logs = Format::v3;
 
 // Up to 10: apply and the planner.
 
@@ -104,6 +114,8 @@ constexpr Format replace_under_readers = Format::v5;
 // OR REPLACE refuses to recompute rows from a compacted stream.
 constexpr Format replace_refuses_compacted = Format::v5;
 
+// A flow may spell the name of its source in another case.
+constexpr Format sources_ignore_case = Format::v4;
 // A new definition of a stream may change its columns and masks.
 constexpr Format altered_columns = Format::v4;
 // The leader compacts the streams that ask for it.

@@ -60,8 +60,8 @@ struct Hello {
     std::uint64_t dedup_memory_bytes = 0;
     bool is_empty = true;                 // no stream, view or saved query was ever created on it
     std::vector<KnownMember> membership;  // of its cluster, according to its log; empty before the founding
-    Format format = Format::v2;           // that a peer must read: the one in force, or format_served_min
-    Format format_max = Format::v2;       // the newest that its program reads
+    Format format = format_oldest;        // that a peer must read: the one in force, or format_served_min
+    Format format_max = format_oldest;    // the newest that its program reads
     std::optional<os::HostPort> advertise = std::nullopt;  // cluster.advertise
     // Each shard has its own cluster id. What all have in common is the home id: the first cluster id of shard 0.
     ShardId shard = {};        // of its data; means nothing while it has none

@@ -45,8 +45,8 @@ struct Report {
     Term handed_over = {};                   // the last term in which it gave up leadership, and why:
     std::string hand_over_reason = {};
     std::vector<std::string> reaches = {};  // the other nodes that it hears from
-    Format format = Format::v2;             // in force, as of `applied`
-    Format format_max = Format::v2;         // the newest that its program reads
+    Format format = format_oldest;          // in force, as of `applied`
+    Format format_max = format_oldest;      // the newest that its program reads
     bool holds_format = false;              // storage.hold_format
     std::string kafka = {};                 // the address for Kafka clients; "": its port is off
     ShardId shard = {};                     // that it serves

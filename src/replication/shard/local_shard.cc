@@ -327,7 +327,7 @@ class Shard final : public LocalShard {
     std::atomic<std::uint64_t> burst_bytes_{0};   // since the last checkpoint began
     std::atomic<bool> is_hung_{false};            // a flush takes too long
     std::atomic<bool> ids_are_damaged_{false}, apply_has_ended_{false};
-    std::atomic<Format> format_{Format::v2};
+    std::atomic<Format> format_{format_oldest};
     std::atomic<bool> is_raising_format_{false};
     LogIndex applied_before_;        // this start
     std::uint64_t state_bytes_ = 0;  // of data.mdb, which never shrinks; the checkpoint thread's

@@ -91,8 +91,7 @@ std::optional<std::vector<std::size_t>> bytes_of_columns(const record::Schema& s
                                                          std::int64_t now_ms) {
     json.reserve(json.size() + record::JsonDecoder::padding_bytes);
     record::DecodedEvents decoded;
-    record::JsonDecoder().decode(schema, record::BodyShape::json, json, now_ms, {}, nullptr, decoded,
-                                 record::reader_of(schema));
+    record::JsonDecoder().decode(schema, record::BodyShape::json, json, now_ms, {}, nullptr, decoded);
     if (decoded.raw.empty() || !decoded.rejected.empty()) return std::nullopt;
     std::vector<std::size_t> bytes(schema.columns.size());
     for (std::size_t c = 0; c < bytes.size(); ++c) {

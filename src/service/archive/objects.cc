@@ -193,10 +193,10 @@ std::string encode_marks(const std::vector<Mark>& marks) {
     std::string bytes;
     MessageWriter out(bytes);
     marks_fields(out, marks);
-    const auto is_of_format_7 = [](const Mark& mark) {
+    const auto names_object = [](const Mark& mark) {
         return mark.object != ObjectId() || mark.changes_from != 0 || mark.changes_to != 0;
     };
-    if (std::ranges::any_of(marks, is_of_format_7)) marked_objects_fields(out, marks);
+    if (std::ranges::any_of(marks, names_object)) marked_objects_fields(out, marks);
     return bytes;
 }
 

@@ -5,6 +5,7 @@
 #include "base/encodings.h"
 #include "base/number_text.h"
 #include "base/reason.h"
+#include "base/semantics_rules.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "base/wire.h"
@@ -43,7 +44,6 @@
 #include "sql/protection.h"
 #include "sql/removal.h"
 #include "sql/row_plan.h"
-#include "sql/settle_stream.h"
 #include "sql/topic.h"
 #include "store/expression.h"
 
@@ -134,7 +134,7 @@ Status check_view(const CatalogSnapshot& present, const record::Stream& stream, 
     return error;
 }
 
-// Checks the view, and gives it what SEMANTICS 4 stores of its expressions.
+// Checks the view, and gives it what its definition stores of its expressions.
 Status settle_view(const CatalogSnapshot& present, const record::Stream& stream, sql::CreateView& statement) {
     if (statement.is_row_view) {
         statement.printed = TRY(apply::plan_flow(stream, statement, streams_of(present))).printed;
@@ -143,14 +143,14 @@ Status settle_view(const CatalogSnapshot& present, const record::Stream& stream,
     TRY(check_view(present, stream, statement));
     auto stored = sql::stored_view(sql::canonical(statement));  // the text that apply will read
     if (!stored) return make_error(stored.error().code, "with its members written out: ", stored.error().detail);
-    if (statement.semantics < 4) return {};
+    if (statement.semantics < since::printed_expressions) return {};
     statement.printed = TRY(apply::plan_flow(stream, stored.value(), streams_of(present))).printed;
     return sql::check_length(sql::canonical(statement), "with its expressions printed");
 }
 
 // Only the catalog knows that what FROM names is no stream.
 Result<sql::CreateView> as_row_view(sql::CreateView view) {
-    if (view.from_now || view.emit_every_ms > 0 || (view.semantics != 0 && view.semantics < 4)) {
+    if (view.from_now || view.emit_every_ms > 0 || (view.semantics != 0 && view.semantics < since::row_views)) {
         return Error{Errc::unsupported,
                      concat("the rows of ", view.stream,
                             " can change, so a view that reads them cannot have FROM NOW, EVERY or an earlier "
@@ -196,7 +196,7 @@ Status check_checks(const sql::CreateStream& statement) {
         one.columns[i].check_sql = check;
         const auto compiled = store::compile_checks(one);
         one.columns[i].check_sql.clear();
-        const auto semantics = static_cast<store::Semantics>(one.columns[i].check_semantics);
+        const int semantics = one.columns[i].check_semantics;
         const Status sound =
             compiled ? store::check_constants(one, check, store::Use::once, semantics) : Status(compiled.error());
         if (sound) {
@@ -320,11 +320,10 @@ Status settle_earlier_defaults(sql::CreateStream& statement) {
 }
 
 // For a stream whose statement leaves RETAIN to the server. A table's RETAIN only concerns its changes.
-Status take_default_retain(sql::CreateStream& stream, std::int64_t default_ms, Format in_force) {
+Status take_default_retain(sql::CreateStream& stream, std::int64_t default_ms) {
     if (stream.is_table || stream.query || stream.retain_ms != sql::CreateStream().retain_ms) return {};
     stream.retain_ms = stream.schema.lenient ? default_ms : std::max(default_ms, stream.schema.dedup_within_ms);
-    TRY(sql::check_retain_min(stream));
-    return sql::check_id_lifetime(stream, in_force);
+    return sql::check_retain_min(stream);
 }
 
 // What a statement of the log defines, to compare with another.
@@ -355,7 +354,7 @@ Result<sql::CreateView> with_own_searches(const CatalogSnapshot& present, const 
             if (is_unchanged(present, old->statement, std::move(compared))) return same;
         }
     }
-    return with_members(present, view, sql::newest_semantics(present.format));
+    return with_members(present, view, newest_semantics(present.format));
 }
 
 // The statement that a stream of the snapshot was made by, or altered to.
@@ -646,13 +645,13 @@ Status LocalCatalog::wait_settled(std::string_view name) const {
 
 Result<Changed> LocalCatalog::create(const sql::CreateStream& as_written) {
     TRY(may_change());
-    TRY(sql::check_new_name(as_written.name, snapshot()->format));
+    TRY(sql::check_name(as_written.name));
     sql::CreateStream statement = as_written;
     TRY(settle_defaults(statement));
     // A stream that has the built-in default keeps it, so that its CREATE OR REPLACE outlives a change of the setting.
     const record::StreamPtr existing = snapshot()->stream(statement.name);
     if (!statement.states_retain && (existing == nullptr || existing->retain_ms != statement.retain_ms))
-        TRY(take_default_retain(statement, default_retain_ms_, snapshot()->format));
+        TRY(take_default_retain(statement, default_retain_ms_));
     // Again where another made or dropped it in the same moment: IF NOT EXISTS is about what is there in the end.
     for (;;) {
         if (statement.if_not_exists) TRY(wait_settled(statement.name));
@@ -725,7 +724,6 @@ Result<Changed> LocalCatalog::redefine(const record::Stream& stream, sql::Create
     // (connect/worker/mirrors/migration_plan.h).
     if (migration == nullptr) TRY(apply::check_may_redefine(*snapshot(), stream, numbered));
     if (migration == nullptr) TRY(apply::check_customers(*snapshot(), numbered));
-    TRY(sql::check_id_lifetime(next, snapshot()->format));
     const bool has_new_key = sql::has_new_dedup_key(stream.schema, next.schema);
     const std::string mark = mark_of_loss(*snapshot(), stream, numbered);
     const std::string statement = sql::definition(std::move(next));
@@ -816,8 +814,7 @@ Result<Changed> LocalCatalog::alter(const sql::AlterStream& as_written) {
     if (!as_written.new_name.empty()) return rename(*stream, as_written);
     auto next = TRY(sql::altered(TRY(stream_of(*stream)), as_written));
     if (!as_written.retain_ms && sql::resets_retention(stream->schema, as_written.configs))
-        TRY(take_default_retain(next, default_retain_ms_, present->format));
-    TRY(sql::check_kept_nulls(stream->schema, next.schema, snapshot()->format));
+        TRY(take_default_retain(next, default_retain_ms_));
     TRY(settle_defaults(next));
     TRY(settle_earlier_defaults(next));
     TRY(check_checks(next));
@@ -833,7 +830,7 @@ Result<Changed> LocalCatalog::create(const sql::CreateView& sent) {
     TRY(may_change());
     sql::CreateView as_written = TRY(with_own_searches(*snapshot(), sql::without_history(sent)));
     as_written.allows_partial = false;  // it only concerns plans
-    TRY(sql::check_new_name(as_written.name, snapshot()->format));
+    TRY(sql::check_name(as_written.name));
     // OR REPLACE never removes a view's protection. Adding protection or changing who may read the view needs no build.
     if (const ViewPtr old = snapshot()->flow(snapshot()->declared_name(sent.name));
         sent.or_replace && old && old->as_table) {
@@ -850,9 +847,8 @@ Result<Changed> LocalCatalog::create(const sql::CreateView& sent) {
     }
     sql::CreateView statement = as_written;
     const Format format = snapshot()->format;
-    sql::settle(statement, sql::newest_semantics(format, statement.is_row_view));
-    if (statement.semantics >= (statement.is_row_view ? 5 : 4))
-        TRY(sql::require_semantics(format, statement.semantics));
+    sql::settle(statement, newest_semantics(format));
+    TRY(require_semantics(format, statement.semantics));
     if (statement.rebuilds)
         return make_error(Errc::invalid_argument, "REBUILD is a statement of its own: ALTER MATERIALIZED VIEW ",
                           sql::quoted_if_needed(statement.name), " REBUILD");
@@ -958,7 +954,7 @@ HealthReport::Ptr LocalCatalog::health() const {
 
 Result<Changed> LocalCatalog::alter(const sql::AlterView& statement) {
     TRY(may_change());
-    if (!statement.new_name.empty()) TRY(sql::check_new_name(statement.new_name, snapshot()->format));
+    if (!statement.new_name.empty()) TRY(sql::check_name(statement.new_name));
     TRY(wait_settled(statement.name));
     const auto present = snapshot();
     TRY(check_not_plain_view(*present, statement.name));
@@ -1146,8 +1142,7 @@ Result<Changed> LocalCatalog::undo(const std::string& step, const std::string& k
     const auto* const show = std::get_if<apply::UndoShow>(&decoded.body);
     if (shard_->disk_full() && !std::holds_alternative<apply::UndoCancel>(decoded.body))
         return Error{Errc::disk_full, "the server's disk is full: free space, then run the undo again"};
-    if (show != nullptr || std::holds_alternative<apply::UndoBegin>(decoded.body))
-        TRY(sql::check_new_name(decoded.name, snapshot()->format));
+    if (show != nullptr || std::holds_alternative<apply::UndoBegin>(decoded.body)) TRY(sql::check_name(decoded.name));
     if (const Status open = check_topic_is_open(*snapshot(), decoded.name);
         !open && !std::holds_alternative<apply::UndoCancel>(decoded.body))
         return make_error(Errc::conflict, "an undo would use offsets that belong to Kafka, because ",

@@ -1,5 +1,6 @@
 #include "statement/row_fate.h"
 
+#include "base/semantics_rules.h"
 #include "base/text.h"
 #include "binder/tokens.h"
 #include "planner/replace_view.h"
@@ -41,7 +42,7 @@ class FateFinder {
             return RowFate{FateKind::kept, concat("the rows of ", view->name, " are kept")};
         // A changed view gets the newest SEMANTICS, in which the same search can match other events.
         sql::CreateView model = stored;
-        if (!is_same) model.semantics = sql::newest_semantics(present_.format);
+        if (!is_same) model.semantics = newest_semantics(present_.format);
         return replaced(*view, stored, as_stored(present_, model, create));
     }
 

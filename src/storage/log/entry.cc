@@ -94,7 +94,7 @@ bool type_may_define(std::uint8_t number) {
 }
 
 // Whether format 2 can say it. Those sections are used whenever they can, so the encoder need not know the format.
-bool fits_format2(const ObjectPut& put) {
+bool fits_save_query(const ObjectPut& put) {
     return put.kind == saved_query_kind_name && put.body.size() >= saved_query_members &&
            std::all_of(put.body.begin() + saved_query_members, put.body.end(),
                        [](const std::string& member) { return member.empty(); });
@@ -104,7 +104,7 @@ std::uint8_t type_of(const Section& section) {
     const auto* put = std::get_if<ObjectPut>(&section);
     const auto* drop = std::get_if<ObjectDrop>(&section);
     if (put != nullptr && put->claim_epoch != 0) return claimed_object_put_type;
-    if (put != nullptr && fits_format2(*put)) return save_query_type;
+    if (put != nullptr && fits_save_query(*put)) return save_query_type;
     if (drop != nullptr && drop->kind == saved_query_kind_name) return drop_query_type;
     if (const auto* define = std::get_if<DefineStream>(&section); define && define->key != DefineStream::Key::same)
         return define->key == DefineStream::Key::changed ? new_key_type : new_key_from_now_type;
@@ -366,7 +366,7 @@ Result<Section> read_body(std::uint8_t type, std::string_view body) {
     std::visit(fields, section);
     TRY(fields.refusal);
     const auto* raise = std::get_if<RaiseFormat>(&section);
-    if (raise != nullptr && in.ok() && (raise->to < Format::v3 || raise->to > format_newest))
+    if (raise != nullptr && in.ok() && (raise->to <= format_oldest || raise->to > format_newest))
         return make_error(Errc::corrupt, "an entry needs data ", format_text(raise->to),
                           ", which this version cannot read");
     if (!in.is_whole()) return Error{Errc::corrupt, "a section of an entry has the wrong length"};

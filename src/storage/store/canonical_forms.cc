@@ -163,7 +163,7 @@ void read_formatted_time(sqlite3_context* context, int count, sqlite3_value** ar
     if (reading == nullptr) return;
     const std::string_view text = trimmed(unquoted(argument_text(arguments[0])));
     const std::optional<std::int64_t> ms =
-        reading->rule->read(concat(text, reading->rest), record::ReaderVersion::third);
+        reading->rule->read(concat(text, reading->rest), record::ReaderVersion::strict);
     if (!ms) return warn(context, ValueWarnings::Kind::time, text);
     sqlite3_result_int64(context, *ms);
 }

@@ -89,7 +89,7 @@ class SchemaCheck final : public record::ColumnCheck {
 Result<std::unique_ptr<record::ColumnCheck>> compile_checks(const record::Schema& schema, std::size_t text_bytes_max) {
     auto check = std::make_unique<SchemaCheck>();
     check->text_bytes_max = text_bytes_max;
-    std::map<Semantics, std::vector<std::int32_t>> owners;
+    std::map<int, std::vector<std::int32_t>> owners;
     for (std::size_t i = 0; i < schema.columns.size(); ++i) {
         const record::Column& column = schema.columns[i];
         const auto owner = static_cast<std::int32_t>(i);
@@ -103,7 +103,7 @@ Result<std::unique_ptr<record::ColumnCheck>> compile_checks(const record::Schema
             continue;
         }
         // Alone first, so that an error's position counts in the text as written.
-        const auto semantics = static_cast<Semantics>(column.check_semantics);
+        const int semantics = column.check_semantics;
         TRY(prefixed(Expression::compile(schema, {column.check_sql}, Use::once, {}, semantics), "CHECK of column ",
                      column.name, ": "));
         owners[semantics].push_back(owner);

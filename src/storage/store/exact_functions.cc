@@ -123,7 +123,7 @@ void compute_exact(sqlite3_context* context, int, sqlite3_value** arguments) {
 
 }  // namespace
 
-Status register_fifth_semantics(sqlite3* db, ValueWarnings* warnings) {
+Status register_exact_functions(sqlite3* db, ValueWarnings* warnings) {
     TRY(register_canonical_forms(db, warnings));
     using enum ExactNumber::Rounding;
     constexpr ScalarFunction functions[] = {

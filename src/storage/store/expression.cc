@@ -5,6 +5,7 @@
 #include "base/encodings.h"
 #include "base/limits.h"
 #include "base/reason.h"
+#include "base/semantics_rules.h"
 #include "record/overflows.h"
 #include "record/time_math.h"
 #include "store/database.h"
@@ -160,9 +161,8 @@ Status check_shape(std::string_view sql) {
         if (t.kind == TokenKind::parameter) return fail("an expression cannot contain parameters");
         if (t.text == ";") return fail("an expression cannot contain ';'");
         if (t.is("::")) {
-            return fail(
-                "'::' needs a view with SEMANTICS 3, which cannot be created while the storage format is held; "
-                "here, write CAST(x AS INTEGER), CAST(x AS REAL) or CAST(x AS TEXT)");
+            return fail(concat(needs_semantics("'::'", since::postgres_syntax),
+                               ": here, write CAST(x AS INTEGER), CAST(x AS REAL) or CAST(x AS TEXT)"));
         }
         if (t.text == "(") ++open;
         if (t.text == ")" && --open < 0) return fail("')' without '('");
@@ -194,7 +194,7 @@ void shorten_value(sqlite3_context* context, int, sqlite3_value** arguments) {
 class SqliteExpression final : public Expression {
   public:
     SqliteExpression(const record::Schema& schema, const std::vector<std::string>& sql, Use use, ResultBounds bounds,
-                     Semantics semantics)
+                     int semantics)
         : sql_(sql),
           use_(use),
           semantics_(semantics),
@@ -217,18 +217,19 @@ class SqliteExpression final : public Expression {
         sqlite3_limit(db, SQLITE_LIMIT_ATTACHED, 0);
         TRY(register_functions(db, nullptr, use_ == Use::again, semantics_));
         TRY(detail::register_text_functions(db, semantics_));
-        if (semantics_ >= Semantics::third) TRY(detail::register_third_semantics(db, nullptr, use_ == Use::again));
-        if (semantics_ >= Semantics::fourth) {
-            TRY(detail::register_fourth_semantics(db, nullptr));
+        if (semantics_ >= since::common_functions)
+            TRY(detail::register_common_functions(db, nullptr, use_ == Use::again));
+        if (semantics_ >= since::query_functions) {
+            TRY(detail::register_query_functions(db, nullptr));
             TRY(detail::register_rounded_math(db));
         }
-        if (semantics_ >= Semantics::fifth) {
-            TRY(detail::register_fifth_semantics(db, nullptr));
+        if (semantics_ >= since::exact_types) {
+            TRY(detail::register_exact_functions(db, nullptr));
             TRY(detail::register_microsecond_functions(db, nullptr, use_ == Use::again));
         }
-        if (semantics_ >= Semantics::seventh) TRY(detail::register_time_of_day_functions(db, nullptr));
-        if (semantics_ >= Semantics::seventh) TRY(detail::register_web_functions(db));
-        if (semantics_ >= Semantics::eighth) TRY(detail::register_search_functions(db));
+        if (semantics_ >= since::time_of_day) TRY(detail::register_time_of_day_functions(db, nullptr));
+        if (semantics_ >= since::web_functions) TRY(detail::register_web_functions(db));
+        if (semantics_ >= since::searches) TRY(detail::register_search_functions(db));
         TRY(detail::status_of(db, sqlite3_create_module_v2(db, "batch", &batch_module, &source_, nullptr),
                               "register batch"));
         // The first use makes the table, which the authoriser would take for a CREATE.
@@ -412,11 +413,9 @@ class SqliteExpression final : public Expression {
                 "materialized view)";
         } else if (error.reason == Reason::no_such_function) {
             const types::Function* const row = types::find_function(lower_ascii(error.subject), 1);
-            if (row != nullptr && row->flows == types::Flows::since_7 && semantics_ < Semantics::seventh)
-                error.detail += " (flows and CHECKs have it from SEMANTICS 7 on, which needs data format 6)";
-            if (row != nullptr && row->flows == types::Flows::since_8 && semantics_ < Semantics::eighth)
-                error.detail +=
-                    " (flows have search() and its functions from SEMANTICS 8 on, which needs data format 7)";
+            const int needed = row != nullptr && row->flows < types::Flows::rounded ? static_cast<int>(row->flows) : 0;
+            if (needed > semantics_)
+                error.detail += concat(" (flows and CHECKs have it from SEMANTICS ", needed, " on)");
         }
         return error;
     }
@@ -460,7 +459,7 @@ class SqliteExpression final : public Expression {
     BatchSource source_;  // before db_: the module holds a pointer to it
     std::vector<std::string> sql_;
     const Use use_;
-    const Semantics semantics_;
+    const int semantics_;
     ResultBounds bounds_;
     const std::size_t made_bytes_max_;  // by a function; a view's over a long event: made_bytes_of()
     std::vector<std::string> guarded_;  // the same with guards, which is what runs
@@ -543,7 +542,7 @@ Status check_row_numbers(const record::Schema& schema, const std::string& sql) {
 
 Result<std::unique_ptr<Expression>> Expression::compile(const record::Schema& schema,
                                                         const std::vector<std::string>& sql, Use use,
-                                                        ResultBounds bounds, Semantics semantics) {
+                                                        ResultBounds bounds, int semantics) {
     auto expression = std::make_unique<SqliteExpression>(schema, sql, use, bounds, semantics);
     TRY(expression->compile());
     // With a limit on made_bytes, SQLite refuses to read a longer text. The native condition would not, so it is used
@@ -555,7 +554,7 @@ Result<std::unique_ptr<Expression>> Expression::compile(const record::Schema& sc
     return std::unique_ptr<Expression>(std::move(expression));
 }
 
-Status check_constants(const record::Schema& schema, const std::string& sql, Use use, Semantics semantics) {
+Status check_constants(const record::Schema& schema, const std::string& sql, Use use, int semantics) {
     const auto expression =
         std::make_unique<SqliteExpression>(schema, std::vector{sql}, use, ResultBounds(), semantics);
     TRY(expression->compile());
@@ -587,8 +586,8 @@ Status check_constants(const record::Schema& schema, const std::string& sql, Use
         const bool is_of_zone = failure.reason == Reason::no_such_time_zone;
         if (failure.reason == Reason::bad_regex || (is_of_zone && writes_missing_zone(sql, failure)))
             return refuse(failure.detail, "");
-        if (is_of_zone && semantics < Semantics::eighth)  // apply in version 0.5 refuses it
-            return refuse("a time zone from a column needs SEMANTICS 8, which needs data format 7", "");
+        if (is_of_zone && semantics < since::zones_from_columns)  // apply in version 0.5 refuses it
+            return refuse(needs_semantics("a time zone from a column", since::zones_from_columns), "");
         if (text.size() == 1 && failure.reason == Reason::bad_escape) return refuse(failure.detail, "escape");
         if (failure.reason == Reason::bad_json_path && failure.subject.find(text) == std::string::npos)
             return refuse(failure.detail + ": a path begins with $, as in '$.a'", "");
@@ -598,7 +597,7 @@ Status check_constants(const record::Schema& schema, const std::string& sql, Use
 
 Result<std::string> constant_literal(const std::string& sql) {
     const record::Schema no_columns;
-    auto expression = TRY(Expression::compile(no_columns, {sql}, Use::once, {}, Semantics::fourth));
+    auto expression = TRY(Expression::compile(no_columns, {sql}, Use::once, {}, since::query_functions));
     record::ColumnBatch one_row;
     one_row.rows = 1;
     Evaluated result;

@@ -16,6 +16,7 @@
 #pragma once
 
 #include "base/result.h"
+#include "base/semantics_rules.h"
 #include "record/columns.h"
 #include "record/json.h"
 #include "record/schema.h"
@@ -60,7 +61,7 @@ class Expression {
     static Result<std::unique_ptr<Expression>> compile(const record::Schema& schema,
                                                        const std::vector<std::string>& sql, Use use = Use::again,
                                                        ResultBounds bounds = {},
-                                                       Semantics semantics = present_semantics);
+                                                       int semantics = since::common_functions);
     virtual ~Expression() = default;
     // Rows `rows` of the batch, in that order; an empty span means every row (who selected nothing does not call). The
     // batch must have the schema's columns. `out` is overwritten. Errors: overloaded (ResultBounds: ask for fewer
@@ -77,7 +78,7 @@ class Expression {
 // Whether constants make it fail for every event, which compile() does not find out: a LIKE pattern that is too long,
 // an ESCAPE of two characters, a JSON path without its $; or a row's number. Errors: invalid_argument; as compile().
 Status check_constants(const record::Schema& schema, const std::string& sql, Use use = Use::again,
-                       Semantics semantics = present_semantics);
+                       int semantics = since::common_functions);
 
 // The value of an expression that reads no column, as a literal that SQL reads: 'it''s', -7, 0.5, x'00ff', NULL. A REAL
 // in the shortest form that reads as the same number. Errors: as compile(), and invalid_argument where it has no value

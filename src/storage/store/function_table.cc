@@ -96,14 +96,14 @@ Status register_scalars(sqlite3* db, std::span<const ScalarFunction> functions, 
     return {};
 }
 
-Status register_third_semantics(sqlite3* db, ValueWarnings* warnings, bool bad_time_is_null) {
+Status register_common_functions(sqlite3* db, ValueWarnings* warnings, bool bad_time_is_null) {
     TRY(register_time_functions(db, warnings, bad_time_is_null));
     TRY(register_value_functions(db, warnings));
     TRY(register_string_functions(db));
     return register_regex_functions(db);
 }
 
-Status register_fourth_semantics(sqlite3* db, ValueWarnings* warnings) {
+Status register_query_functions(sqlite3* db, ValueWarnings* warnings) {
     TRY(register_byte_functions(db));
     TRY(register_json_predicates(db));
     TRY(register_later_string_functions(db));

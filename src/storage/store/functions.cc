@@ -2,6 +2,7 @@
 
 #include "base/ascii.h"
 #include "base/encodings.h"
+#include "base/semantics_rules.h"
 #include "base/utf8.h"
 #include "record/json_syntax.h"
 #include "record/time.h"
@@ -161,7 +162,7 @@ std::optional<std::int64_t> bucket_start(std::int64_t ms, std::int64_t size_ms) 
     return start_from(record::start_of_bucket(0, {0, size_ms}), ms, size_ms);
 }
 
-Status register_functions(sqlite3* db, const QueryClock* clock, bool bad_time_is_null, Semantics semantics) {
+Status register_functions(sqlite3* db, const QueryClock* clock, bool bad_time_is_null, int semantics) {
     constexpr ScalarFunction functions[] = {{"quote", 1, quote_value},
                                             {"round", 1, round_value},
                                             {"round", 2, round_value},
@@ -173,7 +174,7 @@ Status register_functions(sqlite3* db, const QueryClock* clock, bool bad_time_is
     TRY(detail::register_scalars(db, functions));
     if (clock != nullptr) TRY(detail::register_scalars(db, of_clock, const_cast<QueryClock*>(clock)));
     if (sqlite3_libversion_number() >= 3'042'000) TRY(detail::register_scalars(db, as_before));
-    if (semantics == Semantics::first)
+    if (semantics < since::own_json_functions)
         return detail::register_scalars(db, time_functions<record::parse_time_literal>(bad_time_is_null));
     TRY(detail::register_scalars(db, time_functions<record::parse_time>(bad_time_is_null)));
     return detail::register_json_functions(db);

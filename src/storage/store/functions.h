@@ -16,6 +16,7 @@
 #pragma once
 
 #include "base/result.h"
+#include "base/semantics_rules.h"
 
 #include <cstdint>
 #include <optional>
@@ -25,16 +26,6 @@
 struct sqlite3;
 
 namespace weir::store {
-
-// What functions mean. A view keeps what it was created with; everything else has the present one.
-//   first   SQLite's own ->>, -> and json_extract(); text is a time only as RFC 3339 and its short forms write it
-//   second  those of json_functions.cc; text is a time in every form of record::parse_time()
-//   third   PostgreSQL's functions of text and time, and Unicode's letter case
-//   fourth  the functions of today's queries; logarithms, powers and angles are correctly rounded
-//   fifth   the functions over DECIMALs
-// From fifth on, a later one only adds functions. The numbers are those of SEMANTICS.
-enum class Semantics : std::uint8_t { first = 1, second, third, fourth, fifth, sixth, seventh, eighth, ninth, tenth };
-constexpr Semantics present_semantics = Semantics::third;
 
 // What now() and ago() answer. The owner of the connection sets it between statements.
 struct QueryClock {
@@ -51,8 +42,8 @@ std::string mask_hash(std::uint64_t secret, std::string_view text);
 std::optional<std::int64_t> bucket_start(std::int64_t ms, std::int64_t size_ms);
 
 // `clock` null: no now() and no ago(). It must outlive the connection. `bad_time_is_null`: weir_time() gives NULL for
-// text that is no time: to nobody could an error be told.
+// text that is no time: to nobody could an error be told. `semantics` chooses the rules of time and JSON.
 Status register_functions(sqlite3* db, const QueryClock* clock, bool bad_time_is_null = false,
-                          Semantics semantics = present_semantics);
+                          int semantics = since::common_functions);
 
 }  // namespace weir::store

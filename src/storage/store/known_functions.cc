@@ -51,7 +51,7 @@ const KnownFunction* known_function(std::string_view name) {
     return found == known.end() ? nullptr : &*found;
 }
 
-std::string why_refused(std::string_view name, Use use, Semantics semantics) {
+std::string why_refused(std::string_view name, Use use, int semantics) {
     const types::Function* row = types::find_function(name, as_scalar);
     const types::Kind kind = row == nullptr ? types::Kind::scalar : row->kind;
     const types::Flows flows = row == nullptr ? types::Flows::never : row->flows;
@@ -65,8 +65,8 @@ std::string why_refused(std::string_view name, Use use, Semantics semantics) {
     if (flows == types::Flows::chance) return call + " is not allowed here: it is not deterministic";
     if (flows == types::Flows::never)
         return call + " is not allowed here: its result may depend on more than its arguments";
-    if (types::is_allowed(*row, static_cast<int>(semantics), use == Use::again)) return {};
-    return concat(call, " is not allowed in a view with SEMANTICS ", static_cast<int>(semantics),
+    if (types::is_allowed(*row, semantics, use == Use::again)) return {};
+    return concat(call, " is not allowed in a view with SEMANTICS ", semantics,
                   ": its last digits depend on the machine's mathematics library there, so replicas could differ");
 }
 

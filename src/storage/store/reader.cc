@@ -4,6 +4,7 @@
 #include "base/encodings.h"
 #include "base/limits.h"
 #include "base/reason.h"
+#include "base/semantics_rules.h"
 #include "store/database.h"
 #include "store/detail/function_table.h"
 #include "store/detail/source_module.h"
@@ -115,10 +116,10 @@ class SqliteReader final : public Reader {
         for (const auto& limit : statement_limits)
             sqlite3_limit(db, limit.id, limit.value);
         TRY(register_functions(db, &clock_));
-        TRY(detail::register_text_functions(db, Semantics::seventh));
-        TRY(detail::register_third_semantics(db, &warnings_, false));
-        TRY(detail::register_fourth_semantics(db, &warnings_));
-        TRY(detail::register_fifth_semantics(db, &warnings_));
+        TRY(detail::register_text_functions(db, semantics_newest));
+        TRY(detail::register_common_functions(db, &warnings_, false));
+        TRY(detail::register_query_functions(db, &warnings_));
+        TRY(detail::register_exact_functions(db, &warnings_));
         TRY(detail::register_microsecond_functions(db, &warnings_, false));
         TRY(detail::register_time_of_day_functions(db, &warnings_));
         TRY(detail::register_web_functions(db));

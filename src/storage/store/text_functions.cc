@@ -1,7 +1,8 @@
 // instr, replace, trim, LIKE and GLOB as SQLite has them, in time that grows with the length of their arguments and not
 // with its square. SQLite's own take minutes for two texts of a megabyte that were made for it, within one call that
 // nothing can interrupt; and expressions run where others wait: CHECK at the door, WHERE in apply. But for
-// Semantics::first, also length, substr, LIKE and GLOB of a text go on behind its zero bytes.
+// SEMANTICS 1, also length, substr, LIKE and GLOB of a text go on behind its zero bytes.
+#include "base/semantics_rules.h"
 #include "store/detail/characters.h"
 #include "store/detail/function_table.h"
 #include "store/detail/pattern.h"
@@ -175,7 +176,7 @@ void match_pattern(sqlite3_context* context, int count, sqlite3_value** argument
 
 }  // namespace
 
-Status register_text_functions(sqlite3* db, Semantics semantics) {
+Status register_text_functions(sqlite3* db, int semantics) {
     constexpr auto trim_both = trim<true, true>, trim_left = trim<true, false>, trim_right = trim<false, true>;
     constexpr ScalarFunction text_functions[] = {{"instr", 2, find_text},  {"replace", 3, replace_text<false>},
                                                  {"trim", 1, trim_both},   {"trim", 2, trim_both},
@@ -199,12 +200,12 @@ Status register_text_functions(sqlite3* db, Semantics semantics) {
                                                 {"weir_ltrim", 2, trim<true, false, true>},
                                                 {"weir_rtrim", 2, trim<false, true, true>}};
     TRY(register_scalars(db, text_functions));
-    if (semantics >= Semantics::seventh) TRY(register_scalars(db, nul_functions));
-    if (semantics == Semantics::first) return register_scalars(db, first_functions);
+    if (semantics >= since::postgres_text_forms) TRY(register_scalars(db, nul_functions));
+    if (semantics < since::whole_texts) return register_scalars(db, first_functions);
     TRY(register_scalars(db, whole_text_functions));
     constexpr ScalarFunction unicode_functions[] = {{"like", 2, match_pattern<PatternKind::unicode_like, false>},
                                                     {"like", 3, match_pattern<PatternKind::unicode_like, false>}};
-    return semantics >= Semantics::third ? register_scalars(db, unicode_functions) : Status();
+    return semantics >= since::common_functions ? register_scalars(db, unicode_functions) : Status();
 }
 
 }  // namespace weir::store::detail

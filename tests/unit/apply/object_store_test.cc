@@ -101,41 +101,26 @@ TEST_CASE("an object that a newer version wrote ends apply, instead of being ski
     }
 }
 
-TEST_CASE("every kind fits the table, and a kind or member of format 3 waits for it") {
+TEST_CASE("every kind fits the table, and a kind or member of a newer format waits for it") {
     for (const CatalogKind& kind : catalog_kinds()) {
         CHECK(kind.members.size() <= CatalogKind::members_max);
         CHECK(find_catalog_kind(kind.name) == &kind);
     }
     CatalogKind kind = *find_catalog_kind("query");
     kind.members.resize(2);
-    kind.members.push_back({.name = "chart", .bytes_max = 4});
+    kind.members.push_back({.name = "chart", .bytes_max = 4, .since = Format::v11});
     kind.check = [](const ObjectBody& /*body*/) -> Status { return {}; };
     const auto refusal = [&kind](const ObjectBody& body, Format format) {
         const Status checked = check_object(kind, "q", body, format);
         return checked ? "" : checked.error().detail;
     };
-    CHECK(refusal({"SELECT 1", "", ""}, Format::v2).empty());
-    CHECK(refusal({"SELECT 1", "", "bar"}, Format::v3).empty());
-    CHECK(refusal({"SELECT 1", "", "bar"}, Format::v2).starts_with("a saved query with chart needs data format 3"));
-    CHECK(refusal({"SELECT 1", "", "lines"}, Format::v3).ends_with("is limited to 4 bytes"));
-    CHECK(refusal({" ", "", ""}, Format::v3) == "a saved query needs sql");
-    kind.since = Format::v3;
-    CHECK(refusal({"SELECT 1", "", ""}, Format::v2).starts_with("a saved query needs data format 3"));
-}
-
-TEST_CASE("a saved query's newer types, lists, CHECKs and timeout wait for format 7") {
-    const auto waits = [](const std::string& members, const std::string& timeout = "") {
-        const CatalogKind& kind = *find_catalog_kind("query");
-        ObjectBody body{"SELECT 1 IN (:a)", "", "", R"([{"name":"a",)" + members + "}]", "", timeout};
-        body.resize(kind.members.size());
-        CHECK(check_object(kind, "q", body, Format::v7).has_value());
-        return !check_object(kind, "q", body, Format::v6);
-    };
-    for (const char* newer : {R"("type":"DATE")", R"("type":"DECIMAL")", R"("type":"UUID")", R"("type":"TEXT[]")",
-                              R"("checks":[":a <> ''"])"})
-        CHECK(waits(newer));
-    CHECK(waits(R"("type":"TIMESTAMP")", "1s"));
-    CHECK(!waits(R"("type":"TIMESTAMP")"));
+    CHECK(refusal({"SELECT 1", "", ""}, Format::v10).empty());
+    CHECK(refusal({"SELECT 1", "", "bar"}, Format::v11).empty());
+    CHECK(refusal({"SELECT 1", "", "bar"}, Format::v10).starts_with("a saved query with chart needs data format 11"));
+    CHECK(refusal({"SELECT 1", "", "lines"}, Format::v11).ends_with("is limited to 4 bytes"));
+    CHECK(refusal({" ", "", ""}, Format::v11) == "a saved query needs sql");
+    kind.since = Format::v11;
+    CHECK(refusal({"SELECT 1", "", ""}, Format::v10).starts_with("a saved query needs data format 11"));
 }
 
 TEST_CASE("saved queries are bounded in number and in bytes, before and after a restart") {

@@ -52,7 +52,7 @@ class CustomerInputs {
         sql::CreateView& view = sent.value();
         const record::Stream& first = *streams_.at(view.stream);
         view.is_row_view = view.is_row_view || first.is_table();
-        sql::settle(view, sql::view_semantics);
+        sql::settle(view, semantics_newest);
         const Result<FlowPlan> plan = plan_flow(first, view, find());
         if (!plan) FAIL(plan.error().detail);
         view.printed = plan.value().printed;
@@ -185,7 +185,6 @@ TEST_CASE("a migration that changes the customer's column suspends the clause, a
         const auto table = sql::parse_as<sql::CreateStream>(
             "CREATE TABLE t (id INTEGER PRIMARY KEY, org INTEGER, n INTEGER) PER CUSTOMER (org)");
         sql::AlterStream alter = sql::parse_as<sql::AlterStream>("ALTER TABLE t " + change).value();
-        alter.keeps_numbers = true;
         if (migrates) alter.migration = sql::AlterStream::Migration{};
         const Result<sql::CreateStream> next = sql::altered(table.value(), alter);
         return next ? sql::customer_text(next.value().customers) : "refused";

@@ -155,7 +155,7 @@ struct SteppedCompactor {
     }
 
     os::SimClock clock;
-    CompactorOptions::Shard state{true, LogIndex(0), LogIndex(0), format_newest};
+    CompactorOptions::Shard state{true, LogIndex(0), LogIndex(0)};
     std::unique_ptr<Compactor> compactor;
 };
 

@@ -249,7 +249,7 @@ TEST_CASE("compactor: files follow retention and DROP, and a query keeps to its 
     CHECK(s.names(s.shard.dir() + "/columns", "").empty());
 }
 
-TEST_CASE("compactor: a segment is compressed once a checkpoint has it sealed, and only in format 3") {
+TEST_CASE("compactor: a segment is compressed once a checkpoint has it sealed") {
     CompactedStream s;
     s.files.catch_up();  // measures the overhead of files now, because it depends on the file system
     const std::string segments = apply::partition_dir(s.shard.dir(), s.stream->id, 0);
@@ -258,10 +258,8 @@ TEST_CASE("compactor: a segment is compressed once a checkpoint has it sealed, a
     s.files.catch_up();
     s.files.state.checkpointed = LogIndex(s.shard.applied() - 1);
     s.files.catch_up();
-    s.files.state = {true, s.files.state.visible, LogIndex(s.shard.applied()), Format::v2};
-    s.files.catch_up();
     CHECK(s.names(segments, ".log.zst").empty());
-    s.files.state.format = Format::v3;
+    s.files.state.checkpointed = LogIndex(s.shard.applied());
     s.send(3, R"(,"text":")" + std::string(1'000, 'x') + "\"");
     s.files.catch_up();
     CHECK(s.names(segments, ".log.zst") == "00000000000000000000 00000000000000000003");

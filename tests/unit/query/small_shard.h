@@ -44,7 +44,7 @@ struct TestBatch {
     PartitionNo partition = 0;
     std::vector<TestEvent> events;
     record::Codec codec = record::Codec::none;
-    record::ReaderVersion reader = record::ReaderVersion::first;
+    record::ReaderVersion reader = record::ReaderVersion::plain;
 };
 
 class SmallShard {

@@ -214,7 +214,7 @@ TEST_CASE("a batch says which reader its events were accepted by") {
         CHECK(validate(batch, 1000).has_value());
         return batch.reader();
     };
-    CHECK(reader_of(builder.finish(0, 0)) == ReaderVersion::first);
+    CHECK(reader_of(builder.finish(0, 0)) == ReaderVersion::plain);
     CHECK(reader_of(builder.finish(0, 0, Codec::lz4, reader_version)) == reader_version);
     const auto newer = static_cast<ReaderVersion>(static_cast<int>(reader_version_max) + 1);
     CHECK(read_batch(builder.finish(0, 0, Codec::none, newer)).error().code == Errc::unsupported);

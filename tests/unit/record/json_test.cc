@@ -1095,20 +1095,20 @@ TEST_CASE("an event keeps the values that it had when it was stored") {
     };
     constexpr std::int64_t append_ms = 5, time_ms = 1'772'698'500'000;
     const std::string_view loose = R"({"t":"2026-03-05 08:15","i":"200","r":"1.5","b":"True","d":"250"})";
-    is(loose, ReaderVersion::first, append_ms, "null,null,null,null,1");
-    is(loose, ReaderVersion::second, time_ms, "1772698500000,200,1.5,1,250");
+    is(loose, ReaderVersion::plain, append_ms, "null,null,null,null,1");
+    is(loose, ReaderVersion::converting, time_ms, "1772698500000,200,1.5,1,250");
     const std::string_view strict = R"({"t":"2026-03-05T08:15:00Z","i":200,"r":1.5,"b":true,"d":250})";
-    for (const ReaderVersion reader : {ReaderVersion::first, ReaderVersion::second})
+    for (const ReaderVersion reader : {ReaderVersion::plain, ReaderVersion::converting})
         is(strict, reader, time_ms, "1772698500000,200,1.5,1,250");
-    is(R"({"t":202603050830})", ReaderVersion::second, 202603050830, "202603050830,null,null,null,1");
+    is(R"({"t":202603050830})", ReaderVersion::converting, 202603050830, "202603050830,null,null,null,1");
     for (const char* event : {R"({"t":202603050830})", R"({"t":"260305083000"})", R"({"t":"15032026083000"})"})
-        is(event, ReaderVersion::third, append_ms, "null,null,null,null,1");
-    is(R"({"t":1772698500})", ReaderVersion::first, append_ms, "null,null,null,null,1");
-    is(R"({"t":1772698500})", ReaderVersion::second, time_ms, "1772698500000,null,null,null,1");
-    is(R"({"d":"many"})", ReaderVersion::first, append_ms, "null,null,null,null,1");
-    is(R"({"d":"many"})", ReaderVersion::second, append_ms, "null,null,null,null,null");
+        is(event, ReaderVersion::strict, append_ms, "null,null,null,null,1");
+    is(R"({"t":1772698500})", ReaderVersion::plain, append_ms, "null,null,null,null,1");
+    is(R"({"t":1772698500})", ReaderVersion::converting, time_ms, "1772698500000,null,null,null,1");
+    is(R"({"d":"many"})", ReaderVersion::plain, append_ms, "null,null,null,null,1");
+    is(R"({"d":"many"})", ReaderVersion::converting, append_ms, "null,null,null,null,null");
     // Too far ahead when it came, so it counts as of its append time.
-    is(R"({"t":"2026-03-05 09:15"})", ReaderVersion::second, append_ms, "null,null,null,null,1");
+    is(R"({"t":"2026-03-05 09:15"})", ReaderVersion::converting, append_ms, "null,null,null,null,1");
 }
 
 TEST_CASE("a schema at the address of another is another schema") {

@@ -99,7 +99,7 @@ TEST_CASE("what the second reader misread is read or rejected, and its events ke
     const auto is = [](std::string format, std::string_view text, std::string_view want, std::string_view before) {
         INFO(format << " reads " << text);
         const auto rule = TimeRule::make(std::move(format), "Europe/Berlin", "2025b").value();
-        const auto now = rule->read(text), then = rule->read(text, ReaderVersion::second);
+        const auto now = rule->read(text), then = rule->read(text, ReaderVersion::converting);
         CHECK((now ? format_rfc3339(*now) : "none") == want);
         CHECK((then ? format_rfc3339(*then).substr(0, before.size()) : "none") == before);
     };
@@ -127,9 +127,9 @@ TEST_CASE("the newest table has today's rules, also after 2037, and earlier even
     CHECK(read_by("", "America/Sao_Paulo", "2045-01-15 12:00") == "2045-01-15T15:00:00.000Z");
     CHECK(read_by("", "Australia/Sydney", "2500-01-15 12:00") == "2500-01-15T01:00:00.000Z");
     const auto adopted = TimeRule::make("", "America/Vancouver", "2026f", "2025b").value();
-    CHECK(adopted->read("2027-01-15 12:00", ReaderVersion::third) == parse_time("2027-01-15 19:00"));
-    for (const ReaderVersion earlier :
-         {ReaderVersion::second, ReaderVersion::third_with_zones_2025b, ReaderVersion::tombstones_with_zones_2025b})
+    CHECK(adopted->read("2027-01-15 12:00", ReaderVersion::strict) == parse_time("2027-01-15 19:00"));
+    for (const ReaderVersion earlier : {ReaderVersion::converting, ReaderVersion::strict_with_zones_2025b,
+                                        ReaderVersion::tombstones_with_zones_2025b})
         CHECK(adopted->read("2027-01-15 12:00", earlier) == parse_time("2027-01-15 20:00"));
 }
 

@@ -203,7 +203,7 @@ TEST_CASE("request wire: golden bytes of a request") {
     request.key = std::make_unique<RequestKey>(RequestKey{{1, 3}, {5, 7}, nullptr});
     request.events = record::EventsPtr(new record::DecodedEvents);
     record::DecodedEvents& events = *request.events;
-    events.reader = record::ReaderVersion::second;
+    events.reader = record::ReaderVersion::converting;
     events.columns.bytes = "_k";
     events.columns.event_time_ms = {10};
     events.raw = {{0, 2}};

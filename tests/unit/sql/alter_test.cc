@@ -115,8 +115,10 @@ TEST_CASE("ALTER STREAM changes columns, and raises the revision if stored event
     f("ALTER n SET CHECK (n < 9)", "n INTEGER CHECK (n < 9), ", "");
     f("ALTER n DROP CHECK, ALTER n DROP NOT NULL", "n INTEGER, ", "");
     f("RENAME COLUMN n TO m", "m INTEGER CHECK (m >= 0) FROM '$.n', ", " REVISION 1");
-    f("DROP COLUMN n, DROP IF EXISTS n", "", " REVISION 1");
-    f("DROP n, ADD COLUMN IF NOT EXISTS id TEXT", "", " REVISION 1");
+    for (const char* drop : {"DROP COLUMN n, DROP IF EXISTS n", "DROP n, ADD COLUMN IF NOT EXISTS id TEXT"})
+        makes(drop,
+              "CREATE STREAM s (id TEXT, ts TIMESTAMP NUMBER 3, EVENT TIME ts DELAY 1m, DEDUP KEY (id) WITHIN 1h) "
+              "PARTITIONS 2 BY id REVISION 1");
 
     refuses_change("ALTER x TYPE REAL", "x TYPE", "s has no column x");
     refuses_change("ALTER n TEXT", "TEXT", "expected TYPE");
@@ -152,17 +154,6 @@ TEST_CASE("a MASK must leave what the columns can read, and the keys as they are
     CHECK(!parse("CREATE STREAM s (a TEXT FROM '$.b[*]')"));
     CHECK(after("ALTER STREAM s SET MASK ('$.id' AS HASH)").find("another key") != std::string::npos);
     CHECK(after("ALTER STREAM s SET MASK ('$.x' AS LAST 2)").ends_with(" MASK ('$.x' AS LAST 2)"));
-}
-
-TEST_CASE("the range of an integer, and IF ABSENT for a table's old column, wait for format 7") {
-    CreateStream table = std::get<CreateStream>(parse("CREATE TABLE t (k INT BITS 16 PRIMARY KEY, n INT)").value());
-    CHECK(!settle_stream(table, nullptr, Format::v6));
-    REQUIRE(settle_stream(table, nullptr, Format::v7));
-    AlterStream alter = std::get<AlterStream>(parse("ALTER TABLE t ALTER n SET DEFAULT 5 IF ABSENT").value());
-    REQUIRE(settle_stream(alter, Format::v6));
-    const CreateStream next = altered(table, alter).value();
-    CHECK(!check_kept_nulls(table.schema, next.schema, Format::v6));
-    CHECK(check_kept_nulls(table.schema, next.schema, Format::v7));
 }
 
 TEST_CASE("INSERT is a copy only if its query is SELECT * of one name") {
@@ -226,22 +217,20 @@ TEST_CASE("S25: DELAY is the stream's bound of disorder, LATENESS the view's tim
     CHECK(std::get<CreateView>(parse(view).value()).lateness_ms == std::nullopt);
 }
 
-TEST_CASE("alter: a column's number is stored from format 5 on, and is never used again") {
-    const auto columns_after = [](const std::vector<std::string>& changes, Format in_force) {
+TEST_CASE("alter: a column's number is stored, and is never used again") {
+    const auto columns_after = [](const std::vector<std::string>& changes) {
         std::string text = "CREATE STREAM s (a TEXT, b TEXT, c TEXT)", numbers;
         for (const std::string& change : changes) {
             auto statement = std::get<AlterStream>(parse("ALTER STREAM s " + change).value());
-            REQUIRE(settle_stream(statement, in_force).has_value());
+            REQUIRE(settle_stream(statement, format_newest).has_value());
             text = definition(altered(stream_of(text), statement).value());
         }
-        CHECK((in_force >= Format::v5 || text.find("NUMBER") == std::string::npos));
         for (const record::Column& column : stream_of(text).schema.columns)
             append_all(numbers, column.name, column.number);
         return numbers;
     };
-    CHECK(columns_after({"DROP a", "RENAME c TO a"}, Format::v5) == "b2a3");
-    CHECK(columns_after({"DROP c", "ADD c TEXT"}, Format::v5) == "a1b2c4");
-    CHECK(columns_after({"DROP a, DROP c", "ADD c TEXT"}, Format::v4) == "b1c2");
+    CHECK(columns_after({"DROP a", "RENAME c TO a"}) == "b2a3");
+    CHECK(columns_after({"DROP c", "ADD c TEXT"}) == "a1b2c4");
     CHECK(!parse("CREATE STREAM s (a TEXT NUMBER 2, b TEXT NUMBER 2)").has_value());
 }
 
@@ -256,7 +245,7 @@ TEST_CASE("alter: an earlier DEFAULT is forgotten when no stored event has it") 
 
 TEST_CASE("alter: before format 5, a flow reads each column that one of its words spells") {
     const std::string view = "CREATE MATERIALIZED VIEW v AS SELECT ts::date AS day, count(*) AS n FROM s GROUP BY 1";
-    const auto reads = [&view](const char* column) { return may_read_before_format_5(view, column); };
+    const auto reads = [&view](const char* column) { return may_read_by_spelling(view, column); };
     CHECK((reads("ts") && reads("DATE")));
     CHECK((!reads("day") && !reads("count") && !reads("other")));
 }

@@ -521,7 +521,7 @@ TEST_CASE("CREATE MATERIALIZED VIEW: sessions, spreads and quantiles") {
 
     made = view(start + "stddev(a) AS d, var_pop(a) AS p FROM TUMBLE(s, 1h) GROUP BY window_start");
     CHECK(canonical(made).starts_with(start + "stddev_samp(a) AS d, var_pop(a) AS p FROM"));
-    CHECK_FALSE(third_feature(made).empty());
+    CHECK_FALSE(general_view_feature(made).empty());
     invalid(start + "percentile_cont(a) FROM TUMBLE(s, 1h)", "a)", "percentile_cont(x, 0.99)");
     invalid(start + "percentile_cont(0.9) WITHIN GROUP (ORDER BY a DESC) FROM TUMBLE(s, 1h)", "WITHIN", "without DESC");
 }

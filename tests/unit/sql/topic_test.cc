@@ -128,29 +128,11 @@ TEST_CASE("topic: clauses that contradict each other are refused") {
         topic_after(topic_from(create_topic_sql("t", 1, {})), "ALTER STREAM t ADD COLUMN a TEXT CHECK (a <> '')"));
 }
 
-TEST_CASE("topic: its clauses wait for format 3") {
-    for (const std::string rest :
-         {"(a TEXT FROM KEY)", "(a TEXT) ON ERROR KEEP", "(a TEXT) WITH ('segment.ms' = '1')"}) {
-        CreateStream stream = topic_from("CREATE STREAM s " + rest);
-        CHECK(settle_stream(stream, nullptr, Format::v2).error().code == Errc::recovering);
-        CHECK(settle_stream(stream, nullptr, Format::v3));
-    }
-    for (const std::string rest : {"ADD a TEXT FROM HEADER 'h'", "SET PARTITIONS 9", "SET ('segment.ms' = '1')"}) {
-        AlterStream alter = std::get<AlterStream>(parse("ALTER STREAM s " + rest).value());
-        CHECK(settle_stream(alter, Format::v2).error().code == Errc::recovering);
-        CHECK(settle_stream(alter, Format::v3));
-    }
-    CHECK(check_new_name("1a", Format::v2).error().code == Errc::recovering);
-    CHECK(check_new_name("1a", Format::v3));
-    CHECK(check_new_name("a_late", Format::v3).error().code == Errc::recovering);
-    CHECK(check_new_name("a_late", Format::v4));
-}
-
 TEST_CASE("topic: a max.message.bytes that is too large is refused, unless the stream has it already") {
     CreateStream stream = topic_from("CREATE STREAM s (a TEXT) WITH ('max.message.bytes' = '10485761')");
-    CHECK(settle_stream(stream, nullptr, Format::v4).error().code == Errc::invalid_argument);
+    CHECK(settle_stream(stream, nullptr, format_newest).error().code == Errc::invalid_argument);
     const record::Stream stored = stream_of(stream, "");
-    CHECK(settle_stream(stream, &stored.schema, Format::v4));
+    CHECK(settle_stream(stream, &stored.schema, format_newest));
     for (const TopicConfig& config : topic_configs(stored))
         if (config.name == "max.message.bytes") CHECK(config.value == "10485760");
 }

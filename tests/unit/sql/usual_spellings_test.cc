@@ -1,5 +1,4 @@
 // Column types and windows as other databases write them.
-#include "sql/settle_stream.h"
 #include "sql/statement.h"
 
 #include <catch2/catch_test_macros.hpp>
@@ -14,28 +13,27 @@ Result<CreateView> view_from(const std::string& source) {
         TRY(parse("CREATE MATERIALIZED VIEW v AS SELECT window_start, count(*) FROM " + source + " GROUP BY 1")));
 }
 
-TEST_CASE("a column's type has its usual names, and only a new type needs format 4") {
-    const auto is = [](const std::string& written, const std::string& stored, Format needed) {
+TEST_CASE("a column's type has its usual names") {
+    const auto is = [](const std::string& written, const std::string& stored) {
         INFO(written);
-        auto parsed = parse("CREATE STREAM s (a " + written + " NOT NULL)");
+        const auto parsed = parse("CREATE STREAM s (a " + written + " NOT NULL)");
         REQUIRE(parsed);
-        auto& stream = std::get<CreateStream>(parsed.value());
+        const auto& stream = std::get<CreateStream>(parsed.value());
         CHECK(canonical(stream).starts_with("CREATE STREAM s (a " + stored + " NOT NULL)"));
         CHECK(canonical(std::get<CreateStream>(parse(canonical(stream)).value())) == canonical(stream));
-        CHECK(static_cast<bool>(settle_stream(stream, nullptr, Format::v3)) == (needed == Format::v3));
     };
-    is("bigint", "INTEGER", Format::v3);
-    is("CHARACTER VARYING(20)", "TEXT", Format::v3);
-    is("DOUBLE PRECISION", "REAL", Format::v3);
-    is("UUID", "TEXT", Format::v3);
-    is("JSONB", "JSON", Format::v3);
-    is("TIMESTAMP(3) WITH TIME ZONE", "TIMESTAMP", Format::v3);
-    is("TIMESTAMPTZ(6)", "TIMESTAMP(6)", Format::v4);
-    is("NUMERIC(12,2)", "DECIMAL(12, 2)", Format::v4);
-    is("DECIMAL(5)", "DECIMAL(5, 0)", Format::v4);
-    is("DECIMAL", "DECIMAL(38, 9)", Format::v4);
+    is("bigint", "INTEGER");
+    is("CHARACTER VARYING(20)", "TEXT");
+    is("DOUBLE PRECISION", "REAL");
+    is("UUID", "TEXT");
+    is("JSONB", "JSON");
+    is("TIMESTAMP(3) WITH TIME ZONE", "TIMESTAMP");
+    is("TIMESTAMPTZ(6)", "TIMESTAMP(6)");
+    is("NUMERIC(12,2)", "DECIMAL(12, 2)");
+    is("DECIMAL(5)", "DECIMAL(5, 0)");
+    is("DECIMAL", "DECIMAL(38, 9)");
     for (const char* type : {"DATE", "TIME", "INTERVAL"})
-        is(type, type, Format::v4);
+        is(type, type);
     for (const std::string type : {"DECIMAL(39)", "DECIMAL(2, 3)", "TIMESTAMP(9)", "VARCHAR(", "DATE(1)"})
         CHECK(!parse("CREATE STREAM s (a " + type + ")"));
 }

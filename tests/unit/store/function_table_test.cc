@@ -52,8 +52,7 @@ TEST_CASE("a flow can call a scalar function from the SEMANTICS that its row nam
         if (row.name == "strftime") call += ", x";  // without a time it reads the clock
         for (const int semantics : {1, 2, 3, 4, 5, 7, 8}) {
             INFO(call << ") with SEMANTICS " << semantics);
-            const auto compiled =
-                Expression::compile(schema, {call + ")"}, Use::again, {}, static_cast<Semantics>(semantics));
+            const auto compiled = Expression::compile(schema, {call + ")"}, Use::again, {}, semantics);
             CHECK(static_cast<bool>(compiled) == types::is_allowed(row, semantics, true));
         }
     }
@@ -119,7 +118,7 @@ TEST_CASE("generate_series") {
 
 TEST_CASE("a flow's logarithms, powers and angles are correctly rounded") {
     const auto real_of = [](const std::string& call) {
-        auto expression = Expression::compile({}, {call}, Use::again, {}, Semantics::fourth);
+        auto expression = Expression::compile({}, {call}, Use::again, {}, 4);
         REQUIRE(expression);
         record::ColumnBatch one_row;
         one_row.rows = 1;

@@ -70,7 +70,7 @@ class ConditionWorld {
 };
 
 // With a second expression, it is always SQLite that evaluates the first.
-std::string truths_of(ConditionWorld& world, const std::vector<std::string>& sql, Semantics semantics,
+std::string truths_of(ConditionWorld& world, const std::vector<std::string>& sql, int semantics,
                       std::span<const std::uint32_t> rows) {
     auto expression = Expression::compile(world.schema, sql, Use::again, {}, semantics);
     REQUIRE(expression);
@@ -89,7 +89,7 @@ TEST_CASE("native conditions: a WHERE keeps the rows that it keeps in SQLite, fo
     const std::vector<std::uint32_t> some = {41, 3, 3, 59, 0};
     for (int round = 0; round < 600; ++round) {
         const std::string sql = "(" + world.condition(round % 3) + "\n) IS TRUE";
-        const auto semantics = static_cast<Semantics>(1 + round % static_cast<int>(Semantics::tenth));
+        const int semantics = 1 + round % semantics_newest;
         const auto rows = std::span(some).first(round % 4 == 0 ? some.size() : 0);
         INFO(sql);
         CHECK(truths_of(world, {sql}, semantics, rows) == truths_of(world, {sql, "1"}, semantics, rows));
@@ -108,7 +108,7 @@ TEST_CASE("native conditions: a CHECK passes NULL, and reads no text in SQLite")
         std::string passes;
         for (const std::int32_t column : failed)
             passes += column < 0 ? '1' : '0';
-        CHECK(truths_of(world, {"(" + sql + ") IS NOT FALSE"}, present_semantics, {}).starts_with(passes));
+        CHECK(truths_of(world, {"(" + sql + ") IS NOT FALSE"}, since::common_functions, {}).starts_with(passes));
     }
     CHECK(native > 40);
 }
@@ -117,7 +117,8 @@ TEST_CASE("native conditions: a column hides TRUE") {
     ConditionWorld world;
     world.schema.columns[1].name = "True";
     for (const std::string sql : {"(n = 1) IS TRUE", "(n = true) IS TRUE"})
-        CHECK(truths_of(world, {sql}, present_semantics, {}) == truths_of(world, {sql, "1"}, present_semantics, {}));
+        CHECK(truths_of(world, {sql}, since::common_functions, {}) ==
+              truths_of(world, {sql, "1"}, since::common_functions, {}));
 }
 
 }  // namespace

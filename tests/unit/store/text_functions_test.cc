@@ -10,7 +10,7 @@ namespace {
 
 struct Engine {
     detail::Connection db;
-    explicit Engine(bool ours, Semantics semantics = Semantics::first) {
+    explicit Engine(bool ours, int semantics = 1) {
         auto opened = detail::open_connection(":memory:", SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, "");
         REQUIRE(opened);
         db = std::move(opened).value();
@@ -29,7 +29,7 @@ struct Engine {
 };
 
 TEST_CASE("length and substr give what SQLite's own give, but for what stands behind a zero byte") {
-    Engine ours(true, Semantics::second), theirs(false);
+    Engine ours(true, 2), theirs(false);
     Prng prng(7);
     const std::string_view letters[] = {"a", "b", "é", "€", "𝄞", " "};
     for (int round = 0; round < 5'000; ++round) {

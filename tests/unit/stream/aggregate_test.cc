@@ -55,7 +55,7 @@ std::string fold_samples(const AggregateTerm& aggregate, ColumnType type, const 
         add_row(schema, batch, {samples[i].value});
         store::Evaluated evaluated;
         if (!sql.empty()) {
-            auto compiled = store::Expression::compile(schema, sql, store::Use::again, {}, store::Semantics::second);
+            auto compiled = store::Expression::compile(schema, sql, store::Use::again, {}, 2);
             REQUIRE(compiled);
             REQUIRE(compiled.value()->evaluate(batch, {}, evaluated));
         }

@@ -2,6 +2,7 @@
 
 #include "alert/alerts.h"
 #include "base/check.h"
+#include "base/format_rules.h"
 #include "cli/offline/offline.h"
 #include "connect/connectors.h"
 #include "definitions/archive_objects.h"
@@ -109,7 +110,7 @@ Result<BackupAccess> Restore::read_access(const shard::CopyManifest& copy) const
     const std::string files = incoming() + "/files";
     BackupAccess access;
     access.last_append_ms = copy.point.append_time_ms;
-    if (copy.point.format >= Format::v4) {
+    if (copy.point.format >= since::stored_keys) {
         apply::SideCopy side = TRY(apply::SideCopy::make(*disk_, files));
         const auto state = TRY(stream::open_lmdb(TRY(side.state("state")), state_map_bytes));
         for (const auto& [name, object] : TRY(apply::read_objects(*state)))

@@ -11,6 +11,7 @@
 #include "base/ascii.h"
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "base/format_rules.h"
 #include "base/limits.h"
 #include "base/number_text.h"
 #include "base/text.h"
@@ -88,16 +89,15 @@ std::string other_use(const sql::RowPlan& before, const sql::RowPlan& after, Obj
 }
 
 // Returns what to do instead of a change of a stream that its flows cannot follow. Empty: there is nothing.
-std::string advice_that_keeps_flows(const record::Schema& old, const record::Schema& now, const Fates& fates,
-                                    Format in_force) {
+std::string advice_that_keeps_flows(const record::Schema& old, const record::Schema& now, const Fates& fates) {
     for (std::size_t c = 0; c < old.columns.size(); ++c) {
         if (fates[c].index < 0) continue;
         const record::Column &from = old.columns[c], &to = now.columns[static_cast<std::size_t>(fates[c].index)];
         if (from.stored_type() != to.stored_type())
             return ". Or add a column of the new type with the same FROM, and replace what is in the way with a flow "
                    "that reads that column";
-        if (in_force >= Format::v6 && from.source == record::ColumnSource::value && to.source == from.source &&
-            !sql::keeps_paths(from, to) && !from.has_path({}))  // no path can follow '$'
+        if (from.source == record::ColumnSource::value && to.source == from.source && !sql::keeps_paths(from, to) &&
+            !from.has_path({}))  // no path can follow '$'
             return concat(". To lose nothing, use ALTER COLUMN ", sql::quoted_if_needed(from.name), " ADD FROM ",
                           sql::source_text(to),
                           ", which is read where an event has no value at the old path. If events have both, add a "
@@ -132,9 +132,9 @@ Result<std::string> Applier::Flows::obstacle_in(const View& reader, const Altera
     if (reader.build && (is_restated || change.rewrites_rows)) return is_being_built(reader.name);
     const sql::Statement parsed = TRY(sql::parse(reader.statement));
     const auto* derived = std::get_if<sql::CreateStream>(&parsed);
-    if (self_.format() < Format::v5) {
+    if (self_.format() < since::numbered_columns) {
         for (std::size_t c = 0; now.revision != old.revision && c < old.columns.size(); ++c)
-            if (change.fates[c].is_changed && sql::may_read_before_format_5(reader.statement, old.columns[c].name))
+            if (change.fates[c].is_changed && sql::may_read_by_spelling(reader.statement, old.columns[c].name))
                 return concat(reader.name, " reads the column ", old.columns[c].name);
         return std::string();
     }
@@ -188,15 +188,14 @@ Status Applier::Flows::check_readers(const Alteration& change) const {
                                           ? plan_flow(TRY(stored_stream(reader->name, statement)), change.find)
                                           : plan_flow(*root, TRY(sql::stored_view(statement)), change.find);
         if (!plan) obstacles.push_back(concat(reader->name, " would no longer work: ", plan.error().detail));
-        if (!plan || !plan.value().rows || !is_revised || self_.format() < Format::v5) continue;
+        if (!plan || !plan.value().rows || !is_revised || self_.format() < since::numbered_columns) continue;
         const FlowPlan before = TRY(plan_flow(*root, TRY(sql::stored_view(reader->statement)), find_by_name()));
         const std::string column =
             before.rows ? other_use(*before.rows, *plan.value().rows, change.def->id, change.fates) : "";
         if (!column.empty()) obstacles.push_back(concat(reader->name, " orders its rows by the column ", column));
     }
     if (obstacles.empty()) return {};
-    const std::string advice =
-        change.def->is_table() ? "" : advice_that_keeps_flows(old, now, change.fates, self_.format());
+    const std::string advice = change.def->is_table() ? "" : advice_that_keeps_flows(old, now, change.fates);
     const bool has_lost_events = !change.def->is_table() && change.stream.has_expired_events();
     return make_error(Errc::conflict, join_with(obstacles, "; "), ". Drop ", obstacles.size() == 1 ? "it" : "them",
                       " first, and create ", obstacles.size() == 1 ? "it" : "them", " again afterwards",
@@ -247,8 +246,8 @@ Result<std::optional<FlowPlan>> Applier::Flows::plan_other_select(const Alterati
     if (is_restated || !create.query || !before.query) return std::optional<FlowPlan>();
     const std::size_t items = before.query->items.size();
     // The text of FROM TOPIC does not show its items.
-    const bool has_gained = self_.format() >= Format::v6 && old.is_from_topic && create.query->is_from_topic &&
-                            create.query->items.size() > items;
+    const bool has_gained = self_.format() >= since::topic_tables_gain_columns && old.is_from_topic &&
+                            create.query->is_from_topic && create.query->items.size() > items;
     if (!has_gained && sql::query_text(*create.query) == sql::query_text(*before.query))
         return std::optional<FlowPlan>();
     if (create.is_table && (!change.rewrites_rows || (create.query->is_from_topic && !has_gained) ||
@@ -278,7 +277,7 @@ Status Applier::Flows::alter(Stream& stream, const record::StreamPtr& def, const
     if (own != nullptr && def->schema.partitions != old.partitions)
         return Error{Errc::conflict, "the partitions of a derived stream or a table cannot be changed"};
     const sql::FindStream find = [&](std::string_view name) {
-        const bool is_it = self_.format() >= Format::v5 ? same_text(name, def->name) : name == def->name;
+        const bool is_it = self_.format() >= since::alter_ignores_case ? same_text(name, def->name) : name == def->name;
         return is_it ? def : find_by_name()(name);
     };
     Alteration change{stream, def, restated, sql::column_fates(old, def->schema, self_.format()), find};

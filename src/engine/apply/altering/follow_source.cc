@@ -2,6 +2,7 @@
 // columns of its stream. Each is an ordinary change of a definition, within the entry that causes it, so no event comes
 // in between. One that has to wait for a build is tried again in the entry after "view live".
 #include "apply/flows/flows.h"
+#include "base/format_rules.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "binder/reads.h"
@@ -42,8 +43,7 @@ Status check_sinks_follow(const ObjectMap& objects, const record::Stream& before
 Result<log::DefineStream> planned_change(const Definitions& present, const ObjectMap& objects,
                                          const record::Stream& def, const std::vector<std::string>& clauses) {
     const std::string text = concat("ALTER STREAM ", sql::quoted_if_needed(def.name), ' ', join_with(clauses, ", "));
-    auto alter = TRY(sql::parse_as<sql::AlterStream>(text));
-    alter.keeps_numbers = true;
+    const auto alter = TRY(sql::parse_as<sql::AlterStream>(text));
     const std::string statement =
         sql::definition(TRY(sql::altered(TRY(stored_stream(def.name, def.statement)), alter)));
     auto later = std::make_shared<record::Stream>(sql::stream_of(TRY(stored_stream(def.name, statement)), statement));
@@ -147,7 +147,7 @@ Status Applier::Flows::inherit_misfits(const View& old, const View& next) {
 }
 
 Status Applier::Flows::extend_topic_tables(const Stream& stream) {
-    if (self_.format() < Format::v6) return {};
+    if (self_.format() < since::topic_tables_gain_columns) return {};
     for (const View* table : std::vector(stream.views)) {
         const record::StreamPtr def = table->output == nullptr ? nullptr : table->output->def;
         const auto is_missing = [&def](const record::Column& column) { return def->schema.column(column.name) < 0; };
@@ -179,7 +179,7 @@ Status Applier::Flows::extend_topic_tables(const Stream& stream) {
 }
 
 Status Applier::Flows::follow_after_build(std::int64_t append_ms) {
-    if (self_.format() < Format::v6) return {};
+    if (self_.format() < since::columns_follow_schemas) return {};
     for (const auto& [id, stream] : self_.streams_) {
         TRY(follow_schema(*stream, append_ms));
         TRY(extend_topic_tables(*stream));

@@ -5,6 +5,7 @@
 // A reader is not rebuilt. Within one entry it is told that all old rows are gone, and then of all new ones. Both come
 // from seed tables (readers.cc), so a replay tells it the same.
 #include "apply/flows/flows.h"
+#include "base/format_rules.h"
 #include "definitions/tables.h"
 #include "planner/replace_view.h"
 #include "record/overflows.h"
@@ -122,12 +123,12 @@ Status Applier::Flows::check_rebuild(const View* old, const sql::CreateView& cre
 Status Applier::Flows::check_input_kept(const View& old, const Stream& input, const sql::CreateView& create) const {
     const std::string recomputes = concat(create.rebuilds ? "REBUILD" : "OR REPLACE", " recomputes the rows of view ",
                                           old.name, " from the events, and ");
-    const bool is_fifth = self_.format() >= Format::v5;
-    const bool may_keep = is_fifth && can_keep_history(self_.present_, create);
+    const bool refuses_compacted = self_.format() >= since::replace_refuses_compacted;
+    const bool may_keep = can_keep_history(self_.present_, create);
     for (std::size_t p = 0; p < input.partitions.size(); p++) {
         const log::PartitionLog& log = *input.partitions[p];
-        // Version 0.3 does not refuse it, and every node must decide alike.
-        if (log.state().rewrites.compacted_below > 0 && !create.from_retained && is_fifth) {
+        // An older format accepted it, and a replay must decide alike.
+        if (log.state().rewrites.compacted_below > 0 && !create.from_retained && refuses_compacted) {
             return make_error(Errc::conflict, recomputes, input.def->name,
                               " has been compacted, so it has only the last event of each key: "
                               "rows would be lost. Add FROM RETAINED if you no longer need them");
@@ -138,7 +139,7 @@ Status Applier::Flows::check_input_kept(const View& old, const Stream& input, co
                 " begins at offset ", log.start_offset(),
                 "): rows would be lost. Add FROM RETAINED if you no longer need them",
                 may_keep ? ", or KEEP HISTORY to keep them as they are" : "",
-                create.rebuilds || create.is_row_view || self_.format() < Format::v6
+                create.rebuilds || create.is_row_view
                     ? ""
                     : ". To add, drop or rename columns, use ALTER MATERIALIZED VIEW, which keeps all rows");
         }
@@ -156,7 +157,7 @@ Status Applier::Flows::check_events_kept(const View& old, const sql::CreateView&
     if (old.traits().is_recomputed) return {};
     for (const record::StreamPtr& input : plan.inputs)
         TRY(check_input_kept(old, *self_.streams_.at(input->id), create));
-    if (self_.format() < Format::v6 || create.from_retained) return {};
+    if (self_.format() < since::replace_checks_old_inputs || create.from_retained) return {};
     const bool can_keep = can_keep_history(self_.present_, create);
     for (const InputChange& change :
          missed_events(self_.present_, *self_.present_.flow(old.name), create, find_past())) {
@@ -171,11 +172,10 @@ Status Applier::Flows::check_events_kept(const View& old, const sql::CreateView&
 }
 
 Status Applier::Flows::check_replaceable(const View& old, const sql::CreateView& create, const FlowPlan& plan) const {
-    if (!old.readers.empty() && self_.format() < Format::v5) {
+    if (!old.readers.empty() && self_.format() < since::replace_under_readers) {
         return make_error(Errc::conflict, old.name, " is read by ", old.readers[0]->name,
                           old.readers.size() > 1 ? " and others" : "",
-                          ", so it cannot be replaced: drop its readers first, or wait until ", format_text(Format::v5),
-                          " is in force");
+                          ", so it cannot be replaced: drop its readers first");
     }
     TRY(check_replacement(self_.present_, *self_.present_.flow(old.name), create));
     if (old.rows && old.rows->progress().has_expired_rows && !create.from_retained) {
@@ -199,7 +199,7 @@ Result<std::int64_t> Applier::Flows::kept_before_ms(const View& old, const sql::
     if (old.build)
         return make_error(Errc::building, old.name, " is being built: send the statement again when it is live");
     std::int64_t removed_ms = old.inputs.at(0)->highest_removed_ms(), kept_ms = INT64_MIN;
-    if (self_.format() >= Format::v6) {
+    if (self_.format() >= since::replace_checks_old_inputs) {
         kept_ms = old.history.kept_before_ms;
         for (const InputChange& change :
              missed_events(self_.present_, *self_.present_.flow(old.name), create, find_past()))
@@ -244,7 +244,7 @@ Status Applier::Flows::hand_over(View& old, View& next, const std::vector<log::R
         for (View* reader : next.readers)
             TRY(store_sources(*reader, true));
         forget_turns();
-        return self_.format() >= Format::v6 ? revive_readers(next) : Status();
+        return self_.format() >= since::replace_revives_readers ? revive_readers(next) : Status();
     };
     // Some readers may have the new rows by now, so a failure cannot be the statement's answer.
     Status moved = keep_flushed_windows(old, next);
@@ -263,8 +263,8 @@ Status Applier::Flows::hand_over(View& old, View& next, const std::vector<log::R
 // time.
 Status Applier::Flows::keep_flushed_windows(const View& old, View& next) {
     const stream::AggregationPlan& plan = next.plan.aggregation;
-    if (self_.format() < Format::v6 || !old.op || !next.op || old.inputs != next.inputs || next.plan.revision > 0 ||
-        plan.emit != stream::Emit::final_rows || old.plan.aggregation.emit != plan.emit)
+    if (self_.format() < since::replace_keeps_flushes || !old.op || !next.op || old.inputs != next.inputs ||
+        next.plan.revision > 0 || plan.emit != stream::Emit::final_rows || old.plan.aggregation.emit != plan.emit)
         return {};
     const std::vector<stream::PartitionWatermark>& built = next.op->partitions();
     const std::int64_t highest_ms =
@@ -312,7 +312,7 @@ Status Applier::Flows::keep_history(View& next, const std::string& old_rows, con
 Status Applier::Flows::copy_rows(View& next, const std::string& old_rows,
                                  const std::function<bool(std::string_view)>& is_kept, const std::vector<int>& kept) {
     std::vector<std::size_t> reals;
-    if (self_.format() >= Format::v6 && next.plan.revision == 0) {
+    if (self_.format() >= since::history_by_meaning && next.plan.revision == 0) {
         // The plan's own columns have no type for an expression.
         const record::Stream table = TRY(plan_again(next)).as_table;
         for (std::size_t c = 0; c < kept.size(); ++c) {

@@ -2,6 +2,7 @@
 // (planner/undecoded.h).
 #include "apply/applier.h"
 #include "apply/detail/state.h"
+#include "base/format_rules.h"
 #include "base/number_text.h"
 #include "base/wire.h"
 #include "planner/schema_columns.h"
@@ -80,7 +81,8 @@ std::vector<std::string> subjects_of_undecoded(const StreamBinding& binding, con
 
 Status Applier::count_undecoded(const Stream& stream, const log::BatchSection& section, std::int64_t append_ms) {
     const record::Schema& schema = stream.def->schema;
-    if (format() < Format::v7 || !schema.keeps_all() || section.stream.is_null() || section.partition < 0) return {};
+    if (format() < since::undecoded_counts || !schema.keeps_all() || section.stream.is_null() || section.partition < 0)
+        return {};
     const auto batch = record::read_batch(section.batch);
     if (!batch || (batch.value().header.attributes & record::undecoded_bit) == 0) return {};
     auto records = TRY(record::RecordIterator::open(batch.value(), limits::batch_bytes_max));

@@ -4,6 +4,7 @@
 #include "apply/erasing/purge.h"
 #include "apply/flows/build.h"
 #include "apply/ids/dedup_ids.h"
+#include "base/format_rules.h"
 #include "base/limits.h"
 #include "base/reason.h"
 #include "binder/tokens.h"
@@ -37,7 +38,7 @@ bool is_replacement(const log::CatalogPut& put) {
 // stream since the entry was proposed. The proposed stream could then be dropped, and recovery would miss it.
 record::StreamPtr current_root(const Definitions& present, const sql::CreateView& create, record::StreamPtr proposed) {
     const record::StreamPtr source = present.source(create.stream);
-    if (present.format < Format::v5 || source == nullptr || !source->view) return proposed;
+    if (present.format < since::replace_under_readers || source == nullptr || !source->view) return proposed;
     record::StreamPtr root = present.root_stream(create.stream);
     return root != nullptr ? root : proposed;
 }
@@ -88,7 +89,7 @@ Status Applier::define_stream(const log::DefineStream& define, std::int64_t appe
     const record::StreamPtr def = stream_of(define, create, append_ms);
     std::unique_ptr<View> flow = TRY(flows_->prepare(def, create));
     Stream& stream = *TRY(add_stream(def, {}));
-    stream.allows_lz4 = format() >= Format::v10;
+    stream.allows_lz4 = format() >= since::lz4_streams;
     // The answers are nobody's to read, and admission has its own beginning of them.
     return define.id.is_null() ? Status() : announce_stream(stream, std::move(flow), define.author, start);
 }
@@ -154,7 +155,7 @@ Status Applier::alter_stream(Stream& stream, const log::DefineStream& sent) {
     auto create = TRY(stored_stream(define.name, define.statement));
     create.schema.registered = TRY(schemas_of_stream(find_in(objects_.snapshot()), old.id));
     if (!define.migrates)
-        TRY(sql::check_change(TRY(stored_stream(old.name, old.statement)), create, format() >= Format::v4));
+        TRY(sql::check_change(TRY(stored_stream(old.name, old.statement)), create, format() >= since::altered_columns));
     if (create.schema.needs_keys() && !old.schema.needs_keys()) {
         if (const StreamHolds holds = stream_holds(objects_.all()); holds.contains(old.id))
             return make_error(Errc::conflict, old.name, " cannot be compacted, because sink ", holds.at(old.id).sink,
@@ -192,7 +193,7 @@ Status Applier::alter_stream(Stream& stream, const log::DefineStream& sent) {
     const std::int64_t old_within_ms = old.schema.dedup_within_ms;
     names_.count_definition_bytes(def->statement.size(), old.statement.size());
     stream.def = def;
-    stream.allows_lz4 |= format() >= Format::v10 && sql::asks_for_lz4(schema) && !sql::asks_for_lz4(old.schema);
+    stream.allows_lz4 |= format() >= since::lz4_streams && sql::asks_for_lz4(schema) && !sql::asks_for_lz4(old.schema);
     for (auto& partition : stream.partitions)
         partition->set_options(partition_options(*def));
     stream.dead->set_options(partition_options(*def));
@@ -350,8 +351,8 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
     const bool hands_over =
         replaced != nullptr && (!replaced->readers.empty() || view->history.has_kept_rows() || alters ||
                                 view->traits().is_recomputed || !flows_->queriers_of(replaced->id).empty());
-    const bool stands_by =
-        (building || hands_over) && replaced != nullptr && !replaced->build && present_.format >= Format::v3;
+    const bool stands_by = (building || hands_over) && replaced != nullptr && !replaced->build &&
+                           present_.format >= since::replaced_views_stand_by;
     if (stands_by) {
         if (replaced->replacement != nullptr) TRY(drop_view(replaced->replacement->id));
         replaced->replacement = view.get();
@@ -457,7 +458,7 @@ Status Applier::drop_view(ObjectId id) {
     drop_later(saved_rows_table(id));
     if (view.table && view.table->stored_rows() != nullptr) {
         TRY(view.table->stored_rows()->drop());
-        if (format() >= Format::v7) checkpoints_.want();  // its disk space is freed after that
+        if (format() >= since::storage_upkeep) checkpoints_.want();  // its disk space is freed after that
     } else {
         view.wide_rows.reset(*database_, view_table(id));
         drop_later(view_table(id));

@@ -4,6 +4,7 @@
 #include "apply/applier.h"
 #include "apply/detail/state.h"
 #include "apply/flows/flows.h"
+#include "base/format_rules.h"
 #include "base/utf8.h"
 #include "binder/tokens.h"
 #include "definitions/registry.h"
@@ -37,7 +38,7 @@ Status check_ids(const log::ObjectPut& put, const std::shared_ptr<const ObjectMa
 // have different fields.
 std::vector<std::string> record_subjects(const ObjectMap& objects, const record::Stream& stream, Format in_force) {
     std::vector<std::string> subjects;
-    if (in_force < Format::v6 || !stream.schema.subject.empty()) return subjects;
+    if (in_force < since::record_subjects || !stream.schema.subject.empty()) return subjects;
     const std::string prefix = stream.name + '-';
     for (auto at = objects.lower_bound({subject_kind_name, prefix});
          at != objects.end() && at->first.first == subject_kind_name && at->first.second.starts_with(prefix); ++at)
@@ -74,7 +75,7 @@ struct Rebinding {
 
     schemas::Mapping mapping_of(std::int32_t id) const {
         if (const StreamBinding::Version* known = binding.find(id)) return known->mapping;
-        return present.format >= Format::v4 ? schemas::Mapping::json_form : schemas::Mapping::first;
+        return present.format >= since::json_form_mapping ? schemas::Mapping::json_form : schemas::Mapping::first;
     }
 
     // Returns whether the stream lacked it.
@@ -94,7 +95,7 @@ struct Rebinding {
 
     Status resolve(const std::string& subject, const SubjectVersion& version, std::int32_t previous_id) {
         const StreamBinding::Version* const previous = binding.find(previous_id);
-        if (previous == nullptr || present.format < Format::v7) return {};
+        if (previous == nullptr || present.format < since::schema_resolution) return {};
         StreamBinding::Version& bound = *std::ranges::find(binding.versions, version.id, &StreamBinding::Version::id);
         const schemas::TypeGraph before = TRY(graph_of(*previous)), after = TRY(graph_of(bound));
         schemas::Resolution resolution = schemas::resolve(before, after, false);
@@ -123,18 +124,19 @@ struct Rebinding {
     }
 
     Status add_columns(const SubjectVersion& version, const SubjectVersion* previous) {
-        const bool follows = present.format >= Format::v6 && previous != nullptr;
+        const bool follows = present.format >= since::columns_follow_schemas && previous != nullptr;
         if (version.is_deleted || (!stream.schema.keeps_all() && !follows)) return {};
         const auto fields_of = [this](std::int32_t id) {
             return fields_of_version(find, id, mapping_of(id), present.format);
         };
         VersionChange change{version.version, TRY(fields_of(version.id)),
-                             follows ? TRY(fields_of(previous->id)) : VersionFields(), present.format >= Format::v7};
+                             follows ? TRY(fields_of(previous->id)) : VersionFields(),
+                             present.format >= since::schema_resolution};
         if (is_upgrade)
             std::erase_if(change.fields,
                           [this](const auto& one) { return !is_hidden_field(next.schema, one.field.name); });
         if (stream.schema.keeps_all()) add_field_columns(next, change, clauses);
-        if (present.format >= Format::v7) return {};
+        if (present.format >= since::schema_resolution) return {};
         add_misfits(next.schema, change, blank, binding.misfits);
         add_member_misfits(present, stream, change, blank.since_ms, binding.misfits);
         return {};
@@ -179,7 +181,7 @@ struct Rebinding {
         for (StreamBinding::Version& version : binding.versions)
             version.is_retired = !listed.contains(version.id);
         // No stored event can need a version that came and went while the stream got none.
-        if (present.format >= Format::v4)
+        if (present.format >= since::unused_versions_dropped)
             std::erase_if(binding.versions, [this](const auto& one) { return one.is_retired && one.from == ends; });
     }
 };
@@ -205,7 +207,7 @@ Status Applier::put_in_registry(const log::ObjectPut& put, std::int64_t append_m
     }
     TRY(change_objects(std::move(changed)));
     if (put.kind != subject_kind_name) return {};
-    const std::string_view topic = format() >= Format::v6 ? topic_of_record_subject(put.name) : "";
+    const std::string_view topic = format() >= since::record_subjects ? topic_of_record_subject(put.name) : "";
     for (auto& [id, stream] : streams_) {
         const record::Stream& def = *stream->def;
         if (subject_of(def.name, def.schema) == put.name || def.name == topic) TRY(bind_schemas(*stream, append_ms));

@@ -4,6 +4,7 @@
 #include "apply/detail/state.h"
 #include "apply/erasing/purge.h"
 #include "apply/flows/flows.h"
+#include "base/format_rules.h"
 #include "definitions/sink_holds.h"
 #include "definitions/tables.h"
 #include "obs/log.h"
@@ -40,7 +41,7 @@ void log_unwritten_events(const ObjectMap& objects, const log::Trim& trim, log::
 // later).
 Status Applier::trim(const log::Trim& trim, std::int64_t append_ms) {
     const auto found = streams_.find(trim.stream);
-    const bool is_of_letters = trim.partition == dead_letter_partition && format() >= Format::v7;
+    const bool is_of_letters = trim.partition == dead_letter_partition && format() >= since::dead_letter_trims;
     if (found == streams_.end() || (trim.partition < 0 && !is_of_letters) ||
         trim.partition >= found->second->def->schema.partitions)
         return Error{Errc::not_found, "the stream was dropped"};
@@ -61,7 +62,7 @@ Status Applier::trim(const log::Trim& trim, std::int64_t append_ms) {
     // As with MAX, their ids are still needed, and can no longer be rebuilt from them.
     if (!is_of_letters) stream.cut_by_max_ms = std::max(stream.cut_by_max_ms, append_ms);
     purge_->note_expired(append_ms);
-    if (!is_of_letters && format() >= Format::v5) stream.note_removal(partition, offset);
+    if (!is_of_letters && format() >= since::removal_times) stream.note_removal(partition, offset);
     unlink_later(partition.advance_start(offset), false);
     if (!is_of_letters) unlink_later(stream.trim_journal(append_ms), false);
     stream.touched_partitions.insert(trim.partition);

@@ -4,6 +4,7 @@
 #include "apply/disk_space.h"
 #include "apply/erasing/rewrites.h"
 #include "apply/erasing/upkeep.h"
+#include "base/format_rules.h"
 #include "base/number_text.h"
 #include "definitions/tables.h"
 #include "flow/table_item.h"
@@ -51,7 +52,7 @@ void Applier::Purge::update_clean_marker() {
         const Status removed = self_.disk_.remove(clean_marker_path());
         has_clean_marker_ =
             (!removed && removed.error().code != Errc::not_found) || !self_.disk_.sync_dir(self_.options_.dir);
-    } else if (self_.format() >= Format::v7) {
+    } else if (self_.format() >= since::erasure_by_need) {
         (void)self_.disk_.open(clean_marker_path(), os::OpenMode::create);  // without it, a start costs one rewrite
         has_clean_marker_ = true;
     }
@@ -89,7 +90,7 @@ bool Applier::Purge::may_be_in_state(const Stream& stream) {
 
 void Applier::Purge::note_removed(ObjectId relation) {
     const auto found = self_.streams_.find(relation);
-    if (found == self_.streams_.end() || self_.format() < Format::v7 || may_be_in_state(*found->second))
+    if (found == self_.streams_.end() || self_.format() < since::erasure_by_need || may_be_in_state(*found->second))
         return note_removed();
     note_removed_rows();
 }

@@ -2,6 +2,7 @@
 
 #include "apply/erasing/purge.h"
 #include "apply/flows/flows.h"
+#include "base/format_rules.h"
 #include "definitions/tables.h"
 #include "obs/log.h"
 #include "sql/topic.h"
@@ -666,8 +667,8 @@ LastRemoval Applier::last_removal(ObjectId relation) const {
 }
 
 std::vector<log::Compact> Applier::due_compactions(std::int64_t now_ms) const {
-    return recovered_ && !paused_ && format() >= Format::v4 ? rewrites_->due_compactions(now_ms)
-                                                            : std::vector<log::Compact>();
+    return recovered_ && !paused_ && format() >= since::compaction ? rewrites_->due_compactions(now_ms)
+                                                                   : std::vector<log::Compact>();
 }
 
 }  // namespace weir::apply

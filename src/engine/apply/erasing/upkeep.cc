@@ -3,6 +3,7 @@
 #include "apply/detail/state.h"
 #include "apply/disk_space.h"
 #include "apply/erasing/purge.h"
+#include "base/format_rules.h"
 #include "definitions/tables.h"
 #include "obs/log.h"
 
@@ -54,7 +55,7 @@ std::optional<std::int64_t> Applier::Upkeep::due_in_us() const {
 
 Status Applier::Upkeep::step(bool has_room) {
     const std::int64_t began_us = self_.clock_.monotonic_us();
-    if (self_.format() < Format::v7 || began_us < next_us_) return {};
+    if (self_.format() < since::storage_upkeep || began_us < next_us_) return {};
     TRY(find_dropped());
     const std::uint64_t free_bytes = self_.disk_space_->free_bytes();
     if (is_shrinking_ && !TRY(make_log_room(free_bytes))) {

@@ -1,6 +1,7 @@
 #include "apply/flows/build.h"
 #include "apply/flows/flows.h"
 #include "base/check.h"
+#include "base/format_rules.h"
 #include "base/limits.h"
 #include "definitions/tables.h"
 #include "planner/replace_view.h"
@@ -56,7 +57,7 @@ Status Applier::Flows::check_feeder(const View& view, const View& feeder) const 
         return make_error(Errc::building, feeder.name, " is being built: send the statement again when it is live");
     if (feeder.stopped()) return make_error(Errc::conflict, feeder.name, " has ", feeder.state.text());
     // Flows with equally long chains run in the order of their creation. Only a view may be younger than its reader.
-    if (feeder.id >= view.id && (feeder.kind != FlowKind::view || self_.format() < Format::v5)) {
+    if (feeder.id >= view.id && (feeder.kind != FlowKind::view || self_.format() < since::replace_under_readers)) {
         return make_error(Errc::conflict, view.name, " cannot read ", feeder.name,
                           ", which was created after it: drop it and create it again");
     }

@@ -10,6 +10,7 @@
 // transaction, and a replay reads the copy. It is dropped when a checkpoint has the reader. From format 6 on, a table
 // needs no seed, because a start takes its rows back to the checkpoint.
 #include "apply/flows/flows.h"
+#include "base/format_rules.h"
 #include "base/number_text.h"
 #include "base/reason.h"
 #include "definitions/tables.h"
@@ -53,8 +54,8 @@ Status Applier::Flows::open_follower(View& view, FlowPlan& plan) {
         view.rows = TRY(RowFlow::open(std::move(*plan.rows), timeline_options(view, row_flow_letter), self_.drafts_,
                                       items_a_key * self_.options_.groups_max, output));
         view.timelines.push_back(&view.rows->state());
-        view.rows->oversized().is_allowed = [this] { return self_.format() >= Format::v7; };
-        view.rows->oversized().allows_join_keys = [this] { return self_.format() >= Format::v8; };
+        view.rows->oversized().is_allowed = [this] { return self_.format() >= since::oversized_rows; };
+        view.rows->oversized().allows_join_keys = [this] { return self_.format() >= since::oversized_join_keys; };
         view.rows->look_into_tables([this, &view](const RowFlow::RowQuestion& question, SqlRow& row) {
             return find_told_row(view, question, row);
         });
@@ -106,7 +107,7 @@ Status Applier::Flows::after_telling(View& reader, Status told) {
 
 // Version 0.4 would not find waiting changes in a checkpoint.
 bool Applier::Flows::defers_for(const View& reader) const {
-    return reader.deferred && seeded_ != &reader && self_.format() >= Format::v6;
+    return reader.deferred && seeded_ != &reader && self_.format() >= since::deferred_changes;
 }
 
 Status Applier::Flows::tell_deferred(View& reader) {
@@ -230,14 +231,15 @@ Status Applier::Flows::seed(View& view) {
     Status seeded = view.rows ? after_telling(view, view.rows->start(view.created_at_ms)) : Status();
     // With the right side of a join first, a left row finds its partner at once and passes the later steps only once.
     std::vector<View*> sources = view.followed;
-    if (self_.format() >= Format::v6) std::ranges::reverse(sources);
+    if (self_.format() >= since::right_sides_seeded_first) std::ranges::reverse(sources);
     for (View* source : sources) {
         const bool is_stored = source->table && source->table->stored_rows() != nullptr;
         const std::string name = (is_stored ? "" : seed_name(view)) + view_table(source->id);
         if (is_stored) self_.checkpoints_.want();  // or each start would read all rows again
         if (seeded) seeded = is_stored ? self_.write_dirty_rows(*source) : make_seed(name, *source);
         if (seeded) seeded = tell_seed(view, *source, name, false);
-        if (seeded && !view.stopped() && (self_.format() >= Format::v6 || source == sources.back()))
+        if (seeded && !view.stopped() &&
+            (self_.format() >= since::right_sides_seeded_first || source == sources.back()))
             seeded = after_telling(view, view.follower().drain());
     }
     seeded_ = nullptr;

@@ -12,6 +12,7 @@
 #include "apply/erasing/rewrites.h"
 #include "apply/flows/flows.h"
 #include "base/crc32c.h"
+#include "base/format_rules.h"
 #include "base/wire.h"
 #include "binder/tokens.h"
 #include "planner/refresh.h"
@@ -55,7 +56,7 @@ Status Applier::Flows::refuse_earlier_runs(ObjectId erased) {
         RefreshState state = RefreshState::of(self_.objects_.all(), id);
         // A run that an earlier DELETE waits for goes on, or a series of DELETEs would never let one end.
         (state.is_erasing() ? state.asked : state.barrier) = self_.applied();
-        state.has_erased_inputs = self_.format() >= Format::v8;
+        state.has_erased_inputs = self_.format() >= since::erasing_refreshes;
         TRY(put_refresh_state(*view, state));
     }
     return {};
@@ -81,7 +82,7 @@ Status Applier::Flows::note_erased_rows(const View& view) {
 }
 
 Status Applier::Flows::erase_result(View& view) {
-    if (self_.format() < Format::v8) {
+    if (self_.format() < since::erasing_refreshes) {
         TRY(remove_all_rows(view));
         make_due(view);
         TRY(note_erased_rows(view));
@@ -114,7 +115,7 @@ Status Applier::Flows::empty_after_failure(View& view) {
 
 // Refuses a new flow that would copy rows that are about to be erased, or join events with a view that has no result.
 Status Applier::Flows::check_results(const View& view, const View& feeder, bool joins_events) const {
-    if (self_.format() < Format::v8) return {};
+    if (self_.format() < since::erasing_refreshes) return {};
     std::set<const View*> above{&feeder};
     for (std::vector<const View*> left{&feeder}; !left.empty();) {
         const View& source = *left.back();

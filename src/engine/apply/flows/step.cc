@@ -3,6 +3,7 @@
 #include "apply/flows/build.h"
 #include "apply/flows/flows.h"
 #include "base/check.h"
+#include "base/format_rules.h"
 #include "base/limits.h"
 #include "obs/log.h"
 #include "record/overflows.h"
@@ -493,7 +494,7 @@ Status Applier::Flows::make_live(View& view) {
     end_build(view);
     measure_again(view);
     if (view.rows) view.rows->end_changes();
-    if (self_.format() >= Format::v6) TRY(migrate_table(view));
+    if (self_.format() >= since::stored_table_rows) TRY(migrate_table(view));
     if (!view.stopped()) view.state = FlowState::live();
     if (view.replaces != nullptr) return self_.finish_replacement(view);
     if (view.history.has_kept_rows()) TRY(keep_saved_rows(view));

@@ -1,6 +1,7 @@
 // Where a table's rows are stored: the part of Applier::Flows that creates them, and moves them to format 6.
 #include "apply/erasing/purge.h"
 #include "apply/flows/flows.h"
+#include "base/format_rules.h"
 #include "obs/log.h"
 
 #include <string>
@@ -55,7 +56,8 @@ Status Applier::Flows::use_stored_rows(View& view, Result<std::unique_ptr<Stored
 
 Status Applier::Flows::create_table_rows(View& view) {
     const record::StreamPtr& def = view.output->def;
-    if (self_.format() >= Format::v6) return use_stored_rows(view, StoredRows::create(def, stored_options(view)));
+    if (self_.format() >= since::stored_table_rows)
+        return use_stored_rows(view, StoredRows::create(def, stored_options(view)));
     const std::vector<std::size_t> key(def->primary_key.begin(), def->primary_key.end());
     self_.exec_later(rows_table_ddl(view.id, view.plan.columns, key));
     return {};

@@ -7,6 +7,7 @@
 #include "apply/flows/flows.h"
 #include "apply/ids/dedup_ids.h"
 #include "base/check.h"
+#include "base/format_rules.h"
 #include "definitions/registry.h"
 #include "definitions/tables.h"
 #include "durable/field_sampler.h"
@@ -98,7 +99,7 @@ Status Applier::Undo::begin(const UndoStep& step, const UndoBegin& begin) {
     if (earlier && earlier->run == step.run) return {};
     // A stream may be set aside before the show, unless it is the one that the earlier record describes.
     if (const CatalogRecord* named = self_.names_.find(step.name);
-        named != nullptr && (self_.format() < Format::v7 || named->kind != log::ObjectKind::stream ||
+        named != nullptr && (self_.format() < since::undo_beside_stream || named->kind != log::ObjectKind::stream ||
                              (earlier && self_.names_.contains(earlier->id))))
         return name_taken(named->kind, named->name, step.name);
     if (begin.columns > saved_columns_max) return bad_undo_step("its rows have too many columns");

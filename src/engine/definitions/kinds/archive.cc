@@ -10,7 +10,6 @@ CatalogKinds archive_kinds() {
     return {{.name = archive_kind_name,
              .noun = "record of the archive",
              .nouns = "records of the archive",
-             .since = Format::v5,
              .members = {{.name = "history", .bytes_max = 64}, {.name = "log", .bytes_max = 20}},
              .count_max = 2,
              .bytes_max = 4 * limits::kib,

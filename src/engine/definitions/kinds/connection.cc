@@ -9,7 +9,6 @@ CatalogKinds connection_kinds() {
     return {{.name = std::string(connection_kind),
              .noun = "connection from a request",
              .nouns = "connections from requests",
-             .since = Format::v9,
              .members = {{.name = "kind", .bytes_max = 32, .is_required = true},
                          {.name = "address", .bytes_max = 4 * limits::kib, .is_required = true},
                          {.name = "hosts", .bytes_max = 4 * limits::kib, .is_required = true},

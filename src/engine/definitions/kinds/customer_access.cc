@@ -18,7 +18,6 @@ CatalogKinds customer_access_kinds() {
     return {{.name = customer_access_kind_name,
              .noun = "access of customers",
              .nouns = "accesses of customers",
-             .since = Format::v9,
              .members = {{.name = "access", .bytes_max = 20},
                          {.name = "column", .bytes_max = limits::kib},
                          {.name = "why", .bytes_max = 4 * limits::kib},

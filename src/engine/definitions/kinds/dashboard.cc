@@ -174,14 +174,6 @@ std::vector<DeclaredParameter> declared_variables(std::string_view json) {
     return all;
 }
 
-Status require_format_of_dashboard(const ObjectBody& body, Format in_force) {
-    for (const Json& tile : json_or_null<Json>(body[DashboardMember::tiles]))
-        if (tile.contains("form")) TRY(require_format(in_force, Format::v7, "a tile with form"));
-    for (const Json& variable : json_or_null<Json>(body[DashboardMember::variables]))
-        if (variable.contains("multiple")) TRY(require_format(in_force, Format::v7, "a variable with multiple"));
-    return {};
-}
-
 CatalogKinds dashboard_kinds() {
     return {{.name = "dashboard",
              .plural = "dashboards",
@@ -190,9 +182,9 @@ CatalogKinds dashboard_kinds() {
              .members = {{.name = "title", .bytes_max = limits::kib, .is_required = true},
                          {.name = "columns", .bytes_max = 8, .is_json = true},
                          {.name = "tiles", .bytes_max = 128 * limits::kib, .is_required = true, .is_json = true},
-                         {.name = "range", .bytes_max = 16, .since = Format::v4},
-                         {.name = "variables", .bytes_max = 32 * limits::kib, .is_json = true, .since = Format::v4},
-                         {.name = "time_zone", .bytes_max = 64, .since = Format::v6},
+                         {.name = "range", .bytes_max = 16, .is_appended = true},
+                         {.name = "variables", .bytes_max = 32 * limits::kib, .is_json = true, .is_appended = true},
+                         {.name = "time_zone", .bytes_max = 64, .is_appended = true},
                          binding_member()},
              .count_max = 200,
              .bytes_max = 8 * limits::mib,

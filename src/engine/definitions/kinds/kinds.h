@@ -27,13 +27,7 @@ CatalogKinds customer_access_kinds();
 // How a saved query or a tile is shown: a JSON object. Errors: invalid_argument.
 Status check_display(const std::string& text);
 
-// Checks that the data format allows the members of its tiles and variables. Errors: as require_format().
-Status require_format_of_dashboard(const ObjectBody& body, Format in_force);
-
-// These take the body of a saved query. Errors: invalid_argument; the second also as require_format().
+// Takes the body of a saved query. Errors: invalid_argument.
 Status check_query_parameters(const ObjectBody& body);
-Status require_format_of_parameters(const ObjectBody& body, Format in_force);
-// A saved query whose display has a search needs format 7. Errors: as require_format().
-Status require_format_of_display(const ObjectBody& body, Format in_force);
 
 }  // namespace weir::apply

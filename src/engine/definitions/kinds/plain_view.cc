@@ -16,7 +16,6 @@ CatalogKinds plain_view_kinds() {
              .plural = "plain_views",
              .noun = "plain view",
              .nouns = "plain views",
-             .since = Format::v4,
              .members = {{.name = "sql", .bytes_max = text_bytes_max, .is_required = true},
                          {.name = "columns", .bytes_max = text_bytes_max},
                          {.name = "reads", .bytes_max = text_bytes_max},

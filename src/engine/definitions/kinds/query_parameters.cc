@@ -128,18 +128,6 @@ Status check_declared_condition(const std::string& condition, const std::vector<
     return sql::check_types_strictly(with_numbered_parameters(query, declared, true));
 }
 
-// Whether `text` uses the parameter `name` outside of an ARRAY's brackets. An empty `name` matches any parameter.
-// Version 0.7 reads those brackets as a quoted name, as names_in() does, and so finds no parameter between them.
-bool has_outside_arrays(std::string_view text, std::string_view name) {
-    const std::vector<sql::Token> names = sql::names_in(text);
-    return std::ranges::any_of(sql::parameters_in(text), [&](const sql::Token& used) {
-        const auto holds_it = [&used](const sql::Token& one) {
-            return one.position < used.position && used.position < one.end();
-        };
-        return (name.empty() || used.text.substr(1) == name) && std::ranges::none_of(names, holds_it);
-    });
-}
-
 }  // namespace
 
 Result<std::vector<DeclaredParameter>> declared_parameters(std::string_view json) {
@@ -205,22 +193,6 @@ Status check_query_parameters(const ObjectBody& body) {
             TRY(prefixed(check_declared_condition(condition, declared), "CHECK (", cut_utf8(condition, 100), "): "));
     }
     TRY(with_lists_read(body[QueryMember::sql], declared));
-    return {};
-}
-
-Status require_format_of_parameters(const ObjectBody& body, Format in_force) {
-    for (const DeclaredParameter& one : TRY(declared_parameters(body[QueryMember::parameters]))) {
-        if (one.type == ParameterType::interval)
-            TRY(require_format(in_force, Format::v9, "a parameter of type " + one.type_name()));
-        const auto has_any = [](const std::string& check) { return has_outside_arrays(check, {}); };
-        const std::string& query = body[QueryMember::sql];
-        if ((query.find('[') != query.npos && !has_outside_arrays(query, one.name)) ||
-            !std::ranges::all_of(one.checks, has_any))
-            TRY(require_format(in_force, Format::v9, "a parameter in an ARRAY"));
-        if (one.is_list || one.type > ParameterType::timestamp)
-            TRY(require_format(in_force, Format::v7, "a parameter of type " + one.type_name()));
-        if (!one.checks.empty()) TRY(require_format(in_force, Format::v7, "a parameter with a CHECK"));
-    }
     return {};
 }
 

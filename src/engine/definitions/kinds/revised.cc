@@ -40,13 +40,11 @@ CatalogKinds revised_kinds() {
     alert.members.push_back(binding_member());
     // connect/ keeps them well below these limits, so that one can always be replaced.
     CatalogKind dead_letter = revised_kind("sink_dead_letter", "sink's dead letter", "dead letters of sinks", 20'000);
-    dead_letter.since = Format::v4;
     dead_letter.members.back().bytes_max = 64 * limits::mib;
     const CatalogKind flow_fault{
         .name = "flow_fault",  // catalog/flow_faults.h
         .noun = "fault of a flow",
         .nouns = "faults of flows",
-        .since = Format::v7,
         .members = {{.name = "stream", .bytes_max = 20}, {.name = "partition", .bytes_max = 20}},
         .count_max = 100'000,
         .bytes_max = 64 * limits::mib,

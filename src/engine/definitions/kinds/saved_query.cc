@@ -51,29 +51,21 @@ Status check_saved_query(const ObjectBody& body) {
 
 }  // namespace
 
-Status require_format_of_display(const ObjectBody& body, Format in_force) {
-    if (!json_or_discarded<Json>(body[QueryMember::display]).contains("search")) return {};
-    return require_format(in_force, Format::v7, "a saved search");
-}
-
 CatalogKinds saved_query_kinds() {
-    return {
-        {.name = log::saved_query_kind_name,
-         .plural = "queries",
-         .noun = "saved query",
-         .nouns = "saved queries",
-         .since = Format::v2,
-         .members =
-             {{.name = "sql", .bytes_max = limits::saved_query_sql_bytes_max, .is_required = true, .since = Format::v2},
-              {.name = "description", .bytes_max = limits::saved_query_description_bytes_max, .since = Format::v2},
-              {.name = "display", .bytes_max = limits::kib, .is_json = true},
-              {.name = "parameters", .bytes_max = 8 * limits::kib, .is_json = true, .since = Format::v6},
-              {.name = "max_age", .bytes_max = 16, .since = Format::v6},
-              {.name = "timeout", .bytes_max = 16, .since = Format::v7},
-              binding_member()},
-         .count_max = limits::saved_queries_max,
-         .bytes_max = limits::saved_queries_bytes_max,
-         .check = check_saved_query}};
+    return {{.name = log::saved_query_kind_name,
+             .plural = "queries",
+             .noun = "saved query",
+             .nouns = "saved queries",
+             .members = {{.name = "sql", .bytes_max = limits::saved_query_sql_bytes_max, .is_required = true},
+                         {.name = "description", .bytes_max = limits::saved_query_description_bytes_max},
+                         {.name = "display", .bytes_max = limits::kib, .is_json = true},
+                         {.name = "parameters", .bytes_max = 8 * limits::kib, .is_json = true, .is_appended = true},
+                         {.name = "max_age", .bytes_max = 16, .is_appended = true},
+                         {.name = "timeout", .bytes_max = 16, .is_appended = true},
+                         binding_member()},
+             .count_max = limits::saved_queries_max,
+             .bytes_max = limits::saved_queries_bytes_max,
+             .check = check_saved_query}};
 }
 
 }  // namespace weir::apply

@@ -2,6 +2,7 @@
 
 #include "base/ascii.h"
 #include "base/number_text.h"
+#include "base/semantics_rules.h"
 #include "binder/rewrite.h"
 #include "sql/join_interval.h"
 #include "store/expression.h"
@@ -35,7 +36,7 @@ class StreamJoinPlanner {
         for (std::size_t c = 0; c < right_.count; ++c)
             right.columns[c].name = row.schema().columns[right_.first + c].name;
         plan_.joined = row.schema();
-        plan_.semantics = store::Semantics::ninth;
+        plan_.semantics = semantics_newest;
         plan_.is_left_join = join_.kind == sql::Join::Kind::left;
     }
 
@@ -156,7 +157,7 @@ class StreamJoinPlanner {
         if (row_.sources_of(values[0].sql) == 2) std::swap(values[0], values[1]);
         if (row_.sources_of(values[0].sql) != 1 || row_.sources_of(values[1].sql) != 2) return false;
         if (lower_ascii(condition.sql).find(" collate ") != std::string::npos) return false;
-        if (semantics_ >= 5 && TRY(take_converted_key(values))) return false;
+        if (semantics_ >= since::joins_convert_keys && TRY(take_converted_key(values))) return false;
         const std::optional<ColumnType> a = type_of(values[0]), b = type_of(values[1]);
         const bool are_alike = a && b && (record::is_sliced(*a) ? a == b : !record::is_sliced(*b));
         for (const ColumnType type : {ColumnType::timestamp, ColumnType::boolean}) {
@@ -195,8 +196,7 @@ class StreamJoinPlanner {
 Result<sql::BoundExpression> bind_checked(sql::FlowExpressions& expressions, const sql::Placed& bound,
                                           const record::Schema& schema, const sql::TableShape& shape, sql::Role role) {
     sql::BoundExpression made = TRY(expressions.bind(bound, shape, role));
-    const auto semantics = static_cast<store::Semantics>(expressions.semantics());
-    Status sound = store::check_constants(schema, made.text.sql, store::Use::again, semantics);
+    Status sound = store::check_constants(schema, made.text.sql, store::Use::again, expressions.semantics());
     if (sound) return made;
     Error error = std::move(sound).error();
     error.position = sql::origin_of(made.text.places, error.position);
@@ -235,7 +235,7 @@ Result<std::vector<stream::JoinedColumn>> kept_columns(const sql::JoinedRow& row
         expressions.push_back(value.sql);
     std::erase(expressions, std::string());
     std::vector<bool> used =
-        TRY(store::Expression::compile(row.schema(), expressions, store::Use::again, {}, store::Semantics::ninth))
+        TRY(store::Expression::compile(row.schema(), expressions, store::Use::again, {}, semantics_newest))
             ->columns_used();
     for (const stream::Input& value : projection.values)
         if (value.column >= 0) used[static_cast<std::size_t>(value.column)] = true;

@@ -1,3 +1,4 @@
+#include "base/semantics_rules.h"
 #include "binder/rewrite.h"
 #include "planner/detail/join_plan.h"
 #include "sql/over.h"
@@ -39,7 +40,7 @@ class OverPlanner {
     OverPlanner(const sql::JoinedRow& row, sql::FlowExpressions& expressions)
         : row_(row), expressions_(expressions), shape_(sql::stream_shape("", row.schema())) {
         plan.source = plan.joined = row.schema();
-        plan.flushes_all = expressions.semantics() >= 5;
+        plan.flushes_all = expressions.semantics() >= since::flush_ends_over;
     }
 
     Result<sql::BoundExpression> bind(const sql::Placed& written, sql::Role role = sql::Role::value) {
@@ -76,10 +77,12 @@ class OverPlanner {
         const sql::AggregateKind kind = aggregate_kind(call.function);
         const int semantics = expressions_.semantics();
         const sql::AggregateArguments taken = sql::aggregate_arguments(kind, bound.type, {}, semantics);
-        const bool reads_numbers = sums && (given == Type::any || (semantics >= 5 && taken.may_be_text &&
-                                                                   (given == Type::text || given == Type::json)));
+        const bool reads_numbers =
+            sums && (given == Type::any || (semantics >= since::over_as_in_queries && taken.may_be_text &&
+                                            (given == Type::text || given == Type::json)));
         call.is_exact = taken.is_exact;
-        call.is_keyed = !taken.order.empty() && semantics >= 5;  // earlier flows compare such text as text
+        call.is_keyed =
+            !taken.order.empty() && semantics >= since::over_as_in_queries;  // earlier flows compare such text as text
         if (sums && !call.is_exact && !reads_numbers && given != Type::integer && given != Type::real &&
             given != Type::boolean)
             return refusal(written.function + "() with OVER needs numbers: CAST its argument to INTEGER or REAL");

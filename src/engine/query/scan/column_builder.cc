@@ -115,10 +115,9 @@ bool is_same_value(const store::Value& a, const store::Value& b) {
 class ColumnFileBuilder {
   public:
     ColumnFileBuilder(const record::Schema& schema, const std::vector<store::SourceColumn>& columns, bool uses_shapes,
-                      bool indexes_words, Format format)
+                      bool indexes_words)
         : schema_(schema),
           columns_(columns),
-          derives_(format >= Format::v7),
           value_(static_cast<std::size_t>(column_named(columns, "_value"))),
           used_(schema.columns.size()),
           unshaped_(schema.columns.size()) {
@@ -422,9 +421,9 @@ class ColumnFileBuilder {
             if (same == chunks_.size()) {
                 fields_.push_back({place.empty() ? name : concat(name, ":", t), types[t]});
                 chunks_.push_back(std::move(chunk));
-                if (derives_ && !input.path.empty()) derive_member(input, same);
+                if (!input.path.empty()) derive_member(input, same);
             }
-            if (derives_ && input.path.empty() && input.column != value_) add_base(schema_.columns[input.column], same);
+            if (input.path.empty() && input.column != value_) add_base(schema_.columns[input.column], same);
             place += concat(place.empty() ? "" : ",", same);
         }
         return place;
@@ -470,7 +469,6 @@ class ColumnFileBuilder {
 
     const record::Schema& schema_;
     const std::vector<store::SourceColumn>& columns_;
-    const bool derives_;
     const std::size_t value_;
     std::vector<bool> used_, unshaped_;  // by column; the second ones are decoded even where the shape is known
     bool has_unshaped_ = false;
@@ -497,12 +495,11 @@ class ColumnFileBuilder {
 }  // namespace
 
 Result<BuiltColumnFile> build_column_file(const StreamTableParts& parts, const LogRange& range,
-                                          const std::function<Status()>& go_on, bool uses_shapes, bool indexes_words,
-                                          Format format) {
+                                          const std::function<Status()>& go_on, bool uses_shapes, bool indexes_words) {
     const auto partition = std::ranges::find(parts.partitions, range.partition, &PartitionBound::partition);
     CHECK(partition != parts.partitions.end());
     const auto table = make_stream_table(parts);
-    ColumnFileBuilder builder(parts.stream->schema, table->columns(), uses_shapes, indexes_words, format);
+    ColumnFileBuilder builder(parts.stream->schema, table->columns(), uses_shapes, indexes_words);
     const std::string dir = apply::partition_dir(parts.shard_dir, parts.stream->id, range.partition);
     auto records = TRY(PartitionRecords::open(
         *parts.disk, dir, partition->bound, {.from_offset = range.from, .to_offset = range.to, .aside = parts.aside}));

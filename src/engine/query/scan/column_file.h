@@ -43,13 +43,12 @@
 //
 //   "_value"#                 11     the series of each event (store/metric_series.h)
 //
-// From format 7 on, a file of version 2 derives some columns from others (derived_values.h). Such a column stores only
+// A file of version 2 may derive some columns from others (derived_values.h). Such a column stores only
 // its least and greatest value, for the statistics:
 //
 //   3^                        4,3,2,10   the form and exponent of column 3's prediction, its base, and any residuals
 #pragma once
 
-#include "base/format.h"
 #include "base/ids.h"
 #include "base/result.h"
 #include "definitions/tables.h"
@@ -168,6 +167,6 @@ struct BuiltColumnFile {
 // Errors: those of reading the log, and of `go_on`.
 Result<BuiltColumnFile> build_column_file(const StreamTableParts& parts, const LogRange& range,
                                           const std::function<Status()>& go_on, bool uses_shapes = true,
-                                          bool indexes_words = false, Format format = Format::v7);
+                                          bool indexes_words = false);
 
 }  // namespace weir::query

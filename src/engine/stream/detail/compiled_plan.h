@@ -27,7 +27,7 @@ struct CompiledPlan {
 
 // 1 where `sql` is true, else 0; null: `sql` is empty. Errors of both: invalid_argument, forbidden.
 Result<std::unique_ptr<store::Expression>> compile_condition(const record::Schema& schema, const std::string& sql,
-                                                             store::Semantics semantics);
+                                                             int semantics);
 Result<CompiledPlan> compile_plan(const record::Schema& schema, const AggregationPlan& plan);
 
 // As open_aggregation(), for a view over sessions.

@@ -42,8 +42,7 @@ inline store::Value value_of(const Input& input, const record::Schema& schema, c
 
 // Those of the inputs that are no columns; null: all are. Errors: as Expression::compile().
 inline Result<std::unique_ptr<store::Expression>> compile_inputs(const record::Schema& schema,
-                                                                 const std::vector<Input>& inputs,
-                                                                 store::Semantics semantics) {
+                                                                 const std::vector<Input>& inputs, int semantics) {
     std::vector<std::string> expressions;
     for (const Input& input : inputs)
         if (input.column < 0) expressions.push_back(input.sql);

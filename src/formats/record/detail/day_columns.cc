@@ -33,8 +33,8 @@ std::string with_format(std::string_view type, const std::string& format) {
 }
 
 // A timestamp at midnight is not a day, because the next file may have other times.
-bool add_date_choice(const Sample& sample, const std::vector<std::string>& texts, ProposedColumn& column) {
-    if (!is_proposed_as(column, "TIMESTAMP") || (!column.time_format.empty() && !sample.has_format_6)) return false;
+bool add_date_choice(const std::vector<std::string>& texts, ProposedColumn& column) {
+    if (!is_proposed_as(column, "TIMESTAMP")) return false;
     const auto rule = TimeRule::make(column.time_format, "", "");
     const TimeRule* const reader = rule && !column.time_format.empty() ? rule.value().get() : nullptr;
     const auto is_day = [reader](const std::string& text) {
@@ -45,10 +45,9 @@ bool add_date_choice(const Sample& sample, const std::vector<std::string>& texts
     return true;
 }
 
-bool add_time_choice(const Sample& sample, const std::vector<std::string>& texts, ProposedColumn& column) {
+bool add_time_choice(const std::vector<std::string>& texts, ProposedColumn& column) {
     if (!is_proposed_as(column, "TEXT") || choice_named(column, "TIME")) return false;
     for (const std::string format : {"", "%I:%M %p", "%I:%M:%S %p"}) {
-        if (!format.empty() && !sample.has_format_6) break;
         const auto rule = format.empty() ? nullptr : TimeRule::make_for_time_of_day(format).value();
         const auto is_time = [&rule](const std::string& text) {
             return time_of_day_of_text(text, rule.get()).has_value();
@@ -95,27 +94,26 @@ void propose_days(const Sample& sample, const SampledValues& sampled, Proposal& 
         ProposedColumn& column = proposal.columns[c];
         if (column.values == 0 || (!is_proposed_as(column, "TIMESTAMP") && !is_proposed_as(column, "TEXT"))) continue;
         const std::vector<std::string> texts = present_texts(sampled.fields[c], sampled.table.has_value());
-        const bool is_day = add_date_choice(sample, texts, column);
+        const bool is_day = add_date_choice(texts, column);
         if (is_day) days.push_back(column.name);
         if (!is_day && !sample.time_zone.empty() && column.zone.empty() && is_proposed_as(column, "TIMESTAMP"))
             column.zone = sample.time_zone;
         if (!is_day && has_local_times(texts, column)) local.push_back(column.name);
-        const bool is_time = add_time_choice(sample, texts, column) && name_without(column, {"time", "zeit", "_at"});
-        if (sample.wants_dates && sample.has_format_6 && (is_day || is_time)) column.chosen = column.choices.size() - 1;
+        const bool is_time = add_time_choice(texts, column) && name_without(column, {"time", "zeit", "_at"});
+        if (sample.wants_dates && (is_day || is_time)) column.chosen = column.choices.size() - 1;
     }
     if (!local.empty())
         proposal.notes.push_back(concat("the times of ", local.size() == 1 ? "column " : "columns ",
                                         cut_utf8(join_with(local, ", "), 200),
                                         " name no zone, so they are read as UTC unless you choose one (--time-zone)"));
-    if (days.empty() || (sample.wants_dates && sample.has_format_6)) return;
-    proposal.notes.push_back(
-        concat(days.size() == 1 ? "column " : "columns ", cut_utf8(join_with(days, ", "), 200),
-               days.size() == 1 ? " has" : " have", " only days, which a TIMESTAMP stores as midnight UTC. ",
-               sample.has_format_6 ? "--dates declares a DATE" : "Proposing a DATE needs data format 6"));
+    if (days.empty() || sample.wants_dates) return;
+    proposal.notes.push_back(concat(days.size() == 1 ? "column " : "columns ", cut_utf8(join_with(days, ", "), 200),
+                                    days.size() == 1 ? " has" : " have",
+                                    " only days, which a TIMESTAMP stores as midnight UTC. --dates declares a DATE"));
 }
 
-void propose_event_clock(const Sample& sample, Proposal& proposal) {
-    if (!proposal.event_time || !sample.has_format_6) return;
+void propose_event_clock(Proposal& proposal) {
+    if (!proposal.event_time) return;
     const ProposedColumn& day = proposal.columns[*proposal.event_time];
     for (std::size_t c = 0; c < proposal.columns.size() && choice_named(day, "DATE"); ++c) {
         ProposedColumn& clock = proposal.columns[c];

@@ -12,6 +12,6 @@ namespace weir::record {
 void propose_days(const Sample& sample, const SampledValues& sampled, Proposal& proposal);
 
 // If the event time is a day and another column has its time of day, adds that column to the event time.
-void propose_event_clock(const Sample& sample, Proposal& proposal);
+void propose_event_clock(Proposal& proposal);
 
 }  // namespace weir::record

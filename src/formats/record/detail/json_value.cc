@@ -125,7 +125,7 @@ Read read_whole(const Token& token, std::string_view text, std::int64_t& out) {
 
 Read read_boolean(const Token& token, std::string_view text, ReaderVersion reader, std::int64_t& out) {
     const bool is_text = token.kind == Kind::text;
-    const bool takes_letters = reader > ReaderVersion::second;  // as PostgreSQL writes them
+    const bool takes_letters = reads_boolean_letters(reader);
     if (is_text && (compare_names(text, "true") == 0 || (takes_letters && (text == "t" || text == "T"))))
         out = 1;
     else if (is_text && (compare_names(text, "false") == 0 || (takes_letters && (text == "f" || text == "F"))))
@@ -232,7 +232,7 @@ Read read_time(const TimeRule* rule, const Token& token, ReaderVersion reader, s
     std::optional<std::int64_t> ms;
     if (rule != nullptr)
         ms = rule->read(text, reader);
-    else if (reader <= ReaderVersion::second || !spells_time(text))
+    else if (!reads_times_strictly(reader) || !spells_time(text))
         ms = token.kind == Kind::text ? parse_time(text) : read_time_number(text);
     out = ms.value_or(0);
     return ms ? Read::value : Read::wrong_type;

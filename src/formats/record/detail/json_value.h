@@ -38,7 +38,7 @@ Read read_microseconds(const TimeRule* rule, const Token& token, ReaderVersion r
 // Text and numbers are converted where nothing is lost; empty text is null for the fixed-width types.
 Read read_value(const PlannedColumn& column, const Token& token, ReaderVersion reader, std::string& bytes,
                 std::string& scratch, Cell& cell);
-// The same for ReaderVersion::first: numbers, booleans and times only as JSON writes them. Events that were stored then
+// The same for ReaderVersion::plain: numbers, booleans and times only as JSON writes them. Events that were stored then
 // keep the values that they had.
 Read first_read_value(const PlannedColumn& column, const Token& token, ReaderVersion reader, std::string& bytes,
                       std::string& scratch, Cell& cell);

@@ -88,7 +88,7 @@ void add_pair_fields(const std::vector<std::string>& lines, const std::vector<st
 }
 
 void propose_log_roles(const Sample& sample, const SampledValues& sampled, Proposal& proposal) {
-    if (!sample.has_format_7 || !sample.present.empty()) return;
+    if (!sample.present.empty()) return;
     struct Choice {
         ProposedColumn* column = nullptr;
         const LogMember* member = nullptr;

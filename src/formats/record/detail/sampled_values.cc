@@ -289,7 +289,7 @@ void add_log_fields(const Sample& sample, const MemberValues& message, SampledVa
     lines.reserve(message.rows.size());
     for (const auto& row : message.rows)
         lines.emplace_back(JsonCursor(row.second).text().value_or(""));
-    const LogLayout layout = log_layout_of(lines, sample.has_format_7);
+    const LogLayout layout = log_layout_of(lines);
     const auto add = [&](const char* label, const std::string& expression) {
         if (expression.empty()) return;
         SampledField& field = sampled.fields.emplace_back(SampledField{label, message.path});
@@ -308,7 +308,7 @@ void add_log_fields(const Sample& sample, const MemberValues& message, SampledVa
     add("level", layout.level);
     std::vector<std::int64_t> rows(lines.size());
     std::ranges::transform(message.rows, rows.begin(), [](const auto& row) { return row.first; });
-    if (sample.has_format_7) add_pair_fields(lines, rows, message.path, sampled);
+    add_pair_fields(lines, rows, message.path, sampled);
     if (!layout.time.empty() && !layout.has_zone && sample.time_zone.empty())
         proposal.notes.emplace_back(
             "the times of these lines name no zone, so they are read as UTC unless you choose one (--time-zone)");
@@ -334,8 +334,7 @@ SampledValues sample_json(const Sample& sample, std::string_view text, Proposal&
     std::deque<MemberValues> open;
     std::ranges::move(members_within(events, sampled_members_max), std::back_inserter(open));
     SampledValues sampled;
-    if (sample.has_format_6 && open.size() == 1 && open[0].path[0].name == "message")
-        add_log_fields(sample, open[0], sampled, proposal);
+    if (open.size() == 1 && open[0].path[0].name == "message") add_log_fields(sample, open[0], sampled, proposal);
     while (!open.empty()) {
         const MemberValues member = std::move(open.front());
         open.pop_front();

@@ -492,8 +492,7 @@ void try_types(const SampledField& field, const SampledValues& sampled, const Ti
     const bool is_stated = stated != trials.choices.end() && stated->rejected == 0;
     column.chosen = is_stated ? static_cast<std::size_t>(stated - trials.choices.begin())
                               : suggested_type(field, trials, is_table, 0);
-    if (column.chosen == as_text && !is_stated && sample.has_format_7)
-        try_without_errors(field, sampled, trials, column, notes);
+    if (column.chosen == as_text && !is_stated) try_without_errors(field, sampled, trials, column, notes);
     if (const std::size_t nearly = nearest_type(field, trials, is_table);
         column.chosen == as_text && nearly != as_text && !is_stated)
         notes.push_back(concat("column ", column.name, " is TEXT, because ", trials.choices[nearly].type,

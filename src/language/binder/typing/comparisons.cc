@@ -1,5 +1,6 @@
 // The last step of steps.h: both sides of a comparison get one type.
 #include "base/ascii.h"
+#include "base/semantics_rules.h"
 #include "base/utf8.h"
 #include "binder/periods.h"
 #include "binder/tokens.h"
@@ -74,8 +75,10 @@ class Comparisons {
   private:
     enum class Asks : std::uint8_t { order, equality, set };  // set: the last operand is a query behind IN
 
-    bool says_all() const { return typed_.semantics() >= 3; }
-    bool converts_all() const { return typed_.semantics() >= 7; }  // also between two columns, and in a list
+    bool says_all() const { return typed_.semantics() >= since::postgres_syntax; }
+    bool converts_all() const {
+        return typed_.semantics() >= since::numbers_equal_text;
+    }  // also between two columns, and in a list
     bool is_argument(const Node* node) const { return typed_.argument_of(*node) != nullptr; }
     void convert(Node& node, std::string_view form, Nodes more = {}) {
         typed_.convert(node, form, node.type, std::move(more));
@@ -100,7 +103,9 @@ class Comparisons {
         if (node.calls({"date", "time", "datetime", "julianday", "unixepoch", "strftime"})) date_call(node);
         // SQLite's own functions miss a member whose name the sender escaped, as Python does with non-ASCII letters and
         // PHP with slashes. -> finds it.
-        if (typed_.semantics() < 2 || !node.calls({"json_type", "json_array_length", "json_each"})) return;
+        if (typed_.semantics() < since::converted_members ||
+            !node.calls({"json_type", "json_array_length", "json_each"}))
+            return;
         const auto may_be_escaped = [](char c) { return c == '/' || static_cast<unsigned char>(c) >= 0x80; };
         if (node.args.size() != 2 || !is_string(node.args[1]) ||
             std::ranges::none_of(node.args[1]->text, may_be_escaped))
@@ -184,7 +189,7 @@ class Comparisons {
     // Returns the conversion of both sides of IN where they are JSON documents, or where only one has UUIDs.
     std::string_view common_spelling(TypeSet a, TypeSet b) const {
         const TypeSet texts = of::json | of::any | of::text | of::literal;
-        if (typed_.semantics() < 5 || !a.is(texts) || !b.is(texts)) return {};
+        if (typed_.semantics() < since::json_by_value || !a.is(texts) || !b.is(texts)) return {};
         if (a.has(of::uuid) != b.has(of::uuid)) return "weir_uuid($1)";
         return a.is(of::json) || b.is(of::json) ? "json_canonical($1)" : "";
     }
@@ -253,12 +258,12 @@ class Comparisons {
             Nodes parts;
             for (const Row& row : rows)
                 if (c < row.parts.size()) parts.push_back(row.parts[c]);
-            if (typed_.semantics() >= 8) days_to_interval(parts, all[c]);
+            if (typed_.semantics() >= since::days_compare_with_intervals) days_to_interval(parts, all[c]);
             if (!typed_.is_early()) warn_of_units(parts);
             if (!all[c].is_time()) {
                 compare_uuids(typed_, parts);
                 if (asks == Asks::equality && compare_documents(typed_, parts)) continue;
-                if (typed_.semantics() >= 2 && asks != Asks::set) values(parts, asks, is_list);
+                if (typed_.semantics() >= since::converted_members && asks != Asks::set) values(parts, asks, is_list);
                 continue;
             }
             for (Node* part : parts) {

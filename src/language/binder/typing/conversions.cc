@@ -1,6 +1,7 @@
 // The second step of steps.h: operands get the types that their operators and functions take.
 #include "base/ascii.h"
 #include "base/number_text.h"
+#include "base/semantics_rules.h"
 #include "binder/aggregates.h"
 #include "binder/tokens.h"
 #include "binder/typing/decimals.h"
@@ -29,7 +30,7 @@ constexpr TypeSet shown_text = of::text | of::computed;
 constexpr TypeSet read_number = of::number | of::computed;
 
 void days_to_interval(TypedTree& typed, Node& value) {
-    if (typed.semantics() >= 9 && value.type.has(of::days) && value.type.is(of::number))
+    if (typed.semantics() >= since::lasting_days && value.type.has(of::days) && value.type.is(of::number))
         typed.apply(value, "86400000 * $1", of::interval | of::computed | (value.type & of::real));
 }
 
@@ -232,7 +233,8 @@ class Conversions {
 
     // nullif() gives its first argument back, so text that is no number stays as it is.
     void equate_members(const Nodes& sides) {
-        if (typed_.semantics() < 9 || sides[0]->type.is_json() == sides[1]->type.is_json()) return;
+        if (typed_.semantics() < since::choices_convert_members || sides[0]->type.is_json() == sides[1]->type.is_json())
+            return;
         Node &member = *sides[sides[0]->type.is_json() ? 0 : 1], &other = *sides[sides[0]->type.is_json() ? 1 : 0];
         const bool may_say_number =
             is_string(other) ? record::number_of_text(other.text) || other.text == "true" || other.text == "false"
@@ -253,7 +255,8 @@ class Conversions {
         const auto is_text = [this](const Node* value) {
             return value->type.is_text() || (is_string(*value) && !record::parse_time(value->text));
         };
-        if (typed_.semantics() < 9 || std::ranges::none_of(values, is_time) || std::ranges::any_of(values, is_text))
+        if (typed_.semantics() < since::choices_convert_members || std::ranges::none_of(values, is_time) ||
+            std::ranges::any_of(values, is_text))
             return;
         for (Node* value : values)
             if (value->type.is(of::json | of::any)) typed_.apply(*value, "weir_try_timestamp($1)", of::timestamp);

@@ -2,6 +2,7 @@
 
 #include "base/ascii.h"
 #include "base/number_text.h"
+#include "base/semantics_rules.h"
 #include "binder/typing/inference.h"
 #include "types/functions.h"
 #include "types/words.h"
@@ -410,7 +411,7 @@ class Decimals {
 }  // namespace
 
 void convert_decimals(TypedTree& typed, Node& node) {
-    if (typed.semantics() >= 5) Decimals(typed).step(node);
+    if (typed.semantics() >= since::exact_types) Decimals(typed).step(node);
 }
 
 void to_decimal(TypedTree& typed, Node& value) {

@@ -1,5 +1,6 @@
 #include "binder/typing/early_rules.h"
 
+#include "base/semantics_rules.h"
 #include "binder/tokens.h"
 #include "binder/typing/inference.h"
 #include "types/words.h"
@@ -107,7 +108,7 @@ TypeSet sum_type(const TypedTree& typed, const Node& node) {
                          : sum.measure == Measure::duration ? duration
                                                             : of::number;
     if (adds_up_to_time(terms)) return type | of::timely;
-    return typed.semantics() < 3 && has_text_operator(node) ? type | of::unknown : type;
+    return typed.semantics() < since::postgres_syntax && has_text_operator(node) ? type | of::unknown : type;
 }
 
 // Whether all operators outside of parentheses are -> and ->>.
@@ -162,7 +163,7 @@ TypeSet type_of_column(TypeSet type) {
 bool lacks_syntax(const Node& node) {
     if (node.kind == Kind::call) {
         const types::Function* function = types::find_function(node.text, node.args.size());
-        return function != nullptr && function->flows == types::Flows::since_4;
+        return function != nullptr && static_cast<int>(function->flows) == since::query_functions;
     }
     if (node.kind == Kind::at_time_zone) return node.written->span.last != node.token + 4;
     if (node.is(Op::power)) return node.args[0]->is(Op::power) && node.args[0]->parentheses == 0;

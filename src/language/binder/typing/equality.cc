@@ -1,6 +1,7 @@
 #include "binder/typing/equality.h"
 
 #include "base/ascii.h"
+#include "base/semantics_rules.h"
 #include "binder/typing/inference.h"
 #include "record/exact_number.h"
 #include "record/subtypes.h"
@@ -96,7 +97,7 @@ void compare_exact_parameters(TypedTree& typed, Node& root) {
 }
 
 void group_by_value(TypedTree& typed, Node& value) {
-    if (typed.semantics() >= 5 && value.type.is(of::json) && !value.calls({"json_canonical"}))
+    if (typed.semantics() >= since::json_by_value && value.type.is(of::json) && !value.calls({"json_canonical"}))
         typed.apply(value, "json_canonical($1)", value.type);
 }
 
@@ -116,7 +117,8 @@ bool compare_documents(TypedTree& typed, const Nodes& sides) {
         has_document = has_document || (is_constant && spells_document(*side));
         values.push_back(side);
     }
-    if (typed.semantics() < 5 || !has_json || values.size() < 2 || has_constant != has_document) return false;
+    if (typed.semantics() < since::json_by_value || !has_json || values.size() < 2 || has_constant != has_document)
+        return false;
     for (Node* value : values)
         if (!value->calls({"json_canonical"})) typed.convert(*value, "json_canonical($1)", value->type);
     return true;
@@ -124,7 +126,7 @@ bool compare_documents(TypedTree& typed, const Nodes& sides) {
 
 void compare_uuids(TypedTree& typed, const Nodes& sides) {
     const auto is_uuid = [](const Node* side) { return side->type.has(of::uuid); };
-    if (typed.semantics() < 5 || std::ranges::none_of(sides, is_uuid)) return;
+    if (typed.semantics() < since::uuids_by_value || std::ranges::none_of(sides, is_uuid)) return;
     for (Node* side : sides) {
         if (side->kind == Kind::string) {
             if (const auto uuid = record::uuid_of_text(side->text))

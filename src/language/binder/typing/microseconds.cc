@@ -1,5 +1,6 @@
 #include "binder/typing/microseconds.h"
 
+#include "base/semantics_rules.h"
 #include "binder/typing/decimals.h"
 #include "binder/typing/inference.h"
 #include "binder/typing/steps.h"
@@ -280,7 +281,7 @@ class Microseconds {
 }  // namespace
 
 void convert_microseconds(TypedTree& typed, Node& node) {
-    if (typed.semantics() >= 5) Microseconds(typed).step(node);
+    if (typed.semantics() >= since::exact_types) Microseconds(typed).step(node);
 }
 
 void to_microseconds(TypedTree& typed, Node& value) {

@@ -1,5 +1,6 @@
 // The first step of steps.h: other dialects' syntax and function names become SQLite's.
 #include "base/ascii.h"
+#include "base/semantics_rules.h"
 #include "binder/tokens.h"
 #include "binder/typing/early_rules.h"
 #include "binder/typing/inference.h"
@@ -35,9 +36,9 @@ class PlainCall {
 
     void run() {
         rewrite();
-        if (typed_.semantics() >= 7) allow_nul();
+        if (typed_.semantics() >= since::postgres_text_forms) allow_nul();
         // search() always writes weir_has_text(), so that the text of a flow is the same in every SEMANTICS.
-        if (typed_.semantics() >= 9 && call_.calls({"weir_has_text"}))
+        if (typed_.semantics() >= since::searches_match_words && call_.calls({"weir_has_text"}))
             become(*typed_.call("weir_has_word", call_, args_));
     }
 
@@ -69,7 +70,8 @@ class PlainCall {
         if (name_ == "trim" && form != CallForm::plain && args_.size() <= 2)
             return become(trim_function(form) + (args_.size() == 1 ? "($1)" : "($2, $1)"));
         if (name_ == "substring" && (args_.size() == 2 || args_.size() == 3)) return substring();
-        if (name_ == "convert_from" && args_.size() == 2 && typed_.semantics() >= 7) return convert_from();
+        if (name_ == "convert_from" && args_.size() == 2 && typed_.semantics() >= since::postgres_text_forms)
+            return convert_from();
         if (form == CallForm::in) return become("instr($2, $1)");
         if (!args_.empty() && args_[0]->kind == Kind::field) field(*args_[0]);
         if (const types::Alias* alias = types::find_alias(name_, args_.size())) become(alias->form);
@@ -101,8 +103,8 @@ class PlainCall {
     void substring() {
         const std::optional<std::string> second = args_.size() == 2 ? plain_literal(*args_[1]) : std::nullopt;
         const bool has_from = written_.call_form == CallForm::from;
-        const bool has_length_first =
-            has_from && typed_.semantics() >= 7 && typed_.tree().tokens[written_.args[0]->span.last].is_word("FOR");
+        const bool has_length_first = has_from && typed_.semantics() >= since::postgres_text_forms &&
+                                      typed_.tree().tokens[written_.args[0]->span.last].is_word("FOR");
         if (has_length_first) typed_.number_parameters();
         if (has_length_first)
             become(args_.size() == 2 ? "substr($1, 1, $2)" : "substr($1, $3, $2)");
@@ -377,7 +379,8 @@ class PlainForms {
     }
 
     Plain lower(Node& node) {
-        if (typed_.is_early() && early::lacks_syntax(node)) typed_.fail_near(node, "this needs SEMANTICS 4");
+        if (typed_.is_early() && early::lacks_syntax(node))
+            typed_.fail_near(node, needs_semantics("this", since::query_syntax));
         if (is_sum(node)) return sum(node);
         if (is_product(node)) return product(node);
         if (node.kind == Kind::unary && node.op != Op::logical_not) return sign(node);
@@ -461,7 +464,7 @@ class PlainForms {
         Node *left = node.args[0], *right = node.args[1];
         Plain first = lower(*left), second = lower(*right);
         // As in PostgreSQL, t - '9:30' subtracts a time of day.
-        if (typed_.semantics() >= 7 && node.op == Op::subtract && right->kind == Kind::string &&
+        if (typed_.semantics() >= since::time_of_day && node.op == Op::subtract && right->kind == Kind::string &&
             (left->type.is(of::clock) || left->calls({"weir_time_of_day"})) &&
             record::time_of_day_of_literal(right->text))
             become(*right, "weir_time_of_day($1)", {typed_.detach(*right)});
@@ -526,7 +529,7 @@ class PlainForms {
         if (node.op == Op::has_member) become(node, "weir_json_has($1, $2)", args);
         if (node.op == Op::contains) become(node, "weir_json_contains($1, $2)", args);
         if (node.op == Op::contained_in) become(node, "weir_json_contains($2, $1)", args);
-        if (node.is(Op::is) && typed_.semantics() >= 10) distinct_from_truth(node);
+        if (node.is(Op::is) && typed_.semantics() >= since::distinct_from_truth) distinct_from_truth(node);
         if (!is_member(node)) return;
         Node& path = *args[1];
         if (path.parentheses == 0 && path.is(Op::negate) && path.args[0]->kind == Kind::number)  // from the end
@@ -633,12 +636,13 @@ class PlainForms {
             return {};
         }
         const syntax::CastForm written = node.written->cast_form;
-        if (type == types::Type::time && written == syntax::CastForm::literal && typed_.semantics() < 7)
-            typed_.fail_near(node, "this needs SEMANTICS 7");
+        if (type == types::Type::time && written == syntax::CastForm::literal &&
+            typed_.semantics() < since::time_of_day)
+            typed_.fail_near(node, needs_semantics("this", since::time_of_day));
         if (type == types::Type::json) {
             node.source = "($1)";  // SQLite has no such type
             node.holes = {{node.source.substr(1, 2), &value}};
-            if (written == syntax::CastForm::try_cast && typed_.semantics() >= 10) {
+            if (written == syntax::CastForm::try_cast && typed_.semantics() >= since::checked_try_casts) {
                 const Node& checked = *typed_.verbatim("(CASE WHEN json_valid($1) THEN $1 END)", node, {&value});
                 node.source = checked.source;
                 node.holes = checked.holes;
@@ -658,7 +662,7 @@ class PlainForms {
     std::string cast_form(types::Type type, const syntax::TypeName& name, syntax::CastForm written) const {
         using types::Type;
         if (name.word == "numeric" || name.word == "decimal") {
-            const bool is_exact = typed_.semantics() >= 5;
+            const bool is_exact = typed_.semantics() >= since::exact_types;
             if (name.numbers.empty()) return is_exact ? "weir_exact($1)" : "weir_decimal($1)";
             const std::string scale = name.numbers.size() > 1 ? name.numbers[1] : "0";
             return is_exact ? concat("weir_exact_cast($1, ", name.numbers[0], ", ", scale, ")")
@@ -669,17 +673,18 @@ class PlainForms {
         if (type == Type::timestamp) {
             const bool tries =
                 written == syntax::CastForm::try_cast && (name.word == "timestamp" || !typed_.is_early());
-            if (typed_.semantics() >= 5 && name.numbers.size() == 1 && name.numbers[0] > "3")
+            if (typed_.semantics() >= since::exact_types && name.numbers.size() == 1 && name.numbers[0] > "3")
                 return tries ? "weir_us_try($1)" : "weir_us($1)";
             return tries ? "weir_try_timestamp($1)" : "weir_timestamp($1)";
         }
-        if (name.word == "uuid" && written == syntax::CastForm::try_cast && typed_.semantics() >= 10)
+        if (name.word == "uuid" && written == syntax::CastForm::try_cast &&
+            typed_.semantics() >= since::checked_try_casts)
             return "weir_uuid(weir_regexp_substring(weir_uuid(CAST($1 AS TEXT)), "
                    "'^[0-9a-f]{8}-(?:[0-9a-f]{4}-){3}[0-9a-f]{12}$'))";
-        if (name.word == "uuid" && typed_.semantics() >= 5) return "weir_uuid(CAST($1 AS TEXT))";
+        if (name.word == "uuid" && typed_.semantics() >= since::uuids_by_value) return "weir_uuid(CAST($1 AS TEXT))";
         if (type == Type::boolean) return "weir_boolean($1)";
         if (type == Type::date) return "weir_date($1)";
-        if (type == Type::time) return typed_.semantics() >= 7 ? "weir_time_of_day($1)" : "time($1)";
+        if (type == Type::time) return typed_.semantics() >= since::time_of_day ? "weir_time_of_day($1)" : "time($1)";
         if (type == Type::interval) return "weir_interval($1)";
         return concat("CAST($1 AS ", types::name_of(type), ")");
     }
@@ -709,7 +714,8 @@ class PlainForms {
 
     // Buckets that start at an origin, or are moved by an offset. The size and the time are plain already.
     void shifted_bucket(Node& node, const std::optional<std::string>& origin, std::optional<record::Interval> offset) {
-        if (typed_.semantics() < 7) return typed_.fail_near(node, "this needs SEMANTICS 7, which needs data format 6");
+        if (typed_.semantics() < since::shifted_buckets)
+            return typed_.fail_near(node, needs_semantics("this", since::shifted_buckets));
         const Nodes args = node.args;
         if (origin) {
             const std::int64_t size_ms = record::parse_duration_ms(plain_literal(*args[0]).value_or("")).value_or(0);
@@ -750,7 +756,8 @@ void make_one_value(TypedTree& typed, Node& row) {
 
 void make_plain(TypedTree& typed, Node& root) {
     PlainForms(typed).finish(root);
-    if (typed.semantics() >= 10) walk_typed(typed, root, [&typed](Node& node) { read_texts_beside_time(typed, node); });
+    if (typed.semantics() >= since::texts_beside_times)
+        walk_typed(typed, root, [&typed](Node& node) { read_texts_beside_time(typed, node); });
 }
 
 }  // namespace weir::sql::binder

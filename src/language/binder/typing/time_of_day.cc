@@ -1,5 +1,6 @@
 #include "binder/typing/time_of_day.h"
 
+#include "base/semantics_rules.h"
 #include "binder/typing/inference.h"
 #include "record/subtypes.h"
 #include "record/time_math.h"
@@ -130,7 +131,7 @@ class TimesOfDay {
 }  // namespace
 
 void convert_times_of_day(TypedTree& typed, Node& root) {
-    if (typed.semantics() < 7 || !has_time_of_day(&root)) return;
+    if (typed.semantics() < since::time_of_day || !has_time_of_day(&root)) return;
     TimesOfDay times(typed);
     walk_typed(typed, root, [&](Node& node) { times.step(node); });
 }
@@ -143,7 +144,7 @@ bool adds_time_to_date(const Node& sum) {
 }
 
 void time_of_day_to_interval(TypedTree& typed, Node& value) {
-    if (typed.semantics() >= 7 && is_time_of_day(&value))
+    if (typed.semantics() >= since::time_of_day && is_time_of_day(&value))
         typed.apply(value, "weir_since_midnight($1)", of::interval | of::stated | of::computed);
 }
 

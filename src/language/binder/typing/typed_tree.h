@@ -6,6 +6,7 @@
 #pragma once
 
 #include "base/result.h"
+#include "base/semantics_rules.h"
 #include "base/warning.h"
 #include "binder/places.h"
 #include "binder/rewrite.h"
@@ -81,14 +82,14 @@ struct Node {
 
 class TypedTree {
   public:
-    // `semantics`: see view_semantics. A query has the newest.
+    // `semantics`: see base/semantics_rules.h. A query has the newest.
     TypedTree(const syntax::Tree& tree, int semantics, bool is_query, std::span<const Argument> arguments = {},
               std::string_view zone = {})
         : tree_(tree), semantics_(semantics), is_query_(is_query), arguments_(arguments), zone_(zone) {}
 
     const syntax::Tree& tree() const { return tree_; }
     int semantics() const { return semantics_; }
-    bool is_early() const { return semantics_ < 4; }  // early_rules.h applies
+    bool is_early() const { return semantics_ < since::typed_expressions; }  // early_rules.h applies
     bool is_query() const { return is_query_; }
     const std::string& zone() const { return zone_; }  // of a query; empty: UTC
     void set_zone(std::string zone) { zone_ = std::move(zone); }

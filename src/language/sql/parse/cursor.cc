@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/number_text.h"
 #include "base/reason.h"
+#include "base/semantics_rules.h"
 #include "base/text.h"
 #include "record/time.h"
 #include "sql/view_statements.h"
@@ -213,14 +214,15 @@ Result<const syntax::Expr*> Cursor::tree(std::string_view what) {
         }
     }
     const syntax::Expr* root = TRY(std::move(parsed));
-    if (is_new_syntax(tokens_, *root)) require_fourth_format();
+    if (is_new_syntax(tokens_, *root)) require(since::query_syntax);
     at_ = root->span.last;
     return root;
 }
 
 Result<int> Cursor::semantics(int oldest) {
-    const std::int64_t said = TRY(integer("SEMANTICS", oldest, view_semantics));
-    if (said == 6) return error(previous(), "SEMANTICS 6 is only for views over tables and views; leave it out");
+    const std::int64_t said = TRY(integer("SEMANTICS", oldest, semantics_newest));
+    if (said == semantics_only_of_row_views)
+        return error(previous(), concat("SEMANTICS ", said, " is only for views over tables and views; leave it out"));
     return static_cast<int>(said);
 }
 

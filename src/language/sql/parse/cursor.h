@@ -70,11 +70,9 @@ class Cursor {
     Result<const syntax::Expr*> tree(std::string_view what);
     const syntax::Tree* parsed_expressions() const { return tree_.get(); }  // all that tree() has read; null: none
 
-    // Nodes of storage format 3 have a simpler parser. A flow that they could not read gets SEMANTICS 4, which waits
-    // for format 4. Errors: invalid_argument (it says an earlier one).
-    void require_fourth_format() { needed_semantics_ = std::max(needed_semantics_, 4); }
-    void require_fifth_format() { needed_semantics_ = std::max(needed_semantics_, 5); }  // the same for later formats
-    void require_sixth_format() { needed_semantics_ = 7; }
+    // Notes that the flow has syntax which came with this rule of base/semantics_rules.h.
+    void require(int rule) { needed_semantics_ = std::max(needed_semantics_, rule); }
+    // Gives the flow at least the SEMANTICS of those rules. Errors: invalid_argument (it names an earlier one).
     Status settle_semantics(int& semantics, bool& is_implied) const;
     Result<int> semantics(int oldest);  // the number behind SEMANTICS, in anything but a row view
 
@@ -113,7 +111,8 @@ class Cursor {
 constexpr std::int64_t duration_ms_max =
     36'500LL * 86'400'000;  // a century: sums of times and durations stay far from overflow
 
-// Whether it is ILIKE, AT TIME ZONE or INTERVAL, and no literal follows. Format 3 takes these words for names then.
+// Whether it is ILIKE, AT TIME ZONE or INTERVAL, and no literal follows. Before since::query_syntax, these words
+// are then names.
 bool has_computed_operand(std::span<const Token> tokens, const syntax::Expr& expr);
 // The candidate (a word) that a slip of the pen makes `written`; empty: none is near.
 std::string_view nearest_word(std::string_view written, const std::vector<std::string_view>& candidates);

@@ -1,6 +1,7 @@
 #include "base/ascii.h"
 #include "base/limits.h"
 #include "base/number_text.h"
+#include "base/semantics_rules.h"
 #include "binder/rewrite.h"
 #include "binder/tokens.h"
 #include "sql/parse/cursor.h"
@@ -394,19 +395,20 @@ Status rewrite_checks(CreateStream& stream, std::size_t first, bool is_settled) 
             return bind_expression(column.check_as_written, shape, semantics, Role::condition);
         };
         auto bound = bound_by(column.check_semantics);
-        if (!bound && !is_settled && column.check_semantics < 3) {  // it may get a later SEMANTICS
-            bound = bound_by(view_semantics);
+        if (!bound && !is_settled &&
+            column.check_semantics < since::checks_as_written) {  // it may get a later SEMANTICS
+            bound = bound_by(semantics_newest);
             if (bound) continue;
         }
         // ALTER has made a column exact that this CHECK reads.
         if (!bound && is_settled && std::ranges::any_of(stream.schema.columns, &record::Column::is_held))
-            bound = bound_by(column.check_semantics = std::max(column.check_semantics, 5));
+            bound = bound_by(column.check_semantics = std::max(column.check_semantics, since::exact_types));
         const Placed printed = TRY(with_origin(std::move(bound), places)).text;
         column.check_sql = printed.sql;
         stream.check_places[c] = through(printed.places, places);
-        if (column.check_semantics < 3 || calls_function(column.check_as_written)) continue;
-        const auto older = bound_by(2);
-        if (older && older.value().text.sql == column.check_sql) column.check_semantics = 2;
+        if (column.check_semantics < since::checks_as_written || calls_function(column.check_as_written)) continue;
+        const auto older = bound_by(semantics_of_unstated_check);
+        if (older && older.value().text.sql == column.check_sql) column.check_semantics = semantics_of_unstated_check;
     }
     return {};
 }

@@ -1,6 +1,7 @@
 // Derived streams, tables, and the joins that views have too.
 #include "base/ascii.h"
 #include "base/limits.h"
+#include "base/semantics_rules.h"
 #include "binder/edits.h"
 #include "binder/unnest.h"
 #include "sql/join_interval.h"
@@ -101,7 +102,7 @@ Result<bool> parse_join(Cursor& cursor, Join& join, JoinLateness* lateness) {
     if (const Token& word = cursor.peek(cursor.sees({"LEFT"}) ? 1 : 0); !is_cross && word.is_one_of({"SEMI", "ANTI"})) {
         join.only_filters = true;
         join.kind = word.is_word("ANTI") ? Join::Kind::left : Join::Kind::inner;
-        cursor.require_fifth_format();
+        cursor.require(since::filtering_joins);
         cursor.accept({"LEFT"});
         cursor.next();
         cursor.accept({"LEFT"});
@@ -175,7 +176,7 @@ class FlowParser {
             if (query_.unions.size() + 1 == selects_max)
                 return refuse("more than 16 SELECTs", "unite several derived streams");
             cursor_.accept({"UNION", "ALL"});
-            cursor_.require_fourth_format();
+            cursor_.require(since::query_syntax);
             TRY(select(query_.unions.emplace_back()));
         }
         TRY(check_union());
@@ -256,7 +257,7 @@ class FlowParser {
         const syntax::Expr* value = TRY(cursor_.tree(what));
         if (const Token* over = find_over(cursor_, *value)) {
             over_position_ = static_cast<std::int64_t>(over->position);
-            cursor_.require_fourth_format();
+            cursor_.require(since::query_syntax);
             if (is_item && !is_table_) return value->span;
             cursor_.back_to(static_cast<std::size_t>(over - &cursor_.token(0)));
             return refuse(is_table_ ? "OVER" : "OVER in WHERE", "select it in a derived stream, and read that");
@@ -331,8 +332,8 @@ class FlowParser {
         } else if (cursor_.accept({"FROM", "NOW"})) {
             query_.from_now = true;
         } else if (cursor_.accept({"SEMANTICS"})) {
-            query_.semantics = TRY(cursor_.semantics(3));
-            if (query_.semantics >= 4) query_.printed = TRY(parse_printed(cursor_));
+            query_.semantics = TRY(cursor_.semantics(since::derived_streams));
+            if (query_.semantics >= since::printed_expressions) query_.printed = TRY(parse_printed(cursor_));
         } else if (cursor_.sees_any({"GROUP", "HAVING", "EMIT"})) {
             return refuse("GROUP BY, HAVING or EMIT FINAL", "use CREATE MATERIALIZED VIEW");
         } else if (cursor_.sees_any({"ORDER", "LIMIT"})) {
@@ -393,7 +394,7 @@ Result<FlowQuery> parse_from_topic(Cursor& cursor, const CreateStream& stream) {
         return cursor.error(where, "FROM TOPIC makes a table: write CREATE TABLE, or copy a stream with AS SELECT");
     FlowQuery query;
     query.is_from_topic = true;
-    query.semantics = 4;
+    query.semantics = since::topic_tables;
     query.stream_position = cursor.position();
     query.stream = TRY(parse_source_name(cursor, "a stream after FROM TOPIC"));
     if (cursor.sees({"PRIMARY", "KEY"}))

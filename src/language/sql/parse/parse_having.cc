@@ -1,5 +1,6 @@
 // What the names in HAVING and in computed columns mean: GROUP BY terms, items of the SELECT list, aggregates.
 #include "base/limits.h"
+#include "base/semantics_rules.h"
 #include "sql/parse/parsers.h"
 #include "sql/parse/view_aggregates.h"
 #include "syntax/parser.h"
@@ -13,8 +14,8 @@ namespace {
 
 constexpr std::size_t term_tokens_max = 64;  // of a GROUP BY term that is recognised inside a computed column
 
-// The parser of format 3 finds a term of several tokens only between operators that clearly bind looser.
-bool is_found_by_third_format(const Cursor& cursor, const syntax::Expr& term, const syntax::Expr& whole) {
+// Before since::query_syntax, a term of several tokens is found only between operators that clearly bind looser.
+bool is_found_by_early_parser(const Cursor& cursor, const syntax::Expr& term, const syntax::Expr& whole) {
     const Token &before = cursor.token(term.span.first - 1), &after = cursor.token(term.span.last);
     if (binding_of(term) == syntax::Binding::concat) return !before.is("||") && !after.is("::");
     if (binding_of(term) > syntax::Binding::order && !term.is(syntax::Op::power) &&
@@ -55,18 +56,18 @@ class HavingResolver {
         const std::size_t tokens = expr.span.last - expr.span.first;
         const bool may_be_key = is_call || (!is_having_ && tokens > 1 && tokens <= term_tokens_max);
         const int key = may_be_key ? key_of(expr.span) : -1;
-        const bool is_new = key >= 0 && !is_found_by_third_format(cursor_, expr, whole_);
-        if (key >= 0 && (!is_new || view_.semantics == 0 || view_.semantics >= 4)) {
-            if (is_new) cursor_.require_fourth_format();
+        const bool is_new = key >= 0 && !is_found_by_early_parser(cursor_, expr, whole_);
+        if (key >= 0 && (!is_new || view_.semantics == 0 || view_.semantics >= since::query_syntax)) {
+            if (is_new) cursor_.require(since::query_syntax);
             add(key, -1, expr.span);
             return {};
         }
         TRY(refuse_aggregate(cursor_, expr));
-        // Format 3 takes BOTH, LEADING, TRAILING and FOR for names here.
+        // Before since::query_syntax, BOTH, LEADING, TRAILING and FOR are names here.
         if (expr.call_form >= syntax::CallForm::both || has_computed_operand(cursor_.tokens(), expr) ||
             (expr.args.size() > 1 && expr.kind == syntax::Kind::call &&
              cursor_.token(expr.args.back()->span.first - 1).is_word("FOR")))
-            cursor_.require_fourth_format();
+            cursor_.require(since::query_syntax);
         for (const syntax::Expr* part : parts_of(expr)) {
             Status visited = visit(*part);
             if (visited) continue;

@@ -2,6 +2,7 @@
 #include "base/ascii.h"
 #include "base/limits.h"
 #include "base/reason.h"
+#include "base/semantics_rules.h"
 #include "binder/rewrite.h"
 #include "record/event_fields.h"
 #include "record/exact_number.h"
@@ -257,8 +258,8 @@ class StreamParser {
         const TokenSpan span = TRY(cursor_.parenthesised("CHECK"));
         if (span.empty()) return cursor_.error(at, "CHECK () needs an expression");
         column.check_sql = cursor_.text(span);
-        if (cursor_.accept({"SEMANTICS"})) column.check_semantics = TRY(cursor_.semantics(3));
-        if (column.check_semantics >= 4 && cursor_.accept({"PRINTED"}))
+        if (cursor_.accept({"SEMANTICS"})) column.check_semantics = TRY(cursor_.semantics(since::checks_as_written));
+        if (column.check_semantics >= since::printed_expressions && cursor_.accept({"PRINTED"}))
             column.check_as_written = std::exchange(column.check_sql, TRY(parse_printed_text(cursor_)));
         return cursor_.places(span);
     }

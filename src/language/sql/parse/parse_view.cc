@@ -2,6 +2,7 @@
 #include "base/limits.h"
 #include "base/number_text.h"
 #include "base/reason.h"
+#include "base/semantics_rules.h"
 #include "sql/alter_view.h"
 #include "sql/parse/parsers.h"
 #include "sql/parse/view_aggregates.h"
@@ -112,7 +113,8 @@ void add_source(const syntax::Tree& tree, const syntax::Table& table, const std:
     if (table.form != syntax::Table::Form::name && !is_window) return;
     const std::string& name = is_window ? table.args[0]->path[0].text : table.name;
     // Before SEMANTICS 7, a window reads a stream even if WITH has a query of that name.
-    if ((!is_window || view.semantics == 0 || view.semantics >= 7) && find_named(with, name)) return;
+    if ((!is_window || view.semantics == 0 || view.semantics >= since::windows_over_rows) && find_named(with, name))
+        return;
     const auto position = static_cast<std::int64_t>(tree.begin(table.span));
     if (view.stream.empty()) {
         view.stream = name;
@@ -171,7 +173,7 @@ Result<bool> parse_row_view_clauses(Cursor& cursor, TokenSpan query, CreateView&
     view.keeps_history = !view.from_retained && cursor.accept({"KEEP", "HISTORY"});
     view.allows_partial = cursor.accept({"ALLOW", "PARTIAL"});
     if (!cursor.accept({"SEMANTICS"})) return true;
-    const Result<std::int64_t> said = cursor.integer("SEMANTICS", 4, view_semantics);
+    const Result<std::int64_t> said = cursor.integer("SEMANTICS", since::row_views, semantics_newest);
     if (!said) return false;
     view.semantics = static_cast<int>(said.value());
     view.printed = TRY(parse_printed(cursor));
@@ -203,9 +205,11 @@ Result<CreateView> parse_either_view(Cursor& cursor, std::size_t first, CreateVi
     QueryTraits traits;
     if (const syntax::Tree* expressions = cursor.parsed_expressions()) traits.add(*expressions, bounds);
     if (grouping && traits.is_nested)
-        grouping = cursor.unsupported(cursor.token(first), "a view with a subquery needs SEMANTICS 4 or later");
+        grouping = cursor.unsupported(cursor.token(first),
+                                      needs_semantics("a view with a subquery", since::query_syntax) + " or later");
     if (grouping && traits.reads_clock &&
-        (grouping.value().semantics == 0 || grouping.value().semantics >= 7 || grouping.value().is_semantics_implied))
+        (grouping.value().semantics == 0 || grouping.value().semantics >= since::clock_in_groups ||
+         grouping.value().is_semantics_implied))
         grouping = cursor.unsupported(
             cursor.token(bounds.end),
             "a view that reads the clock cannot have LATENESS, KEEP, EMIT or FROM NOW: leave that out");
@@ -325,13 +329,13 @@ class ViewParser {
                    (one.aggregate == AggregateKind::first || one.aggregate == AggregateKind::last);
         };
         if (std::ranges::any_of(view_.items, is_ordered) || std::ranges::any_of(view_.inner_aggregates, is_ordered))
-            cursor_.require_fifth_format();
-        if (std::ranges::any_of(cursor_.parsed_expressions()->exprs, is_seventh_spelling))
-            cursor_.require_sixth_format();
+            cursor_.require(since::ordered_aggregates);
+        if (std::ranges::any_of(cursor_.parsed_expressions()->exprs, orders_by_argument))
+            cursor_.require(since::aggregates_by_argument);
         TRY(cursor_.settle_semantics(view_.semantics, view_.is_semantics_implied));
-        if (const std::string_view feature = third_feature(view_);
-            semantics_ != nullptr && view_.semantics < 3 && !feature.empty())
-            return cursor_.error(*semantics_, concat(feature, " needs SEMANTICS 3"));
+        if (const std::string_view feature = general_view_feature(view_);
+            semantics_ != nullptr && view_.semantics < since::general_views && !feature.empty())
+            return cursor_.error(*semantics_, needs_semantics(feature, since::general_views));
         return std::move(view_);
     }
 
@@ -558,8 +562,8 @@ class ViewParser {
                     return cursor_.error(where, "FROM NOW and FROM RETAINED cannot be combined");
             } else if (TRY(cursor_.accept_once({"SEMANTICS"}))) {
                 semantics_ = &where;
-                view_.semantics = TRY(cursor_.semantics(1));
-                if (view_.semantics >= 4) view_.printed = TRY(parse_printed(cursor_));
+                view_.semantics = TRY(cursor_.semantics(semantics_of_unstated_view));
+                if (view_.semantics >= since::printed_expressions) view_.printed = TRY(parse_printed(cursor_));
             } else {
                 TRY(refuse_clause());
                 return cursor_.unexpected(

@@ -71,7 +71,6 @@ class RowChangeReader {
         if (change_.verb != Verb::insert) out.where = written(change_.where);
         for (const syntax::Item& item : change_.returning)
             if (!change_.is_explained) out.returning.push_back(returned(item));
-        out.returning_position = tree_.tokens[change_.returning_token].position;
         for (const syntax::Expr& expr : tree_.exprs)
             if (expr.kind == syntax::Kind::parameter) out.parameters.push_back({written(&expr), expr.number});
         return out;
@@ -119,7 +118,7 @@ class RowChangeReader {
                 const std::size_t position = tree_.tokens[token].position - tree_.begin(change_.source_span);
                 token = (values[c] != nullptr ? values[c]->span.last : token + 1) + 1;  // behind the comma
                 if (values[c] != nullptr) continue;
-                insert.defaults.push_back({row, c, position});
+                insert.defaults.push_back({row, c});
                 insert.query.replace(position, Insert::default_text.size(), Insert::default_text);
             }
         }

@@ -212,7 +212,7 @@ Status refuse_aggregate(const Cursor& cursor, const syntax::Expr& call) {
     return {};
 }
 
-bool is_seventh_spelling(const syntax::Expr& call) {
+bool orders_by_argument(const syntax::Expr& call) {
     if (call.kind != syntax::Kind::call || call.args.size() != 2) return false;
     return types::has_word("first last argmax max_by argmin min_by", call.text);
 }

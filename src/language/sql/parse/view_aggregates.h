@@ -40,8 +40,8 @@ ViewItem aggregate_item(const Cursor& cursor, const AggregateCall& call);
 Status refuse_aggregates(const Cursor& cursor, const syntax::Expr& expr);
 Status refuse_aggregate(const Cursor& cursor, const syntax::Expr& call);  // without its arguments
 
-// Whether it is an aggregate in a spelling that needs SEMANTICS 7.
-bool is_seventh_spelling(const syntax::Expr& call);
+// Whether it is an aggregate such as max_by(x, ts), which needs since::aggregates_by_argument.
+bool orders_by_argument(const syntax::Expr& call);
 
 // Call this after an argument has failed. An unknown function may be meant as an aggregate, and then the error about
 // its ungrouped argument would mislead.

@@ -1,6 +1,7 @@
 // Conditions of a row view that compare a value with now(). They become a step `clock`.
 #include "base/limits.h"
 #include "base/number_text.h"
+#include "base/semantics_rules.h"
 #include "record/subtypes.h"
 #include "record/time.h"
 #include "record/time_math.h"
@@ -199,7 +200,8 @@ Result<TypedTerm> RowViewPlanner::time_of(RowScope& scope, const Expr& value) {
     const Type type = types::type_of(column_of_type({}, term.type));
     if (type == Type::timestamp || type == Type::microseconds || term.type == some_time) return term;
     if (type == Type::integer || type == Type::real) {
-        if (expressions_.semantics() < 7 || contains(value, [](const Expr& part) { return part.is_call("epoch_ms"); }))
+        if (expressions_.semantics() < since::epochs_by_size ||
+            contains(value, [](const Expr& part) { return part.is_call("epoch_ms"); }))
             return term;
         // As in a query, the size of a number says whether it is seconds or milliseconds.
         TypedTerm time = called("weir_timestamp", term);
@@ -253,10 +255,10 @@ void RowViewPlanner::warn_of_kept_events(const Expr& value, std::int64_t length_
 
 Result<RowStep> RowViewPlanner::clock_step(RowScope& scope, const Exprs& conditions, Mapping& map, std::string& where) {
     RowStep clock{.kind = RowStep::Kind::clock};
-    const auto require = [&where](const std::string& sql) { append_all(where, where.empty() ? "" : " AND ", sql); };
+    const auto add_test = [&where](const std::string& sql) { append_all(where, where.empty() ? "" : " AND ", sql); };
     for (const Expr* test : conditions) {
         if (!reads_clock(test)) {
-            require(TRY(condition_of(scope, {test})));
+            add_test(TRY(condition_of(scope, {test})));
             continue;
         }
         std::size_t token = 0;
@@ -264,7 +266,7 @@ Result<RowStep> RowViewPlanner::clock_step(RowScope& scope, const Exprs& conditi
             if (token == 0 && is_clock_call(part)) token = part.token;
             return true;
         });
-        TRY(require_sixth(token, "the clock in a view"));
+        TRY(require(since::clock_in_views, token, "the clock in a view"));
         Error misused = refuse(token,
                                "a view can only compare a value with now(), current_date or date_trunc() of now(), "
                                "plus or minus a fixed interval, by <, <=, >, >= or BETWEEN, and joined by AND, as in "
@@ -276,13 +278,13 @@ Result<RowStep> RowViewPlanner::clock_step(RowScope& scope, const Exprs& conditi
             const Expr &value = is_later ? *pair.high : *pair.low, &other = is_later ? *pair.low : *pair.high;
             if (!reads_clock(&other)) {  // the other half of a BETWEEN
                 const std::string low = TRY(scope.write(*pair.low)).sql, high = TRY(scope.write(*pair.high)).sql;
-                require(TRY(bind(scope.rows, {concat("(", low, "\n) <= (", high, "\n)")}, Role::condition)).sql);
+                add_test(TRY(bind(scope.rows, {concat("(", low, "\n) <= (", high, "\n)")}, Role::condition)).sql);
                 continue;
             }
             const std::optional<ClockLimit> limit = clock_limit_of(other);
             if (!limit || reads_clock(&value) || (!limit->unit && test->bare().is(syntax::Op::equal))) return misused;
             if (limit->unit) {
-                TRY(require_seventh(token, "current_date or date_trunc() of the clock in a view"));
+                TRY(require(since::clock_in_groups, token, "current_date or date_trunc() of the clock in a view"));
                 const TypedTerm time = TRY(time_of_passing(scope, value, *limit, is_later == pair.is_strict));
                 clock.bounds.push_back({place(map, time), limit->before_ms, is_later, is_later});
                 continue;

@@ -1,4 +1,5 @@
 // json_each in a row view.
+#include "base/semantics_rules.h"
 #include "sql/rows/planner.h"
 
 #include <array>
@@ -12,7 +13,7 @@ bool is_json_each(const syntax::Table& table) {
 
 Status RowViewPlanner::plan_each(RowScope& scope, const syntax::Table& table) {
     const std::size_t at = table.span.first;
-    TRY(require_sixth(at, "json_each in such a view"));
+    TRY(require(since::planned_joins, at, "json_each in such a view"));
     const bool is_inner =
         table.join == syntax::Join::comma || table.join == syntax::Join::cross || table.join == syntax::Join::inner;
     if (!is_inner || table.keeps != syntax::Keeps::pairs || table.is_natural || table.is_asof ||

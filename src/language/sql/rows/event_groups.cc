@@ -8,6 +8,7 @@
 // The clock erases the groups that leave its range, and DELETE finds groups by their keys (sql/group_keys.h). Only a
 // condition on the raw time makes a view keep single events.
 #include "base/limits.h"
+#include "base/semantics_rules.h"
 #include "sql/parse/view_aggregates.h"
 #include "sql/rows/planner.h"
 #include "sql/statement.h"
@@ -124,8 +125,8 @@ class RowViewPlanner::EventGroups {
             return compares_whole_units(*test) && reads_only_events(*test);
         };
         const auto counts = [this](const Expr* call) { return static_cast<bool>(planner_.check_counts_groups(*call)); };
-        return planner_.expressions_.semantics() >= 7 && uses.is_grouped && !may_be_missing_ &&
-               std::ranges::all_of(timed, is_whole) && std::ranges::all_of(uses.calls, counts);
+        return planner_.expressions_.semantics() >= since::events_grouped_first && uses.is_grouped &&
+               !may_be_missing_ && std::ranges::all_of(timed, is_whole) && std::ranges::all_of(uses.calls, counts);
     }
 
     void take_condition(const Expr& test, Exprs& where) {
@@ -298,7 +299,7 @@ class RowViewPlanner::EventGroups {
             const std::size_t value = planner_.place(map_, term);
             const std::string sum =
                 add_partial({.kind = AggregateKind::sum, .value = value, .needed = value, .is_exact = is_exact},
-                            aggregate_type(AggregateKind::sum, term.type, view_semantics));
+                            aggregate_type(AggregateKind::sum, term.type, semantics_newest));
             scope_.grouped.replaced[factor] = or_if_missing(sum, TRY(own_.write(*factor)).sql);
             scope_.grouped.included.emplace(&call, partial_columns_[0].id);
             break;
@@ -388,7 +389,7 @@ Status RowViewPlanner::check_counts_groups(const Expr& call) const {
 
 Status RowViewPlanner::group_events(RowScope& scope, const RowUses& uses, std::span<RowRelation> entries,
                                     Exprs& where) {
-    if (expressions_.semantics() < 7) return {};
+    if (expressions_.semantics() < since::events_grouped_first) return {};
     const syntax::Select& select = scope.select();
     RowScope names = scope;
     names.on_subquery = nullptr;

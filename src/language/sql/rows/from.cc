@@ -2,6 +2,7 @@
 //
 // Outer joins, ASOF JOIN, SEMI JOIN, ANTI JOIN and json_each keep their places. Between them, the inner joins are one
 // block, whose first input is all that came before. A block takes its inputs in any order.
+#include "base/semantics_rules.h"
 #include "sql/rows/planner.h"
 
 #include <algorithm>
@@ -76,7 +77,7 @@ class RowViewPlanner::From {
 
   private:
     Status plan_entry(const syntax::Table& table) {
-        if (table.is_asof) TRY(planner_.require_seventh(table.join_span.first, "ASOF JOIN in such a view"));
+        if (table.is_asof) TRY(planner_.require(since::range_joins, table.join_span.first, "ASOF JOIN in such a view"));
         if (table.is_asof && (can_fill_left_side(table) || table.keeps != syntax::Keeps::pairs))
             return planner_.refuse(table.join_span.first, "ASOF can only be a JOIN or a LEFT JOIN");
         RowRelation& rows = entries_.emplace_back();
@@ -97,7 +98,9 @@ class RowViewPlanner::From {
 
     // The elements of an event are grouped with it, so json_each right behind a stream comes first.
     Status expand_events(RowUses& uses) {
-        if (planner_.expressions_.semantics() < 7 || !entries_[0].is_events || !uses.takes_groups) return {};
+        if (planner_.expressions_.semantics() < since::events_grouped_first || !entries_[0].is_events ||
+            !uses.takes_groups)
+            return {};
         const auto keeps_events = [](const Expr* test) { return reads_clock(test) && !compares_whole_units(*test); };
         if (std::ranges::any_of(where_, keeps_events)) return {};
         RowScope events = scope_over(entries_[0]);
@@ -361,12 +364,14 @@ class RowViewPlanner::From {
 Result<Exprs> RowViewPlanner::plan_from(RowScope& scope, const WithNames& with, RowUses uses) {
     const syntax::Select& select = scope.select();
     const bool is_plain = select.from.size() == 1 && (select.where == nullptr || !has_subquery(*select.where));
-    if (expressions_.semantics() >= 6 && !is_plain) return From(*this, scope, select, with).plan(std::move(uses));
+    if (expressions_.semantics() >= since::planned_joins && !is_plain)
+        return From(*this, scope, select, with).plan(std::move(uses));
     scope.rows = TRY(plan_table(select.from[0], with, syntax::conjuncts(select.where)));
     for (std::size_t i = 1; i < select.from.size(); ++i)
         TRY(is_json_each(select.from[i]) ? plan_each(scope, select.from[i])
                                          : plan_join(scope, select, select.from[i], with));
-    Exprs where = expressions_.semantics() >= 6 ? syntax::conjuncts(select.where) : Exprs{select.where};
+    Exprs where =
+        expressions_.semantics() >= since::planned_joins ? syntax::conjuncts(select.where) : Exprs{select.where};
     TRY(group_events(scope, uses, {&scope.rows, 1}, where));
     return where;
 }

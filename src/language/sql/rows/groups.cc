@@ -1,4 +1,5 @@
 // GROUP BY and the aggregates of a row view.
+#include "base/semantics_rules.h"
 #include "sql/parse/view_aggregates.h"
 #include "sql/rows/planner.h"
 #include "types/words.h"
@@ -12,7 +13,7 @@ namespace weir::sql {
 Exprs RowViewPlanner::group_terms(const syntax::Select& select) const {
     Exprs terms;
     for (const Expr* term : select.group_by) {
-        const bool is_list = term->kind == syntax::Kind::row && expressions_.semantics() >= 7;
+        const bool is_list = term->kind == syntax::Kind::row && expressions_.semantics() >= since::full_select;
         std::ranges::copy(is_list ? term->args : Exprs{term}, std::back_inserter(terms));
     }
     return terms;
@@ -42,10 +43,11 @@ Status RowViewPlanner::find_aggregates(const Expr& expr, Exprs& found) const {
 Result<RowViewPlanner::AggregateInputs> RowViewPlanner::plan_joined_values(RowScope& scope, const Expr& call,
                                                                            Mapping& map, RowAggregate& made) {
     made.is_array = makes_array(call);
-    if (made.is_array && expressions_.semantics() < 8 && !types::has_word("array_agg json_group_array", call.text))
-        return refuse(call.token, call.text + "() needs SEMANTICS 8: write array_agg()");
+    if (made.is_array && expressions_.semantics() < since::array_agg_aliases &&
+        !types::has_word("array_agg json_group_array", call.text))
+        return refuse(call.token, needs_semantics(call.text + "()", since::array_agg_aliases) + ": write array_agg()");
     made.is_distinct = call.is_distinct;
-    if (call.is_distinct) TRY(require_fifth(call.token, "DISTINCT in " + call.text + "()"));
+    if (call.is_distinct) TRY(require(since::ordered_aggregates, call.token, "DISTINCT in " + call.text + "()"));
     if (call.args.empty() || call.args.size() > (made.is_array ? 1u : 2u) ||
         (call.args.size() == 2 && call.args[1]->kind != syntax::Kind::string))
         return refuse(call.token,
@@ -70,13 +72,15 @@ Result<RowViewPlanner::AggregateInputs> RowViewPlanner::plan_joined_values(RowSc
 
 Result<std::vector<RowSort>> RowViewPlanner::order_of_rows(RowScope& scope, const Expr& call, Mapping& map) {
     std::vector<RowSort> order;
-    if (!call.order_by.empty()) TRY(require_fifth(call.token, "ORDER BY in " + call.text + "()"));
-    if (call.args.size() == 2) TRY(require_seventh(call.token, call.text + "() with two arguments"));
+    if (!call.order_by.empty()) TRY(require(since::ordered_aggregates, call.token, "ORDER BY in " + call.text + "()"));
+    if (call.args.size() == 2)
+        TRY(require(since::aggregates_by_argument, call.token, call.text + "() with two arguments"));
     if (const Expr* by = call.args.size() == 2   ? call.args[1]
                          : call.order_by.empty() ? nullptr
                                                  : call.order_by[0].value)
         order.push_back({place(map, in_order(TRY(exact_term(scope, *by))))});
-    if (expressions_.semantics() < 5 || scope.rows.is_events || !scope.grouped.counts.empty()) return order;
+    if (expressions_.semantics() < since::ordered_aggregates || scope.rows.is_events || !scope.grouped.counts.empty())
+        return order;
     const std::vector<RowColumn>& columns = scope.rows.columns;
     const auto time = std::ranges::find_if(columns, [&columns](const RowColumn& column) {
         return column.table == columns[0].table && !column.name.empty() &&
@@ -96,13 +100,14 @@ Result<RowViewPlanner::AggregateInputs> RowViewPlanner::plan_aggregate(RowScope&
     const AggregateKind kind = made.kind = known->kind;
     made.quantile = known->quantile;
     if (kind == count_star) return AggregateInputs();
-    if (is_seventh_spelling(call)) TRY(require_seventh(call.token, call.text + "() with two arguments"));
+    if (orders_by_argument(call))
+        TRY(require(since::aggregates_by_argument, call.token, call.text + "() with two arguments"));
     const Expr& argument = call.is_within_group ? *call.order_by[0].value : *call.args[0];
     TypedTerm value = TRY(term_of(scope, argument, kind == count_distinct ? Role::distinct : Role::value));
     if (kind == count_distinct) value = by_value(value);
     if (kind == count || kind == count_distinct) return AggregateInputs{value, value};
     if (kind == first || kind == last) made.order = TRY(order_of_rows(scope, call, map));
-    const std::string type = aggregate_type(kind, value.type, view_semantics);
+    const std::string type = aggregate_type(kind, value.type, semantics_newest);
     const bool has_by = kind == arg_max || kind == arg_min;
     const TypedTerm second = has_by ? TRY(exact_term(scope, *call.args[1])) : TypedTerm();
     const AggregateArguments taken = aggregate_arguments(kind, value.type, second.type, expressions_.semantics());

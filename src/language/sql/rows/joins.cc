@@ -1,4 +1,5 @@
 // One join of two inputs in a row view: its kind, its join key, and the key of its result.
+#include "base/semantics_rules.h"
 #include "sql/rows/planner.h"
 #include "types/type.h"
 
@@ -54,7 +55,7 @@ Result<std::string> RowViewPlanner::test_of(const RowRelation& rows, const RowCo
 }
 
 void RowViewPlanner::mark_conversions(std::span<const RowRelation> inputs, RowConditions& conditions) {
-    if (expressions_.semantics() < 8) return;
+    if (expressions_.semantics() < since::joins_compare_as_queries) return;
     RowRelation all;
     for (const RowRelation& input : inputs)
         std::ranges::copy(input.columns, std::back_inserter(all.columns));
@@ -85,13 +86,13 @@ Result<bool> RowViewPlanner::add_join_key(JoinSides& sides, const Placed& left, 
                                           bool is_whole_key) {
     const std::array<const Placed*, 2> texts{&left, &right};
     std::array<TypedTerm, 2> terms{TRY(bind(sides.rows[0], left)), TRY(bind(sides.rows[1], right))};
-    const bool is_eighth = expressions_.semantics() >= 8;
+    const bool is_as_in_queries = expressions_.semantics() >= since::joins_compare_as_queries;
     const auto type_of_side = [&](std::size_t side) {
-        return is_eighth && strictness_of(terms[1 - side].type) < 2 ? compared_type(terms[side].type)
-                                                                    : terms[side].type;
+        return is_as_in_queries && strictness_of(terms[1 - side].type) < 2 ? compared_type(terms[side].type)
+                                                                           : terms[side].type;
     };
     const std::size_t key =
-        (is_whole_key && !is_eighth) || strictness_of(type_of_side(1)) >= strictness_of(type_of_side(0)) ? 1 : 0;
+        (is_whole_key && !is_as_in_queries) || strictness_of(type_of_side(1)) >= strictness_of(type_of_side(0)) ? 1 : 0;
     const bool are_untyped = terms[0].type == terms[1].type && strictness_of(compared_type(terms[0].type)) == 0;
     const int column = terms[key].term.column;
     const std::string name = column < 0 ? "" : sides.rows[key].columns[static_cast<std::size_t>(column)].name;
@@ -99,24 +100,26 @@ Result<bool> RowViewPlanner::add_join_key(JoinSides& sides, const Placed& left, 
     KeyLookUp look_up = key_look_up(*texts[1 - key], terms[1 - key].type, "=", name, type);
     if (stored_type(type) == "JSON") look_up_json(look_up, name, true);
     if (!look_up.warning.empty()) plan_.warnings.emplace_back(WarningCode::unmatched_key, look_up.warning);
-    if (expressions_.semantics() < 7 && compares_any_with_text(terms))
+    if (expressions_.semantics() < since::numbers_equal_text && compares_any_with_text(terms))
         plan_.wrong_results.push_back(concat(
             "the join on ", name, " compares values from JSON with TEXT, and with SEMANTICS ", expressions_.semantics(),
             " the number 7 does not match '7'. To match them, run CREATE OR REPLACE MATERIALIZED VIEW with "
-            "SEMANTICS 7 at its end, which needs data format 6"));
-    if (!is_eighth && is_whole_key && (are_untyped || is_converted_for(terms[1].type, terms[0].type)))
+            "SEMANTICS ",
+            since::numbers_equal_text, " at its end"));
+    if (!is_as_in_queries && is_whole_key && (are_untyped || is_converted_for(terms[1].type, terms[0].type)))
         plan_.wrong_results.push_back(concat(
             "with SEMANTICS ", expressions_.semantics(), ", the join on ", name.empty() ? "an expression" : name,
             " loses rows if an id has several spellings, such as 3 and '3'. To find them all, run CREATE OR REPLACE "
-            "MATERIALIZED VIEW with SEMANTICS 8 at its end, which needs data format 7"));
+            "MATERIALIZED VIEW with SEMANTICS ",
+            since::joins_compare_as_queries, " at its end"));
     terms[1 - key] = TRY(bind(sides.rows[1 - key], look_up.value));
     terms[key] = by_value(terms[key]);
     // Such keys are stored as text. Without a prefix, '3' would take the place of 3, which it does not equal.
     for (TypedTerm& term : terms)
-        if (is_eighth && are_untyped)
+        if (is_as_in_queries && are_untyped)
             term = raw_term(
                 concat("CASE typeof(", term.sql, ") WHEN 'text' THEN 't' || ", term.sql, " ELSE ", term.sql, " END"));
-    const bool needs_column = key == 0 || (is_eighth && !are_untyped && type != terms[1].type);
+    const bool needs_column = key == 0 || (is_as_in_queries && !are_untyped && type != terms[1].type);
     sides.step.keys.push_back(place(sides.maps[0], terms[0]));
     if (needs_column) {  // the step compares in the type of its right column
         sides.maps[1].terms.push_back(terms[1].term);
@@ -174,7 +177,8 @@ Status RowViewPlanner::add_join(RowRelation& rows, RowRelation right, JoinType t
         join.can_be_alone = {is_outer, type == JoinType::full};
         join.key_parts = {rows.key.size(), right.key.size()};
     }
-    join.counts_passing = expressions_.semantics() >= 7 && join.kind != RowJoin::Kind::look_up && !rest.empty();
+    join.counts_passing =
+        expressions_.semantics() >= since::range_joins && join.kind != RowJoin::Kind::look_up && !rest.empty();
     if (join.counts_passing) TRY(add_ranges(sides, rest, join));
     add_map(right, {}, std::move(sides.maps[1]));
     add_map(rows, {}, std::move(sides.maps[0]));
@@ -221,7 +225,7 @@ Result<std::string> RowViewPlanner::add_exists(RowRelation& rows, RowRelation ri
 Error RowViewPlanner::refuse_joined_events(std::size_t token) const {
     return refuse_events(
         refuse(token, concat("this view cannot join a stream's events",
-                             expressions_.semantics() >= 7
+                             expressions_.semantics() >= since::events_grouped_first
                                  ? " unless it groups the result: write SELECT DISTINCT, or GROUP BY all its columns "
                                    "and add count(*)"
                                  : ": first group them in a subquery",

@@ -1,4 +1,5 @@
 // Joins in views of SEMANTICS 4 and 5. Their state is stored by step number, so these rules must never change.
+#include "base/semantics_rules.h"
 #include "sql/rows/planner.h"
 
 #include <algorithm>
@@ -18,7 +19,7 @@ Status RowViewPlanner::take_key(RowScope& left, RowScope& right, std::optional<i
             const RowColumn& key = right.rows.columns[static_cast<std::size_t>(column)];
             TypedTerm probe = TRY(exact_term(left, value));
             KeyLookUp look_up;
-            if (expressions_.semantics() >= 5) {
+            if (expressions_.semantics() >= since::joins_convert_keys) {
                 look_up = key_look_up(TRY(left.write(value)), probe.type, "=", key.name, key.type);
                 if (stored_type(key.type) == "JSON") look_up_json(look_up, key.name, true);
                 probe = TRY(bind(left.rows, look_up.value));
@@ -42,9 +43,9 @@ Status RowViewPlanner::plan_join(RowScope& scope, const syntax::Select& select, 
         return refuse(at, "a view of changing rows has only JOIN and LEFT JOIN, with ON a.x = b.x");
     Exprs conditions = syntax::conjuncts(table.on);
     // In a view that version 0.3 stored, SEMI or ANTI is an alias.
-    const bool only_filters =
-        table.keeps != syntax::Keeps::pairs && (expressions_.semantics() >= 5 || view_.printed.empty());
-    if (only_filters) TRY(require_fifth(at, "SEMI JOIN or ANTI JOIN"));
+    const bool only_filters = table.keeps != syntax::Keeps::pairs &&
+                              (expressions_.semantics() >= since::filtering_joins || view_.printed.empty());
+    if (only_filters) TRY(require(since::filtering_joins, at, "SEMI JOIN or ANTI JOIN"));
     if (only_filters && table.on == nullptr) return refuse(at, "SEMI JOIN and ANTI JOIN need ON");
     const bool is_left = table.join == syntax::Join::left && !only_filters;
     Exprs bounds = syntax::conjuncts(only_filters ? nullptr : select.where);

@@ -2,6 +2,7 @@
 #include "sql/rows/planner.h"
 
 #include "base/limits.h"
+#include "base/semantics_rules.h"
 #include "sql/rows/untyped_operands.h"
 
 #include <algorithm>
@@ -15,7 +16,7 @@ RowViewPlanner::RowViewPlanner(const CreateView& view, std::vector<Token> tokens
       cursor_(std::move(tokens)),
       find_(find),
       check_(check),
-      expressions_(view.semantics == 0 ? view_semantics : view.semantics, view.printed) {}
+      expressions_(view.semantics == 0 ? semantics_newest : view.semantics, view.printed) {}
 
 Result<RowPlan> RowViewPlanner::plan(const syntax::Query& query) {
     const RowRelation rows = TRY(plan_query(query, {}, {}));
@@ -90,12 +91,14 @@ Result<TypedTerm> RowViewPlanner::bind(const RowRelation& rows, const Placed& te
         return TypedTerm{{column}, rows.columns[static_cast<std::size_t>(column)].type, text.sql};
     BoundExpression bound = TRY(expressions_.bind(text, rows.shape(), role));
     TRY(with_origin(check_(rows.schema(), bound.text.sql), bound.text.places));
-    if (expressions_.semantics() < 8 && with_untyped_columns_hidden(bound.text, rows.shape()).sql != bound.text.sql)
+    if (expressions_.semantics() < since::untyped_operands &&
+        with_untyped_columns_hidden(bound.text, rows.shape()).sql != bound.text.sql)
         plan_.wrong_results.push_back(
             concat("with SEMANTICS ", expressions_.semantics(),
                    ", comparing a REAL with a value that has no declared type, such as a sum of members, gives a wrong "
                    "result. "
-                   "Run CREATE OR REPLACE MATERIALIZED VIEW with SEMANTICS 8 at its end, which needs data format 7"));
+                   "Run CREATE OR REPLACE MATERIALIZED VIEW with SEMANTICS ",
+                   since::untyped_operands, " at its end"));
     return TypedTerm{{-1, bound.text.sql}, bound.type, "(" + bound.text.sql + "\n)"};
 }
 
@@ -118,8 +121,8 @@ TypedTerm RowViewPlanner::by_value(const TypedTerm& term) const {
     return sql == term.sql ? term : TypedTerm{{-1, sql}, term.type, sql};
 }
 
-Status RowViewPlanner::require_fifth(std::size_t token, std::string_view what) const {
-    return expressions_.semantics() >= 5 ? Status() : refuse(token, concat(what, " needs SEMANTICS 5"));
+Status RowViewPlanner::require(int rule, std::size_t token, std::string_view what) const {
+    return expressions_.semantics() >= rule ? Status() : refuse(token, needs_semantics(what, rule));
 }
 
 Result<std::string> RowViewPlanner::condition_of(RowScope& scope, const Exprs& conditions) {
@@ -167,16 +170,6 @@ Result<std::vector<RowSort>> RowViewPlanner::sorts_of(RowScope& scope, const std
         all.push_back({column, sort.is_descending, sort.has_nulls_first.value_or(!sort.is_descending)});
     }
     return all;
-}
-
-Status RowViewPlanner::require_sixth(std::size_t token, std::string_view what) const {
-    if (expressions_.semantics() >= 6) return {};
-    return refuse(token, concat(what, " needs SEMANTICS 6, which new views get from storage format 5 on"));
-}
-
-Status RowViewPlanner::require_seventh(std::size_t token, std::string_view what) const {
-    if (expressions_.semantics() >= 7) return {};
-    return refuse(token, concat(what, " needs SEMANTICS 7, which new views get from storage format 6 on"));
 }
 
 }  // namespace weir::sql

@@ -112,8 +112,8 @@ class RowViewPlanner {
     Result<TypedTerm> exact_term(RowScope& scope, const Expr& expr);
     TypedTerm in_order(const TypedTerm& term) const;
     TypedTerm by_value(const TypedTerm& term) const;
-    // Nodes of format 4 could not read the definition.
-    Status require_fifth(std::size_t token, std::string_view what) const;
+    // Refuses `what` unless the view's SEMANTICS has this rule of base/semantics_rules.h.
+    Status require(int rule, std::size_t token, std::string_view what) const;
     Result<std::string> condition_of(RowScope& scope, const Exprs& conditions);
     static TypedTerm raw_term(const std::string& sql);
     static TypedTerm called(std::string_view function, const TypedTerm& term);
@@ -127,8 +127,6 @@ class RowViewPlanner {
     std::size_t place(Mapping& map, const TypedTerm& term);
     void add_map(RowRelation& rows, const std::string& where, Mapping map);
     Result<std::vector<RowSort>> sorts_of(RowScope& scope, const std::vector<syntax::Sort>& sorts, Mapping& map);
-    Status require_sixth(std::size_t token, std::string_view what) const;
-    Status require_seventh(std::size_t token, std::string_view what) const;
 
     // ---- query.cc
 

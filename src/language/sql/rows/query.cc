@@ -1,4 +1,5 @@
 // A query or subquery of a row view: its WITH, and the clauses that a view cannot have.
+#include "base/semantics_rules.h"
 #include "sql/rows/planner.h"
 
 namespace weir::sql {
@@ -12,13 +13,13 @@ Status RowViewPlanner::check_clauses(const syntax::Query& query) const {
     if (query.is_recursive) return refuse(query.span.first, "a view cannot be RECURSIVE");
     if (select.from.empty()) return refuse(at, "each SELECT of a view needs FROM");
     if (select.from.size() > joins_max + 1) return refuse(at, "a statement has at most 8 joins");
-    if (!select.distinct_on.empty()) TRY(require_seventh(at, "DISTINCT ON in a view"));
+    if (!select.distinct_on.empty()) TRY(require(since::full_select, at, "DISTINCT ON in a view"));
     if (select.groups_by_all || select.has_rollup)
         return refuse(select.groups_by_all ? select.where_end + 2 : select.group_end - 1,
                       "a view cannot have GROUP BY ALL or ROLLUP: list "
                       "the terms or their numbers");
     if (query.offset != nullptr) return refuse(query.offset->token, "a view cannot have OFFSET");
-    if (query.limit == nullptr && !query.order_by.empty() && expressions_.semantics() < 6)
+    if (query.limit == nullptr && !query.order_by.empty() && expressions_.semantics() < since::wider_select)
         return refuse(query.order_by[0].value->span.first - 2,
                       "the rows of a view have no order: add LIMIT to keep the first ones, or sort when you query it");
     return {};

@@ -1,4 +1,5 @@
 // Rollups: row views that group the windows of another view by a bucket, and have a KEEP of their own.
+#include "base/semantics_rules.h"
 #include "record/time.h"
 #include "sql/rows/planner.h"
 #include "syntax/parser.h"
@@ -79,15 +80,16 @@ std::optional<RowRollup> bucket_of_group(const std::vector<RowStep>& steps, cons
 Result<bool> RowViewPlanner::plan_rollup() {
     RowStep* const group = only_group_of(plan_.steps);
     std::optional<RowRollup> rollup =
-        group != nullptr ? bucket_of_group(plan_.steps, *group, expressions_.semantics() >= 7) : std::nullopt;
+        group != nullptr ? bucket_of_group(plan_.steps, *group, expressions_.semantics() >= since::chained_rollups)
+                         : std::nullopt;
     if (view_.keep_ms < 0) return rollup.has_value();
-    TRY(require_sixth(0, "KEEP in a view without a window"));
+    TRY(require(since::rollups, 0, "KEEP in a view without a window"));
     if (group == nullptr)
         return refuse(0,
                       "KEEP needs a window, or a view that only filters and groups one view with TUMBLE or HOP, or one "
                       "rollup: create that view first, and read it in this one");
     const record::Stream& source = *plan_.steps[0].source;
-    if (!source.view->has_windows) TRY(require_seventh(0, "a rollup of a rollup"));
+    if (!source.view->has_windows) TRY(require(since::chained_rollups, 0, "a rollup of a rollup"));
     if (!rollup)
         return refuse(0, concat("with KEEP, one term of GROUP BY must be bucket(), date_trunc() or the date of the ",
                                 source.view->has_windows ? "window_start" : "bucket", " of ", source.name,

@@ -79,10 +79,10 @@ bool RowScope::has_table_of(const syntax::Expr& name) const {
 
 std::vector<const RowColumn*> RowScope::payloads_for(const syntax::Expr& name) const {
     std::vector<const RowColumn*> found;
-    const bool is_qualified = is_eighth && has_table_of(name);
+    const bool is_qualified = finds_all_members && has_table_of(name);
     for (const RowColumn& column : ungrouped ? ungrouped->columns : rows.columns) {
         if (column.name != "payload" || (is_qualified && !same_word(column.table, name.path[0].text))) continue;
-        if (column.source >= 0 || (is_eighth && column.type == "JSON")) found.push_back(&column);
+        if (column.source >= 0 || (finds_all_members && column.type == "JSON")) found.push_back(&column);
     }
     return found;
 }
@@ -152,8 +152,8 @@ Status RowScope::visit(const syntax::Expr& expr, bool sees_aliases, std::vector<
     for (const syntax::Expr* part : parts_of(expr)) {
         Status visited = visit(*part, sees_aliases, edits);
         // A column of grouped events stands for this operand, and must compare as the operand does.
-        if (visited && is_eighth && (expr.is(syntax::Op::equal) || expr.is(syntax::Op::not_equal)) && !ungrouped &&
-            grouped.replaced.contains(&part->bare()) && lacks_affinity(*part) &&
+        if (visited && finds_all_members && (expr.is(syntax::Op::equal) || expr.is(syntax::Op::not_equal)) &&
+            !ungrouped && grouped.replaced.contains(&part->bare()) && lacks_affinity(*part) &&
             is_text_column(*expr.args[part == expr.args[0] ? 1 : 0]))
             edits.back().text = concat("coalesce(", edits.back().text, ", NULL)");
         if (visited) continue;
@@ -177,7 +177,7 @@ Status RowScope::visit_subquery(const syntax::Expr& expr, std::vector<Edit>& edi
 
 Result<bool> RowScope::visit_outer_name(const syntax::Expr& name, std::vector<Edit>& edits) {
     const bool may_be_member =
-        is_eighth && !has_table_of(name) && !cursor_.token(name.span.first).is_one_of({"true", "false"});
+        finds_all_members && !has_table_of(name) && !cursor_.token(name.span.first).is_one_of({"true", "false"});
     for (const RowScope* scope = outer; scope != nullptr; scope = scope->outer) {
         const bool is_member = may_be_member && !scope->payloads_for(name).empty() &&
                                (scope->has_table_of(name) || payloads_for(name).empty());

@@ -84,9 +84,9 @@ class RowScope {
 
     RowRelation rows;
     GroupedEvents grouped;
-    bool has_item_aliases = false;  // from SEMANTICS 7 on, an item can read the alias of an earlier one
-    // SEMANTICS 8 or later, which also finds the members of several streams, of subqueries and of the outer query.
-    bool is_eighth = false;
+    bool has_item_aliases = false;  // an item can read the alias of an earlier one
+    // It also finds the members of several streams, of subqueries and of the outer query.
+    bool finds_all_members = false;
     // After GROUP BY: the columns before it. Expressions can then only read `computed`.
     std::optional<RowRelation> ungrouped;
     std::vector<std::pair<std::string, std::string>> computed;  // by key_of(): the id of the column that holds it

@@ -1,6 +1,7 @@
 // One SELECT of a row view: the order of its clauses, and its columns.
 #include "base/limits.h"
 #include "base/number_text.h"
+#include "base/semantics_rules.h"
 #include "sql/parse/parsers.h"
 #include "sql/rows/planner.h"
 
@@ -59,7 +60,7 @@ Result<TypedTerm> RowViewPlanner::result_term(RowScope& scope, const Expr& term,
     const bool has_star = std::ranges::count(scope.select().items, nullptr, &syntax::Item::value) > 0;
     const std::size_t number = term.kind == syntax::Kind::number ? number_from<std::size_t>(term.text).value_or(0) : 0;
     if (!has_star || number < 1 || number > width) return exact_term(scope, *TRY(scope.item_or(term, false)));
-    TRY(require_seventh(term.token, "the number of a column after SELECT *"));
+    TRY(require(since::full_select, term.token, "the number of a column after SELECT *"));
     const RowTerm& item = map.terms[number - 1];
     return TypedTerm{item, map.columns[number - 1].type,
                      item.column < 0 ? concat("(", item.sql, "\n)")
@@ -82,7 +83,8 @@ Status RowViewPlanner::plan_result(RowScope& scope, const syntax::Query& query, 
     const bool is_sorted = query.limit != nullptr || !select.distinct_on.empty();
     for (const syntax::Sort& sort : query.order_by) {
         if (!is_sorted) {
-            const bool is_counted = sort.value->kind == syntax::Kind::number && expressions_.semantics() >= 7;
+            const bool is_counted =
+                sort.value->kind == syntax::Kind::number && expressions_.semantics() >= since::full_select;
             if (is_counted) TRY(result_term(scope, *sort.value, map, items));  // both only for their errors
             if (!is_counted) TRY(scope.write(*TRY(scope.item_or(*sort.value, false))));
             plan_.warnings.emplace_back(WarningCode::flow_behavior, std::string(ignored_order_warning));
@@ -128,7 +130,7 @@ Result<std::string> RowViewPlanner::plan_where(RowScope& scope, const Exprs& con
 
 Result<std::string> RowViewPlanner::plan_having(RowScope& scope, const Expr* having) {
     if (!reads_clock(having)) return condition_of(scope, {having});
-    TRY(require_seventh(having->span.first, "the clock in HAVING"));
+    TRY(require(since::clock_in_groups, having->span.first, "the clock in HAVING"));
     return plan_where(scope, syntax::conjuncts(having));
 }
 
@@ -144,7 +146,8 @@ Result<RowRelation> RowViewPlanner::plan_select(const syntax::Query& query, cons
         results.push_back(sort.value);
     std::erase(results, nullptr);
     for (const syntax::Window* named : select.windows)
-        if (expressions_.semantics() >= 6) std::ranges::copy(parts_of(*named), std::back_inserter(results));
+        if (expressions_.semantics() >= since::window_functions)
+            std::ranges::copy(parts_of(*named), std::back_inserter(results));
     Exprs windowed;
     for (const Expr* result : results) {
         TRY(find_aggregates(*result, calls));

@@ -1,5 +1,6 @@
 // One entry of FROM in a row view: a table, a view, a stream, a window or a subquery.
 #include "base/reason.h"
+#include "base/semantics_rules.h"
 #include "record/time.h"
 #include "sql/parse/parsers.h"
 #include "sql/rows/planner.h"
@@ -29,18 +30,18 @@ Result<ViewWindow> RowViewPlanner::window_of(const syntax::Table& table, std::st
     TRY(parse_source(cursor, windowed));
     if (!windowed.window.time_column.empty() || cursor_.token(table.span.first).is_word("TABLE") ||
         cursor_.token(table.span.first + 2).is_word("TABLE"))
-        TRY(require_sixth(table.span.first, "this spelling of a window"));
+        TRY(require(since::wider_select, table.span.first, "this spelling of a window"));
     const auto is_new_spelling = [](const Expr* argument) {
         return argument->path.size() == 2 ||
                (argument->kind == syntax::Kind::string && !record::parse_duration_ms(argument->text));
     };
     if (!windowed.window.in_months && std::ranges::any_of(table.args, is_new_spelling))
-        TRY(require_seventh(table.span.first, "this spelling of a window"));
+        TRY(require(since::windows_over_rows, table.span.first, "this spelling of a window"));
     if (windowed.window.in_months)
         return refuse(table.span.first,
                       "here a window is TUMBLE(stream, size) or HOP(stream, size, slide), without "
                       "months: GROUP BY date_trunc('month', ts) instead");
-    settle(windowed, view_semantics);
+    settle(windowed, semantics_newest);
     name = windowed.stream;
     return windowed.window;
 }
@@ -60,7 +61,7 @@ std::vector<std::uint32_t> RowViewPlanner::numbers_of(const record::Stream& sour
 Status RowViewPlanner::add_windows(RowRelation& rows, const ViewWindow& window, const std::string& name,
                                    std::size_t token) {
     using types::Type;
-    TRY(require_seventh(token, "a window over a table or a view"));
+    TRY(require(since::windows_over_rows, token, "a window over a table or a view"));
     if (window.time_column.empty())
         return refuse(
             token, concat(name, " has no event time, so its window must name a column: TUMBLE(", quoted_if_needed(name),
@@ -117,8 +118,9 @@ Result<RowRelation> RowViewPlanner::plan_source(const syntax::Table& table, std:
         }
         RowColumn& column = rows.columns.emplace_back(
             new_column(shape.columns[c].first, source.view ? source.view->types[c] : shape.columns[c].second));
-        if (expressions_.semantics() < 5 && old_decimal_named(column.type)) column.type = "REAL";
-        if (expressions_.semantics() < 9 && is_days_type(column.type)) column.type = shown_type(column.type);
+        if (expressions_.semantics() < since::exact_types && old_decimal_named(column.type)) column.type = "REAL";
+        if (expressions_.semantics() < since::lasting_days && is_days_type(column.type))
+            column.type = shown_type(column.type);
         column.source = static_cast<int>(rows.step);
         column.is_hidden = c >= source.schema.first_record_column;
         column.source_column = rows.columns.size() - 1;
@@ -147,8 +149,9 @@ Result<RowRelation> RowViewPlanner::plan_table(const syntax::Table& table, const
     using Form = syntax::Table::Form;
     if (table.form == Form::group) return refuse(table.span.first, "write the joins of a view without parentheses");
     std::string name = table.name;
-    const ViewWindow window =
-        table.form == Form::function && expressions_.semantics() >= 7 ? TRY(window_of(table, name)) : ViewWindow();
+    const ViewWindow window = table.form == Form::function && expressions_.semantics() >= since::windows_over_rows
+                                  ? TRY(window_of(table, name))
+                                  : ViewWindow();
     const bool has_window = window.kind != WindowKind::none;
     const auto named = std::find_if(with.rbegin(), with.rend(), [&](const syntax::CommonTable* one) {
         return (table.form == Form::name || has_window) && same_word(one->name, name);

@@ -1,6 +1,7 @@
 // Subqueries in the expressions of a row view. Each is planned without the conditions that read the outer query, and
 // then joined to the outer rows by those conditions. That adds one column, which has the subquery's value.
 #include "base/number_text.h"
+#include "base/semantics_rules.h"
 #include "sql/parse/view_aggregates.h"
 #include "sql/rows/planner.h"
 
@@ -42,9 +43,9 @@ bool is_compared_as_text(const syntax::Expr& written, const TypedTerm& number, c
 RowScope RowViewPlanner::new_scope(const syntax::Select& select, const WithNames& with) {
     RowScope scope(cursor_, view_.query.sql, select, plan_.steps);
     scope.outer = enclosing_;
-    scope.has_item_aliases = expressions_.semantics() >= 7;
-    scope.is_eighth = expressions_.semantics() >= 8;
-    if (expressions_.semantics() < 6) return scope;
+    scope.has_item_aliases = expressions_.semantics() >= since::item_aliases;
+    scope.finds_all_members = expressions_.semantics() >= since::members_as_in_queries;
+    if (expressions_.semantics() < since::planned_joins) return scope;
     scope.on_subquery = [this, &with](RowScope& outer, const Expr& expr) {
         return plan_subquery(outer, expr, with, {&outer.rows});
     };
@@ -106,7 +107,7 @@ Status RowViewPlanner::take_correlation(RowScope& scope, const syntax::Query& qu
         if (side) {
             Placed &value = condition.sides[*side].text, &outer_value = condition.sides[1 - *side].text;
             TypedTerm inner = TRY(bind(rows, value));
-            if (expressions_.semantics() >= 8) {
+            if (expressions_.semantics() >= since::joins_compare_as_queries) {
                 const TypedTerm other = TRY(bind(scope.outer->rows, outer_value));
                 const Exprs& written = condition.expr->args;
                 if (is_compared_as_text(*written[1 - *side], other, inner))

@@ -1,4 +1,5 @@
 // UNION and UNION ALL in a row view.
+#include "base/semantics_rules.h"
 #include "record/exact_number.h"
 #include "record/subtypes.h"
 #include "sql/rows/planner.h"
@@ -73,10 +74,10 @@ Result<bool> RowViewPlanner::check_compounds(const syntax::Query& query) const {
         if (select->compound == Compound::intersect || select->compound == Compound::except)
             return refuse(at, "a view has no INTERSECT or EXCEPT: use SELECT DISTINCT with EXISTS or NOT EXISTS");
         if (select->compound == Compound::union_all) {
-            TRY(require_sixth(at, "UNION ALL in a view"));
+            TRY(require(since::wider_select, at, "UNION ALL in a view"));
             continue;
         }
-        TRY(require_seventh(at, "UNION without ALL in a view"));
+        TRY(require(since::full_select, at, "UNION without ALL in a view"));
         if (!is_distinct)
             return refuse(at, "before UNION ALL, put a UNION into a subquery: SELECT * FROM (... UNION ...) UNION ALL");
     }

@@ -1,6 +1,7 @@
 // The window functions of a row view. Those with the same PARTITION BY and ORDER BY become one step `over`.
 #include "base/ascii.h"
 #include "base/number_text.h"
+#include "base/semantics_rules.h"
 #include "sql/parse/view_aggregates.h"
 #include "sql/rows/planner.h"
 #include "types/functions.h"
@@ -104,7 +105,7 @@ Status RowViewPlanner::plan_distances(RowScope& scope, const Expr& call, const s
                                       RowWindowCall& made) {
     using types::Type;
     if (!made.has_peers || std::ranges::none_of(window.bounds, &syntax::Window::Bound::distance)) return {};
-    TRY(require_seventh(call.token, "RANGE with a distance"));
+    TRY(require(since::all_frames, call.token, "RANGE with a distance"));
     if (window.order_by.size() != 1)
         return cursor_.error(call.token, "RANGE with a distance needs ORDER BY with exactly one expression");
     const Expr& sorted = *window.order_by[0].value;
@@ -237,9 +238,11 @@ Status RowViewPlanner::plan_windows(RowScope& scope, const syntax::Select& selec
     for (const Expr* call : distinct)
         left.push_back({call, TRY(whole_window(select, *call))});
     if (const RankBound bound = is_one_number ? rank_bound(select, *distinct[0], outer) : RankBound();
-        bound.count != INT64_MAX && (distinct[0]->over->base.empty() || expressions_.semantics() >= 6))
+        bound.count != INT64_MAX &&
+        (distinct[0]->over->base.empty() || expressions_.semantics() >= since::window_functions))
         return plan_rank(scope, left[0], bound, where);
-    TRY(require_sixth(distinct[0]->token, "a window function other than one row_number() with a bound"));
+    TRY(require(since::window_functions, distinct[0]->token,
+                "a window function other than one row_number() with a bound"));
     while (!left.empty()) {
         if (plan_.steps.size() > row_steps_max)
             return refuse(left[0].call->token, "a view has at most 100 steps, and each different OVER adds some");

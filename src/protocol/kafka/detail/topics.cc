@@ -45,7 +45,7 @@ Status check_companion_names(const Call& call, std::string_view name) {
 
 Status create_stream_of(const Call& call, const NewTopic& topic) {
     catalog::Catalog& names = call.broker.parts.catalog;
-    const auto configs = sql::with_explicit_defaults(topic.configs, record::Schema(), names.snapshot()->format);
+    const auto configs = sql::with_explicit_defaults(topic.configs, record::Schema());
     auto create =
         TRY(topic_statement<sql::CreateStream>(call, sql::create_topic_sql(topic.name, topic.partitions, configs)));
     TRY(sql::settle_stream(create, nullptr, names.snapshot()->format));
@@ -143,7 +143,7 @@ Refusal alter_topic(const Call& call, std::string_view name, std::span<const sql
     if (Refusal wrong = check_topic_configs(changes); wrong.code != Code::none) return wrong;
     const record::StreamPtr stream = call.names()->stream(name);
     if (!stream) return refusal_of(Code::unknown_topic_or_partition);
-    const auto all = sql::with_explicit_defaults(changes, stream->schema, call.broker.parts.catalog.snapshot()->format);
+    const auto all = sql::with_explicit_defaults(changes, stream->schema);
     return config_refusal(alter_stream_of(call, sql::alter_topic_sql(name, all), only_checks));
 }
 

@@ -83,9 +83,9 @@ struct Admission::StreamState {
     std::uint64_t duplicate = 0, refused = 0, bad_times = 0;  // since the last entry that told
     std::uint32_t version = UINT32_MAX;                       // the oldest one that what is pending was validated under
     LogIndex bucket_begun;                                    // the entry for which the index knows the bucket
-    record::ReaderVersion reader = record::ReaderVersion::second;  // of what is pending: a batch names only one
-    std::uint8_t follows = 0;                                      // record::Record::follows of the next event
-    bool uses_lz4 = false;                                         // see StreamAdmission
+    record::ReaderVersion reader = record::ReaderVersion::converting;  // of what is pending: a batch names only one
+    std::uint8_t follows = 0;                                          // record::Record::follows of the next event
+    bool uses_lz4 = false;                                             // see StreamAdmission
     bool touched = false;
     bool batch_partition_chosen = false;  // in the pending entry
     std::int64_t oldest_append_ms = INT64_MAX, oldest_bucket = INT64_MAX;

@@ -46,7 +46,7 @@ Result<ObjectId> create_answer_stream(const Parts& parts, const record::Stream& 
                schema.trusts_clocks ? "" : " CLOCKS UNTRUSTED", ") PARTITIONS ", schema.partitions, " RETAIN ",
                input.retain_ms == record::retain_forever_ms ? "FOREVER" : record::format_duration(input.retain_ms));
     const Format format = parts.catalog.snapshot()->format;
-    TRY(sql::check_new_name(name, format));
+    TRY(sql::check_name(name));
     auto create = std::get<sql::CreateStream>(TRY(sql::parse(text)));
     create.sent.text = text;
     create.retain_bytes = input.retain_bytes;

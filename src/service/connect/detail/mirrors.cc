@@ -47,12 +47,11 @@ Result<sql::CreateStream> mirror_statement(const Parts& parts, const sql::Change
     const std::string text =
         concat("CREATE TABLE IF NOT EXISTS ", sql::quoted_name(table.relation), ' ', table.columns);
     const Format format = parts.catalog.snapshot()->format;
-    if (const Status named = sql::check_new_name(table.relation, format);
-        !named && named.error().code == Errc::invalid_argument && !said.tables.empty())
+    if (const Status named = sql::check_name(table.relation); !named && !said.tables.empty())
         return make_error(Errc::invalid_argument, named.error().detail,
                           ". Give it a source of its own: ", "CREATE SOURCE name FROM ",
                           sql::quoted_if_needed(said.connection), '(', sql::quote_string(table.target), ") INTO name");
-    TRY(sql::check_new_name(table.relation, format));
+    TRY(sql::check_name(table.relation));
     Result<sql::Statement> parsed = sql::parse(text);
     auto* const create = parsed ? std::get_if<sql::CreateStream>(&parsed.value()) : nullptr;
     if (create == nullptr)

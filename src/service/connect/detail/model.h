@@ -92,7 +92,7 @@ struct Definition {
     bool replaces_files = false;         // and keeps an Iceberg table equal to it
     std::vector<std::string> columns;    // of the relation, at CREATE
     std::vector<std::uint32_t> numbers;  // of those, from format 5 on; 0: the sink now reads another relation
-    Format created_in = Format::v3;      // the data format that was in force then
+    Format created_in = since::sinks;    // the data format that was in force then
     std::string slot;                    // of a PostgreSQL source: the name of its replication slot and publication
     bool shares_slot = false;            // later sources may use that slot too
     bool mirrors_topics = false;         // it is a source of Kafka without INTO
@@ -359,7 +359,7 @@ struct Progress {
     // The names that the sink has for a stream's or table's columns, by their numbers (worker/sinks/sink_columns.h),
     // and the format that was in force when it noted them.
     std::map<std::uint32_t, std::string> column_names;
-    Format named_in = Format::v2;
+    Format named_in = format_oldest;
     // Of a stream's sink (worker/sinks/missing_events.h).
     std::vector<adapters::EventPlace> batch_ends;  // the events that it looks for next
     std::int64_t other_rows = INT64_MIN;           // the table's rows less position.written, if they were counted

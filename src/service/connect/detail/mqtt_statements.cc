@@ -72,7 +72,7 @@ Result<std::vector<std::string>> prepare_mqtt_source(const Parts& parts, Definit
     const auto present = parts.catalog.snapshot();
     if (const auto* stream = present->streams.find(source.said.relation))
         return warnings_of_mqtt_stream(*stream->value, filter);
-    TRY(sql::check_new_name(source.said.relation, present->format));
+    TRY(sql::check_name(source.said.relation));
     const std::string text = filter.stream_statement(source.said.relation);
     auto create = TRY(sql::parse_as<sql::CreateStream>(text));
     create.sent.text = text;

@@ -50,7 +50,7 @@ Result<bool> has_had_records(const Parts& parts, const record::Stream& stream) {
 // Checks that a topic can get a new stream, or the empty one that has its name.
 Status check_new_topic(const Parts& parts, const Definition& source, const MirroredTopic& topic) {
     const auto present = parts.catalog.snapshot();
-    TRY(sql::check_new_name(topic.name, present->format));
+    TRY(sql::check_name(topic.name));
     if (topic.partitions > limits::partitions_max)
         return make_error(Errc::too_large, "it has ", topic.partitions, " partitions, and a stream has at most ",
                           limits::partitions_max);

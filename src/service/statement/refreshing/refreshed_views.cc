@@ -1,6 +1,7 @@
 #include "statement/refreshing/refreshed_views.h"
 
 #include "base/crc32c.h"
+#include "base/semantics_rules.h"
 #include "binder/exact_types.h"
 #include "binder/staging_columns.h"
 #include "binder/tokens.h"
@@ -23,10 +24,6 @@
 namespace weir::statement {
 namespace {
 
-// The SEMANTICS that a refreshed view is stored with. Its query always runs by the newest rules, so a higher number
-// would only keep older versions from reading the definition.
-constexpr int refreshed_semantics = 8;
-
 // Makes the stored definition of a view as it was sent.
 class RefreshedDefinition {
   public:
@@ -39,7 +36,7 @@ class RefreshedDefinition {
         request_.timeout_ms = limits::sql_timeout_ms_default;
         request_.worst_health.reset();
         view_.printed.clear();
-        view_.semantics = refreshed_semantics;
+        view_.semantics = semantics_of_refreshed_view;
     }
 
     Result<sql::CreateView> make() {

@@ -77,16 +77,16 @@ std::shared_ptr<const T> compiled_argument(sqlite3_context* context, sqlite3_val
 }
 
 // In the place of SQLite's, on a connection that runs nothing.
-Status register_text_functions(sqlite3* db, Semantics semantics);
+Status register_text_functions(sqlite3* db, int semantics);
 Status register_json_functions(sqlite3* db);
 // All scalar ones, in the place of the older ones with the same names.
-Status register_third_semantics(sqlite3* db, ValueWarnings* warnings, bool bad_time_is_null);
-// What SEMANTICS 4 adds to them, but for mathematics.
-Status register_fourth_semantics(sqlite3* db, ValueWarnings* warnings);
-Status register_fifth_semantics(sqlite3* db, ValueWarnings* warnings);
-Status register_microsecond_functions(sqlite3* db, ValueWarnings* warnings, bool bad_time_is_null);  // of SEMANTICS 5
-Status register_time_of_day_functions(sqlite3* db, ValueWarnings* warnings);                         // of SEMANTICS 7
-Status register_web_functions(sqlite3* db);                                                          // of SEMANTICS 7
+Status register_common_functions(sqlite3* db, ValueWarnings* warnings, bool bad_time_is_null);
+// What since::query_functions adds to them, except for mathematics.
+Status register_query_functions(sqlite3* db, ValueWarnings* warnings);
+Status register_exact_functions(sqlite3* db, ValueWarnings* warnings);
+Status register_microsecond_functions(sqlite3* db, ValueWarnings* warnings, bool bad_time_is_null);
+Status register_time_of_day_functions(sqlite3* db, ValueWarnings* warnings);
+Status register_web_functions(sqlite3* db);
 Status register_query_zone_functions(sqlite3* db);
 Status register_byte_functions(sqlite3* db);
 Status register_canonical_forms(sqlite3* db, ValueWarnings* warnings);
@@ -106,7 +106,7 @@ Status register_time_functions(sqlite3* db, ValueWarnings* warnings, bool bad_ti
 Status register_value_functions(sqlite3* db, ValueWarnings* warnings);
 Status register_string_functions(sqlite3* db);
 Status register_regex_functions(sqlite3* db);
-Status register_search_functions(sqlite3* db);                               // of SEMANTICS 8
+Status register_search_functions(sqlite3* db);
 Status register_text_search(sqlite3* db);                                    // a part of those
 Status register_aggregate_functions(sqlite3* db, AggregateContext* shared);  // for queries
 

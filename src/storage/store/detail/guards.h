@@ -14,6 +14,7 @@
 #pragma once
 
 #include "base/result.h"
+#include "base/semantics_rules.h"
 #include "record/schema.h"
 #include "store/detail/sqlite.h"
 #include "store/expression.h"
@@ -75,6 +76,6 @@ struct KnownFunction {
 const KnownFunction* known_function(std::string_view name);
 
 // Why an expression may not call `name`, for people; empty: it may.
-std::string why_refused(std::string_view name, Use use, Semantics semantics = present_semantics);
+std::string why_refused(std::string_view name, Use use, int semantics = since::common_functions);
 
 }  // namespace weir::store::detail
