@@ -264,6 +264,37 @@ def check_tokenizers():
         fail("tests/tidy/tidy.py", f"TOKENIZERS lists {name}, which calls no tokenizer: remove it")
 
 
+# A numbered version in code: its pattern, the files below src/ that may have it, and what other code does instead.
+SEMANTICS_VALUE = r"\w*semantics_?(?:\(\))?"
+NUMBERED_RULES = [
+    (r"\bFormat::v\d+|\b(?:has|is|in|needs|before)_format_?\d+",
+     {"platform/base/format.h", "platform/base/format_rules.h", "platform/base/semantics_rules.h"},
+     "name the rule in base/format_rules.h"),
+    (rf"\b{SEMANTICS_VALUE}\s*(?:[<>]=?|[=!]?=|,)\s*[1-9]\d*\b"
+     rf"|\b[1-9]\d*\s*(?:[<>]=?|[=!]=)\s*[\w.>-]*{SEMANTICS_VALUE}"
+     r"|\bsemantics\([1-9]\d*\)",
+     {"platform/base/semantics_rules.h"}, "name the rule in base/semantics_rules.h"),
+    (r"\bFlows::since_\d+", {"language/types/functions.h", "language/types/function_rows.cc"},
+     "ask types::is_allowed()"),
+    (r"(?:[<>]=?|[=!]=)\s*(?:record::)?ReaderVersion::\w+", {"formats/record/reader_version.h"},
+     "ask a function of record/reader_version.h"),
+]
+
+
+def check_named_rules():
+    """A number does not say what differs, and the same number means another rule on each scale."""
+    for path in glob.glob(os.path.join(SRC, "**", "*.[ch]*"), recursive=True):
+        name = os.path.relpath(path, SRC)
+        text = read(path) if name.endswith((".h", ".cc")) else ""
+        if not re.search(r"Format::v|_format_?\d|semantics|Flows::|ReaderVersion", text):
+            continue
+        code = strip_comments_and_strings(text)
+        for pattern, owners, instead in NUMBERED_RULES:
+            for match in re.finditer(pattern, code) if name not in owners else []:
+                fail(f"src/{name}:{code.count(chr(10), 0, match.start()) + 1}",
+                     f"'{match.group(0)}' has a number: {instead}")
+
+
 # The files that may search the text of an error, and whose text it is. SQLite's messages go into the table of
 # store/sqlite_reasons.cc.
 ERROR_TEXT_READERS = {
@@ -464,7 +495,7 @@ def main():
     checks = 1
     failed = int(bool(failures))
     for check in (lambda: check_sources(cmake), lambda: check_files(cmake), lambda: check_map(cmake),
-                  check_tokenizers, check_neutral_mirrors,
+                  check_tokenizers, check_named_rules, check_neutral_mirrors,
                   lambda: check_imported_tests(ROOT, walk, fail),
                   lambda: check_applier_members(fail),
                   lambda: check_lost_tests(ROOT, fail),
