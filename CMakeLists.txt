@@ -31,7 +31,7 @@ find_package(Threads REQUIRED)
 find_package(PkgConfig REQUIRED)
 
 # One interface target a third-party library; a room names the ones it owns in LIBS.
-foreach(lib IN ITEMS libuv sqlite3 re2 protobuf lmdb simdjson libzstd liblz4 zlib snappy libxxhash cpp-httplib raft libcrypto libssl libedit hiredis mpfr libmd expat minizip)
+foreach(lib IN ITEMS libuv sqlite3 re2 protobuf lmdb simdjson libzstd liblz4 zlib snappy libxxhash raft libcrypto libssl libedit hiredis mpfr libmd expat minizip)
   string(TOUPPER ${lib} up)
   string(REPLACE "-" "_" up ${up})
   pkg_check_modules(${up} REQUIRED IMPORTED_TARGET ${lib})
@@ -50,7 +50,7 @@ target_link_libraries(ext_json INTERFACE nlohmann_json::nlohmann_json)
 pkg_check_modules(TOMLPLUSPLUS REQUIRED tomlplusplus)
 add_library(ext_tomlplusplus INTERFACE)
 target_compile_definitions(ext_tomlplusplus INTERFACE TOML_HEADER_ONLY=1 TOML_EXCEPTIONS=0)
-# Only their headers: a connector's process loads the one that it needs (adapters/detail/client_library.h).
+# Only their headers: a connector's process loads the one that it needs (os/client_library.h).
 pkg_check_modules(CLIENTS REQUIRED libpq libmariadb libmongoc-1.0 libmosquitto rdkafka)
 add_library(ext_clients INTERFACE)
 target_include_directories(ext_clients SYSTEM INTERFACE ${CLIENTS_INCLUDE_DIRS})

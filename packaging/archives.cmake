@@ -1,7 +1,7 @@
 # Included when WEIR_LIBRARY_SOURCES is set: every library is linked as an archive, so that `weir` needs glibc, libgcc and
 # OpenSSL alone, and `weir_static` needs nothing at all. Both programs are linked from the same objects.
 #
-# Debian has no archives of cpp-httplib, prometheus-cpp and simdjson. They are compiled here from Debian's source
+# Debian has no archives of prometheus-cpp and simdjson. They are compiled here from Debian's source
 # packages, which packaging/build.sh unpacks into WEIR_LIBRARY_SOURCES/NAME.
 
 # archive(NAME SOURCES...): a library of others, compiled as they would compile it.
@@ -15,8 +15,6 @@ set(sources ${WEIR_LIBRARY_SOURCES})
 archive(simdjson ${sources}/simdjson/src/simdjson.cpp)
 target_include_directories(archive_simdjson PRIVATE ${sources}/simdjson/include ${sources}/simdjson/src)
 target_compile_options(archive_simdjson PRIVATE ${SIMDJSON_CFLAGS_OTHER})
-archive(httplib ${sources}/cpp-httplib/out/httplib.cc)
-target_compile_options(archive_httplib PRIVATE ${CPP_HTTPLIB_CFLAGS_OTHER})
 file(GLOB prometheus_sources CONFIGURE_DEPENDS ${sources}/prometheus-cpp/core/src/*.cc ${sources}/prometheus-cpp/core/src/detail/*.cc)
 archive(prometheus ${prometheus_sources})
 target_include_directories(archive_prometheus PRIVATE ${sources}/prometheus-cpp/core/src)
@@ -41,7 +39,6 @@ link_archives(LIBLZ4 -l:liblz4.a)
 link_archives(ZLIB -l:libz.a)
 link_archives(SNAPPY -l:libsnappy.a)
 link_archives(LIBXXHASH -l:libxxhash.a)
-link_archives(CPP_HTTPLIB archive_httplib -lssl -lcrypto -l:libbrotlienc.a -l:libbrotlidec.a -l:libbrotlicommon.a -l:libz.a)
 link_archives(RAFT -l:libraft.a)
 link_archives(LIBCRYPTO -lcrypto)
 link_archives(LIBSSL -lssl -lcrypto)

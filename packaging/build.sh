@@ -125,7 +125,7 @@ libraries=$PWD/$build/libraries
 source_of() { dpkg-query --admindir="$root/var/lib/dpkg" -W -f '${source:Package}=${source:Version}' "$1"; }
 
 # Debian has no static archives of these, or none that can be linked. Their sources must be of the version whose headers are installed.
-declare -A headers=([cpp-httplib]=libcpp-httplib-dev [prometheus-cpp]=prometheus-cpp-dev [simdjson]=libsimdjson-dev
+declare -A headers=([prometheus-cpp]=prometheus-cpp-dev [simdjson]=libsimdjson-dev
   [postgresql]=libpq-dev [mongo-c-driver]=libmongoc-dev [librdkafka]=librdkafka-dev [curl]=libcurl4-openssl-dev
   [mariadb]=libmariadb-dev [mosquitto]=libmosquitto-dev)
 wanted=()
@@ -138,7 +138,6 @@ if [ "$(cat "$libraries/versions" 2>/dev/null)" != "${wanted[*]}" ]; then
   rm -rf "$libraries"
   mkdir -p "$libraries"
   for name in "${!headers[@]}"; do mv "$work/deb-src/$name"-*/ "$libraries/$name"; done
-  (cd "$libraries/cpp-httplib" && quietly python3 ./split.py)
   CCACHE_BASEDIR=$PWD CCACHE_NOHASHDIR=1 quietly packaging/client-libraries.sh "$libraries" "$jobs"
   echo "${wanted[*]}" >"$libraries/versions"
 fi
@@ -156,7 +155,7 @@ export SOURCE_DATE_EPOCH
 third_party() {
   local package file
   for package in libc6-dev "libstdc++-$(g++ -dumpversion)-dev" libssl-dev libuv1-dev libsqlite3-dev liblmdb-dev libsimdjson-dev \
-    libzstd-dev liblz4-dev zlib1g-dev libsnappy-dev libxxhash-dev libcpp-httplib-dev libbrotli-dev libraft-dev \
+    libzstd-dev liblz4-dev zlib1g-dev libsnappy-dev libxxhash-dev libraft-dev \
     libre2-dev libprotobuf-dev libedit-dev libbsd-dev libmd-dev libncurses-dev prometheus-cpp-dev \
     nlohmann-json3-dev libtomlplusplus-dev libcli11-dev libboost-dev \
     libmariadb-dev libmosquitto-dev \

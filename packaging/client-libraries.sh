@@ -24,7 +24,7 @@ flags="-w -fPIE -fstack-protector-strong"
   cp src/interfaces/libpq/libpq.a src/common/libpgcommon_shlib.a src/port/libpgport_shlib.a ../clients/
 )
 
-# These are not optimised: that halves the time to compile them, and a connector mostly waits for its server.
+# Most of these are not optimised: that halves the time to compile them, and a connector mostly waits for its server.
 build_with_cmake() {
   local name=$1 target=$2
   shift 2
@@ -36,10 +36,10 @@ build_with_cmake mongo-c-driver mongoc_static -DBUILD_VERSION="$(pkg-config --mo
   -DENABLE_{SASL,ICU,SNAPPY,ZSTD,CLIENT_SIDE_ENCRYPTION,MONGODB_AWS_AUTH,SHM_COUNTERS,AUTOMATIC_INIT_AND_CLEANUP,TESTS,EXAMPLES,UNINSTALL}=OFF
 cp mongo-c-driver/out/src/libmongoc/libmongoc-static-1.0.a mongo-c-driver/out/src/libbson/libbson-static-1.0.a clients/
 
-# Only SMTP is used. HTTP stays in because Debian 12's limit on the size of replies (CVE-2023-38039) is in its code, and
-# proxies stay in because CURLOPT_PROXY fails without them. The portable program runs on any Linux, so curl gets no paths of
-# certificates, and falls back on OpenSSL's.
-build_with_cmake curl lib/libcurl.a -DBUILD_{SHARED_LIBS,CURL_EXE,TESTING}=OFF -DCURL_USE_OPENSSL=ON -DCURL_CA_{BUNDLE,PATH}=none -DCURL_CA_FALLBACK=ON \
+# Only HTTP and SMTP are used. This one is optimised, because a webhook can get a request for each event. The portable program
+# runs on any Linux, so curl gets no paths of certificates, and falls back on OpenSSL's.
+build_with_cmake curl lib/libcurl.a -DCMAKE_C_FLAGS="$flags -O2" \
+  -DBUILD_{SHARED_LIBS,CURL_EXE,TESTING}=OFF -DCURL_USE_OPENSSL=ON -DCURL_CA_{BUNDLE,PATH}=none -DCURL_CA_FALLBACK=ON \
   -DCURL_DISABLE_{DICT,FILE,FTP,GOPHER,IMAP,LDAP,LDAPS,MQTT,POP3,RTSP,SMB,TELNET,TFTP}=ON \
   -DCURL_DISABLE_{ALTSVC,COOKIES,DOH,HSTS,NETRC,NTLM}=ON -DCURL_{ZLIB,BROTLI,ZSTD,USE_LIBPSL,USE_LIBSSH2}=OFF \
   -DUSE_{LIBIDN2,LIBRTMP,NGHTTP2}=OFF -DENABLE_MANUAL=OFF

@@ -6,7 +6,7 @@
 set -euo pipefail
 
 build_packages=(g++ cmake ninja-build ccache pkg-config libuv1-dev liblmdb-dev libsqlite3-dev libre2-dev nlohmann-json3-dev
-  libcpp-httplib-dev prometheus-cpp-dev libboost-dev libsimdjson-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libxxhash-dev
+  prometheus-cpp-dev libboost-dev libsimdjson-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libxxhash-dev
   libcli11-dev libssl-dev libtomlplusplus-dev libedit-dev libpq-dev libmongoc-dev libhiredis-dev librdkafka-dev
   libmariadb-dev libmosquitto-dev libcurl4-openssl-dev libprotobuf-dev libprotoc-dev libmpfr-dev libmd-dev libexpat1-dev libminizip-dev ca-certificates)
 backports_packages=(libraft-dev)
@@ -14,7 +14,8 @@ run_packages=(curl jq)
 # For the plain `tests/run.sh`.
 basic_test_packages=(python3 python3-pytest python3-pytest-xdist python3-pytest-forked procps strace zsh git openssl kcat
   python3-confluent-kafka python3-psycopg postgresql-client python3-avro python3-aiosmtpd)
-test_packages=(libhttp-parser-dev flake8 mypy shellcheck golang-go chromium-headless-shell)
+# The last release, which some tests build, needs cpp-httplib.
+test_packages=(libcpp-httplib-dev libhttp-parser-dev flake8 mypy shellcheck golang-go chromium-headless-shell)
 # For `tests/run.sh --deep`. Its findings and its layout belong to this version of clang, which only Debian 12 has.
 clang_packages=(clang-14 lld-14 clang-format-14 clang-tidy-14 libclang-rt-14-dev)
 # Servers that some tests run next to Weirhouse. Debian also starts them as services, so they are only installed on request.

@@ -3,7 +3,7 @@
 #include "base/number_text.h"
 #include "base/text.h"
 #include "connection/connection.h"
-#include "connection/proxy.h"
+#include "connection/environment.h"
 #include "connection/webhook.h"
 #include "os/address.h"
 #include "record/time.h"

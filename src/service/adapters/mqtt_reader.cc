@@ -3,13 +3,13 @@
 // function. So a PUBACK is held back until the next flush().
 #include "adapters/mqtt_reader.h"
 
-#include "adapters/detail/client_library.h"
 #include "base/encodings.h"
 #include "base/limits.h"
 #include "base/number_text.h"
 #include "base/text.h"
 #include "base/wire.h"
 #include "connection/mqtt_address.h"
+#include "os/client_library.h"
 #include "os/clock.h"
 #include "tls/system_bundle.h"
 
@@ -183,7 +183,7 @@ struct MqttReader::State {
 
     // Opens the socket, and queues CONNECT.
     Status connect() {
-        TRY(load_client("libmosquitto.so.1", "libmosquitto1"));
+        TRY(os::load_client("libmosquitto.so.1", "libmosquitto1"));
         CLIENT(mosquitto_lib_init)();
         close();
         login_code.reset();

@@ -1,10 +1,10 @@
 #include "adapters/target.h"
 
-#include "adapters/mail.h"
 #include "adapters/mqtt_reader.h"
 #include "adapters/mysql_reader.h"
 #include "adapters/postgres_reader.h"
 #include "adapters/sinks/sinks.h"
+#include "connection/mail.h"
 
 #include <set>
 #include <sstream>
@@ -64,7 +64,7 @@ System system_of(Kind kind, FileFormat format, bool replaces_files = false) {
         case Kind::mysql:  // only sources read it
             return {nullptr, mysql::test_server, {}};
         case Kind::smtp:  // only alerts go there
-            return {nullptr, test_mail, {}};
+            return {nullptr, connection::test_mail, {}};
         case Kind::mqtt:  // only sources read it
             return {nullptr, test_mqtt, {}};
         case Kind::iceberg:

@@ -1,7 +1,7 @@
 #include "adapters/topic_reader.h"
 
-#include "adapters/detail/client_library.h"
 #include "adapters/detail/kafka_client.h"
+#include "os/client_library.h"
 
 #include <algorithm>
 #include <map>

@@ -1,4 +1,5 @@
 room(connection LEVEL 5
-  SOURCES connection.cc http_client.cc oauth.cc outbound.cc proxy.cc request.cc secrets.cc webhook.cc
+  SOURCES connection.cc environment.cc http_client.cc mail.cc oauth.cc outbound.cc request.cc secrets.cc url.cc webhook.cc
+          detail/curl.cc
   USES base record os tls
-  LIBS cpp-httplib)
+  LIBS clients)

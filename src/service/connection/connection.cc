@@ -15,8 +15,6 @@
 namespace weir::connection {
 namespace {
 
-constexpr std::size_t url_bytes_max = 4096;
-
 struct Scheme {
     std::string_view name;
     Kind kind;
@@ -58,35 +56,10 @@ std::string_view cut_after(std::string_view& text, char mark) {
     return rest;
 }
 
-Result<Url> split_url(std::string_view text) {
-    if (text.size() > url_bytes_max || !std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; }))
-        return bad_url("must be at most 4096 ASCII characters without spaces; write a space as %20");
-    const std::size_t scheme_end = text.find("://");
-    if (scheme_end == std::string_view::npos) return bad_url("must begin with a scheme, such as postgresql://");
-    Url url;
-    url.scheme = text.substr(0, scheme_end);
-    text.remove_prefix(scheme_end + 3);
-    url.query = cut_after(text, '?');
-    const std::size_t path_at = std::min(text.find('/'), text.size());
-    url.path = text.substr(path_at);
-    text = text.substr(0, path_at);
-    if (const std::size_t at = text.rfind('@'); at != std::string_view::npos) {
-        if (text.substr(0, at).find(':') != std::string_view::npos)
-            return bad_url("contains a password: put it into a file, and name that in secret_file");
-        url.user = percent_decoded(text.substr(0, at));
-        text.remove_prefix(at + 1);
-    }
-    url.hosts = text;
-    return url;
-}
-
 Status check_options(const Url& url, const Scheme& scheme) {
     if (scheme.options == nullptr) return {};
     const std::string known = concat(",", scheme.options, ",");
-    for (std::string_view rest = url.query; !rest.empty();) {
-        std::string_view name = rest;
-        rest = cut_after(name, '&');
-        cut_after(name, '=');
+    for (const auto& [name, value] : query_options(url.query)) {
         if (name.empty() || known.find(concat(",", name, ",")) == std::string::npos) {
             return bad_url(concat("has an unknown option; ", url.scheme, ":// has ",
                                   scheme.options[0] == '\0' ? "none" : scheme.options));
@@ -103,10 +76,7 @@ Status check_catalog_url(const Url& url) {
         return bad_url("can have either a client's id or sign, because the catalog has one way to log in");
     if (token_url.empty()) return {};
     if (url.user.empty()) return bad_url("with token_url needs a client's id: iceberg+https://ID@host");
-    const Result<Url> server = split_url(token_url);
-    if (server && (server.value().scheme == "http" || server.value().scheme == "https") &&
-        !server.value().hosts.empty() && server.value().user.empty())
-        return {};
+    if (parse_http_url(token_url)) return {};
     return bad_url("needs a token_url such as https://login.example/oauth/token");
 }
 
@@ -158,9 +128,7 @@ Status check_parts(const Url& url, Kind kind) {
                 return bad_url("can have addressing_style=path or addressing_style=virtual");
             const std::string endpoint = url.option("endpoint");
             if (endpoint.empty()) return {};
-            const Result<Url> server = split_url(endpoint);
-            if (server && (server.value().scheme == "http" || server.value().scheme == "https") &&
-                !server.value().hosts.empty() && server.value().path.size() <= 1 && server.value().user.empty())
+            if (const std::optional<HttpUrl> server = parse_http_url(endpoint); server && server->target == "/")
                 return {};
             return bad_url("needs an endpoint such as https://s3.example:9000, without a path");
         }
@@ -272,16 +240,6 @@ const char* kind_name(Kind kind) {
     return names.at(static_cast<std::size_t>(kind));
 }
 
-std::string Url::option(std::string_view name) const {
-    for (std::string_view rest = query; !rest.empty();) {
-        std::string_view key = rest;
-        rest = cut_after(key, '&');
-        const std::string_view value = cut_after(key, '=');
-        if (key == name) return percent_decoded(value);
-    }
-    return {};
-}
-
 std::vector<std::string> mail_recipients(const Url& url) {
     const std::string list = url.option("to");
     std::vector<std::string> all;
@@ -354,15 +312,7 @@ Result<Connection> make_connection(std::string name, std::string url) {
 }
 
 Result<Connection> make_connection_with_password(std::string name, std::string url) {
-    std::string password;
-    if (const std::size_t scheme_end = url.find("://"); scheme_end != std::string::npos) {
-        const std::size_t begin = scheme_end + 3, colon = url.find(':', begin);
-        const std::size_t at = url.rfind('@', url.find_first_of("/?", begin));
-        if (at != std::string::npos && colon < at) {
-            password = percent_decoded(url.substr(colon + 1, at - colon - 1));
-            url.erase(colon, at - colon);
-        }
-    }
+    std::string password = take_password(url);
     Connection made = TRY(make_connection(std::move(name), std::move(url)));
     if (std::ranges::any_of(password, [](unsigned char c) { return c < ' '; }))
         return Error{Errc::invalid_argument, "the password contains a control character"};

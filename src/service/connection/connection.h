@@ -5,6 +5,7 @@
 #include "base/enum_names.h"
 #include "base/result.h"
 #include "connection/outbound.h"
+#include "connection/url.h"
 
 #include <algorithm>
 #include <array>
@@ -34,18 +35,6 @@ enum class Kind : std::uint8_t {
     mysql,  // also MariaDB
 };
 const char* kind_name(Kind kind);
-
-// scheme://user@hosts/path?query
-struct Url {
-    std::string scheme;
-    std::string user;   // decoded
-    std::string hosts;  // as written: "db.example:5432", "a:9092,b:9092"
-    std::string path;   // as written, with its first slash
-    std::string query;  // as written
-
-    std::string option(std::string_view name) const;  // decoded; "": absent
-    bool operator==(const Url&) const = default;
-};
 
 // OAuth2's client credentials (oauth.h).
 struct OAuthClient {

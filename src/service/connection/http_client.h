@@ -1,5 +1,5 @@
-// Blocking HTTP requests to one server, over one connection that is kept open. Redirects are not followed, and
-// certificates are verified.
+// Blocking HTTP requests to one server, over one connection that is kept open. libcurl sends them. Redirects are not
+// followed, and certificates are verified.
 //
 // This is the one place that repeats requests. If a connection that was kept open turns out to be closed, the request
 // goes out again on a new one at once. With `on_retry`, it is also repeated after a passing error: no response, 408,
@@ -47,6 +47,8 @@ struct HttpRequest {
     // Says for people what a response that is no success means. The code `overloaded` marks an error as passing,
     // and `already_exists` as final.
     std::function<Error(const HttpResponse&)> explain = {};
+    // A body of more than 1 MiB waits for the server's 100 Continue, so a refusal comes before the upload.
+    bool expects_continue = false;
 };
 
 // A pause after a passing error.
@@ -60,7 +62,7 @@ struct Retry {
 using OnRetry = std::function<bool(const Retry&)>;
 
 struct HttpOptions {
-    bool uses_proxy = false;  // the one that the environment names (proxy.h)
+    bool uses_proxy = false;  // the one that the environment names (environment.h)
     OnRetry on_retry = {};
     int connect_s = 10, transfer_s = 30;              // how long it waits for a connection, and for each read or write
     std::optional<Outbound> outbound = std::nullopt;  // set if a request created the connection; not with a proxy

@@ -14,8 +14,7 @@ inline bool uses_mqtt_tls(const Connection& broker) {
 
 // Returns nothing unless `hosts` is one host, with or without a port. libmosquitto takes port 0 for a Unix socket.
 inline std::optional<os::HostPort> mqtt_address(const std::string& hosts, bool uses_tls) {
-    Result<os::HostPort> address = os::parse_host_port(hosts);
-    if (!address) address = os::parse_host_port(hosts + (uses_tls ? ":8883" : ":1883"));
+    Result<os::HostPort> address = server_in(hosts, uses_tls ? 8883 : 1883);
     if (!address || address.value().port == 0 || hosts.find(',') != std::string::npos) return std::nullopt;
     return std::move(address).value();
 }

@@ -37,10 +37,10 @@ std::string basic_credentials(const OAuthClient& client) {
 AccessTokens::AccessTokens(OAuthClient client, const Connection& via, OnRetry on_retry, HttpHeaders headers)
     : client_(std::move(client)), headers_(std::move(headers)) {
     if (client_.id.empty()) return;
-    const std::string& url = client_.token_url;
-    const std::size_t path_at = std::min(url.find('/', url.find("://") + 3), url.size());
-    path_ = path_at < url.size() ? url.substr(path_at) : "/";
-    http_.emplace(url.substr(0, path_at), via.ca_file, HttpOptions{via.uses_environment, std::move(on_retry)});
+    // The first request fails if the address is not valid.
+    const HttpUrl url = parse_http_url(client_.token_url).value_or(HttpUrl{false, {}, "token_url", "/"});
+    path_ = url.target;
+    http_.emplace(url.origin, via.ca_file, HttpOptions{via.uses_environment, std::move(on_retry)});
 }
 
 Result<HttpResponse> AccessTokens::ask(bool uses_basic) {

@@ -24,9 +24,8 @@ bool has_control_character(std::string_view text) {
 }
 
 // Accepts only IP addresses and plain host names, because libraries disagree on characters such as % or a backslash.
-Result<os::HostPort> parse_server(std::string_view text, int default_port) {
-    Result<os::HostPort> server = os::parse_host_port(text);
-    if (!server) server = os::parse_host_port(concat(text, ':', default_port));
+Result<os::HostPort> parse_server(std::string_view text, std::uint16_t default_port) {
+    Result<os::HostPort> server = server_in(text, default_port);
     if (server && server.value().port != 0 && server.value().host.size() <= server_name_bytes_max) {
         os::SocketAddress literal;
         const bool is_name = !text.starts_with('[') && is_word_with(server.value().host, ".-_");
@@ -36,8 +35,9 @@ Result<os::HostPort> parse_server(std::string_view text, int default_port) {
 }
 
 Result<os::HostPort> server_of_origin(std::string_view origin) {
-    const bool is_tls = origin.starts_with("https://");
-    return parse_server(origin.substr(origin.find("://") + 3), is_tls ? 443 : 80);
+    const Url url = TRY(split_url(origin));
+    return parse_server(url.user.empty() && url.path.empty() && url.query.empty() ? url.hosts : "",
+                        url.scheme == "https" ? 443 : 80);
 }
 
 Result<std::vector<os::HostPort>> postgres_servers(std::string_view hosts) {
@@ -55,9 +55,7 @@ Status check_requested_postgres(const Url& url) {
     if (url.user.empty()) return bad_request("url needs a user: postgresql://USER@HOST/DATABASE");
     if (has_control_character(percent_decoded(url.path))) return bad_request("the database has a control character");
     std::vector<std::string_view> seen;
-    for (std::string_view rest = url.query; !rest.empty();) {
-        const std::string_view option = rest.substr(0, rest.find('&')), name = option.substr(0, option.find('='));
-        rest.remove_prefix(std::min(option.size() + 1, rest.size()));
+    for (const auto& [name, value] : query_options(url.query)) {
         if ((name != "sslmode" && name != "connect_timeout" && name != "target_session_attrs") ||
             std::ranges::count(seen, name) > 0 || url.option(name).empty() || !is_word_with(url.option(name), "-"))
             return bad_request(

@@ -5,11 +5,13 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "connection/http_client.h"
+#include "connection/url.h"
 #include "login/detail/id_token.h"
 #include "os/address.h"
 
 #include <algorithm>
 #include <initializer_list>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -25,8 +27,10 @@ std::string form_of(std::initializer_list<std::pair<const char*, std::string_vie
     return form;
 }
 
-std::size_t path_begin(std::string_view url) {
-    return std::min(url.find_first_of("/?", url.find("://") + 3), url.size());
+std::optional<connection::HttpUrl> safe_url(std::string_view text) {
+    std::optional<connection::HttpUrl> url = connection::parse_http_url(text);
+    const bool is_plain = text.find_first_of("#\\") == std::string_view::npos;
+    return url && is_plain && (url->is_tls || os::is_loopback(url->server.host)) ? url : std::nullopt;
 }
 
 Error unsafe_url(std::string_view url) {
@@ -35,9 +39,9 @@ Error unsafe_url(std::string_view url) {
 
 Result<Json> fetch(const auth::Provider& provider, const std::string& url,
                    connection::HttpRequest request = {"GET", ""}) {
-    if (!is_safe_url(url)) return unsafe_url(url);
-    const std::size_t path = path_begin(url);
-    request.target = (url[path] == '/' ? "" : "/") + url.substr(path);
+    const std::optional<connection::HttpUrl> parsed = safe_url(url);
+    if (!parsed) return unsafe_url(url);
+    request.target = parsed->target;
     request.headers["Accept"] = "application/json";
     const bool request_is_post = request.method == "POST";
     std::string body;
@@ -47,7 +51,7 @@ Result<Json> fetch(const auth::Provider& provider, const std::string& url,
         body += piece;
         return {};
     };
-    const auto response = TRY(connection::HttpClient(url.substr(0, path), provider.ca_file).send(std::move(request)));
+    const auto response = TRY(connection::HttpClient(parsed->origin, provider.ca_file).send(std::move(request)));
     if (!response.is_success()) {
         const Json refusal = json_or_null<Json>(response.body);
         if (request_is_post && !text_of(refusal, "error").empty())
@@ -107,13 +111,7 @@ Error provider_refusal(std::string_view error, std::string_view description) {
 }
 
 bool is_safe_url(std::string_view url) {
-    if (!std::ranges::all_of(url, [](char c) { return c > ' ' && c <= '~' && c != '#' && c != '\\'; })) return false;
-    const bool is_https = url.starts_with("https://");
-    if (!is_https && !url.starts_with("http://")) return false;
-    const std::string authority(url.substr(0, path_begin(url)).substr(is_https ? 8 : 7));
-    auto address = os::parse_host_port(authority);
-    if (!address) address = os::parse_host_port(authority + ":443");
-    return address && os::is_host_text(address.value().host) && (is_https || os::is_loopback(address.value().host));
+    return safe_url(url).has_value();
 }
 
 Result<std::string> authorization_url(const auth::Provider& provider, const Attempt& attempt, bool asks_again) {

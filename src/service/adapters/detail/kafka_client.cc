@@ -1,6 +1,6 @@
 #include "adapters/detail/kafka_client.h"
 
-#include "adapters/detail/client_library.h"
+#include "os/client_library.h"
 #include "tls/system_bundle.h"
 
 #include <array>
@@ -61,7 +61,7 @@ KafkaClient::~KafkaClient() {
 
 Status KafkaClient::open(const connection::Connection& to, rd_kafka_type_t type, const std::string& topic,
                          std::map<std::string, std::string> settings) {
-    TRY(load_client("librdkafka.so.1", "librdkafka1"));
+    TRY(os::load_client("librdkafka.so.1", "librdkafka1"));
     login_advice_ = advice_on_login(to);
     std::array<char, 512> why{};
     rd_kafka_conf_t* const conf = CLIENT(rd_kafka_conf_new)();

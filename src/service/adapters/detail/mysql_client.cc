@@ -1,10 +1,10 @@
 #include "adapters/detail/mysql_client.h"
 
-#include "adapters/detail/client_library.h"
 #include "base/ascii.h"
 #include "base/encodings.h"
 #include "base/number_text.h"
 #include "base/text.h"
+#include "os/client_library.h"
 #include "tls/system_bundle.h"
 
 #include <array>
@@ -74,7 +74,7 @@ Client::~Client() {
 Status Client::connect(const connection::Connection& to) {
     CHECK(link_ == nullptr);
     if (to.kind != connection::Kind::mysql) return Error{Errc::io, "the connection no longer leads to MySQL"};
-    TRY(load_client("libmariadb.so.3", "libmariadb3"));
+    TRY(os::load_client("libmariadb.so.3", "libmariadb3"));
     link_ = CLIENT(mysql_init)(nullptr);
     if (link_ == nullptr) return Error{Errc::io, "there is no memory for a connection to MySQL"};
     const auto set = [this](mysql_option option, const void* value) { CLIENT(mysql_options)(link_, option, value); };

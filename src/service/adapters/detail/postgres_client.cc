@@ -1,8 +1,8 @@
 #include "adapters/detail/postgres_client.h"
 
-#include "adapters/detail/client_library.h"
 #include "adapters/detail/postgres_probe.h"
 #include "base/utf8.h"
+#include "os/client_library.h"
 #include "os/clock.h"
 
 #include <algorithm>
@@ -46,7 +46,7 @@ PostgresClient::~PostgresClient() {
 }
 
 Status PostgresClient::connect(const connection::Connection& to, bool replicates) {
-    TRY(load_client("libpq.so.5", "libpq5"));
+    TRY(os::load_client("libpq.so.5", "libpq5"));
     to_ = to;
     link_ = TRY(connect_to_postgres(to, replicates));
     if (CLIENT(PQstatus)(link_) != CONNECTION_OK || CLIENT(PQsetnonblocking)(link_, 1) != 0) return failure(nullptr);

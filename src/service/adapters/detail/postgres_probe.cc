@@ -1,9 +1,9 @@
 #include "adapters/detail/postgres_probe.h"
 
-#include "adapters/detail/client_library.h"
 #include "base/encodings.h"
 #include "base/text.h"
 #include "connection/request.h"
+#include "os/client_library.h"
 
 #include <array>
 #include <initializer_list>

@@ -129,10 +129,9 @@ Result<std::optional<AwsAddress>> AwsSettings::container_service() const {
         if (path.starts_with('/')) return std::optional(AwsAddress{"http://169.254.170.2", path});
         return Error{Errc::io, "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI must begin with a slash"};
     }
-    const std::size_t slash = url.find('/', url.find("//") + 2);
-    const AwsAddress address{url.substr(0, slash), slash == std::string::npos ? "/" : url.substr(slash)};
-    const std::optional<connection::Origin> origin = connection::parse_origin(address.origin);
-    if (origin && (origin->is_tls || is_container_agent(origin->address.host))) return std::optional(address);
+    const std::optional<connection::HttpUrl> parsed = connection::parse_http_url(url);
+    if (parsed && (parsed->is_tls || is_container_agent(parsed->server.host)))
+        return std::optional(AwsAddress{parsed->origin, parsed->target});
     return Error{Errc::io,
                  "AWS_CONTAINER_CREDENTIALS_FULL_URI must begin with https://, or with http:// and a loopback address "
                  "or that of the agent of ECS or EKS"};

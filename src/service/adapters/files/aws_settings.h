@@ -6,7 +6,7 @@
 
 #include "base/result.h"
 #include "connection/connection.h"
-#include "connection/proxy.h"
+#include "connection/environment.h"
 
 #include <map>
 #include <optional>

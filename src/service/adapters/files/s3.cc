@@ -2,6 +2,7 @@
 #include "adapters/file_store.h"
 #include "adapters/files/descriptor.h"
 #include "adapters/files/s3_keys.h"
+#include "adapters/files/s3_xml.h"
 #include "base/ascii.h"
 #include "base/encodings.h"
 #include "base/limits.h"
@@ -13,14 +14,10 @@
 #include "record/time.h"
 
 #include <algorithm>
-#include <array>
-#include <charconv>
 #include <cstdlib>
 #include <cstring>
 #include <fcntl.h>
-#include <optional>
 #include <sys/statvfs.h>
-#include <system_error>
 #include <utility>
 
 namespace weir::adapters {
@@ -44,31 +41,9 @@ Status check_room_for_download(const StoredFile& file, const std::string& scratc
                       " MiB. Free some space");
 }
 
-// The text of the first such element, with its entities as they are.
-std::string_view xml_text(std::string_view xml, const std::string& name) {
-    const std::size_t open = xml.find('<' + name + '>');
-    if (open == std::string_view::npos) return {};
-    xml.remove_prefix(open + name.size() + 2);
-    return xml.substr(0, xml.find("</" + name + '>'));
-}
-
-// Of "amp" or "#x9". nullopt: it is none, or no ASCII, which servers do not escape.
-std::optional<char> xml_entity(std::string_view name) {
-    constexpr auto named = std::to_array<std::pair<std::string_view, char>>(
-        {{"amp", '&'}, {"lt", '<'}, {"gt", '>'}, {"quot", '"'}, {"apos", '\''}});
-    for (const auto& [known, character] : named)
-        if (name == known) return character;
-    if (!name.starts_with('#')) return std::nullopt;
-    const bool is_hex = name.starts_with("#x");
-    std::int8_t code = 0;
-    const char* const end = name.data() + name.size();
-    const auto read = std::from_chars(name.data() + (is_hex ? 2 : 1), end, code, is_hex ? 16 : 10);
-    return read.ec == std::errc() && read.ptr == end ? std::optional(static_cast<char>(code)) : std::nullopt;
-}
-
 // XML cannot hold every key, so listings are asked to encode them as forms do. Not every server does.
-std::string listed_key(std::string_view item, bool is_encoded) {
-    std::string key = xml_value(item, "Key");
+std::string listed_key(const XmlFields& item, bool is_encoded) {
+    std::string key = item["Key"];
     if (!is_encoded) return key;
     std::ranges::replace(key, '+', ' ');
     return percent_decoded(key);
@@ -77,7 +52,7 @@ std::string listed_key(std::string_view item, bool is_encoded) {
 // The code `overloaded` stands for an error that passes although its status does not say so.
 Errc s3_error_code(const connection::HttpResponse& response, bool is_if_absent, Errc refused) {
     const int status = response.status;
-    const std::string code = xml_value(response.body, "Code");
+    const std::string code = read_xml_response(response.body).fields["Code"];
     if (code == "RequestTimeout" || code == "ConditionalRequestConflict" || code == "OperationAborted")
         return Errc::overloaded;
     const bool names_condition = lower_ascii(response.body).find("if-none-match") != std::string::npos;
@@ -154,21 +129,18 @@ class S3Store final : public FileStore {
         do {  // the parameters stand in the order that the signature needs
             const std::string query = (token.empty() ? "" : "continuation-token=" + percent_encoded(token) + '&') +
                                       "encoding-type=url&list-type=2&prefix=" + percent_encoded(prefix_ + prefix);
-            const std::string page = TRY(fetch(bucket_path_ + "/?" + query, prefix));
-            if (xml_text(page, "IsTruncated").empty())
+            const XmlResponse page = read_xml_response(TRY(fetch(bucket_path_ + "/?" + query, prefix)), "Contents");
+            if (!page.is_well_formed || page.fields["IsTruncated"].empty())
                 return make_error(Errc::io, origin_, " does not answer as S3 does");
-            const bool is_encoded = xml_text(page, "EncodingType") == "url";
-            for (std::size_t at = page.find("<Contents>"); at != std::string::npos;
-                 at = page.find("<Contents>", at + 1)) {
-                const std::string_view item = xml_text(std::string_view(page).substr(at), "Contents");
-                const std::string key = listed_key(item, is_encoded);
+            for (const XmlFields& item : page.items) {
+                const std::string key = listed_key(item, page.fields["EncodingType"] == "url");
                 if (!key.starts_with(prefix_) || key.ends_with('/')) continue;
                 TRY(on_file({.path = key.substr(prefix_.size()),
-                             .version = xml_value(item, "ETag"),
-                             .bytes = leading_number<std::int64_t>(xml_value(item, "Size")),
-                             .changed_ms = record::parse_time(xml_value(item, "LastModified")).value_or(0)}));
+                             .version = item["ETag"],
+                             .bytes = leading_number<std::int64_t>(item["Size"]),
+                             .changed_ms = record::parse_time(item["LastModified"]).value_or(0)}));
             }
-            token = xml_text(page, "IsTruncated") == "true" ? xml_value(page, "NextContinuationToken") : "";
+            token = page.fields["IsTruncated"] == "true" ? page.fields["NextContinuationToken"] : "";
         } while (!token.empty());
         return {};
     }
@@ -235,10 +207,10 @@ class S3Store final : public FileStore {
             return reset ? reset(headers) : Status();
         };
         const auto explain = [&](const connection::HttpResponse& response) {
-            const std::string code = xml_value(response.body, "Code");
+            const XmlFields error = read_xml_response(response.body).fields;
             return Error{s3_error_code(response, is_if_absent, refused),
-                         concat("S3: ", covered.method, ' ', uri(path), ": ", response.status, ' ', code, ": ",
-                                keys.without_secrets(xml_value(response.body, "Message")), advice_on(response))};
+                         concat("S3: ", covered.method, ' ', uri(path), ": ", response.status, ' ', error["Code"], ": ",
+                                keys.without_secrets(error["Message"]), advice_on(response, error))};
         };
         request.explain = explain;
         const connection::HttpResponse response = TRY(client_.send(std::move(request)));
@@ -254,11 +226,10 @@ class S3Store final : public FileStore {
         return failure;
     }
 
-    std::string advice_on(const connection::HttpResponse& response) const {
-        if (xml_value(response.body, "Code") == "InvalidObjectState") return ". It is archived: restore it";
+    std::string advice_on(const connection::HttpResponse& response, const XmlFields& error) const {
+        if (error["Code"] == "InvalidObjectState") return ". It is archived: restore it";
         const auto header = response.headers.find("x-amz-bucket-region");
-        const std::string region =
-            header != response.headers.end() ? header->second : xml_value(response.body, "Region");
+        const std::string region = header != response.headers.end() ? header->second : error["Region"];
         if (region.empty() || region == region_ || !is_word_with(region, "-_")) return {};
         return concat(". The bucket is in ", region, ", not in ", region_, ": put region=", region, " into the url");
     }
@@ -274,17 +245,6 @@ class S3Store final : public FileStore {
 };
 
 }  // namespace
-
-std::string xml_value(std::string_view xml, const std::string& name) {
-    std::string out;
-    for (std::string_view text = xml_text(xml, name); !text.empty();) {
-        const std::size_t end = text.front() == '&' ? text.find(';') : std::string_view::npos;
-        const auto entity = end == std::string_view::npos ? std::nullopt : xml_entity(text.substr(1, end - 1));
-        out += entity.value_or(text.front());
-        text.remove_prefix(entity ? end + 1 : 1);
-    }
-    return out;
-}
 
 std::unique_ptr<FileStore> s3_store(const connection::Connection& connection, const connection::OnRetry& on_retry) {
     return std::make_unique<S3Store>(AwsSettings(connection), on_retry);

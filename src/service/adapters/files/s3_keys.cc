@@ -1,5 +1,6 @@
 #include "adapters/files/s3_keys.h"
 
+#include "adapters/files/s3_xml.h"
 #include "base/encodings.h"
 #include "base/json.h"
 #include "base/limits.h"
@@ -204,7 +205,8 @@ class KeySearch {
         connection::HttpClient client(origin, said.empty() ? "" : bucket_.ca_file,
                                       {bucket_.uses_environment, on_retry_});
         const HttpResponse response = TRY(ask_for_keys(client, std::move(request)));
-        const auto value = [&response](const char* name) { return xml_value(response.body, name); };
+        const XmlFields fields = read_xml_response(response.body).fields;
+        const auto value = [&fields](const char* name) { return fields[name]; };
         if (response.is_success()) return keys_from("STS", value);
         return make_error(Errc::io, "STS refused the role ", role.at("role_arn"), ": ", response.status, ' ',
                           secrets.without_secrets(value("Code") + ": " + value("Message")));

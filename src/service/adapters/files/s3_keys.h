@@ -64,7 +64,4 @@ struct SignedRequest {
 // Adds the signature and what belongs to it. The names in `headers` must be in lower case.
 void sign_request(const SignedRequest& request, const S3Keys& keys, connection::HttpHeaders& headers);
 
-// The decoded text of the first such element. Responses of S3 and STS need no more of XML.
-std::string xml_value(std::string_view xml, const std::string& name);
-
 }  // namespace weir::adapters

@@ -4,12 +4,12 @@
 //
 // A record of a view has the header weir-pass: the sink, the pass and the row's window. A sweep reads the topic back,
 // and writes a tombstone for each key whose last record is of an earlier pass.
-#include "adapters/detail/client_library.h"
 #include "adapters/detail/kafka_client.h"
 #include "adapters/sinks/sinks.h"
 #include "adapters/topic_reader.h"
 #include "base/number_text.h"
 #include "base/text.h"
+#include "os/client_library.h"
 #include "record/batch.h"
 
 #include <algorithm>

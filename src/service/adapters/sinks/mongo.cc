@@ -10,13 +10,13 @@
 //
 // A time series collection has no unique index. There, events that may have been written are looked up first.
 #include "adapters/detail/bson.h"
-#include "adapters/detail/client_library.h"
 #include "adapters/meaning.h"
 #include "adapters/sinks/sinks.h"
 #include "base/encodings.h"
 #include "base/json.h"
 #include "base/json_cursor.h"
 #include "base/number_text.h"
+#include "os/client_library.h"
 #include "os/clock.h"
 #include "record/exact_number.h"
 #include "record/json_syntax.h"
@@ -49,7 +49,7 @@ class Mongo {
     }
 
     Status connect(const connection::Connection& to) {
-        TRY(load_client("libmongoc-1.0.so.0", "libmongoc-1.0-0"));
+        TRY(os::load_client("libmongoc-1.0.so.0", "libmongoc-1.0-0"));
         CLIENT(mongoc_init)();
         CLIENT(mongoc_log_set_handler)(nullptr, nullptr);
         bson_error_t error{};

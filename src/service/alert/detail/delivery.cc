@@ -67,9 +67,9 @@ DeliveryOutcome Delivery::post(const Message& message) {
             status ? recipients_ : std::vector<std::string>()};
 }
 
-DeliveryOutcome Delivery::send_mail(const adapters::Mail& mail) {
-    using enum adapters::MailRefusal;
-    const adapters::MailOutcome sent = mailer_->send(mail, recipients_);
+DeliveryOutcome Delivery::send_mail(const connection::Mail& mail) {
+    using enum connection::MailRefusal;
+    const connection::MailOutcome sent = mailer_->send(mail, recipients_);
     return {sent.status, sent.refusal == content, sent.refusal == login ? refused_login_pause_ms : 0, sent.reached,
             sent.refusal == recipients};
 }

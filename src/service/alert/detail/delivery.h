@@ -4,12 +4,12 @@
 // nothing, and does not delay the others.
 #pragma once
 
-#include "adapters/mail.h"
 #include "alert/alerts.h"
 #include "alert/detail/job.h"
 #include "alert/detail/model.h"
 #include "base/result.h"
 #include "connection/connection.h"
+#include "connection/mail.h"
 #include "connection/webhook.h"
 #include "os/bell.h"
 
@@ -48,12 +48,12 @@ class Delivery {
 
   private:
     DeliveryOutcome post(const Message& message);
-    DeliveryOutcome send_mail(const adapters::Mail& mail);
+    DeliveryOutcome send_mail(const connection::Mail& mail);
 
     const connection::Connection to_;
     const std::vector<std::string> recipients_;
     std::optional<connection::WebhookSender> webhook_;
-    std::optional<adapters::MailSender> mailer_;
+    std::optional<connection::MailSender> mailer_;
     std::optional<Job<DeliveryOutcome>> job_;
 };
 

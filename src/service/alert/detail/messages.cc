@@ -212,7 +212,7 @@ std::string body_for(const connection::Connection& webhook, const Message& messa
     return body ? body.value() : message.body;  // the settings were checked
 }
 
-adapters::Mail mail_for(const Message& message, const std::string& label) {
+connection::Mail mail_for(const Message& message, const std::string& label) {
     OrderedJson body = json_or_null(message.body);
     if (!body.is_object()) body = OrderedJson::object();
     return {message.id, message.at_ms, message_title(body, label),

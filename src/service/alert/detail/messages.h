@@ -1,9 +1,9 @@
 // The bodies of the messages that a webhook or a mail server gets. No I/O.
 #pragma once
 
-#include "adapters/mail.h"
 #include "alert/detail/model.h"
 #include "connection/connection.h"
+#include "connection/mail.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -32,6 +32,6 @@ Message as_sent(Message message, const std::string& label, const std::string& pu
 
 // What `webhook` gets. Its template is applied only now, because the log must not have its token.
 std::string body_for(const connection::Connection& webhook, const Message& message);
-adapters::Mail mail_for(const Message& message, const std::string& label);
+connection::Mail mail_for(const Message& message, const std::string& label);
 
 }  // namespace weir::alert

@@ -1,4 +1,4 @@
-#include "connection/proxy.h"
+#include "connection/environment.h"
 
 #include "connection/http_client.h"
 
@@ -11,20 +11,20 @@
 namespace weir::connection {
 namespace {
 
-// Returns the proxy's address and authorization, "direct", or the error.
+// Returns the proxy's address and login, "direct", or the error.
 std::string route_to(const char* origin, std::map<std::string, std::string> variables) {
     const auto proxy =
-        proxy_for(parse_origin(origin).value_or(Origin()), [&variables](const char* name) { return variables[name]; });
+        proxy_for(parse_origin(origin).value_or(HttpUrl()), [&variables](const char* name) { return variables[name]; });
     if (!proxy) return proxy.error().detail;
     const std::optional<Proxy>& chosen = proxy.value();
-    return chosen ? chosen->address.text() + chosen->authorization : "direct";
+    return chosen ? concat(chosen->address.text(), chosen->user, chosen->password) : "direct";
 }
 
 TEST_CASE("the scheme chooses the proxy's variable, and a wrong one is not repeated") {
     CHECK(route_to("https://a.example", {{"HTTPS_PROXY", "http://p:3128/"}}) == "p:3128");
     CHECK(route_to("https://a.example", {{"HTTPS_PROXY", "p:1"}, {"https_proxy", "[::1]:2"}}) == "[::1]:2");
     CHECK(route_to("https://a.example", {{"HTTP_PROXY", "p:1"}}) == "direct");
-    CHECK(route_to("http://a.example", {{"HTTP_PROXY", "u:a%40@p"}}) == "p:80Basic dTphQA==");
+    CHECK(route_to("http://a.example", {{"HTTP_PROXY", "u:a%40@p"}}) == "p:80ua@");
     for (const char* url : {"https://u:hunter2@p:1", "socks5://hunter2:1", "p:hunter2", "p:1/hunter2"})
         CHECK(route_to("https://a.example", {{"HTTPS_PROXY", url}}).starts_with("HTTPS_PROXY must have the form"));
 }
@@ -37,19 +37,12 @@ TEST_CASE("NO_PROXY takes domains, ports, addresses and networks") {
         CHECK(is_direct("https://s3.a.example", list));
     for (const char* list : {"", ".", "3.a.example", "a.example:80", "s3.a", "10.0.0.0/0"})
         CHECK_FALSE(is_direct("https://s3.a.example", list));
-    for (const char* list : {"10.1.2.3", "10.0.0.0/8", "10.1.2.2/31", "10.1.2.3:9000"})
+    for (const char* list : {"10.1.2.3", "10.0.0.0/8", "10.1.2.2/31", "10.0.0.1/8", "10.1.2.3:9000"})
         CHECK(is_direct("https://10.1.2.3:9000", list));
     for (const char* list : {"2.3", "10.1.2.0/31", "10.0.0.0/33", "::/0"})
         CHECK_FALSE(is_direct("https://10.1.2.3:9000", list));
     for (const char* list : {"fd00::1", "[fd00::1]", "fd00::/8"})
         CHECK(is_direct("https://[fd00::1]", list));
-}
-
-TEST_CASE("an origin has a scheme, a host and perhaps a port") {
-    CHECK(parse_origin("https://a.example").value_or(Origin()).address.text() == "a.example:443");
-    CHECK(parse_origin("http://[fd00::a]").value_or(Origin()).address.text() == "[fd00::a]:80");
-    for (const char* text : {"a.example", "ftp://a", "http://", "http://a/b", "http://u@a", "http://a:99999999999"})
-        CHECK_FALSE(parse_origin(text));
 }
 
 TEST_CASE("Retry-After has seconds or a date, and counts for at most an hour") {

@@ -1,26 +1,22 @@
-#include "adapters/mail.h"
+#include "connection/mail.h"
 
-#include "adapters/detail/client_library.h"
 #include "base/ascii.h"
 #include "base/encodings.h"
 #include "base/number_text.h"
 #include "base/text.h"
 #include "base/utf8.h"
-#include "connection/proxy.h"
+#include "connection/detail/curl.h"
 #include "connection/request.h"
 #include "os/clock.h"
 #include "record/time_math.h"
-#include "tls/system_bundle.h"
 
 #include <algorithm>
 #include <array>
-#include <cstring>
-#include <curl/curl.h>
 #include <memory>
 #include <string_view>
 #include <unistd.h>
 
-namespace weir::adapters {
+namespace weir::connection {
 namespace {
 
 constexpr long mail_silence_s = 30, mail_attempt_s = 120, mail_final_reply_s = 600;
@@ -52,63 +48,14 @@ std::string encoded_mail_body(std::string_view body) {
     return lines;
 }
 
-Status load_curl() {
-    TRY(load_client("libcurl.so.4", "libcurl4"));
-    static const CURLcode started = CLIENT(curl_global_init)(CURL_GLOBAL_DEFAULT);
-    return started == CURLE_OK ? Status() : Error{Errc::io, "libcurl cannot be initialised"};
-}
-
-// Sets the options of one transfer, and keeps the first error.
-struct CurlOptions {
-    CURL* handle;
-    CURLcode outcome = CURLE_OK;
-
-    template <class T>
-    void set(CURLoption option, T value) {
-        if (outcome == CURLE_OK) outcome = CLIENT(curl_easy_setopt)(handle, option, value);
-    }
-};
-
-// For a connection created through the API, checks that each address is allowed before libcurl connects to it.
-struct MailAddressCheck {
-    const connection::Connection& to;
-    os::HostPort server = {};
-    Status outcome = {};
-
-    Status install(CurlOptions& options) {
-        if (!to.outbound) return {};
-        server = TRY(connection::servers_of(to)).at(0);
-        outcome = connection::check_host(*to.outbound, server);
-        options.set(CURLOPT_OPENSOCKETFUNCTION, &MailAddressCheck::on_socket);
-        options.set(CURLOPT_OPENSOCKETDATA, this);
-        return outcome ? Status() : Error{Errc::io, outcome.error().detail};
-    }
-
-    static curl_socket_t on_socket(void* self, curlsocktype /*purpose*/, curl_sockaddr* wanted) {
-        auto& check = *static_cast<MailAddressCheck*>(self);
-        os::SocketAddress address;
-        address.size = std::min<socklen_t>(wanted->addrlen, sizeof address.bytes);
-        std::memcpy(&address.bytes, &wanted->addr, address.size);
-        if (check.outcome) check.outcome = connection::check_address(*check.to.outbound, check.server, address);
-        if (!check.outcome) return CURL_SOCKET_BAD;
-        return ::socket(wanted->family, wanted->socktype | SOCK_CLOEXEC, wanted->protocol);
-    }
-};
-
-void set_mail_security(CurlOptions& options, const connection::Connection& to, const std::string& token) {
+void set_mail_security(CurlOptions& options, const Connection& to, const std::string& token) {
     const bool has_login = !to.parts.user.empty();
     const bool verifies = has_login || to.parts.scheme == "smtps" || !to.ca_file.empty();
     options.set(CURLOPT_PROXY, "");
     options.set(CURLOPT_USE_SSL, static_cast<long>(verifies ? CURLUSESSL_ALL : CURLUSESSL_TRY));
-    options.set(CURLOPT_SSLVERSION, static_cast<long>(CURL_SSLVERSION_TLSv1_2));
     options.set(CURLOPT_SSL_VERIFYPEER, verifies ? 1L : 0L);
     options.set(CURLOPT_SSL_VERIFYHOST, verifies ? 2L : 0L);
-    // Unlike OpenSSL, libcurl does not read these two variables.
-    std::string file = to.ca_file.empty() ? tls::system_bundle() : to.ca_file;
-    if (file.empty()) file = connection::process_variable("SSL_CERT_FILE");
-    const std::string folder = to.ca_file.empty() ? connection::process_variable("SSL_CERT_DIR") : "";
-    if (!file.empty()) options.set(CURLOPT_CAINFO, file.c_str());
-    options.set(CURLOPT_CAPATH, folder.empty() ? nullptr : folder.c_str());
+    options.trust(to.ca_file);
     if (!has_login) return;
     options.set(CURLOPT_USERNAME, to.parts.user.c_str());
     options.set(token.empty() ? CURLOPT_PASSWORD : CURLOPT_XOAUTH2_BEARER, (token.empty() ? to.secret : token).c_str());
@@ -118,7 +65,7 @@ void set_mail_security(CurlOptions& options, const connection::Connection& to, c
 
 }  // namespace
 
-std::string greeting_name(const connection::Url& url, std::string_view host_name) {
+std::string greeting_name(const Url& url, std::string_view host_name) {
     if (std::string chosen = url.option("helo"); !chosen.empty()) return chosen;
     const std::size_t last_dot = host_name.rfind('.');
     const std::string top = last_dot == std::string_view::npos ? "" : lower_ascii(host_name.substr(last_dot + 1));
@@ -128,10 +75,10 @@ std::string greeting_name(const connection::Url& url, std::string_view host_name
     return from.substr(from.find('@') + 1);
 }
 
-std::string mail_text(const connection::Url& url, const Mail& mail) {
+std::string mail_text(const Url& url, const Mail& mail) {
     const std::string from = url.option("from");
     return concat("Date: ", record::format_time("%a, %d %b %Y %H:%M:%S +0000", mail.at_ms).value(),
-                  "\r\nFrom: Weirhouse <", from, ">\r\nTo: ", join_with(connection::mail_recipients(url), ",\r\n "),
+                  "\r\nFrom: Weirhouse <", from, ">\r\nTo: ", join_with(mail_recipients(url), ",\r\n "),
                   "\r\nMessage-ID: <", mail.id, from.substr(from.find('@')),
                   ">\r\nSubject: ", encoded_subject(mail.subject),
                   "\r\nAuto-Submitted: auto-generated\r\nMIME-Version: 1.0\r\n"
@@ -189,7 +136,7 @@ struct MailSender::Exchange {
 
     // A server may quote the login that it refuses.
     std::string shown(const Reply& reply) const {
-        const std::string text = connection::without_texts(reply.text, {sender.connection_.secret, token});
+        const std::string text = without_texts(reply.text, {sender.connection_.secret, token});
         return concat(printable(cut_utf8(text, reply_bytes_max)), reply.to.empty() ? "" : " (for " + reply.to + ')');
     }
 
@@ -249,8 +196,7 @@ struct MailSender::Exchange {
     }
 };
 
-MailSender::MailSender(const connection::Connection& connection)
-    : connection_(connection), tokens_(connection.oauth, connection) {}
+MailSender::MailSender(const Connection& connection) : connection_(connection), tokens_(connection.oauth, connection) {}
 
 Status MailSender::perform(Exchange& exchange) {
     TRY(load_curl());
@@ -259,16 +205,15 @@ Status MailSender::perform(Exchange& exchange) {
     std::array<char, 256> host_name{};
     (void)::gethostname(host_name.data(), host_name.size() - 1);
     std::array<char, CURL_ERROR_SIZE> detail{};
-    std::unique_ptr<curl_slist, void (*)(curl_slist*)> to(nullptr, CLIENT(curl_slist_free_all));
-    for (const std::string& address : exchange.to)
-        to.reset(CLIENT(curl_slist_append)(to.release(), address.c_str()));
-    MailAddressCheck addresses{connection_};
+    const CurlList to = curl_list_of(exchange.to);
+    CheckedSockets sockets(connection_.outbound,
+                           connection_.outbound ? TRY(servers_of(connection_)).at(0) : os::HostPort());
     const std::unique_ptr<CURL, void (*)(CURL*)> handle(CLIENT(curl_easy_init)(), CLIENT(curl_easy_cleanup));
     CurlOptions options{handle.get()};
     options.set(CURLOPT_URL, concat(connection_.parts.scheme, "://", connection_.parts.hosts, '/',
                                     greeting_name(connection_.parts, host_name.data()))
                                  .c_str());
-    TRY(addresses.install(options));
+    TRY(sockets.install(options));
     set_mail_security(options, connection_, exchange.token);
     options.set(CURLOPT_NOSIGNAL, 1L);
     for (const CURLoption limit : {CURLOPT_TIMEOUT, CURLOPT_SERVER_RESPONSE_TIMEOUT})
@@ -306,7 +251,7 @@ Status MailSender::perform(Exchange& exchange) {
         code = transfer(true);
     }
     if (code == CURLE_OK) return {};
-    if (!addresses.outcome) return Error{Errc::io, addresses.outcome.error().detail};
+    TRY(sockets.refusal());
     return exchange.explain(code, printable(detail[0] != '\0' ? detail.data() : CLIENT(curl_easy_strerror)(code)));
 }
 
@@ -331,7 +276,7 @@ MailOutcome MailSender::send(const Mail& mail, const std::vector<std::string>& t
 }
 
 Result<std::string> MailSender::check() {
-    Exchange exchange{*this, connection::mail_recipients(connection_.parts)};
+    Exchange exchange{*this, mail_recipients(connection_.parts)};
     const Status tried = perform(exchange);
     const std::string login =
         concat("the server answers ", exchange.has_logged_in ? "and accepts the login" : "without a login");
@@ -346,8 +291,8 @@ void MailSender::cancel() {
     tokens_.cancel();
 }
 
-Result<std::string> test_mail(const connection::Connection& connection) {
+Result<std::string> test_mail(const Connection& connection) {
     return MailSender(connection).check();
 }
 
-}  // namespace weir::adapters
+}  // namespace weir::connection

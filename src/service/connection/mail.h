@@ -16,7 +16,7 @@
 #include <string>
 #include <vector>
 
-namespace weir::adapters {
+namespace weir::connection {
 
 struct Mail {
     std::string id;  // letters, digits, _ and -; the same for each attempt
@@ -25,10 +25,10 @@ struct Mail {
 };
 
 // The headers and the body, in ASCII lines. No text in `mail` can start a line.
-std::string mail_text(const connection::Url& url, const Mail& mail);
+std::string mail_text(const Url& url, const Mail& mail);
 
 // The name for EHLO: the URL's `helo`, or else a `host_name` that is fully qualified, or else the sender's domain.
-std::string greeting_name(const connection::Url& url, std::string_view host_name);
+std::string greeting_name(const Url& url, std::string_view host_name);
 
 // What the server has refused permanently.
 enum class MailRefusal : std::uint8_t { none, login, recipients, content };
@@ -41,7 +41,7 @@ struct MailOutcome {
 
 class MailSender {
   public:
-    explicit MailSender(const connection::Connection& connection);  // of Kind::smtp
+    explicit MailSender(const Connection& connection);  // of Kind::smtp
 
     // One attempt, which ends after 30 s of silence, or after 2 minutes. Once the server has the whole mail, it gets 10
     // minutes to answer, because an earlier retry could deliver duplicates (RFC 5321, 4.5.3.2.6). A refused recipient
@@ -56,11 +56,11 @@ class MailSender {
     struct Exchange;
     Status perform(Exchange& exchange);
 
-    const connection::Connection connection_;
-    connection::AccessTokens tokens_;
+    const Connection connection_;
+    AccessTokens tokens_;
     std::atomic<bool> is_cancelled_{false};
 };
 
-Result<std::string> test_mail(const connection::Connection& connection);
+Result<std::string> test_mail(const Connection& connection);
 
-}  // namespace weir::adapters
+}  // namespace weir::connection

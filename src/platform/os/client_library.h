@@ -8,7 +8,7 @@
 
 #include <dlfcn.h>
 
-namespace weir::adapters {
+namespace weir::os {
 
 // CLIENT(PQexec)(connection, text)
 #ifdef WEIR_LINKS_CLIENTS
@@ -18,11 +18,10 @@ inline Status load_client(const char* /*file*/, const char* /*package*/) {
     return {};
 }
 #else
-#define CLIENT(name)                                                                       \
-    ([] {                                                                                  \
-        static const auto client_symbol =                                                  \
-            reinterpret_cast<decltype(&::name)>(::weir::adapters::client_function(#name)); \
-        return client_symbol;                                                              \
+#define CLIENT(name)                                                                                               \
+    ([] {                                                                                                          \
+        static const auto client_symbol = reinterpret_cast<decltype(&::name)>(::weir::os::client_function(#name)); \
+        return client_symbol;                                                                                      \
     }())
 
 // Before the first CLIENT() of that library. Errors: io, which names the package to install.
@@ -38,4 +37,4 @@ inline void* client_function(const char* name) {
 }
 #endif
 
-}  // namespace weir::adapters
+}  // namespace weir::os
