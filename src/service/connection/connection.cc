@@ -361,8 +361,12 @@ bool has_bucket_in_host(const Url& url, const std::string& endpoint) {
     return endpoint.empty() && url.hosts.find('.') == std::string::npos;
 }
 
+std::string aws_origin(std::string_view service, const std::string& region) {
+    return concat("https://", service, '.', region, ".amazonaws.com", region.starts_with("cn-") ? ".cn" : "");
+}
+
 std::string s3_origin(const Url& url, const std::string& endpoint, const std::string& region) {
-    std::string origin = endpoint.empty() ? concat("https://s3.", region, ".amazonaws.com") : endpoint;
+    std::string origin = endpoint.empty() ? aws_origin("s3", region) : endpoint;
     if (const std::size_t scheme_end = origin.find("://");
         scheme_end != std::string::npos && has_bucket_in_host(url, endpoint))
         origin.insert(scheme_end + 3, url.hosts + '.');

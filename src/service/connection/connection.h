@@ -101,8 +101,9 @@ Result<Connection> make_connection(std::string name, std::string url);
 // The same, but the password of "scheme://user:password@host" becomes its secret.
 Result<Connection> make_connection_with_password(std::string name, std::string url);
 
-// The next two return "https://host:port". An empty `endpoint` means Amazon S3.
+// The next three return "https://host:port". An empty `endpoint` means Amazon S3.
 std::string clickhouse_origin(const Url& url);
+std::string aws_origin(std::string_view service, const std::string& region);
 std::string s3_origin(const Url& url, const std::string& endpoint, const std::string& region);
 bool has_bucket_in_host(const Url& url, const std::string& endpoint);
 

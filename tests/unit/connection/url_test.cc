@@ -1,5 +1,7 @@
 #include "connection/url.h"
 
+#include "connection/connection.h"
+
 #include <catch2/catch_test_macros.hpp>
 
 #include <string>
@@ -37,6 +39,12 @@ TEST_CASE("a password is taken only from before the hosts") {
     f("redis://u:@h", "", "redis://u@h");
     f("smtp://h:25?from=a:b@c", "", "smtp://h:25?from=a:b@c");
     f("u:p@h", "", "u:p@h");
+}
+
+TEST_CASE("Amazon's regions in China have their own domain") {
+    const Url bucket{"s3", "", "lake", "", ""};
+    CHECK(s3_origin(bucket, "", "eu-central-1") == "https://lake.s3.eu-central-1.amazonaws.com");
+    CHECK(s3_origin(bucket, "", "cn-north-1") == "https://lake.s3.cn-north-1.amazonaws.com.cn");
 }
 
 TEST_CASE("a query has options with and without values") {

@@ -17,6 +17,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <fcntl.h>
+#include <optional>
 #include <sys/statvfs.h>
 #include <utility>
 
@@ -42,12 +43,40 @@ Status check_room_for_download(const StoredFile& file, const std::string& scratc
 }
 
 // XML cannot hold every key, so listings are asked to encode them as forms do. Not every server does.
-std::string listed_key(const XmlFields& item, bool is_encoded) {
+std::string listed_key(const XmlResponse& page, const XmlFields& item) {
     std::string key = item["Key"];
-    if (!is_encoded) return key;
+    if (page.fields["EncodingType"] != "url") return key;
     std::ranges::replace(key, '+', ' ');
     return percent_decoded(key);
 }
+
+// Where a page of a listing begins. A store that knows only the first version of ListObjects gives no token, and goes
+// on after a marker, which is the last key so far.
+struct ListingStart {
+    std::string token = {}, marker = {};  // at most one of them
+
+    // The parameters stand in the order that the signature needs.
+    std::string query(const std::string& prefix) const {
+        return concat(token.empty() ? "" : concat("continuation-token=", percent_encoded(token), '&'),
+                      "encoding-type=url&", marker.empty() ? "list-type=2" : "marker=" + percent_encoded(marker),
+                      "&prefix=", percent_encoded(prefix));
+    }
+
+    // Returns nothing if `page`, which began here, is the last one. Errors: io.
+    Result<std::optional<ListingStart>> next(const XmlResponse& page) const {
+        const auto is_old = [&](const XmlFields& item) { return listed_key(page, item) <= marker; };
+        if (!marker.empty() && std::ranges::any_of(page.items, is_old))
+            return Error{Errc::io, "the store gives no continuation token, and ignores the marker"};
+        if (same_text(trimmed(page.fields["IsTruncated"]), "false")) return std::optional<ListingStart>();
+        const std::string given = marker.empty() ? page.fields["NextContinuationToken"] : "";
+        if (!given.empty() && given == token) return Error{Errc::io, "the store repeats its continuation token"};
+        if (!given.empty()) return std::optional(ListingStart{.token = given});
+        const auto key_of = [&page](const XmlFields& item) { return listed_key(page, item); };
+        if (page.items.empty() || key_of(page.items.back()).empty() || !std::ranges::is_sorted(page.items, {}, key_of))
+            return Error{Errc::io, "the store says that there is more, but gives neither a token nor keys in order"};
+        return std::optional(ListingStart{.marker = key_of(page.items.back())});
+    }
+};
 
 // The code `overloaded` stands for an error that passes although its status does not say so.
 Errc s3_error_code(const connection::HttpResponse& response, bool is_if_absent, Errc refused) {
@@ -108,6 +137,7 @@ class S3Store final : public FileStore {
         // A bucket with Object Lock takes no file without a checksum. This is the one that all stores know.
         if (const std::string sum = os::md5(request.body); !sum.empty())
             request.headers["content-md5"] = to_base64(sum);
+        request.expects_continue = true;
         if (mode == Put::if_absent) request.headers["if-none-match"] = "*";
         if (!kms_key_id_.empty()) {
             request.headers["x-amz-server-side-encryption"] = "aws:kms";
@@ -125,23 +155,21 @@ class S3Store final : public FileStore {
 
     Status list(const std::string& prefix, const std::function<Status(const StoredFile&)>& on_file,
                 const std::function<Status(const Obstacle&)>& /*on_obstacle*/) override {
-        std::string token;
-        do {  // the parameters stand in the order that the signature needs
-            const std::string query = (token.empty() ? "" : "continuation-token=" + percent_encoded(token) + '&') +
-                                      "encoding-type=url&list-type=2&prefix=" + percent_encoded(prefix_ + prefix);
-            const XmlResponse page = read_xml_response(TRY(fetch(bucket_path_ + "/?" + query, prefix)), "Contents");
+        for (std::optional<ListingStart> start = ListingStart(); start;) {
+            const std::string target = concat(bucket_path_, "/?", start->query(prefix_ + prefix));
+            const XmlResponse page = read_xml_response(TRY(fetch(target, prefix)), "Contents");
             if (!page.is_well_formed || page.fields["IsTruncated"].empty())
                 return make_error(Errc::io, origin_, " does not answer as S3 does");
+            start = TRY(prefixed(start->next(page), "S3: the listing of ", uri(prefix), " is not complete: "));
             for (const XmlFields& item : page.items) {
-                const std::string key = listed_key(item, page.fields["EncodingType"] == "url");
+                const std::string key = listed_key(page, item);
                 if (!key.starts_with(prefix_) || key.ends_with('/')) continue;
                 TRY(on_file({.path = key.substr(prefix_.size()),
                              .version = item["ETag"],
                              .bytes = leading_number<std::int64_t>(item["Size"]),
                              .changed_ms = record::parse_time(item["LastModified"]).value_or(0)}));
             }
-            token = page.fields["IsTruncated"] == "true" ? page.fields["NextContinuationToken"] : "";
-        } while (!token.empty());
+        }
         return {};
     }
 

@@ -187,7 +187,7 @@ class KeySearch {
     // `secrets` are kept out of errors. If they have an id, they also sign the request.
     Result<S3Keys> ask_sts(const AwsProfile& role, const std::string& action, const S3Keys& secrets) const {
         const std::string said = settings_.sts_endpoint(), region = settings_.region();
-        const std::string origin = said.empty() ? "https://sts." + region + ".amazonaws.com" : said;
+        const std::string origin = said.empty() ? connection::aws_origin("sts", region) : said;
         if (!connection::parse_origin(origin))
             return Error{Errc::io, "AWS_ENDPOINT_URL_STS must begin with https:// or http://, and have no path"};
         const std::string session = role.contains("role_session_name")
