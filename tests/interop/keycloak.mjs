@@ -127,7 +127,6 @@ test("single sign-on with Keycloak", async (t) => {
     assert.doesNotMatch(await kept(), /private/);
     await press(page, "Log out");
     await page.getByRole("link", { name: "Also log out at the provider" }).click();
-    await page.locator("#kc-logout").click();
     await page.getByText("You are logged out").first().waitFor();
     await page.goto(`${home}/streams`);
     assert.equal(await signOn("seller", page), "seller, reader");

@@ -26,7 +26,8 @@ async function start(t) {
     if (pathname === "/token") {
       const body = [{ alg }, { iss: issuer, aud: "weir", sub: "7", name: "seven", exp: 4e9, nonce: provider.asked.at(-1).get("nonce"), ...claims }].map((part) => Buffer.from(JSON.stringify(part)).toString("base64url")).join(".");
       const padding = alg.startsWith("PS") ? constants.RSA_PKCS1_PSS_PADDING : constants.RSA_PKCS1_PADDING;
-      return to.end(JSON.stringify({ id_token: `${body}.${sign(`sha${alg.slice(2)}`, Buffer.from(body), { key: pair.privateKey, padding }).toString("base64url")}` }));
+      provider.token = `${body}.${sign(`sha${alg.slice(2)}`, Buffer.from(body), { key: pair.privateKey, padding }).toString("base64url")}`;
+      return to.end(JSON.stringify({ id_token: provider.token }));
     }
     if (pathname.startsWith("/auth/")) return to.writeHead(404).end('{"error":"no such resource"}');
     to.end(JSON.stringify({ issuer, authorization_endpoint: `${issuer}/authorize`, token_endpoint: `${issuer}/token`, jwks_uri: issuer, end_session_endpoint: `${issuer}/logout`, keys: [pair.publicKey.export({ format: "jwk" })] }));
@@ -100,6 +101,21 @@ test("claims of many providers give a role, or a refusal that says why", async (
     await configure({ groups_claim });
     for (const [claims, wanted] of rows) assert.match(await browser().signOn(claims), wanted);
   }
+});
+
+test("the provider's logout gets the ID token of the last login, if that fits into a response", async (t) => {
+  const { browser, provider } = await start(t);
+  const one = browser();
+  const hint = async () => new URL(JSON.parse((await one.ask("/sso", "DELETE")).text).url).searchParams.get("id_token_hint");
+  await one.signOn({ groups: ["shop"] });
+  assert.equal(await hint(), null, "only after a logout");
+  await one.ask("/login", "DELETE");
+  assert.equal(await hint(), provider.token);
+  await one.signOn({ sub: "refused", groups: [] });
+  assert.equal(await hint(), provider.token);
+  assert.equal(await one.signOn({ groups: ["shop", "x".repeat(2500)] }), "reader");
+  await one.ask("/login", "DELETE");
+  assert.equal(await hint(), null);
 });
 
 test("logins end with a demotion, a refusal and a removed group, and stay ended", async (t) => {
@@ -191,7 +207,7 @@ test("the page starts again after a refusal, and the next user sees no earlier S
     await until(() => [...page.underWay].every((request) => waiting.has(request)), "no refresh is under way");
     await Promise.all([page.waitForEvent("load"), press(page, "Log out")]);
   });
-  assert.equal(await page.getByRole("link", { name: "Also log out at the provider" }).getAttribute("href"), `${it.issuer}/logout?client_id=weir`);
+  assert.equal(await page.getByRole("link", { name: "Also log out at the provider" }).getAttribute("href"), `${it.issuer}/logout?client_id=weir&id_token_hint=${provider.token}`);
   assert.doesNotMatch(await kept(page), /private/);
   await press(page, "Log in with single sign-on");
   await page.getByTitle("Log out: seven, reader").waitFor();

@@ -51,7 +51,9 @@ Result<Json> fetch(const auth::Provider& provider, const std::string& url,
         body += piece;
         return {};
     };
-    const auto response = TRY(connection::HttpClient(parsed->origin, provider.ca_file).send(std::move(request)));
+    connection::HttpClient client(parsed->origin, provider.ca_file,
+                                  {.uses_proxy = !os::is_loopback(parsed->server.host)});
+    const connection::HttpResponse response = TRY(client.send(std::move(request)));
     if (!response.is_success()) {
         const Json refusal = json_or_null<Json>(response.body);
         if (request_is_post && !text_of(refusal, "error").empty())
@@ -103,6 +105,10 @@ Result<Json> fetch_tokens(const auth::Provider& provider, const Json& endpoints,
 
 }  // namespace
 
+std::string Attempt::redirect_path() const {
+    return connection::parse_http_url(redirect_uri).value_or(connection::HttpUrl()).target;
+}
+
 Error provider_refusal(std::string_view error, std::string_view description) {
     const bool is_about_client = error == "invalid_client" || error == "unauthorized_client";
     return make_error(Errc::unauthorised, "the provider refuses with ", quoted_text(error),
@@ -136,11 +142,12 @@ Result<std::string> authorization_url(const auth::Provider& provider, const Atte
     return with_query(url, asks_again ? concat(query, "&prompt=", prompt) : query);
 }
 
-// OpenID Connect RP-Initiated Logout 1.0. No ID token is kept as a hint, so the provider asks the user to confirm.
-Result<std::string> logout_url(const auth::Provider& provider) {
+// OpenID Connect RP-Initiated Logout 1.0. Okta requires the hint. Others ask the user to confirm without it.
+Result<std::string> logout_url(const auth::Provider& provider, std::string_view id_token) {
     const std::string url = text_of(TRY(discover(provider)), "end_session_endpoint");
     if (url.empty()) return url;
-    return with_query(url, form_of({{"client_id", provider.client_id}}));
+    const std::string hint = id_token.empty() ? "" : '&' + form_of({{"id_token_hint", id_token}});
+    return with_query(url, form_of({{"client_id", provider.client_id}}) + hint);
 }
 
 Result<SignedIn> redeem(const auth::Provider& provider, const Attempt& attempt, std::string_view code,
@@ -165,7 +172,8 @@ Result<SignedIn> redeem(const auth::Provider& provider, const Attempt& attempt, 
         if (!text.empty() && !is_unverified(claims, name) && !is_unverified(more, name))
             user = cut_utf8(printable(text), 256);
     }
-    return SignedIn{concat(oidc_prefix, subject), user, group_of(provider, user, claims, more)};
+    return SignedIn{concat(oidc_prefix, subject), user, group_of(provider, user, claims, more),
+                    text_of(tokens, "id_token")};
 }
 
 }  // namespace weir::login

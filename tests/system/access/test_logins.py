@@ -6,6 +6,7 @@ import http.server
 import json
 import os
 import shutil
+import ssl
 import subprocess
 import tempfile
 import threading
@@ -15,6 +16,8 @@ from support import harness
 from support.harness import Server, wait_for
 from support.kafka_port import Wire, kafka_address
 from support.logins import KEYS, OWN_PAGE, add_key, bearer, key_command, log_in, rows, status_for
+from support.neighbours import certificate
+from support.networks import ForwardProxy, Http
 from support.postgres import PostgresServer, connect, driver
 from support.sharded import Sharded
 from support.tls import TlsServer
@@ -288,3 +291,26 @@ def test_the_provider_gets_a_client_secret_with_any_characters():
             server.request("GET", "/sso?code=c&state=" + state, None, {"Cookie": headers["set-cookie"].split(";")[0]})
         provider.shutdown()
     assert seen == [["weir", secret]]
+
+
+def test_the_provider_is_reached_through_the_proxy():
+    class Provider(Http):
+        def get_request(self):
+            client, address = super().get_request()
+            return tls.wrap_socket(client, server_side=True), address
+
+        def answer(self, request):
+            return 200, json.dumps({"issuer": issuer, "authorization_endpoint": issuer + "/authorize"})
+
+    with tempfile.TemporaryDirectory() as folder, Provider() as provider, ForwardProxy(provider.port) as proxy:
+        issuer, (cert, key) = f"https://id.localhost:{provider.port}", certificate(folder, host="id.localhost")
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(cert, key)
+        oidc = {"ISSUER": issuer, "CLIENT_ID": "weir", "CA_FILE": cert, "GROUPS": "ops=admin"}
+        env = {"WEIR_AUTH_OIDC_" + name: value for name, value in oidc.items()}
+        with Server(env=KEYS | env | {"https_proxy": proxy.login_url, "no_proxy": "a.example"}) as server:
+            def begin():
+                return server.request("POST", "/sso", None, {"Origin": f"http://127.0.0.1:{server.port}"})[2].decode()
+            assert json.loads(begin())["url"].startswith(issuer + "/authorize?") and proxy.asked == [provider.port]
+            proxy.ports = ()
+            assert "add it to NO_PROXY" in begin()

@@ -25,14 +25,20 @@ constexpr std::size_t attempts_max = 8, attempts_bytes_max = 4096;  // of one br
 constexpr std::string_view outcome_cookie = "weir_last";
 constexpr std::int64_t asks_again_s = 400 * 86'400;  // the longest that browsers keep a cookie
 
+// The ID token of the last single sign-on, for the logout at the provider: its path, `|` and the token. It gives no
+// rights here. It is large, so only /sso gets it.
+constexpr std::string_view hint_cookie = "weir_hint";
+constexpr std::size_t hint_and_path_bytes_max = 3000;  // by default, nginx refuses a response whose head has over 4 KiB
+constexpr std::int64_t hint_after_logout_s = 600;
+
 std::string cookie_name(const Call& call, std::string_view name) {
     const std::string port = call.host.substr(call.host.find_last_not_of("0123456789") + 1);
     return concat(name, call.host.ends_with(':' + port) ? '_' + port : "");
 }
 
 std::string set_cookie(const Call& call, const std::string& name, const std::string& value, std::int64_t seconds,
-                       bool is_https = false) {
-    return concat("Set-Cookie: ", name, '=', value, "; Max-Age=", seconds,
+                       bool is_https = false, std::string_view path = {}) {
+    return concat("Set-Cookie: ", name, '=', value, "; Max-Age=", seconds, path.empty() ? "" : "; Path=", path,
                   "; HttpOnly; SameSite=", name.starts_with(login_cookie) ? "Strict" : "Lax",
                   is_https || call.rules->tls || call.origin.starts_with("https://") ? "; Secure\r\n" : "\r\n");
 }
@@ -45,6 +51,31 @@ bool has_outcome(const Call& call, std::string_view outcome) {
 // Makes the next attempt ask for the password, although the browser may still have a session at the provider.
 std::string ask_again(const Call& call) {
     return set_cookie(call, cookie_name(call, outcome_cookie), "out", asks_again_s);
+}
+
+struct LogoutHint {
+    std::string_view path, id_token;
+
+    bool is_valid() const { return is_plain_path(path) && is_word_with(id_token, "-_."); }
+};
+
+std::string set_hint(const Call& call, const LogoutHint& hint, std::int64_t seconds, bool is_https = false) {
+    if (!hint.is_valid()) return {};
+    return set_cookie(call, cookie_name(call, hint_cookie), concat(hint.path, '|', hint.id_token), seconds, is_https,
+                      hint.path);
+}
+
+// Browsers share cookies between ports, so only the exact name counts. Its parts are empty if there is none.
+LogoutHint find_hint(const Call& call) {
+    const std::string start = cookie_name(call, hint_cookie) + '=';
+    for (std::string_view rest = call.cookies; !rest.empty();) {
+        std::string_view pair = trimmed(take_item(rest, ';'));
+        if (!pair.starts_with(start)) continue;
+        pair.remove_prefix(start.size());
+        const std::string_view path = take_item(pair, '|');
+        if (const LogoutHint hint{path, pair}; hint.is_valid()) return hint;
+    }
+    return {};
 }
 
 // Each attempt has its own cookie, so that two tabs can log in at once.
@@ -107,6 +138,14 @@ std::optional<BegunAttempt> find_attempt(const Call& call, std::string_view stat
         if (!one.attempt.secret.empty() && state == one.attempt.state() && is_return_path(one.to)) return one;
     }
     return std::nullopt;
+}
+
+// A token that is too large still replaces the one of an earlier user.
+std::string keep_hint(const Call& call, const login::SignedIn& user, const BegunAttempt& begun) {
+    const std::string path = begun.attempt.redirect_path();
+    const bool fits = user.id_token.size() + 2 * path.size() + begun.to.size() <= hint_and_path_bytes_max;
+    return set_hint(call, {path, fits ? std::string_view(user.id_token) : ""}, login::login_ms / 1000,
+                    begun.attempt.redirect_uri.starts_with("https://"));
 }
 
 Answer redirect_to_page(const std::string& to, const std::string& headers = {}) {
@@ -234,20 +273,27 @@ Result<Answer> handle_finish_sso(const RouteContext& context, const Call& call, 
               : Error{Errc::unauthorised,
                       "it is over, or did not begin in this browser in the last hour (its state is unknown)"};
     Result<Answer> answer = user ? admit_user(context, call, user.value(), *begun) : user.error();
-    if (answer) return answer;
+    const std::string hint = user ? keep_hint(call, user.value(), *begun) : "";
+    if (answer) {
+        answer.value().headers += hint;
+        return answer;
+    }
     context.statements.auth.note_sign_on({call.caller.peer, user ? user.value().caller : ""},
                                          user ? user.value().user : "", answer.error().detail);
     Answer page = failure_page(answer.error(), to);
     const bool is_refused = user ? !user.value().group : begun && error == "access_denied";
-    if (is_refused) page.headers += ask_again(call);
+    if (is_refused) page.headers += ask_again(call) + hint;
     return page;
 }
 
 // Only the browser can end its session at the provider, so this tells it where to go.
 Result<Answer> handle_leave_sso(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
     TRY(check_page_uses_sso(context, call));
-    const std::string url = TRY(login::logout_url(call.rules->oidc));
-    return json_answer({JsonMember("url", url).only_if(!url.empty())});
+    const LogoutHint hint = has_outcome(call, "out") ? find_hint(call) : LogoutHint();
+    const std::string url = TRY(login::logout_url(call.rules->oidc, hint.id_token));
+    Answer answer = json_answer({JsonMember("url", url).only_if(!url.empty())});
+    answer.headers += set_hint(call, hint, hint_after_logout_s);
+    return answer;
 }
 
 }  // namespace weir::http
