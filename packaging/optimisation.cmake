@@ -14,7 +14,7 @@ set(heats_of_files
   "warm statement/(detail/account|defining/change|refreshing/refresh_run|reading/(gather|placement|plain_views|query_health|read))"
   "warm statement/writing/(insert|returning|row_events|table_|update)"
   "cold (alert|archive|catalog|cli|connection|definitions|doctor|login|planner|pushdown|server|sql|statement)/"
-  "cold adapters/(kafka_cluster|postgres_tables|detail/postgres_probe|files/(aws_|catalog_|iceberg_|manifests|rest_|s3|table_))"
+  "cold adapters/(kafka_cluster|postgres_tables|detail/postgres_probe|files/(aws_|catalog_|expired_|iceberg_|manifests|rest_|s3|table_))"
   "cold apply/(altering|defining|erasing|undo)/"
   "cold cluster/(changes|cluster_view|commands|controller|directory|founding|hello|members|report|roster|shard_|token_secrets)"
   "cold connect/(archiver|connectors|source_faults|detail/(archive_|calls|copies|declared|mirrors|model|renamed|restored|source_|stat))"

@@ -3,7 +3,7 @@ room(adapters LEVEL 6
           clickhouse/client.cc clickhouse/table.cc clickhouse/types.cc sinks/clickhouse.cc
           sinks/postgres.cc sinks/redis.cc sinks/mongo.cc sinks/kafka.cc sinks/webhook.cc sinks/files.cc sinks/iceberg.cc sinks/iceberg_ranges.cc
           files/folder.cc files/s3.cc files/s3_xml.cc files/s3_keys.cc files/aws_settings.cc files/data_file.cc files/avro_file.cc files/manifests.cc files/table_files.cc
-          files/table_metadata.cc files/iceberg_table.cc files/rest_client.cc files/catalog_table.cc files/field_values.cc files/partitions.cc
+          files/table_metadata.cc files/iceberg_table.cc files/rest_client.cc files/catalog_table.cc files/expired_files.cc files/field_values.cc files/partitions.cc
           mysql_events.cc mysql_gtids.cc mysql_reader.cc mysql_statements.cc mysql_tables.cc mysql_values.cc detail/mysql_client.cc
           kafka_cluster.cc mqtt_reader.cc parquet_records.cc range_names.cc
   DECODERS database_rows.cc postgres_rows.cc clickhouse/types.cc files/avro_file.cc files/manifests.cc

@@ -1,11 +1,15 @@
 #include "adapters/files/catalog_table.h"
 
 #include "adapters/sinks/sinks.h"
+#include "base/check.h"
 #include "base/encodings.h"
 #include "base/number_text.h"
 #include "base/text.h"
+#include "base/wire.h"
 #include "os/address.h"
 #include "os/clock.h"
+#include "record/fingerprint.h"
+#include "record/subtypes.h"
 
 #include <algorithm>
 #include <array>
@@ -23,7 +27,33 @@ std::string namespace_path(const std::vector<std::string>& levels) {
     return "namespaces/" + percent_encoded(join_with(levels, "\x1f"));
 }
 
+std::string commit_uuid(std::int64_t snapshot) {
+    const std::string id(bytes_of(lei64(snapshot)));
+    return record::uuid_of_text(to_hex(id) + to_hex(bytes_of(le64(record::fingerprint({}, id).hi)))).value_or("");
+}
+
 }  // namespace
+
+std::string list_name_in_catalog(std::int64_t snapshot) {
+    return concat("snap-", snapshot, "-1-", commit_uuid(snapshot), ".avro");
+}
+
+std::string manifest_name_in_catalog(std::int64_t snapshot, int number) {
+    CHECK(number < manifests_of_snapshot_max);
+    return concat(commit_uuid(snapshot), "-m", number, ".avro");
+}
+
+std::optional<std::int64_t> snapshot_of_own_list(std::string_view uri) {
+    const std::string_view name = uri.substr(uri.rfind('/') + 1);
+    const auto snapshot = leading_number<std::int64_t>(name.substr(name.find('-') + 1));
+    return name == list_name_in_catalog(snapshot) ? std::optional(snapshot) : std::nullopt;
+}
+
+bool is_own_manifest_in_catalog(const Manifest& manifest) {
+    for (int number = 0; number < manifests_of_snapshot_max; number++)
+        if (manifest.uri.ends_with('/' + manifest_name_in_catalog(manifest.snapshot, number))) return true;
+    return false;
+}
 
 CatalogTable::CatalogTable(const Sink& sink)
     : sink_(sink), client_(sink.connection, sink.on_retry), name_(sink.target) {

@@ -7,6 +7,7 @@
 #pragma once
 
 #include "adapters/file_store.h"
+#include "adapters/files/manifests.h"
 #include "adapters/files/rest_client.h"
 #include "adapters/files/table_metadata.h"
 #include "adapters/target.h"
@@ -17,8 +18,17 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
 namespace weir::adapters {
+
+// Some catalogs check the names of files, so a sink's have the form of Iceberg's Java library. They follow from the
+// snapshot's id, which shows that they are a sink's.
+inline constexpr int manifests_of_snapshot_max = 3;
+std::string list_name_in_catalog(std::int64_t snapshot);
+std::string manifest_name_in_catalog(std::int64_t snapshot, int number);
+std::optional<std::int64_t> snapshot_of_own_list(std::string_view uri);  // nothing: it is another program's
+bool is_own_manifest_in_catalog(const Manifest& manifest);
 
 class CatalogTable {
   public:

@@ -11,7 +11,6 @@
 #include "base/number_text.h"
 #include "base/text.h"
 #include "base/wire.h"
-#include "record/fingerprint.h"
 #include "record/inflate.h"
 #include "record/subtypes.h"
 #include "record/time.h"
@@ -28,8 +27,9 @@ namespace {
 constexpr std::int64_t metadata_kept_ms = 86'400'000, replaced_rows_kept_ms = 3'600'000;
 constexpr std::size_t metadata_bytes_max = 64 * limits::mib;
 constexpr std::int64_t commit_us_max = 60'000'000;
-constexpr std::size_t many_snapshots = 1'000;       // then the sink warns
-constexpr std::size_t catalog_snapshots_max = 500;  // they fit into the 1 MB of metadata that BigQuery's catalog takes
+constexpr std::int64_t deleting_us_max = 1'000'000;  // then new rows get their turn
+constexpr std::size_t many_snapshots = 1'000;        // then the sink warns
+constexpr std::size_t catalog_snapshots_max = 500;   // they fit into the 1 MB of metadata that BigQuery's catalog takes
 constexpr std::int64_t failed_expiry_pause_ms = 600'000;
 
 constexpr const char* expired_files_property = "weir.expired-files";  // no longer needed from this version on
@@ -39,15 +39,7 @@ constexpr const char* position_member = "weir.position";              // of a sn
 constexpr const char* ranges_member = "weir.ranges";  // of a manifest list's metadata; a summary's has that file's URI
 constexpr std::array manifest_prefixes{"manifest-", "mixed-", "replaced-"};  // by ManifestKind, without a catalog
 
-// It follows from the snapshot's id, so a manifest list shows which manifests are ours.
-std::string commit_uuid(std::int64_t snapshot) {
-    const std::string id(bytes_of(lei64(snapshot)));
-    return record::uuid_of_text(to_hex(id) + to_hex(bytes_of(le64(record::fingerprint({}, id).hi)))).value_or("");
-}
-
-std::string manifest_name_in_catalog(std::int64_t snapshot, IcebergTable::ManifestKind kind) {
-    return concat(commit_uuid(snapshot), "-m", static_cast<int>(kind), ".avro");
-}
+static_assert(manifest_prefixes.size() == manifests_of_snapshot_max);
 
 // Returns a row's partition and offset as text. The rows of other programs have neither.
 std::string place_text(const parquet::PlainValue& partition, const parquet::PlainValue& offset) {
@@ -152,8 +144,8 @@ Error IcebergTable::busy() const {
 }
 
 std::string IcebergTable::warning(const std::string& own) const {
-    std::vector<std::string> all{store_warning_, snapshots_warning_, own,
-                                 names_warning_, dropped_warning_,   types_warning_};
+    std::vector<std::string> all{store_warning_,   snapshots_warning_, expired_files_.warning(), own, names_warning_,
+                                 dropped_warning_, types_warning_};
     std::erase(all, "");
     return join_with(all, "; ");
 }
@@ -312,7 +304,7 @@ bool IcebergTable::is_rolled_back() const {
 bool IcebergTable::is_own(const Manifest& manifest, ManifestKind kind) {
     const std::string name = name_of(manifest.uri);
     return name.starts_with(manifest_prefixes.at(static_cast<std::size_t>(kind))) ||
-           name == manifest_name_in_catalog(manifest.snapshot, kind);
+           name == manifest_name_in_catalog(manifest.snapshot, static_cast<int>(kind));
 }
 
 Result<std::string> IcebergTable::read_ranges() {
@@ -387,7 +379,7 @@ Result<std::vector<OwnFile>> IcebergTable::files_in(const Manifest& manifest) {
 Status IcebergTable::put_manifest(ManifestWriter& manifest, ManifestKind kind) {
     if (manifest.empty()) return {};
     const Manifest& listed = manifest.listed();
-    const std::string path = folder_ + (catalog_ ? manifest_name_in_catalog(listed.snapshot, kind)
+    const std::string path = folder_ + (catalog_ ? manifest_name_in_catalog(listed.snapshot, static_cast<int>(kind))
                                                  : concat(manifest_prefixes.at(static_cast<std::size_t>(kind)),
                                                           listed.sequence, '-', listed.snapshot, ".avro"));
     TRY(store().put(path, manifest.finish(uri_of(path), table_.manifest_metadata(listed.spec))));
@@ -408,8 +400,10 @@ void IcebergTable::expire_in_catalog() {
     snapshots_warning_ = count <= many_snapshots ? ""
                                                  : "the table has over 1,000 snapshots, which each commit reads. Let "
                                                    "the catalog expire them, or raise EVERY";
-    if (count <= catalog_snapshots_max || table_.expire_snapshots(clock_.wall_ms(), position_member).gone.empty())
-        return;
+    if (count <= catalog_snapshots_max) return;
+    const TableMetadata::Expired expired = table_.expire_snapshots(clock_.wall_ms(), position_member);
+    if (expired.gone.empty()) return;
+    ExpiredFiles::add_note(table_, expired);
     if (const Result<bool> published = publish(); !published) {
         snapshots_warning_ = "old snapshots were not expired, so let the catalog do that: " + published.error().detail;
         next_expiry_ms_ = clock_.wall_ms() + failed_expiry_pause_ms;
@@ -508,7 +502,7 @@ void IcebergTable::shut_out_older_runs() {
 Result<bool> IcebergTable::commit_snapshot(std::int64_t snapshot, Json summary, std::string position,
                                            std::optional<std::string> ranges) {
     text_.clear();
-    const std::string list = catalog_ ? concat(folder_, "snap-", snapshot, "-1-", commit_uuid(snapshot), ".avro")
+    const std::string list = catalog_ ? folder_ + list_name_in_catalog(snapshot)
                                       : concat(folder_, "snap-", table_.next_sequence(), '-', snapshot, ".avro");
     std::map<std::string, std::string> of_list;
     if (ranges) {
@@ -530,7 +524,10 @@ Result<bool> IcebergTable::commit_snapshot(std::int64_t snapshot, Json summary, 
     table_.set_property(position_property(), position);
     if (cleaned_ > 0) table_.set_property(cleaned_property, std::to_string(cleaned_));
     shut_out_older_runs();
-    if (!catalog_) TRY(expire_snapshots());
+    if (catalog_)
+        expired_files_.update_notes(table_, clock_.wall_ms());
+    else
+        TRY(expire_snapshots());
     if (!TRY(publish())) return false;
     position_ = std::move(position);
     if (catalog_) expire_in_catalog();
@@ -630,6 +627,19 @@ Status IcebergTable::remove_expired_files(const TableMetadata& of_version) {
         TRY(store().remove(path_of(uri)));
     }
     return {};
+}
+
+// Metadata with uncommitted changes may have a note that the catalog has not confirmed, so it must be read again first.
+bool IcebergTable::may_have_files_to_delete() {
+    return catalog_ && (text_.empty() || expired_files_.is_due(table_, clock_.wall_ms()));
+}
+
+void IcebergTable::delete_files_in_catalog() {
+    const std::int64_t until_us = clock_.monotonic_us() + deleting_us_max;
+    for (std::int64_t now_ms = clock_.wall_ms();
+         catalog_ && !text_.empty() && expired_files_.is_due(table_, now_ms) && clock_.monotonic_us() < until_us;
+         now_ms = clock_.wall_ms())
+        expired_files_.delete_next(*catalog_, table_, {folder_, data_folder_}, now_ms);
 }
 
 // Each call of these two takes several versions, to catch up.

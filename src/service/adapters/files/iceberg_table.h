@@ -7,14 +7,14 @@
 // run that wakes up late finds either the next name taken, or its own version gone.
 //
 // A table of an outside catalog (catalog_table.h) has neither file. The catalog may compact and expire it, so the sink
-// removes no file there, and expires its own snapshots only when there are very many. Some catalogs check the names of
-// files, so there they have those of Iceberg's Java library.
+// expires its own snapshots only when there are very many, and deletes only their files (expired_files.h).
 //
 // Calls that look at the metadata belong inside guarded(). Errors: those of target.h. Owner: one thread.
 #pragma once
 
 #include "adapters/file_store.h"
 #include "adapters/files/catalog_table.h"
+#include "adapters/files/expired_files.h"
 #include "adapters/files/manifests.h"
 #include "adapters/files/table_files.h"
 #include "adapters/files/table_metadata.h"
@@ -105,6 +105,9 @@ class IcebergTable {
     Status remove_old_versions();
     // Removes expired files sooner: as soon as their snapshots are an hour old.
     Status remove_replaced_rows();
+    // With a catalog, these take the place of those two. Call the second one only after is_current() or a new read.
+    bool may_have_files_to_delete();
+    void delete_files_in_catalog();
 
   private:
     bool is_keyed() const { return sink_.relation.kind == Relation::Kind::keyed; }
@@ -139,6 +142,7 @@ class IcebergTable {
     std::int64_t checked_us_ = 0;  // when version_ was last known to be the newest
     std::int64_t next_removal_ms_ = 0, next_cleaning_ms_ = 0, next_expiry_ms_ = 0;
     std::string position_;
+    ExpiredFiles expired_files_;
     std::optional<KnownColumns> known_;  // as follow_renames() has found them
     std::string store_warning_, snapshots_warning_, names_warning_, dropped_warning_, types_warning_;
 };

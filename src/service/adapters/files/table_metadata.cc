@@ -151,6 +151,13 @@ std::string TableMetadata::property(const std::string& name) const {
     return json_.contains("properties") ? json_.at("properties").value(name, "") : "";
 }
 
+std::map<std::string, std::string> TableMetadata::properties_after(std::string_view prefix) const {
+    std::map<std::string, std::string> found;
+    for (const auto& one : json_.at("properties").items())
+        if (one.key().starts_with(prefix)) found[one.key().substr(prefix.size())] = one.value().get<std::string>();
+    return found;
+}
+
 const nlohmann::json* TableMetadata::find(const char* list, const char* id_member, const nlohmann::json& id) const {
     if (!json_.contains(list)) return nullptr;
     for (const nlohmann::json& item : json_.at(list))
@@ -380,6 +387,17 @@ std::optional<std::vector<std::string>> TableMetadata::tagged_lists() const {
     return lists;
 }
 
+std::vector<TableMetadata::Snapshot> TableMetadata::snapshots() const {
+    std::vector<Snapshot> all;
+    for (const Json& one : json_.at("snapshots")) {
+        const Json parent = one.value("parent-snapshot-id", Json());
+        all.push_back({one.at("snapshot-id").get<std::int64_t>(), one.value("sequence-number", std::int64_t{0}),
+                       parent.is_null() ? std::nullopt : std::optional(parent.get<std::int64_t>()),
+                       one.value("manifest-list", "")});
+    }
+    return all;
+}
+
 void TableMetadata::add_snapshot(std::int64_t id, const std::string& list, nlohmann::json summary,
                                  std::int64_t now_ms) {
     const std::int64_t time_ms = std::max(now_ms, updated_ms()), sequence = next_sequence();
@@ -398,6 +416,8 @@ void TableMetadata::add_snapshot(std::int64_t id, const std::string& list, nlohm
 nlohmann::json TableMetadata::create_request(const std::string& name) const {
     Json properties = json_.at("properties");
     properties["format-version"] = "2";
+    // Otherwise the catalog keeps a metadata file for each commit, for ever.
+    properties["write.metadata.delete-after-commit.enabled"] = "true";
     return {{"name", name},
             {"schema", schema()},
             {"partition-spec", json_.at("partition-specs").at(0)},
@@ -455,6 +475,10 @@ nlohmann::json TableMetadata::commit_request(const TableMetadata& base) const {
     for (const auto& one : json_.at("properties").items())
         if (one.value() != base.property(one.key())) changed[one.key()] = one.value();
     if (!changed.empty()) updates.push_back({{"action", "set-properties"}, {"updates", changed}});
+    Json removed = Json::array();
+    for (const auto& one : base.json_.at("properties").items())
+        if (!json_.at("properties").contains(one.key())) removed.push_back(one.key());
+    if (!removed.empty()) updates.push_back({{"action", "remove-properties"}, {"removals", removed}});
     return request;
 }
 

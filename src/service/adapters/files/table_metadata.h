@@ -40,6 +40,9 @@ class TableMetadata {
     std::int64_t next_sequence() const { return json_.at("last-sequence-number").get<std::int64_t>() + 1; }
     std::string property(const std::string& name) const;  // "": it is not set
     void set_property(const std::string& name, const std::string& value) { json_["properties"][name] = value; }
+    void remove_property(const std::string& name) { json_["properties"].erase(name); }
+    // The properties whose names begin with `prefix`, by the rest of their names.
+    std::map<std::string, std::string> properties_after(std::string_view prefix) const;
 
     bool has_column(const std::string& name) const;
     TableColumns columns() const;
@@ -77,6 +80,12 @@ class TableMetadata {
     // With `only_with`, a snapshot stays unless its summary has that member.
     Expired expire_snapshots(std::int64_t now_ms, const char* only_with = nullptr);
     bool allows_gc() const;  // false: other tables may share its files
+    struct Snapshot {
+        std::int64_t id = 0, sequence = 0;
+        std::optional<std::int64_t> parent;
+        std::string list;
+    };
+    std::vector<Snapshot> snapshots() const;
     std::size_t snapshot_count() const { return json_.at("snapshots").size(); }
     bool has_snapshot_with(const std::string& list) const {
         return find("snapshots", "manifest-list", list) != nullptr;

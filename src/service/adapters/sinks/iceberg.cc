@@ -79,6 +79,7 @@ class IcebergTarget final : public Target {
     // the round.
     Status maintain() override {
         if (is_void_) return superseded();
+        if (lake_.has_catalog()) return delete_expired_files();
         if (!merges()) return {};
         if (round_sequence_ == 0) {
             if (std::abs(clock_.wall_ms() - round_ms_) < std::min(sink_.every_ms * round_commits, round_ms_max))
@@ -126,6 +127,15 @@ class IcebergTarget final : public Target {
 
     Status catch_up() {
         return lake_.guarded([this]() -> Status { return TRY(lake_.is_current()) ? Status() : follow_others(); });
+    }
+
+    Status delete_expired_files() {
+        return lake_.guarded([this]() -> Status {
+            if (!lake_.may_have_files_to_delete()) return {};
+            TRY(catch_up());
+            lake_.delete_files_in_catalog();
+            return {};
+        });
     }
 
     Status open_table() {

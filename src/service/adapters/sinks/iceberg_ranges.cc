@@ -132,6 +132,7 @@ class IcebergRangesTarget final : public Target {
             TRY(follow_others());
             if (is_outdated_) return outdated();
             looked_at_version_ = lake_.version();
+            lake_.delete_files_in_catalog();
             TRY(lake_.remove_replaced_rows());
             return lake_.remove_old_versions();
         });
