@@ -29,13 +29,19 @@ class Catalog(Http):
     def __init__(self) -> None:
         self.table: dict[str, Any] = {}
         self.ignores_expiry = False
+        self.throttles, self.committed_at = 0, [0.0]
         super().__init__()
 
-    def answer(self, request: Any) -> tuple[int, str]:
+    def answer(self, request: Any) -> Any:
         body = json.loads(request.body or "{}")
         with self.lock:
             if "/tables" not in request.path:
                 return 200, "{}"
+            if "updates" in body:
+                self.committed_at.append(time.monotonic())
+            if "updates" in body and self.throttles:
+                self.throttles -= 1
+                return 429, "{}", {"Retry-After": "1.5"}
             if "schema" in body:
                 self.create(body)
             elif body and body["requirements"][1]["snapshot-id"] != self.table.get("current-snapshot-id"):
@@ -215,3 +221,10 @@ def test_expiry_deletes_nothing_that_the_catalog_keeps_or_gc_forbids_and_outlast
         lake.store.refuses_deletions = False
         lake.age(61)
         becomes(lake.stored, lake.named(), "only the files of snapshots")
+
+
+def test_a_commit_waits_for_as_long_as_the_catalog_asks() -> None:
+    with lake_of("STREAM") as lake:
+        lake.catalog.throttles = 1
+        lake.commit()
+        assert lake.catalog.committed_at[-1] - lake.catalog.committed_at[-2] >= 1.5

@@ -11,8 +11,8 @@ import pytest
 
 from support.archives import Vault
 from support.harness import Server
-from support.networks import Listener, Store
-from support.sinks import sink_says
+from support.networks import Listener, Metadata, Store
+from support.sinks import connections, has_written, private_file, sink_says
 from support.targets import becomes, settings
 
 STREAM = "CREATE STREAM s (n INTEGER)"
@@ -99,3 +99,24 @@ def test_s3_gives_its_reason_when_it_refuses_a_large_upload_early() -> None:
         server.sql("CREATE SINK a FROM s INTO lake('out') FORMAT NDJSON EVERY 1s")
         sink_says(server, "error", "403 AccessDenied: no s3:PutObject")
         assert all(head.endswith(b"Expect: 100-continue\r\n\r\n") for head in heads)
+
+
+def test_s3_asks_again_when_sts_throttles() -> None:
+    class Throttling(Metadata):
+        throttled = 0
+
+        def answer(self, request: Any) -> Any:
+            if request.command == "POST" and self.throttled < 2:
+                self.throttled += 1
+                return 400, "<ErrorResponse><Error><Code>Throttling</Code></Error></ErrorResponse>"
+            return super().answer(request)
+
+    with tempfile.TemporaryDirectory() as folder, Store() as store, Throttling(store) as cloud:
+        private_file(folder + "/config", "[default]\nrole_arn = writer\ncredential_source = Ec2InstanceMetadata\n")
+        tables = connections(lake={"url": "s3://lake", "use_environment": True})
+        with Server(env=cloud.variables(folder, **tables)) as server:
+            server.sql(STREAM)
+            server.sql("INSERT INTO s VALUES (1)")
+            server.sql("CREATE SINK a FROM s INTO lake('out') EVERY 10ms")
+            has_written(server, "a", 1)
+            assert cloud.throttled == 2 and cloud.asked.count("/latest/api/token") == 1, "one search for keys"

@@ -194,7 +194,8 @@ Result<CatalogTable::Outcome> CatalogTable::commit(const TableMetadata& next) {
     const auto answer = client_.send_once(concat(tables_path(), '/', percent_encoded(name_)), request, token_);
     if (!answer) return look_after(answer.error(), next);
     const int status = answer.value().status;
-    if (status >= 500 || status == 408 || status == 429) return look_after(answer.value().failure, next);
+    if (status >= 500 || status == 408 || status == 429)
+        return look_after(answer.value().failure, next, answer.value().retry_after_ms);
     unknown_outcomes_ = 0;
     if (status == 409) return Outcome{};
     if (!answer.value().is_success()) return answer.value().failure;
@@ -204,10 +205,13 @@ Result<CatalogTable::Outcome> CatalogTable::commit(const TableMetadata& next) {
 }
 
 // A commit that is not there may still arrive. It and its repetition require the same parent, so only one succeeds.
-Result<CatalogTable::Outcome> CatalogTable::look_after(const Error& failure, const TableMetadata& next) {
+Result<CatalogTable::Outcome> CatalogTable::look_after(const Error& failure, const TableMetadata& next,
+                                                       std::int64_t retry_after_ms) {
     const bool adds_snapshot = next.current_list() != TableMetadata(base_).current_list();
     const std::int64_t pause_ms = look_after_ms << unknown_outcomes_++;
-    if (sink_.on_retry) sink_.on_retry({failure.detail, pause_ms, pause_ms - look_after_ms});
+    if (sink_.on_retry)
+        sink_.on_retry(
+            {failure.detail, std::max(pause_ms, retry_after_ms), pause_ms - look_after_ms, retry_after_ms > 0});
     const std::optional<std::string> now = TRY(load());
     if (now && adds_snapshot && TableMetadata(*now).has_snapshot_with(next.current_list())) {
         unknown_outcomes_ = 0;

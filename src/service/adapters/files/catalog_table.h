@@ -56,7 +56,7 @@ class CatalogTable {
     void take_keys(const Json& loaded);
     Result<S3Keys> keys();
     Status open_store(const std::string& location);
-    Result<Outcome> look_after(const Error& failure, const TableMetadata& next);
+    Result<Outcome> look_after(const Error& failure, const TableMetadata& next, std::int64_t retry_after_ms = 0);
 
     const Sink& sink_;
     RestCatalogClient client_;

@@ -56,7 +56,8 @@ Result<RestCatalogClient::Answer> ask_for_json(const std::string& who, connectio
     request.explain = [&who](const connection::HttpResponse& response) { return catalog_failure(who, response); };
     const connection::HttpResponse response = TRY(client.send(std::move(request)));
     if (!response.is_success())
-        return RestCatalogClient::Answer{response.status, nullptr, catalog_failure(who, response)};
+        return RestCatalogClient::Answer{response.status, nullptr, catalog_failure(who, response),
+                                         response.retry_after_ms};
     RestCatalogClient::Answer answer{response.status, text.empty() ? Json::object() : shallow_json(text), {}};
     if (answer.body.is_object()) return answer;
     return make_error(Errc::io, who, " did not answer with a JSON object; check the connection's url");

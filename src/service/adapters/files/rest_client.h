@@ -27,6 +27,7 @@ class RestCatalogClient {
         int status = 0;
         Json body;      // of a success
         Error failure;  // otherwise, for people
+        std::int64_t retry_after_ms = 0;
         bool is_success() const { return status >= 200 && status < 300; }
     };
 

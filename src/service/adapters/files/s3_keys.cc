@@ -201,6 +201,13 @@ class KeySearch {
             if (!secrets.id.empty()) sign_request(covered, secrets, headers);
             return Status();
         };
+        // STS answers these two passing errors with 400.
+        request.explain = [](const HttpResponse& refusal) {
+            const std::string code = read_xml_response(refusal.body).fields["Code"];
+            const bool passes = code == "Throttling" || code == "IDPCommunicationError";
+            return make_error(passes ? Errc::overloaded : Errc::io, "STS answered ", refusal.status,
+                              passes ? ' ' + code : "");
+        };
         // With Amazon's STS, ca_file is for another server.
         connection::HttpClient client(origin, said.empty() ? "" : bucket_.ca_file,
                                       {bucket_.uses_environment, on_retry_});
