@@ -191,6 +191,10 @@ interop_tests() {
     micromamba create --quiet --yes --prefix "$PWD/build/old-mysql" --override-channels --channel conda-forge mysql-server=8.0.21 ||
       { fail "micromamba cannot install MySQL 8.0.21 from conda-forge"; return; }
   fi
+  if command -v micromamba >/dev/null && [ ! -x build/new-mysql/bin/mysqld ]; then
+    micromamba create --quiet --yes --prefix "$PWD/build/new-mysql" --override-channels --channel conda-forge mysql-server=9 ||
+      { fail "micromamba cannot install MySQL 9 from conda-forge"; return; }
+  fi
   script "interop: Kafka's clients" tests/interop/run.sh build/release/weir
   for name in upgrade same_everywhere tpch tpcds postgres_clients orms groups connectors warehouses existing_tables archive \
     altered_tables dbt_sources debezium mysql_mirrors tuned_databases moving bucket postfix collector schema_pairs containers; do

@@ -27,7 +27,8 @@ from support.databases import LogicalPostgres  # noqa: E402
 from support.harness import Server, Skip, free_ports  # noqa: E402
 from support.kafka import batch, produce  # noqa: E402
 from support.kafka_port import KafkaServer  # noqa: E402
-from support.neighbours import program  # noqa: E402
+from support.manual import block_with  # noqa: E402
+from support.neighbours import certificate, program  # noqa: E402
 from support.networks import FlakyHttp, FlakyTcp  # noqa: E402
 from support.scripts import run_all  # noqa: E402
 from support.silence import SilentRelay, outlives_silence  # noqa: E402
@@ -46,17 +47,26 @@ def module(name):
 
 
 class Mongo(Program):
+    """`url` has the user that the manual creates."""
+
     def __init__(self):
         self.path, client = program("mongod", "none; conda-forge has mongodb"), module("pymongo").MongoClient
         super().__init__()
-        self.url = f"mongodb://127.0.0.1:{self.port}/shop"
+        self.url = self.url_at(f"127.0.0.1:{self.port}")
         self.start()
-        self.database = client(self.url).shop
+        with client("127.0.0.1", self.port) as first:
+            first.admin.command("createUser", "root", pwd="root", roles=["root"])
+        self.database = client("127.0.0.1", self.port, username="root", password="root").shop
+        user = json.loads(block_with("sinks.md", "db.createUser").strip().removeprefix("db.createUser(")[:-1])
+        self.database.command("createUser", user["user"], pwd="sesame", roles=user["roles"])
         self.database.create_collection("events", validator={"n": {"$ne": REFUSED}})
+
+    def url_at(self, address):
+        return f"mongodb://weir@{address}/shop", "sesame"
 
     def command(self):
         return [self.path, "--dbpath", self.folder, "--port", str(self.port), "--bind_ip", "127.0.0.1",
-                "--nounixsocket"]
+                "--nounixsocket", "--auth"]
 
     def events(self):
         return list(self.database.events.find())
@@ -144,10 +154,14 @@ class Kafka(Program):
             file.write(f"process.roles=broker,controller\nnode.id=1\ncontroller.quorum.voters=1@{controller}\n"
                        f"listeners=PLAINTEXT://{self.address},CONTROLLER://{controller}\nlog.retention.ms=-1\n"
                        f"controller.listener.names=CONTROLLER\nlog.dirs={self.folder}/log\nnum.partitions=2\n"
-                       "offsets.topic.replication.factor=1\noffsets.topic.num.partitions=1\n")
+                       "offsets.topic.replication.factor=1\noffsets.topic.num.partitions=1\n"
+                       + self.more_properties(controller))
         subprocess.run([*self.java, "kafka.tools.StorageTool", "format", "-t", "A" * 21 + "g", "-c", "properties"],
                        cwd=self.folder, check=True, capture_output=True)
         self.start()
+
+    def more_properties(self, controller):
+        return ""
 
     def command(self):
         return [*self.java, "kafka.Kafka", "properties"]
@@ -175,6 +189,36 @@ class Kafka(Program):
         return {row["g"]: row["events"] for row in self.latest("counts")}
 
 
+class GuardedKafka(Kafka):
+    """`url` logs in with a client certificate, and its user has the rights that the manual names."""
+
+    def __init__(self):
+        super().__init__()
+        self.url = self.guarded
+        acl, client = module("confluent_kafka.admin"), {"bootstrap.servers": self.address, "log_level": 0}
+        words = block_with("sinks.md", "kafka-acls.sh").split()
+        operations = [acl.AclOperation[name.upper()] for flag, name in zip(words, words[1:]) if flag == "--operation"]
+        topics = {"events": operations, "counts": operations, "in": [acl.AclOperation.READ]}
+        admin = acl.AdminClient(client)
+        rights = [acl.AclBinding(acl.ResourceType.TOPIC, topic, acl.ResourcePatternType.LITERAL, "User:CN=weir", "*",
+                                 operation, acl.AclPermissionType.ALLOW)
+                  for topic, allowed in topics.items() for operation in allowed]
+        for created in admin.create_acls(rights).values():
+            created.result()
+
+    def more_properties(self, controller):
+        (cert, key), (own_cert, own_key) = certificate(self.folder), certificate(self.folder, "client", "weir")
+        with open(self.folder + "/server.pem", "w") as both, open(key) as first, open(cert) as second:
+            both.write(first.read() + second.read())
+        address = f"127.0.0.1:{free_ports(1)[0]}"
+        self.guarded = {"url": "kafka://" + address, "ca_file": cert, "cert_file": own_cert, "key_file": own_key}
+        return (f"listeners=PLAINTEXT://{self.address},SSL://{address},CONTROLLER://{controller}\n"
+                "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT\n"
+                f"ssl.keystore.type=PEM\nssl.keystore.location={self.folder}/server.pem\nssl.client.auth=required\n"
+                f"ssl.truststore.type=PEM\nssl.truststore.location={own_cert}\nsuper.users=User:ANONYMOUS\n"
+                "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n")
+
+
 def test_mongodb_survives_faults():
     with Mongo() as mongo:
         survives_faults({"mongo": mongo}, down_seconds=5)
@@ -182,7 +226,7 @@ def test_mongodb_survives_faults():
 
 def test_mongodb_passes_a_flaky_proxy():
     with Mongo() as mongo, FlakyTcp(("127.0.0.1", mongo.port)) as proxy, \
-            Server(env=settings(None, mongo=f"mongodb://{proxy.address}/shop")) as server:
+            Server(env=settings(None, mongo=mongo.url_at(proxy.address))) as server:
         for statement in [STREAM, "CREATE MATERIALIZED VIEW v AS SELECT g, count(*) AS events FROM s GROUP BY g",
                           "CREATE SINK a FROM s INTO mongo('events')", "CREATE SINK b FROM v INTO mongo('counts')"]:
             server.sql(statement)
@@ -196,7 +240,7 @@ def test_mongodb_passes_a_flaky_proxy():
 
 def test_mongodb_and_s3_outlive_a_silent_relay():
     with Mongo() as mongo, S3() as s3, SilentRelay(mongo.port) as to_mongo, SilentRelay(s3.port) as to_s3, \
-            Server(env=settings(s3.folder, mongo=f"mongodb://{to_mongo.address}/shop",
+            Server(env=settings(s3.folder, mongo=mongo.url_at(to_mongo.address),
                                 lake=(s3.url[0].replace(s3.endpoint, to_s3.url), s3.secret))) as server:
         for statement in [STREAM, "CREATE MATERIALIZED VIEW v AS SELECT n, count(*) AS events FROM s GROUP BY n",
                           "CREATE STREAM files (n INTEGER)", "CREATE SINK to_mongo FROM v INTO mongo('counts')",
@@ -486,7 +530,7 @@ def test_s3_survives_faults_and_its_files_are_read_once():
 
 
 def test_kafka_survives_faults_and_its_topic_is_read_once():
-    with Kafka() as kafka:
+    with GuardedKafka() as kafka:
         survives_faults({"kafka": kafka}, down_seconds=5)
         producer = kafka.clients.Producer({"bootstrap.servers": kafka.address, "compression.codec": "zstd",
                                            "log_level": 0})

@@ -4,7 +4,8 @@
 usage: mysql_mirrors.py path/to/weir [part of a name]
 
 It needs MariaDB, Django and PyMySQL, and MySQL's server in build/mysql (conda-forge: mysql-server=8.4). MYSQLD can name
-the program of another version. One test needs mysql-server=8.0.21 in build/old-mysql, or in OLD_MYSQLD.
+the program of another version. One test needs mysql-server=8.0.21 in build/old-mysql, or in OLD_MYSQLD. Those with
+mysql_9 in their names need mysql-server=9 in build/new-mysql, or in NEW_MYSQLD.
 """
 import itertools
 import os
@@ -54,6 +55,19 @@ CHANGES = ["INSERT IGNORE INTO customers VALUES ({a}, {n})"] * 3 + [
 SWAP = ("CREATE TABLE _visits_new LIKE visits; ALTER TABLE _visits_new ADD c{0} int DEFAULT {0};"
         "INSERT INTO _visits_new (id, n) SELECT id, n FROM visits WHERE id % 7;"
         "RENAME TABLE visits TO _visits_old, _visits_new TO visits; DROP TABLE _visits_old")
+
+
+class MySql9(MySql):
+    mysqld = os.environ.get("NEW_MYSQLD", "build/new-mysql/bin/mysqld")
+
+
+def test_mysql_9_is_mirrored_with_its_types_migrations_and_cascades():
+    in_turn(MySql9(), cases.types, cases.zero_dates, cases.keys_and_pieces, cases.migrations, cases.cascades,
+            mysql_settings.same_rows, rest="?tls=unverified")
+
+
+def test_mysql_9_is_told_each_setting_and_grant_that_it_lacks():
+    cases.missing_settings(MySql9)
 
 
 def test_mysql_values_are_the_same_through_a_copy_and_through_the_binlog():

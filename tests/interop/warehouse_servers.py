@@ -16,6 +16,7 @@ import uuid
 
 from connectors import module
 from jars import java
+from support.manual import block_with
 from support.networks import Http, forward
 from support.targets import Program, Redis, Target
 
@@ -23,24 +24,43 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 
 
 class ClickHouse(Http, Target):
-    """A process can have only one at a time. `before(statement)` may answer in place of the engine."""
+    """A process can have only one at a time. `before(statement)` may answer in place of the engine.
+
+    Requests run as the user that the manual creates. The cluster `own` has one shard, which is this engine.
+    """
     clauses = " EVERY 100ms"
     password = "pass: wörd"
     OWN_PARAMETERS = "database", "query", "query_id", "wait_end_of_query"  # all others are settings
-    STATUSES = {60: 404, 62: 400, 81: 404, 115: 404, 516: 403}
+    STATUSES = {60: 404, 62: 400, 81: 404, 115: 404, 497: 403, 516: 403}
+    # A server lets every user read these, and asks for a grant for most others. The library never asks.
+    OPEN_SYSTEM_TABLES = {"one", "databases", "tables", "columns", "functions", "settings"}
+    CONFIG = """<clickhouse><tcp_port>{port}</tcp_port>
+        <remote_servers><own><shard><replica><host>127.0.0.1</host><port>{port}</port></replica></shard></own>
+        </remote_servers>
+        <user_directories><users_xml><path>{folder}/config.xml</path></users_xml><memory/></user_directories>
+        <access_control_improvements><allow_impersonate_user>1</allow_impersonate_user></access_control_improvements>
+        <profiles><default/></profiles>
+        <users><default><password/><access_management>1</access_management></default></users></clickhouse>"""
 
     def __init__(self):
         self.folder = tempfile.mkdtemp(prefix="weir-target-")
-        self.engine = module("chdb.session").Session(self.folder + "/data")
-        self.engine.query("CREATE DATABASE shop")
+        session = module("chdb.session").Session
         self.is_up, self.inserts, self.before = True, [], lambda statement: None
         super().__init__()
+        with open(self.folder + "/config.xml", "w") as file:
+            file.write(self.CONFIG.format(port=self.port, folder=self.folder))
+        self.engine, self.limited = (session(f"{self.folder}/data?config-file={self.folder}/config.xml")
+                                     for _ in range(2))
+        for statement in "CREATE DATABASE shop", *block_with("clickhouse.md", "CREATE USER weir").splitlines():
+            self.engine.query(statement)
+        self.limited.query("EXECUTE AS weir")
         self.url = self.url_at(self.address)
 
     def __exit__(self, *_):
         super().__exit__()
         with self.lock:
             self.is_up = False
+            self.limited.close()
             self.engine.close()
         shutil.rmtree(self.folder, ignore_errors=True)
 
@@ -68,6 +88,8 @@ class ClickHouse(Http, Target):
         statement = (insert[1] if insert else text).decode()
         if own := self.before(statement):
             return own
+        for table in set(re.findall(r"\bsystem\.(\w+)", statement)) - self.OPEN_SYSTEM_TABLES:
+            return self.exception(f"Code: 497. DB::Exception: weir: Not enough privileges to read system.{table}")
         settings = {name: value for name, value in given.items() if name not in self.OWN_PARAMETERS}
         with self.lock:
             if insert:
@@ -76,21 +98,22 @@ class ClickHouse(Http, Target):
                 self.inserts.append(settings.get("insert_deduplication_token"))
                 statement += f" FROM INFILE '{self.folder}/rows' FORMAT {insert[2].decode()}"
             try:
-                result = self.run(statement, given.get("database", "default"), settings)
+                result = self.run(statement, given.get("database", "default"), settings, self.limited)
             except RuntimeError as error:
                 return self.exception(str(error))
         return 200, result, {"X-ClickHouse-Query-Id": uuid.uuid4()}
 
-    def run(self, statement, database="shop", settings=None):
+    def run(self, statement, database="shop", settings=None, session=None):
+        session = session or self.engine
         form = re.search(r"\sFORMAT (\w+)$", statement)
         try:
-            self.engine.query(f"USE `{database}`")
+            session.query(f"USE `{database}`")
             if settings:
-                self.engine.query("SET " + ", ".join(f"{name} = '{value}'" for name, value in settings.items()))
-            return self.engine.query(statement, form[1] if form else "TabSeparated").bytes()
+                session.query("SET " + ", ".join(f"{name} = '{value}'" for name, value in settings.items()))
+            return session.query(statement, form[1] if form else "TabSeparated").bytes()
         finally:
             if settings:
-                self.engine.query("SET " + ", ".join(f"{name} = DEFAULT" for name in settings))
+                session.query("SET " + ", ".join(f"{name} = DEFAULT" for name in settings))
 
     def sql(self, statement):
         with self.lock:

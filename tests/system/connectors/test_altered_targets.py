@@ -188,7 +188,7 @@ def test_a_running_sink_does_not_read_its_table_and_names_the_one_that_it_may_no
     with PostgresTarget() as postgres:
         postgres.rows("CREATE USER app; CREATE TABLE s (n int, _partition int, _offset bigint); "
                       "GRANT ALL ON s TO app; ALTER USER app SET log_statement = 'all'")
-        with Server(env=settings(None, out=postgres.url.replace("postgres@", "app@"))) as server:
+        with Server(env=settings(None, out=postgres.database.url_of("app"))) as server:
             server.sql("CREATE STREAM s (n INTEGER)")
             server.sql("CREATE SINK a FROM s INTO out('s')")
             sink_says(server, "error", "while the sink created weir_sinks")

@@ -539,8 +539,9 @@ def test_mirror_migrations_match_columns_by_name_after_a_dump_and_restore():
                               check=True, capture_output=True).stdout
         postgres.crash()
         os.rename(os.path.join(postgres.folder, "data"), os.path.join(postgres.folder, "old"))
-        postgres.run("initdb", "--no-sync", "--auth=trust", "--username=postgres", "--encoding=UTF8", "--locale=C")
+        postgres.initialize()
         postgres.start()
+        postgres.create_user()
         subprocess.run(postgres.psql(), input=dump, check=True, capture_output=True)
         assert t.there("SELECT '@'::regclass::oid") == oid
         t.here("RESUME SOURCE @ FROM BEGINNING")

@@ -281,7 +281,7 @@ def test_mirror_sources_share_a_slot_in_the_order_of_commits():
 
 def test_mirror_sources_need_only_select_and_replication_with_a_publication():
     with LogicalPostgres() as postgres, \
-            Server(env=settings(None, pg=postgres.url.replace("postgres@", "plain@"))) as server:
+            Server(env=settings(None, pg=postgres.url_of("plain"))) as server:
         t = Case(postgres, server, "shop")
         t.there("""CREATE ROLE plain LOGIN REPLICATION; CREATE SCHEMA @; SET search_path = @;
             CREATE TABLE a (id int PRIMARY KEY, v int); CREATE TABLE b (id int PRIMARY KEY); INSERT INTO a VALUES (1);

@@ -449,7 +449,7 @@ def test_mirrors_are_placed_as_tables_are_whichever_node_is_asked():
 def test_mirrors_watch_the_wal_and_notice_a_restore():
     with LogicalPostgres("replica") as postgres, \
             Server(env={"WEIR_ALERTS_EVERY": "200ms", **settings(
-                None, pg=postgres.url, plain=postgres.url.replace("postgres@", "plain@"))}) as server:
+                None, pg=postgres.url, plain=postgres.url_of("plain"))}) as server:
         def tested(connection):
             done = server.cli("connection", "test", connection)
             return (done.stdout + done.stderr).decode()

@@ -13,7 +13,7 @@ import threading
 
 import pytest
 
-from support.databases import Postgres
+from support.databases import Postgres, user_of
 from support.harness import wait_for
 from support.targets import becomes, settings
 from support.three_nodes import Cluster
@@ -215,4 +215,4 @@ def test_mirrors_under_load_with_a_role_that_only_reads():
 
 @pytest.mark.slow
 def test_mirrors_under_load_with_a_publication_of_their_own():
-    mirrors_a_database("CREATE ROLE weir LOGIN REPLICATION IN ROLE postgres", "")
+    mirrors_a_database("".join(user_of("cdc.md")), "")

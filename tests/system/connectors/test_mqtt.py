@@ -207,9 +207,10 @@ def test_mqtt_logs_in_with_tls_a_password_and_a_certificate():
         (cert, key), (own_cert, own_key) = certificate(folder), certificate(folder, "client", "client.example")
         passwords = folder + "/passwords"
         subprocess.run([program("mosquitto_passwd", "mosquitto"), "-b", "-c", passwords, "weir", "hunter2"], check=True)
+        subprocess.run([program("mosquitto_passwd", "mosquitto"), "-b", passwords, "device", "hunter2"], check=True)
         with Mosquitto(f"certfile {cert}", f"keyfile {key}", f"cafile {own_cert}", "require_certificate true",
                        f"password_file {passwords}", "allow_anonymous false") as broker:
-            broker.login = ["--cafile", cert, "--cert", own_cert, "--key", own_key, "-u", "weir", "-P", "hunter2"]
+            broker.login = ["--cafile", cert, "--cert", own_cert, "--key", own_key, "-u", "device", "-P", "hunter2"]
             right = {"url": f"mqtts://weir@{broker.address}", "secret_file": "hunter2", "ca_file": cert,
                      "cert_file": own_cert, "key_file": own_key}
             wrong = {"password": (right | {"secret_file": "hunter3"}, "refused the login"),

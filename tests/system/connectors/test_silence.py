@@ -102,6 +102,7 @@ def test_silence_of_a_busy_or_quiet_postgresql_is_no_failure() -> None:
         postgres.rows("""
             CREATE TABLE t (n int PRIMARY KEY); CREATE TABLE locked (n int); CREATE TABLE busy (n int);
             CREATE TABLE busy_alone (n int); CREATE ROLE alone LOGIN CONNECTION LIMIT 1 IN ROLE postgres;
+            GRANT CREATE ON SCHEMA public TO alone;
             CREATE FUNCTION work() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(22); RETURN NEW; END';
             CREATE TRIGGER work BEFORE INSERT ON busy FOR EACH ROW EXECUTE FUNCTION work();
             CREATE TRIGGER work BEFORE INSERT ON busy_alone FOR EACH ROW EXECUTE FUNCTION work()""")

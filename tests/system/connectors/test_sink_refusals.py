@@ -132,7 +132,7 @@ def test_sink_refusals_a_child_waits_for_its_parent_and_a_key_has_one_letter():
 
 def test_sink_refusals_values_fit_the_table_and_policies_apply():
     with PostgresTarget() as postgres, \
-            Server(env=settings(None, pg=postgres.url.replace("//postgres@", "//app@"))) as server:
+            Server(env=settings(None, pg=postgres.database.url_of("app"))) as server:
         postgres.rows("""CREATE USER app; GRANT CREATE ON SCHEMA public TO app; CREATE DOMAIN count AS int;
             CREATE TABLE plain (n count, tags text[], status text NOT NULL DEFAULT 'new', user_id text);
             CREATE TABLE own (LIKE plain INCLUDING ALL); ALTER TABLE own ENABLE ROW LEVEL SECURITY;

@@ -7,11 +7,23 @@ import subprocess
 import tempfile
 
 from support import harness
+from support.manual import block_with
 from support.neighbours import postgres_programs, python_with
 
 
+def user_of(page):
+    """The statements by which a page of the manual creates the user `weir`, with the names that tests have."""
+    lines = [line for line in block_with(page, "CREATE ROLE weir").splitlines() if " weir" in line]
+    return [line.replace("owner_of_the_tables", "postgres").replace("DATABASE shop", "DATABASE postgres")
+            for line in lines]
+
+
 class Postgres:
-    """A database of its own, reachable only through a socket in its folder. POSTGRES_BIN names other programs."""
+    """A database of its own, reachable only through a socket in its folder. POSTGRES_BIN names other programs.
+
+    Tests work as the superuser `postgres`. Another one owns the system's tables, so a member of `postgres` gets only
+    the tables of the test.
+    """
 
     def __init__(self):
         self.programs = postgres_programs()
@@ -31,16 +43,25 @@ class Postgres:
         if original and os.path.exists(original):
             subprocess.run(["cp", "-a", original, data], check=True)
             return
-        self.run("initdb", "--no-sync", "--auth=trust", "--username=postgres", "--encoding=UTF8", "--locale=C")
+        self.initialize()
         if original:
             copy = tempfile.mkdtemp(dir=harness.RUN_FOLDER)
             subprocess.run(["cp", "-aT", data, copy], check=True)
             with contextlib.suppress(OSError):  # Another test was faster.
                 os.rename(copy, original)
 
+    def initialize(self):
+        self.run("initdb", "--no-sync", "--auth=trust", "--username=installer", "--encoding=UTF8", "--locale=C")
+        subprocess.run([os.path.join(self.programs, "postgres"), "--single", "-F", "-D", "data", "postgres"],
+                       input=b"CREATE ROLE postgres SUPERUSER LOGIN\n", cwd=self.folder, user=self.user, check=True,
+                       capture_output=True, timeout=harness.PATIENCE)
+
     def run(self, program, *words):
         subprocess.run([os.path.join(self.programs, program), "-D", "data", *words], cwd=self.folder, user=self.user,
                        check=True, stdout=subprocess.DEVNULL, timeout=harness.PATIENCE)
+
+    def url_of(self, user):
+        return f"postgresql://{user}@/postgres?host={self.folder}"
 
     def start(self):
         self.run("pg_ctl", "start", "-l", "log", "-o", f"-c listen_addresses= -c fsync=off -k {self.folder}")
@@ -67,10 +88,16 @@ class Postgres:
 
 
 class LogicalPostgres(Postgres):
+    """`url` has the user that the manual creates for sources. Some tests also give it a sink."""
+
     def __init__(self, level="logical"):
         self.level = level
         super().__init__()
-        self.url = f"postgresql://postgres@/postgres?host={self.folder}"
+        self.url = self.url_of("weir")
+        self.create_user()
+
+    def create_user(self):
+        self.rows("".join(user_of("cdc.md") + user_of("sinks.md")[1:]))
 
     def start(self):
         self.run("pg_ctl", "start", "-l", "log", "-o",

@@ -28,3 +28,9 @@ def blocks(path):
             text.append(line)
     assert how is None, f"{path}: a block without an end"
     return found
+
+
+def block_with(page, words):
+    """The only fenced block of a page that has these words, such as the statements that create a connector's user."""
+    text, = (text for _, _, text in blocks(os.path.join(MANUAL, page)) if words in text)
+    return text

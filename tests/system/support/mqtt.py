@@ -4,21 +4,28 @@ import os
 import subprocess
 
 from support.harness import PATIENCE
+from support.manual import block_with
 from support.neighbours import program
 from support.targets import Program
 
 
 class Mosquitto(Program):
-    """It has a large queue and keeps its sessions through stop() and start(). `lines` replace those settings."""
+    """It has a large queue and keeps its sessions through stop() and start(). `lines` replace those settings.
+
+    The user in `url` has the rights that the manual gives to a source. Anonymous clients and `device` may publish.
+    """
 
     def __init__(self, *lines):
         self.program = program("mosquitto", "mosquitto")
         super().__init__()
         self.address = f"127.0.0.1:{self.port}"
-        self.url = "mqtt://" + self.address
+        self.url = "mqtt://weir@" + self.address
         self.login = []  # options of mosquitto_pub
         usual = ["allow_anonymous true", "persistence true", "max_queued_messages 1000000", "sys_interval 1",
-                 "user root", f"log_dest file {self.folder}/log"]
+                 "user root", f"log_dest file {self.folder}/log", f"acl_file {self.folder}/acl"]
+        with open(os.path.join(self.folder, "acl"), "w") as file:
+            file.write("topic readwrite #\ntopic read $SYS/#\nuser device\ntopic write #\n"
+                       + block_with("sources.md", "topic read").replace("sensors/#", "#"))
         said = {line.split()[0]: line for line in [*usual, *lines]}
         with open(os.path.join(self.folder, "mosquitto.conf"), "w") as file:
             file.write("\n".join([f"listener {self.port} 127.0.0.1", *said.values(), ""]))

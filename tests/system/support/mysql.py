@@ -8,15 +8,17 @@ import subprocess
 import tempfile
 
 from support.harness import Server, wait_for
+from support.manual import block_with
 from support.neighbours import free_port, program
 from support.targets import becomes, settings
 
 READY = ["--log-bin=binlog", "--binlog-format=ROW", "--binlog-row-metadata=FULL", "--log-slave-updates"]
 EQUAL = ["equal", 0, 0, 0]
+USER = block_with("mysql.md", "CREATE USER weir").replace("...", "secret").splitlines()
 
 
 class MariaDb:
-    """Its zone is not UTC. The user `weir` has no more than the grants that the manual names."""
+    """Its zone is not UTC. The user `weir` is created by the statements of the manual."""
     is_mariadb, ready = True, READY
 
     def __init__(self, words=None, copy_of=None, server_id=1):
@@ -32,8 +34,7 @@ class MariaDb:
             subprocess.run(self.installer(), check=True, capture_output=True)
         self.start()
         if not copy_of:
-            self.rows("CREATE USER weir IDENTIFIED BY 'secret';"
-                      "GRANT SELECT, REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO weir")
+            self.rows("".join(USER))
 
     def installer(self):
         return [program("mariadb-install-db", "mariadb-server-core"), *self.options, "--skip-test-db",
@@ -127,7 +128,8 @@ class Shop:
 
     def begin(self, tables, clauses=""):
         """Returns the warnings."""
-        self.database.rows(f"CREATE DATABASE {self.name} CHARACTER SET utf8mb4")
+        self.database.rows(f"CREATE DATABASE {self.name} CHARACTER SET utf8mb4;"
+                           + "".join(line.replace("shop.", self.name + ".") for line in USER if "shop." in line))
         self.there(tables)
         status, _, body = self.server.sql_answer(
             f"CREATE SOURCE $ FROM db('$.*') {clauses} PREFIX $_".replace("$", self.name))

@@ -388,15 +388,13 @@ def unlogged_changes(kind):
 def hidden_parent(t):
     t.database.rows("CREATE DATABASE hidden; USE hidden; CREATE TABLE top (id int PRIMARY KEY);"
                     "CREATE TABLE p (id int PRIMARY KEY, FOREIGN KEY (id) REFERENCES top (id) ON DELETE CASCADE);"
-                    "INSERT INTO top VALUES (1); INSERT INTO p VALUES (1);"
-                    f"REVOKE SELECT ON *.* FROM weir; GRANT SELECT ON {t.name}.* TO weir")
+                    "INSERT INTO top VALUES (1); INSERT INTO p VALUES (1)")
     t.begin("CREATE TABLE a (id int PRIMARY KEY, FOREIGN KEY (id) REFERENCES hidden.p (id) ON DELETE CASCADE);"
             "INSERT INTO a VALUES (1)")
     assert "GRANT SELECT ON `hidden`.`p`" in t.of_table("a", "warning")
     t.there("DELETE FROM hidden.top; GRANT SELECT ON hidden.p TO weir; GRANT SELECT ON hidden.top TO weir")
     t.agrees("a")
     assert t.of_table("a", "warning") is None
-    t.there("GRANT SELECT ON *.* TO weir")
 
 
 def restored_weirhouse(t):

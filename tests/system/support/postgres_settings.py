@@ -21,7 +21,7 @@ def same_rows(server_settings: list[str], role_settings: list[str]) -> None:
         becomes(lambda: sorted(t.here(read)), sorted(there), "the mirror")
 
     with LogicalPostgres() as postgres:
-        postgres.rows("CREATE ROLE weir LOGIN REPLICATION; GRANT CREATE ON DATABASE postgres TO weir;"
+        postgres.rows("REVOKE postgres FROM weir;"
                       "CREATE SCHEMA extensions; CREATE EXTENSION citext SCHEMA extensions;"
                       "CREATE SCHEMA shop AUTHORIZATION weir; CREATE TABLE shop.a (k extensions.citext PRIMARY KEY, "
                       "f float8, b bytea, at timestamptz, i interval, d date); ALTER TABLE shop.a OWNER TO weir;"
@@ -32,7 +32,7 @@ def same_rows(server_settings: list[str], role_settings: list[str]) -> None:
             print(*server_settings, sep="\n", file=file)
         postgres.run("pg_ctl", "stop")
         postgres.start()
-        with Server(env=settings(None, pg=postgres.url.replace("postgres@", "weir@"))) as server:
+        with Server(env=settings(None, pg=postgres.url)) as server:
             t = Case(postgres, server, "shop")
             t.here("CREATE SOURCE shop FROM pg('shop.*') PREFIX shop_")
             agrees()

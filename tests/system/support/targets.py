@@ -3,6 +3,7 @@
 A target here has `url`, stop() and start(), refuses the event whose n is REFUSED if `refuses` says so, and tells what
 it holds: numbers() of the events, notes() of the column that is added later, and counts() of the view.
 """
+import atexit
 import base64
 import collections
 import contextlib
@@ -18,8 +19,10 @@ import subprocess
 import tempfile
 import threading
 
-from support.databases import Postgres
+from support import harness
+from support.databases import Postgres, user_of
 from support.harness import PATIENCE, becomes_true, children_of, is_running, wait_for
+from support.manual import block_with
 from support.neighbours import accepts, program
 from support.three_nodes import Cluster, reserve_port
 
@@ -32,12 +35,15 @@ VIEW = "CREATE MATERIALIZED VIEW v AS SELECT g, count(*) AS events FROM s GROUP 
 def settings(folder, **connections):
     """Variables for a server with these connections. Each is a URL, a URL and a secret, or a dict of its settings.
 
-    In a dict, a key that ends in secret_file has the secret itself."""
+    In a dict, a key that ends in secret_file has the secret itself. Its file goes into `folder`, which can be None."""
     tables = []
     for name, said in connections.items():
         keys = dict(said if isinstance(said, dict) else zip(("url", "secret_file"), said) if isinstance(said, tuple)
                     else {"url": said})
         for key in (key for key in keys if key.endswith("secret_file")):
+            if folder is None:
+                folder = tempfile.mkdtemp(prefix="weir-secrets-", dir=harness.RUN_FOLDER)
+                atexit.register(shutil.rmtree, folder, ignore_errors=True)
             path = os.path.join(folder, f"{name}.{key.removesuffix('_file')}")
             with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w") as file:
                 file.write(keys[key])
@@ -149,11 +155,13 @@ class Program(Target):
 
 
 class PostgresTarget(Target):
+    """`url` has the user that the manual creates."""
+
     def __init__(self):
         self.database = Postgres()
         self.folder, self.rows, self.start = self.database.folder, self.database.rows, self.database.start
-        self.url = f"postgresql://postgres@/postgres?host={self.folder}"
-        self.rows(f"CREATE TABLE events (n int CHECK (n <> {REFUSED}), ts timestamptz)")
+        self.url = self.database.url_of("weir")
+        self.rows("".join(user_of("sinks.md")) + f"CREATE TABLE events (n int CHECK (n <> {REFUSED}), ts timestamptz)")
 
     def stop(self):
         if os.path.exists(os.path.join(self.folder, "data", "postmaster.pid")):
@@ -170,10 +178,15 @@ class PostgresTarget(Target):
 
 
 class Redis(Program):
+    """The default user has the rights that the manual gives to a sink, unless `words` give it a password."""
     refuses = False
 
     def __init__(self, *words):
         self.words = [program("redis-server", "redis-server"), "--bind", "127.0.0.1", "--appendonly", "yes", *words]
+        self.words += ["--user", "admin", "on", "nopass", "~*", "+@all"]
+        if "--requirepass" not in words:
+            rights = block_with("sinks.md", "ACL SETUSER weir").split(">PASSWORD")[1]
+            self.words += ["--user", "default", "on", "nopass", *rights.replace("~orders*", "~*").split()]
         super().__init__()
         self.url = f"redis://127.0.0.1:{self.port}"
         self.start()
@@ -182,8 +195,8 @@ class Redis(Program):
         return [*self.words, "--tls-port" if "--tls-cert-file" in self.words else "--port", str(self.port)]
 
     def ask(self, *words):
-        done = subprocess.run(["redis-cli", "-h", "127.0.0.1", "-p", str(self.port), "--json", *words], check=True,
-                              capture_output=True)
+        done = subprocess.run(["redis-cli", "-h", "127.0.0.1", "-p", str(self.port), "--user", "admin", "--pass", "-",
+                               "--json", *words], check=True, capture_output=True)
         return json.loads(done.stdout)
 
     def events(self):
