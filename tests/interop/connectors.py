@@ -333,6 +333,19 @@ def test_mongodb_is_filled_again_after_a_restore_between_two_writes():
         fills_restored_mongodb(mongo, "series", "s", lost=12_000)  # a new run looks up only its first 10,000 events
 
 
+def test_mongodb_is_filled_again_by_an_idle_sink():
+    with Mongo() as mongo, Server(env=settings(None, db=mongo.url)) as server:
+        server.sql(STREAM)
+        server.sql("CREATE SINK a FROM s INTO db('events')")
+        server.post("s", events([0]))
+        has_written(server, "a", 1)
+        restore = back_up(mongo, "events")
+        server.post("s", events([1]))
+        has_written(server, "a", 2)
+        restore()
+        becomes(mongo.numbers, [0, 1], "the events")
+
+
 def test_mongodb_follows_restores_of_an_older_and_a_newer_backup():
     with Mongo() as mongo:
         follows_restores_of_an_older_and_a_newer_backup(mongo, lambda: back_up(mongo, "counts"))

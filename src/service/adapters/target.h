@@ -223,9 +223,12 @@ class Target {
 
     // Errors: recovering, if the table's definition is no longer the one that begin() has read.
     virtual Status check_unaltered() { return {}; }
-    // Replaces a connection that no longer works, for a verification. A write needs no such call, because its failure
-    // begins a new run. If the target is still down, the next request says so.
+    // Replaces a connection that no longer works, for a verification or an idle sink. A write needs no such call,
+    // because its failure begins a new run. If the target is still down, the next request says so.
     virtual void reconnect_if_lost() {}
+    // For an idle sink. Fails as write() would if the target was put back to an earlier state, or with `io` if it
+    // cannot tell. It changes no row.
+    virtual Status check_not_restored() { return {}; }
 
     // With Traits::can_verify(); neither changes it. describe() shows what it would have of these rows, all or none,
     // and refuses rows as write() does. Of a deleted row only the key counts. It also reads each value back by its

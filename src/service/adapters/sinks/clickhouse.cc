@@ -55,7 +55,7 @@ class ClickHouseTarget final : public Target {
     Status write(const Batch& batch) override {
         if (batch.rows.empty()) return {};
         TRY(check_unaltered());  // ClickHouse would convert the values to a new type, and wrap those that do not fit
-        if (is_keyed()) TRY(check_not_restored());
+        if (is_keyed()) TRY(check_newest_row(client_));
         if (is_keyed()) begin_step(batch.pass);
         std::string body = concat("INSERT INTO ", table_.name, " (", names_of(all_fields()), ") FORMAT Native\n");
         append_varint(body, table_.fields.size());
@@ -68,6 +68,11 @@ class ClickHouseTarget final : public Target {
     }
 
     Status check_unaltered() override { return table_.check_unaltered(client_); }
+
+    Status check_not_restored() override {
+        ClickHouseClient without_retries(sink_.connection, {});
+        return is_keyed() ? check_newest_row(without_retries) : Status();
+    }
 
     Status sweep(const std::string& pass, std::int64_t kept_before_ms) override {
         if (kept_before_ms == INT64_MAX) return {};
@@ -220,9 +225,9 @@ class ClickHouseTarget final : public Target {
         return in.take(field.type.bytes > 0 ? field.type.bytes : read_varint(in));
     }
 
-    Result<RowVersion> read_newest_version() {
+    Result<RowVersion> read_newest_version(ClickHouseClient& client) const {
         const std::vector<std::string> newest =
-            TRY(client_.texts("SELECT toString(reinterpretAsFixedString(max(_version))) FROM " + table_.name));
+            TRY(client.texts("SELECT toString(reinterpretAsFixedString(max(_version))) FROM " + table_.name));
         std::string bytes = newest.empty() ? "" : newest[0];
         bytes.resize(32);
         WireReader in(bytes);
@@ -232,10 +237,10 @@ class ClickHouseTarget final : public Target {
 
     // Checks before an INSERT, which would hide a restore. After this error, the next run writes all rows again. A
     // table with a TTL is not checked, because it loses rows all the time.
-    Status check_not_restored() {
+    Status check_newest_row(ClickHouseClient& client) {
         const std::int64_t began_us = os::RealClock().monotonic_us();
         if (table_.has_ttl || began_us < next_check_us_) return {};
-        const RowVersion found = TRY(read_newest_version());
+        const RowVersion found = TRY(read_newest_version(client));
         const std::int64_t took_us = os::RealClock().monotonic_us() - began_us;
         if (took_us > quick_check_us)
             next_check_us_ = began_us + std::min(took_us * rest_per_slow_check, check_every_us_max);
@@ -246,7 +251,7 @@ class ClickHouseTarget final : public Target {
     }
 
     Status take_table() {
-        const RowVersion found = TRY(read_newest_version());
+        const RowVersion found = TRY(read_newest_version(client_));
         version_ = {found.era, sink_.run, 0, record::fingerprint({sink_.log}, sink_.id).hi};
         if (found.owner == version_.owner) {
             newest_ = {found.run, found.step};

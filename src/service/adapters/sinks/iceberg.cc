@@ -59,6 +59,7 @@ class IcebergTarget final : public Target {
     }
 
     Status write(const Batch& batch) override { return files_->add(batch.rows); }
+    Status check_not_restored() override { return catch_up(); }
     std::size_t held_bytes() const override { return files_->held_bytes(); }
     bool is_full() const override { return files_->is_full(); }
     CountsByColumn take_misfits() override { return files_->take_misfits(); }

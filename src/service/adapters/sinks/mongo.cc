@@ -296,6 +296,8 @@ class MongoTarget final : public Target {
         return move_position(batch.after.text());
     }
 
+    Status check_not_restored() override { return move_position(position_); }
+
     Status sweep(const std::string& pass, std::int64_t kept_before_ms) override {
         kept_before_ms_ = kept_before_ms;
         swept_pass_ = pass;

@@ -188,6 +188,19 @@ class PostgresTarget final : public Target {
         if (!database_.run("SELECT 1")) database_.reconnect();
     }
 
+    // A missing table is left alone, because a restore that is under way would collide with a new one.
+    Status check_not_restored() override {
+        const Result<Texts> found = database_.run(
+            concat("SELECT (SELECT count(*) FROM ", positions_,
+                   " WHERE id = $1 AND log = $2 AND run = $3 AND position = $4), oid || ' ' || relfilenode "
+                   "FROM pg_class WHERE oid = to_regclass($5)"),
+            {sink_.id, std::to_string(sink_.log), std::to_string(sink_.run), position_, table_});
+        if (!found || found.value().empty()) return Error{Errc::io, "the sink's tables cannot be read"};
+        if (found.value()[0] == "0") return superseded();
+        if (identity_ == found.value()[1] + listed(fields_)) return {};
+        return Error{Errc::recovering, "the table was emptied or replaced"};
+    }
+
     Status atomically(const std::function<Status()>& work) override {
         TRY(begin_transaction());
         is_nested_ = true;
@@ -436,7 +449,7 @@ class PostgresTarget final : public Target {
         TRY(check_required_columns());
         if (is_keyed_) TRY(take_table(is_first_run && !sink_.overwrites));
         const char* const storage = "SELECT oid, relfilenode FROM pg_class WHERE oid = to_regclass($1)";
-        if (is_keyed_) identity_ = join_with(TRY(database_.run(storage, {table_})), " ") + listed(fields_);
+        identity_ = join_with(TRY(database_.run(storage, {table_})), " ") + listed(fields_);
         // COPY knows no policies, and cannot write through a view.
         if (!is_keyed_) {
             const char* const query =

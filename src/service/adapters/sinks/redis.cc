@@ -228,14 +228,18 @@ constexpr const char* redis_move =
     "redis.call('HSET', KEYS[1], 'position', ARGV[4], 'filled', tostring(is_filled())) return reply";
 
 // MAXLEN and TTL ('0': none), then the events. An entry's id begins with Redis's time.
+// Redis does not roll a failed script back, so each retry would add the events again if a later command failed. So each
+// command that an ACL or an old version may refuse runs before the first XADD.
 constexpr const char* redis_add_events = R"lua(
-for i = 7, #ARGV do redis.call('XADD', KEYS[2], '*', 'event', ARGV[i]) end
-if ARGV[5] ~= '0' then redis.call('XTRIM', KEYS[2], 'MAXLEN', ARGV[5]) end
+local function limit_length() if ARGV[5] ~= '0' then redis.call('XTRIM', KEYS[2], 'MAXLEN', ARGV[5]) end end
+limit_length()
 if ARGV[6] ~= '0' then
   local now = redis.call('TIME')
   local oldest = math.max(now[1] * 1000 + math.floor(now[2] / 1000) - ARGV[6], 0)
   redis.call('XTRIM', KEYS[2], 'MINID', string.format('%.0f', oldest))
 end
+for i = 7, #ARGV do redis.call('XADD', KEYS[2], '*', 'event', ARGV[i]) end
+limit_length()
 )lua";
 
 // MAXLEN and TTL, then for each row: its name, its note ('' deletes it), the number of fields, and their names and
@@ -328,6 +332,11 @@ class RedisTarget final : public Target {
         if (client_->run(script("return ''"))) return;  // an ACL may forbid PING
         client_ = std::make_unique<RedisClient>();
         if (const Status connected = client_->connect(sink_.connection); !connected) client_->fail(connected.error());
+    }
+
+    Status check_not_restored() override {
+        TRY(run(script(concat(redis_check, "return ''")).add(position_)));
+        return {};
     }
 
     Status atomically(const std::function<Status()>& work) override {

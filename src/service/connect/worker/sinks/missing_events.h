@@ -1,9 +1,9 @@
 // Notices that a table has lost events which a stream's sink has written, as it does when it is restored.
 //
 // A restore removes the rows that were written last. So it is enough to look for the last event of the newest batches.
-// A table without offsets is counted instead. A search can read the whole table, so it takes place only at a start and
-// after a failed request. The sink only warns, because people also empty tables on purpose. Owner: the process's main
-// thread.
+// A table without offsets is counted instead. A search can read the whole table, so it takes place only at a start,
+// after a failed request, and now and then while the sink is idle. The sink only warns, because people also empty
+// tables on purpose. Owner: the process's main thread.
 #pragma once
 
 #include "adapters/target.h"
@@ -23,9 +23,9 @@ class LossWatch {
     LossWatch(Job& job, adapters::Target& target);
 
     void note_batch(const adapters::Row& last);
-    void note_failure() { needs_look_ = true; }  // of a request, which the same run repeats
-    void look_if_due();                          // call it when the table has all of the job's position
-    void forget();                               // what is missing so far
+    void ask_for_look() { needs_look_ = true; }
+    void look_if_due();  // call it when the table has all of the job's position
+    void forget();       // what is missing so far
     std::string warning() const;
 
   private:

@@ -39,6 +39,8 @@ namespace {
 using adapters::Position;
 
 constexpr std::int64_t idle_wait_ms_min = 250, idle_wait_ms_max = 4'000;
+// A hosted database may be billed for as long as queries keep it awake, so an idle sink looks ever more rarely.
+constexpr std::int64_t idle_look_us_min = 10'000'000, idle_look_us_max = 1'800'000'000, idle_time_per_look = 4;
 constexpr std::size_t batch_copies = 4;  // as rows, as columns, and in the target's request
 constexpr std::size_t batch_bytes_min = 256 * limits::kib;
 constexpr std::size_t file_bytes_min = 4 * limits::mib;  // a file of changing rows may have this much on any budget
@@ -207,7 +209,7 @@ class SinkRun {
     bool pause_request(const connection::Retry& retry) {
         if (is_told_to_skip() && !retry.is_asked && !has_files()) return false;
         has_met_failure_ = true;
-        if (losses_) losses_->note_failure();
+        if (losses_) losses_->ask_for_look();
         return job_.pause_request(retry);
     }
 
@@ -375,9 +377,26 @@ class SinkRun {
 
     // News end the wait. Its limit is for what comes without any, such as a DROP, and grows with the silence.
     Result<message::News> wait_for_news() {
+        TRY(look_for_restore());
         const std::int64_t wait_ms = std::clamp(idle_ms_ / 2, idle_wait_ms_min, idle_wait_ms_max);
         idle_ms_ += wait_ms;
         return job_.wait(wait_ms);
+    }
+
+    // A write would notice that the target was put back, but none may come. A target that is down is no failure,
+    // because no row waits for it.
+    Status look_for_restore() {
+        const std::int64_t now_us = job_.clock.monotonic_us();
+        if (idle_ms_ == 0) idle_since_us_ = looked_us_ = now_us;
+        const std::int64_t idle_us = now_us - idle_since_us_;
+        if (now_us - looked_us_ < std::clamp(idle_us / idle_time_per_look, idle_look_us_min, idle_look_us_max))
+            return {};
+        target_->reconnect_if_lost();
+        const Status found = target_->check_not_restored();
+        looked_us_ = job_.clock.monotonic_us();
+        if (found && losses_) losses_->ask_for_look();
+        const Errc code = found ? Errc::io : found.error().code;
+        return code == Errc::conflict || code == Errc::recovering || code == Errc::unsupported ? found : Status();
     }
 
     Status commit() {
@@ -960,7 +979,8 @@ class SinkRun {
 
     Job& job_;
     const FileReaders& readers_;
-    std::int64_t idle_ms_ = 0;  // asked to wait since the last row
+    std::int64_t idle_ms_ = 0;                        // asked to wait since the last row
+    std::int64_t idle_since_us_ = 0, looked_us_ = 0;  // for look_for_restore()
     Progress& progress_;
     const adapters::Traits traits_;
     std::unique_ptr<RowReader> reader_;
