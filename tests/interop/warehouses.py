@@ -280,6 +280,61 @@ def test_clickhouse_errors_are_retried_and_make_no_dead_letters():
         assert house.numbers() == [0, 1, 2, 3] and len(set(house.inserts)) == 1
 
 
+def test_clickhouse_refuses_a_sharding_key_that_is_no_function_of_the_row():
+    def shard_by(key):
+        house.sql("CREATE OR REPLACE TABLE spread (n Int32, ts DateTime, id String DEFAULT toString(rand()), "
+                  "`made at` DateTime DEFAULT now(), day Date MATERIALIZED toDate(`made at`), half Int32 DEFAULT n / 2)"
+                  f" ENGINE = Distributed(own, shop, events, {key})")
+
+    with ClickHouse() as house, serving(house) as server:
+        house.sql(EVENTS_TABLE)
+        house.sql("ALTER TABLE events ADD COLUMN id String, ADD COLUMN `made at` DateTime, ADD COLUMN day Date, "
+                  "ADD COLUMN half Int32")
+        shard_by("cityHash64(half, 'rand()') % 4")
+        run(server, STREAM + " PARTITIONS 1", "CREATE SINK a FROM s INTO out('spread') EVERY 10ms")
+        server.post("s", events([0]))
+        has_written(server, "a", 1)
+
+        # The sink exists and is running when its table gets such a key.
+        shard_by("rand()")
+        server.post("s", events([1]))
+        sink_says(server, "state || error", "stoppedthe sharding key of `shop`.`spread` calls rand(), so")
+        for key, why in [("n + rowNumberInBlock()", "calls rowNumberInBlock(), so"),
+                         ("toYYYYMMDD(day)", "calls now() through the default of `made at`"),
+                         ("sipHash64(id)", "calls rand() through the default of `id`")]:
+            shard_by(key)
+            run(server, "RESUME SINK a")
+            sink_says(server, "error", why)
+        assert house.numbers() == [0]
+        shard_by("cityHash64(n)")
+        run(server, "RESUME SINK a")
+        becomes(house.numbers, [0, 1], "the events")
+
+        # Another shard may have its rows by now, and would store them again from smaller batches.
+        server.post("s", events([2, REFUSED]))
+        sink_says(server, "error", "a shard of the table refuses rows")
+        house.sql("ALTER TABLE events DROP CONSTRAINT lucky")
+        becomes(house.numbers, [0, 1, 2, REFUSED], "the refused batch")
+
+
+def test_clickhouse_is_looked_at_by_idle_sinks():
+    with ClickHouse() as house, serving(house) as server:
+        def add(n):
+            run(server, f"INSERT INTO t VALUES ({n})", f"INSERT INTO s VALUES ({n})")
+            for name in "st":
+                has_written(server, name, n)
+        run(server, "CREATE TABLE t (n INTEGER PRIMARY KEY)", "CREATE STREAM s (n INTEGER)",
+            *(f"CREATE SINK {name} FROM {name} INTO out('{name}') EVERY 10ms" for name in "st"))
+        add(1)
+        for name in "st":
+            house.sql(f"CREATE TABLE saved_{name} CLONE AS {name}")
+        add(2)
+        for name in "st":
+            house.sql(f"ALTER TABLE {name} REPLACE PARTITION tuple() FROM saved_{name}")
+        becomes(lambda: house.sql("SELECT count() FROM t FINAL"), [[2]], "the table's rows")
+        sink_says(server, "warning", "RESEND MISSING EVENTS", "s")
+
+
 def test_clickhouse_gets_one_insert_in_each_interval():
     with ClickHouse() as house, serving(house) as server:
         run(server, STREAM, "CREATE SINK a FROM s INTO out('events') EVERY 30s")

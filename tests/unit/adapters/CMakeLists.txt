@@ -1,2 +1,2 @@
-room_test(adapters_test SOURCES aws_settings_test.cc clickhouse_types_test.cc column_names_test.cc range_names_test.cc meaning_test.cc mysql_test.cc postgres_rows_test.cc postgres_values_test.cc s3_xml_test.cc target_test.cc USES adapters connection store parquet schemas os record base LIBS json)
+room_test(adapters_test SOURCES aws_settings_test.cc clickhouse_expressions_test.cc clickhouse_types_test.cc column_names_test.cc range_names_test.cc meaning_test.cc mysql_test.cc postgres_rows_test.cc postgres_values_test.cc s3_xml_test.cc target_test.cc USES adapters connection store parquet schemas os record base LIBS json)
 target_compile_definitions(service_test PRIVATE NLOHMANN_JSON_NAMESPACE_NO_VERSION=1)  # as the room has it

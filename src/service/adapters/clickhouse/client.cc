@@ -56,6 +56,9 @@ Error clickhouse_failure(const connection::HttpResponse& response) {
     // The table may have stored the rows by then, and smaller batches would store them again. No code tells this apart.
     if (response.body.find("while pushing to view") != std::string::npos)
         return make_error(Errc::io, "a materialized view of the table refuses rows; correct it. ClickHouse: ", text);
+    // The same holds for the other shards of a Distributed table.
+    if (response.body.find("Insertion status:") != std::string::npos)
+        return make_error(Errc::io, "a shard of the table refuses rows; correct its table. ClickHouse: ", text);
     return make_error(Errc::invalid_argument, "ClickHouse: ", text);
 }
 

@@ -1,5 +1,6 @@
 #include "adapters/clickhouse/table.h"
 
+#include "adapters/clickhouse/expressions.h"
 #include "adapters/column_names.h"
 #include "adapters/known_columns.h"
 #include "base/ascii.h"
@@ -9,6 +10,7 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
 #include <span>
 #include <string_view>
 #include <utility>
@@ -69,11 +71,9 @@ class TableOpener {
         KnownColumns known(sink_, choices_, added_names);
         if (present_.empty()) known.forget();
         if (present_.empty()) TRY(create());
-        const std::vector<std::string> facts = TRY(client_.texts(
-            "SELECT toString(uuid), engine, engine_full, comment, ifNull((SELECT value FROM "
-            "system.merge_tree_settings WHERE name = 'non_replicated_deduplication_window'), '0') FROM system.tables" +
-            place_));
-        if (facts.size() != 5)
+        const std::vector<std::string> facts =
+            TRY(client_.texts("SELECT toString(uuid), engine, engine_full, comment FROM system.tables" + place_));
+        if (facts.size() != 4)
             return make_error(Errc::io, "the table ", table_.name, " was dropped; it is created again");
         table_.uuid = facts[0];
         table_.is_own = facts[3].starts_with(mark_);
@@ -89,7 +89,8 @@ class TableOpener {
         TRY(find_fields());
         TRY(check_pairs());
         if (is_keyed_) TRY(check_replacing(facts[1], facts[2]));
-        if (!is_keyed_) check_deduplication(facts[1], facts[2], facts[4]);
+        if (!is_keyed_) check_deduplication(facts[1], facts[2]);
+        if (facts[1] == "Distributed") TRY(check_sharding(facts[2].substr(facts[1].size())));
         TRY(ask_for_ranges_and_blanks());
         TRY(ask_for_defaults());
         known.remember(table_columns(), names_.names);
@@ -323,16 +324,52 @@ class TableOpener {
                           join_with(groups, ", "));
     }
 
-    void check_deduplication(const std::string& engine, const std::string& definition, const std::string& by_default) {
+    // The server's default for the window is not read, because system.merge_tree_settings needs a grant of its own.
+    void check_deduplication(const std::string& engine, const std::string& definition) {
         const auto sets = [&definition](const char* setting) { return definition.find(setting) != std::string::npos; };
         const bool is_merge_tree = engine.ends_with("MergeTree");
         const bool has_window = engine.starts_with("Replicated") || engine.starts_with("Shared") ||
-                                sets("non_replicated_deduplication_window = ") || by_default != "0";
+                                sets("non_replicated_deduplication_window = ");
         if (is_merge_tree && has_window && !sets("replicated_deduplication_window = 0")) return;
         table_.warnings.push_back(
             is_merge_tree ? concat("a batch can arrive twice after a failure. To prevent that: ALTER TABLE ",
                                    table_.name, " MODIFY SETTING ", dedup_setting)
                           : concat("a batch can arrive twice after a failure, because the engine is ", engine));
+    }
+
+    // A retry must send each row to the same shard as before. A shard that already has the batch's token ignores all
+    // rows that it gets with that token, including those that went elsewhere the first time.
+    Status check_sharding(const std::string& engine_arguments) const {
+        // Each with the column whose default it is.
+        std::vector<std::pair<std::string, std::string>> expressions{{engine_arguments, ""}};
+        std::set<std::string> seen;
+        while (!expressions.empty()) {
+            const ClickHouseNames names = clickhouse_names_in(expressions.back().first);
+            const auto unknown = std::ranges::find_if_not(names.functions, is_deterministic_in_clickhouse);
+            if (unknown != names.functions.end()) return unstable_sharding(*unknown, expressions.back().second);
+            expressions.pop_back();
+            for (const std::string& name : names.columns) {
+                const auto column = std::ranges::find(present_, name, &PresentColumn::name);
+                if (column != present_.end() && may_get_default(name) && seen.insert(name).second)
+                    expressions.emplace_back(column->default_expression, name);
+            }
+        }
+        return {};
+    }
+
+    bool may_get_default(const std::string& column) const {
+        const auto field = std::ranges::find(table_.fields, column, &ClickHouseField::name);
+        return field == table_.fields.end() || (field->source == FieldSource::column && !field->type.is_nullable);
+    }
+
+    // `column`: the one whose default calls the function, or "".
+    Error unstable_sharding(const std::string& function, const std::string& column) const {
+        return make_error(Errc::unsupported, "the sharding key of ", table_.name, " calls ", function, "()",
+                          column.empty() ? "" : " through the default of " + clickhouse_name(column),
+                          ", so a retry could send rows to other shards, which would drop them as duplicates. ",
+                          column.empty() ? "" : "Remove that default, or ", column.empty() ? "Create" : "create",
+                          " the Distributed table again with a hash of columns that the sink fills as its key, such as "
+                          "cityHash64(id). Then use RESUME SINK");
     }
 
     // The text that stands for NULL in a converted column must be a value of its type.
