@@ -20,7 +20,7 @@ test_packages=(libcpp-httplib-dev libhttp-parser-dev flake8 mypy shellcheck gola
 clang_packages=(clang-14 lld-14 clang-format-14 clang-tidy-14 libclang-rt-14-dev)
 # Servers that some tests run next to Weirhouse. Debian also starts them as services, so they are only installed on request.
 neighbour_packages=(nginx-light rsyslog rsyslog-elasticsearch rsyslog-openssl bsdutils postgresql redis-server prometheus
-  mosquitto mosquitto-clients mariadb-server-core mariadb-client-core)
+  pgbouncer mosquitto mosquitto-clients mariadb-server-core mariadb-client-core)
 # For the clients of tests/interop.
 client_packages=(python3-venv maven default-jdk-headless ruby-activerecord ruby-pg mariadb-server-core
   mariadb-client-core iproute2)

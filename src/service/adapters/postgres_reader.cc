@@ -31,6 +31,7 @@ SET application_name = )sql";
 
 constexpr int failover_slots_since = 170'000;
 constexpr int polls_max = 100;  // for something that takes a moment
+constexpr int pooler_probes = 8;
 
 // Older versions lack some of these columns and settings.
 constexpr const char* select_slot = R"sql(
@@ -76,6 +77,52 @@ std::string key_order(const PostgresTable& table) {
     return join_with(items, ", ");
 }
 
+Result<std::unique_ptr<PostgresClient>> connect_client(const connection::Connection& to, bool replicates) {
+    auto client = std::make_unique<PostgresClient>();
+    TRY(client->connect(to, replicates));
+    return client;
+}
+
+Result<int> backend_of(PostgresClient& client) {
+    return leading_number<int>(TRY(client.run("SELECT pg_backend_pid()")).at(0));
+}
+
+// A pooler in transaction mode would hand the reader's settings to the application, and run the reader's statements
+// without them. It may well pass replication connections on, as PgBouncer does from version 1.23.
+//
+// No pooler tells its mode, and harmless proxies also make up process ids. So two clients take turns. In transaction
+// mode they get the same process if the pool is idle, and changing ones if it is busy or rotates.
+Status check_own_session(const connection::Connection& to, PostgresClient& client) {
+    const int own = TRY(backend_of(client));
+    if (own == client.announced_backend()) return {};
+    const std::unique_ptr<PostgresClient> other = TRY(connect_client(to, false));
+    for (int probe = 0; probe < pooler_probes; probe++) {
+        if (TRY(backend_of(*other)) == own || TRY(backend_of(client)) != own || TRY(backend_of(client)) != own)
+            return Error{Errc::forbidden,
+                         "the connection leads to a pooler in transaction mode, and a source needs sessions of its "
+                         "own. Give it a connection to PostgreSQL's own host and port"};
+    }
+    return {};
+}
+
+// Makes a replication connection. `sql` only reads why there can be none.
+Result<std::unique_ptr<PostgresClient>> connect_replicating_client(const connection::Connection& to,
+                                                                   PostgresClient& sql) {
+    const std::string level = TRY(sql.run("SHOW wal_level"))[0];
+    if (level != "logical")
+        return make_error(Errc::forbidden, "PostgreSQL's wal_level is ", level,
+                          ": set it to logical, and restart PostgreSQL");
+    if (TRY(sql.run("SELECT pg_is_in_recovery()"))[0] == "t")
+        return Error{Errc::forbidden, "this PostgreSQL is a standby: connect to its primary"};
+    auto client = connect_client(to, true);
+    if (client) return client;
+    if (TRY(sql.run("SELECT rolsuper OR rolreplication FROM pg_roles WHERE rolname = user"))[0] != "t")
+        return Error{Errc::forbidden, "the user may not replicate: ALTER ROLE ... REPLICATION"};
+    if (TRY(backend_of(sql)) == sql.announced_backend()) return client;
+    return make_error(client.error().code, client.error().detail,
+                      ". If the connection leads to a pooler, use PostgreSQL's own host and port");
+}
+
 }  // namespace
 
 PostgresReader::PostgresReader(connection::Connection connection, std::string slot, const std::string& publication,
@@ -90,18 +137,18 @@ PostgresReader::~PostgresReader() = default;
 Result<std::unique_ptr<PostgresReader>> PostgresReader::open(const connection::Connection& connection, std::string slot,
                                                              const std::string& publication, std::uint64_t run) {
     std::unique_ptr<PostgresReader> reader(new PostgresReader(connection, std::move(slot), publication, run));
-    reader->sql_ = TRY(reader->connect(false));
+    reader->sql_ = TRY(connect_client(connection, false));
+    TRY(check_own_session(connection, *reader->sql_));
+    TRY(reader->apply_settings(*reader->sql_, false));
     reader->version_ = leading_number<int>(TRY(reader->sql_->run("SHOW server_version_num"))[0]);
     return reader;
 }
 
-Result<std::unique_ptr<PostgresClient>> PostgresReader::connect(bool replicates) const {
-    auto client = std::make_unique<PostgresClient>();
-    TRY(client->connect(connection_, replicates));
+Status PostgresReader::apply_settings(PostgresClient& client, bool replicates) const {
     // Other sessions queue behind one that waits for a lock. A new slot only waits for transactions to end, and must.
-    TRY(client->run_script(concat(reader_settings, in_sql_quotes(application_, '\''),
-                                  "; SET lock_timeout = ", replicates ? "0" : "'100ms'")));
-    return client;
+    TRY(client.run_script(concat(reader_settings, in_sql_quotes(application_, '\''),
+                                 "; SET lock_timeout = ", replicates ? "0" : "'100ms'")));
+    return {};
 }
 
 // Ends the transaction. If that works, only the statement has failed.
@@ -155,7 +202,7 @@ Status PostgresReader::drop_publication() {
 }
 
 Result<int> PostgresReader::backend() {
-    return leading_number<int>(TRY(sql_->run("SELECT pg_backend_pid()"))[0]);
+    return backend_of(*sql_);
 }
 
 Status PostgresReader::end_if_blocking(int backend) {
@@ -224,16 +271,8 @@ Result<std::string> PostgresReader::read_row(const PostgresTable& table, const s
 }
 
 Result<PostgresReader::Server> PostgresReader::connect_replication() {
-    const std::string level = TRY(sql_->run("SHOW wal_level"))[0];
-    if (level != "logical")
-        return make_error(Errc::forbidden, "PostgreSQL's wal_level is ", level,
-                          ": set it to logical, and restart PostgreSQL");
-    if (TRY(sql_->run("SELECT pg_is_in_recovery()"))[0] == "t")
-        return Error{Errc::forbidden, "this PostgreSQL is a standby: connect to its primary"};
-    auto client = connect(true);
-    if (!client && TRY(sql_->run("SELECT rolsuper OR rolreplication FROM pg_roles WHERE rolname = user"))[0] != "t")
-        return Error{Errc::forbidden, "the user may not replicate: ALTER ROLE ... REPLICATION"};
-    replication_ = TRY(std::move(client));
+    replication_ = TRY(connect_replicating_client(connection_, *sql_));
+    TRY(apply_settings(*replication_, true));
     const auto found = TRY(replication_->run_script("IDENTIFY_SYSTEM"));
     if (found.size() < 3) return Error{Errc::io, "PostgreSQL has not identified itself"};
     const Texts ids = TRY(sql_->run("SELECT oid FROM pg_database WHERE datname = current_database()"));
@@ -294,7 +333,10 @@ Status PostgresReader::begin_changes(std::uint64_t lsn) {
     const char* const wait = "SELECT pg_sleep(0.02) FROM pg_replication_slots WHERE slot_name = $1 AND active";
     for (int tries = 0; tries < polls_max; tries++)
         if (TRY(sql_->run(wait, {slot_})).empty()) break;
-    if (!replication_) replication_ = TRY(connect(true));
+    if (!replication_) {
+        replication_ = TRY(connect_client(connection_, true));
+        TRY(apply_settings(*replication_, true));
+    }
     TRY(replication_->run_script(concat("START_REPLICATION SLOT ", slot_, " LOGICAL ", lsn_text(lsn),
                                         " (proto_version '1', publication_names ",
                                         in_sql_quotes(in_sql_quotes(publication_, '"'), '\''), ')')));
@@ -321,11 +363,17 @@ void PostgresReader::end_changes() {
     replication_.reset();
 }
 
+Status check_postgres_for_sources(const connection::Connection& connection) {
+    const std::unique_ptr<PostgresClient> sql = TRY(connect_client(connection, false));
+    TRY(check_own_session(connection, *sql));
+    TRY(TRY(connect_replicating_client(connection, *sql))->run_script("IDENTIFY_SYSTEM"));
+    return {};
+}
+
 Result<std::string> test_postgres_uses(const connection::Connection& connection) {
     const Result<std::string> of_sinks = test_postgres(connection);
     if (!of_sinks && of_sinks.error().code != Errc::forbidden) return of_sinks.error();
-    const auto reader = PostgresReader::open(connection, "test", "", 0);
-    const auto of_sources = reader ? reader.value()->connect_replication() : reader.error();
+    const Status of_sources = check_postgres_for_sources(connection);
     const std::string more = of_sources ? "" : "; sources cannot use it: " + of_sources.error().detail;
     if (of_sinks) return of_sinks.value() + more;
     if (of_sources) return "only for sources; sinks cannot use it: " + of_sinks.error().detail;

@@ -60,6 +60,7 @@ constexpr std::uint64_t slot_run(std::uint32_t log, std::uint64_t index) {
 class PostgresReader {
   public:
     // `publication` empty: the source has its own. `run` rises with each process that reads this slot.
+    // It changes the settings of its session. Errors: also forbidden, before that, if a pooler shares the session.
     static Result<std::unique_ptr<PostgresReader>> open(const connection::Connection& connection, std::string slot,
                                                         const std::string& publication, std::uint64_t run);
     ~PostgresReader();
@@ -140,7 +141,7 @@ class PostgresReader {
 
     PostgresReader(connection::Connection connection, std::string slot, const std::string& publication,
                    std::uint64_t run);
-    Result<std::unique_ptr<PostgresClient>> connect(bool replicates) const;
+    Status apply_settings(PostgresClient& client, bool replicates) const;
     Error statement_error(Error failure);
     Result<Texts> try_script(const std::string& statements);
     Status describe_in_snapshot(PostgresTable& table, const std::string& column_list);
@@ -159,6 +160,10 @@ class PostgresReader {
     std::map<std::uint32_t, std::string> type_names_;
     std::string scratch_;
 };
+
+// Makes a replication connection, and checks that a source would have its sessions to itself. It changes no setting.
+// Errors: those of open() and connect_replication().
+Status check_postgres_for_sources(const connection::Connection& connection);
 
 // For test_connection(). A connection works if sinks or sources can use it; the text says which cannot, and why.
 Result<std::string> test_postgres_uses(const connection::Connection& connection);

@@ -122,6 +122,9 @@ Result<std::map<std::string, std::string>> Client::session_variables() {
 }
 
 Status Client::prepare_session() {
+    // ProxySQL shares a server's session among its clients, and restores only the settings that it knows. It never
+    // shares one that has a user variable, so our settings cannot reach the application.
+    TRY(run("SET @weir_session = 1"));
     TRY(run(first_settings));
     TRY(run("COMMIT AND NO CHAIN NO RELEASE"));  // init_connect may have begun a transaction
     std::map<std::string, std::string> values = TRY(session_variables());

@@ -52,6 +52,10 @@ Status PostgresClient::connect(const connection::Connection& to, bool replicates
     if (CLIENT(PQstatus)(link_) != CONNECTION_OK || CLIENT(PQsetnonblocking)(link_, 1) != 0) return failure(nullptr);
     const auto ignore_notice = [](void*, const char*) {};
     CLIENT(PQsetNoticeProcessor)(link_, ignore_notice, nullptr);
+    if (replicates) return {};
+    // PgBouncer would pass a name from the login on to clients that have none. So only a session of our own gets one.
+    (void)run_script(
+        concat("SELECT set_config('application_name', 'weir', false) WHERE pg_backend_pid() = ", announced_backend()));
     return {};
 }
 
@@ -59,8 +63,13 @@ void PostgresClient::reconnect() {
     if (link_ != nullptr) CLIENT(PQfinish)(std::exchange(link_, nullptr));
     copy_ = Copy::none;
     silent_ms_ = probed_at_ms_ = 0;
+    usable_ = {};
     usable_ = connect(connection::Connection(to_));
     if (!usable_) usable_ = Error{Errc::io, usable_.error().detail};  // no row is at fault
+}
+
+int PostgresClient::announced_backend() const {
+    return CLIENT(PQbackendPID)(link_);
 }
 
 Result<PostgresClient::Texts> PostgresClient::run(const std::string& text, const Texts& parameters) {

@@ -1,4 +1,4 @@
-// A connection to PostgreSQL. It keeps nothing in the session, so a pooler may give each transaction another one.
+// A connection to PostgreSQL. It keeps nothing in a shared session, so a pooler may give each transaction another one.
 // Errors say what target.h needs to know about refused rows.
 //
 // Calls block for as long as the server works on the statement. After ten seconds of silence the client checks that
@@ -30,6 +30,8 @@ class PostgresClient {
 
     Status connect(const connection::Connection& to, bool replicates = false);
     void reconnect();  // not for replication. If it fails, later calls return its error
+    // The process id that the login has reported. A pooler, and some proxies, make one up.
+    int announced_backend() const;
     // These return all cells of the result, row by row.
     Result<Texts> run(const std::string& text, const Texts& parameters = {});
     Result<Texts> run_script(const std::string& statements);

@@ -183,6 +183,7 @@ Result<std::string> describe_postgres_source(const connection::Connection& conne
                                              bool needs_key) {
     const Definition source = decode_definition(definition);
     const sql::ChangeConnector& said = source.said;
+    TRY(adapters::check_postgres_for_sources(connection));
     const auto reader = TRY(adapters::PostgresReader::open(connection, "test", said.publication, 0));
     TRY(reader->connect_replication());
     const adapters::PostgresPublication publication = TRY(reader->publication());
