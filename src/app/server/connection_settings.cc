@@ -53,8 +53,8 @@ Status check_connection_kind(const std::string& key, connection::Kind kind) {
     if (kind == connection::Kind::smtp && is_of_oauth) return {};
     if (kind != connection::Kind::kafka && (key == "registry" || key == "registry_secret_file"))
         return bad_connection("only a connection to Kafka can have " + key);
-    if (kind != connection::Kind::mqtt && (key == "cert_file" || key == "key_file"))
-        return bad_connection("only a connection to an MQTT broker can have " + key);
+    if (kind != connection::Kind::mqtt && kind != connection::Kind::kafka && (key == "cert_file" || key == "key_file"))
+        return bad_connection("only a connection to Kafka or to an MQTT broker can have " + key);
     if (is_of_catalog) return bad_connection("only a connection to an Iceberg catalog can have " + key);
     if (!is_webhook && (key == "headers" || key == "token_file" || key == "batch" || key == "alert_body" ||
                         key == "delivered" || key == "second_signature"))

@@ -103,6 +103,12 @@ std::string system_bundle() {
     return {};
 }
 
+std::string system_bundle_file() {
+    if (const char* const chosen = ::secure_getenv(X509_get_default_cert_file_env())) return chosen;
+    const std::string bundle = system_bundle();
+    return bundle.empty() ? X509_get_default_cert_file() : bundle;
+}
+
 Context::Context() : state_(std::make_unique<State>()) {
     state_->openssl.reset(SSL_CTX_new(TLS_method()));
     SSL_CTX* const openssl = state_->openssl.get();

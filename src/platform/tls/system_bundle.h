@@ -9,4 +9,7 @@ namespace weir::tls {
 // A PEM file. "": OpenSSL finds them by itself, or there are none.
 std::string system_bundle();
 
+// The same for a library that never lets OpenSSL look by itself. It always names a file, which may not exist.
+std::string system_bundle_file();
+
 }  // namespace weir::tls

@@ -58,7 +58,7 @@ struct Connection {
     std::string secret_file;
     std::string secret;               // the content of that file; "": none
     std::string ca_file;              // certificates to trust; "": the system's
-    std::string cert_file, key_file;  // of MQTT: the client's certificate; "": none
+    std::string cert_file, key_file;  // of Kafka and MQTT: the client's certificate; "": none
     // Of S3: a key that can only read, which the Iceberg catalog gives to its clients. "": none.
     std::string reader_key_id, reader_secret_file, reader_secret;
     std::vector<std::string> credential_process;  // of S3: a program that prints keys, and its arguments

@@ -56,11 +56,13 @@ Status check_requested_postgres(const Url& url) {
     if (has_control_character(percent_decoded(url.path))) return bad_request("the database has a control character");
     std::vector<std::string_view> seen;
     for (const auto& [name, value] : query_options(url.query)) {
-        if ((name != "sslmode" && name != "connect_timeout" && name != "target_session_attrs") ||
-            std::ranges::count(seen, name) > 0 || url.option(name).empty() || !is_word_with(url.option(name), "-"))
+        const bool is_known = name == "sslmode" || name == "channel_binding" || name == "connect_timeout" ||
+                              name == "target_session_attrs" || (name == "sslrootcert" && url.option(name) == "system");
+        if (!is_known || std::ranges::count(seen, name) > 0 || url.option(name).empty() ||
+            !is_word_with(url.option(name), "-"))
             return bad_request(
-                "url can have only the options sslmode, connect_timeout and target_session_attrs, each once and with "
-                "a value; a connection with others belongs in the settings");
+                "url can have only the options sslmode, sslrootcert=system, channel_binding, connect_timeout and "
+                "target_session_attrs, each once and with a value; a connection with others belongs in the settings");
         seen.push_back(name);
     }
     return {};

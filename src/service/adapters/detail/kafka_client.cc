@@ -10,7 +10,7 @@ namespace weir::adapters {
 namespace {
 
 std::map<std::string, std::string> kafka_settings(const connection::Connection& to, rd_kafka_type_t type) {
-    const bool uses_tls = to.parts.option("tls") == "true" || !to.ca_file.empty();
+    const bool uses_tls = to.parts.option("tls") == "true" || !to.ca_file.empty() || !to.cert_file.empty();
     std::map<std::string, std::string> settings{{"bootstrap.servers", to.parts.hosts},
                                                 {"client.id", "weirhouse"},
                                                 {"log_level", "0"},
@@ -25,11 +25,17 @@ std::map<std::string, std::string> kafka_settings(const connection::Connection& 
     }
     if (const std::string trusted = to.ca_file.empty() ? tls::system_bundle() : to.ca_file; !trusted.empty())
         settings["ssl.ca.location"] = trusted;
+    if (!to.cert_file.empty())
+        settings.insert({{"ssl.certificate.location", to.cert_file}, {"ssl.key.location", to.key_file}});
+    // Azure's Event Hubs has this one user name. It refuses LZ4, and silently drops a connection after four idle
+    // minutes.
+    const bool is_event_hubs = to.parts.user == "$ConnectionString";
+    if (is_event_hubs) settings.insert({{"connections.max.idle.ms", "180000"}, {"metadata.max.age.ms", "180000"}});
     if (type == RD_KAFKA_PRODUCER) {
         // Keys go to the partitions that Kafka's own producer would choose.
         settings.insert({{"enable.idempotence", "true"},
                          {"partitioner", "murmur2_random"},
-                         {"compression.codec", "lz4"},
+                         {"compression.codec", is_event_hubs ? "none" : "lz4"},
                          {"message.max.bytes", "100000000"},  // the brokers decide; batch.size still limits a batch
                          {"message.timeout.ms", "20000"}});
     } else {
@@ -48,8 +54,8 @@ std::string advice_on_login(const connection::Connection& to) {
     constexpr int mended_version = 0x02060100;
     if (!to.parts.option("mechanism").starts_with("SCRAM") || CLIENT(rd_kafka_version)() >= mended_version) return {};
     return concat(". If the password is right, the cause is librdkafka ", CLIENT(rd_kafka_version_str)(),
-                  ", whose SCRAM Kafka 4 refuses. Use mechanism=PLAIN with tls=true, or a build of weir from source "
-                  "with librdkafka 2.6.1 or later");
+                  ", whose SCRAM Kafka 4 refuses. Use a client certificate (cert_file and key_file), or "
+                  "mechanism=PLAIN with tls=true, or build weir from source on Debian 13");
 }
 
 }  // namespace

@@ -2,14 +2,17 @@
 
 #include "base/encodings.h"
 #include "base/text.h"
+#include "connection/environment.h"
 #include "connection/request.h"
 #include "os/client_library.h"
+#include "tls/system_bundle.h"
 
 #include <array>
 #include <initializer_list>
 #include <libpq-fe.h>
 #include <memory>
 #include <poll.h>
+#include <unistd.h>
 #include <utility>
 #include <vector>
 
@@ -24,6 +27,22 @@ constexpr const char* select_working_session = R"sql(
 SELECT FROM pg_stat_activity WHERE usename = session_user AND coalesce(wait_event_type, '') NOT IN ('Client', 'Activity')
   AND CASE WHEN $1::int IN (SELECT pid FROM pg_stat_activity) THEN pid = $1::int
            ELSE left(query, 100) = left($2, 100) END)sql";
+
+// Whether the URL, the environment or libpq's default file in the home folder says which certificates to trust.
+bool names_root_certificates(const connection::Connection& to) {
+    if (to.is_requested()) return false;
+    const std::string home = connection::process_variable("HOME");
+    return !to.parts.option("sslrootcert").empty() || !to.parts.option("service").empty() ||
+           !connection::process_variable("PGSSLROOTCERT").empty() ||
+           !connection::process_variable("PGSERVICE").empty() ||
+           ::access((home + "/.postgresql/root.crt").c_str(), F_OK) == 0;
+}
+
+// libpq knows sslrootcert=system only from version 16 on, and never uses the system's certificates without it.
+bool needs_default_certificates(const connection::Connection& to) {
+    return to.parts.option("sslrootcert") == "system" ||
+           (to.parts.option("sslmode") == "verify-full" && !names_root_certificates(to));
+}
 
 // The arguments of PQconnectdbParams(). Later options override earlier ones, and empty values are ignored.
 class ConnectOptions {
@@ -42,7 +61,11 @@ class ConnectOptions {
             add_requested(to.parts);
         else
             add({{"dbname", to.url}});
-        add({{"password", to.secret}, {"application_name", "weir"}, {"client_encoding", "UTF8"}});
+        // Anybody can get a certificate from a public authority, so these count only together with the host's name.
+        if (needs_default_certificates(to))
+            add({{"sslrootcert", to.ca_file.empty() ? tls::system_bundle_file() : to.ca_file},
+                 {"sslmode", "verify-full"}});
+        add({{"password", to.secret}, {"client_encoding", "UTF8"}});
         add(more);
     }
 
@@ -72,7 +95,7 @@ class ConnectOptions {
              {"sslcert", no_file},
              {"sslkey", no_file},
              {"gssencmode", "disable"}});
-        for (const char* name : {"sslmode", "connect_timeout", "target_session_attrs"})
+        for (const char* name : {"sslmode", "channel_binding", "connect_timeout", "target_session_attrs"})
             add({{name, url.option(name)}});
     }
 
