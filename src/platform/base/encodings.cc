@@ -7,6 +7,44 @@
 #include <cstdint>
 
 namespace weir {
+namespace {
+
+constexpr std::string_view base64_alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+
+using Base64Values = std::array<std::int8_t, 256>;  // by character; -1: it is no digit
+
+constexpr Base64Values base64_values(bool takes_url_alphabet) {
+    Base64Values values{};
+    values.fill(-1);
+    for (std::size_t i = 0; i < base64_alphabet.size(); ++i)
+        values[static_cast<unsigned char>(base64_alphabet[i])] = static_cast<std::int8_t>(i);
+    if (takes_url_alphabet) {
+        values['-'] = values['+'];
+        values['_'] = values['/'];
+    }
+    return values;
+}
+constexpr Base64Values standard_digits = base64_values(false), all_digits = base64_values(true);
+
+// Returns the value of the bits that are left over. nullopt: a character is no digit, and `out` is as it was.
+std::optional<std::uint32_t> decode_base64(std::string& out, std::string_view digits, const Base64Values& values) {
+    const std::size_t before = out.size();
+    out.resize(before + digits.size() * 3 / 4);
+    char* to = out.data() + before;
+    std::uint32_t bits = 0;
+    for (std::size_t i = 0; i < digits.size(); ++i) {
+        const std::int8_t value = values[static_cast<unsigned char>(digits[i])];
+        if (value < 0) {
+            out.resize(before);
+            return std::nullopt;
+        }
+        bits = bits << 6 | static_cast<std::uint32_t>(value);
+        if (i % 4 != 0) *to++ = static_cast<char>(bits >> (6 - 2 * (i % 4)));
+    }
+    return bits & ((1U << (digits.size() * 6 % 8)) - 1);
+}
+
+}  // namespace
 
 void append_hex(std::string& out, std::string_view bytes) {
     constexpr std::string_view digits = "0123456789abcdef";
@@ -34,7 +72,7 @@ std::optional<std::string> from_hex(std::string_view text) {
 }
 
 void append_base64(std::string& out, std::string_view bytes) {
-    constexpr const char* alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+    constexpr const char* alphabet = base64_alphabet.data();
     std::size_t i = 0;
     auto byte = [&](std::size_t k) { return static_cast<std::uint32_t>(static_cast<unsigned char>(bytes[k])); };
     for (; i + 2 < bytes.size(); i += 3) {
@@ -59,27 +97,14 @@ std::string to_base64(std::string_view bytes) {
 }
 
 std::optional<std::string> bytes_of_base64(std::string_view text) {
-    const auto sextet = [](char c) {
-        if (c >= 'A' && c <= 'Z') return c - 'A';
-        if (c >= 'a' && c <= 'z') return c - 'a' + 26;
-        if (c >= '0' && c <= '9') return c - '0' + 52;
-        return c == '-' || c == '+' ? 62 : c == '_' || c == '/' ? 63 : -1;
-    };
     if (text.size() % 4 == 0 && text.ends_with('=')) text.remove_suffix(text.ends_with("==") ? 2 : 1);
     std::string out;
-    unsigned bits = 0;
-    int have = 0;
-    for (const char c : text) {
-        const int value = sextet(c);
-        if (value < 0) return std::nullopt;
-        bits = bits << 6 | static_cast<unsigned>(value);
-        have += 6;
-        if (have < 8) continue;
-        have -= 8;
-        out.push_back(static_cast<char>(bits >> have & 0xffU));
-    }
-    if (have >= 6 || (bits & ((1U << have) - 1)) != 0) return std::nullopt;
+    if (text.size() % 4 == 1 || decode_base64(out, text, all_digits) != 0U) return std::nullopt;
     return out;
+}
+
+bool append_from_base64(std::string& out, std::string_view digits) {
+    return decode_base64(out, digits, standard_digits).has_value();
 }
 
 std::string percent_encoded(std::string_view bytes, std::string_view kept) {

@@ -19,19 +19,9 @@ namespace {
 
 // Unlike bytes_of_base64(), it takes only the standard alphabet, and ignores bits that are left over.
 std::optional<std::string> decoded_secret(std::string_view text) {
-    constexpr std::string_view alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    std::string out;
-    std::size_t bits = 0, count = 0;
-    for (const char c : text.substr(0, text.find_last_not_of('=') + 1)) {
-        const std::size_t digit = alphabet.find(c);
-        if (digit == std::string_view::npos) return std::nullopt;
-        bits = bits << 6 | digit;
-        count += 6;
-        if (count < 8) continue;
-        count -= 8;
-        out += static_cast<char>(bits >> count & 255);
-    }
-    return out;
+    std::string key;
+    if (!append_from_base64(key, text.substr(0, text.find_last_not_of('=') + 1))) return std::nullopt;
+    return key;
 }
 
 // Returns the key of the second signature, which only a secret in base64 has.

@@ -1,5 +1,6 @@
 #include "record/detail/json_value.h"
 
+#include "base/encodings.h"
 #include "base/name_map.h"
 #include "record/detail/decimal.h"
 #include "record/detail/number_format.h"
@@ -17,15 +18,6 @@
 
 namespace weir::record::detail {
 namespace {
-
-constexpr std::array<std::int8_t, 256> base64_values = [] {
-    std::array<std::int8_t, 256> values{};
-    values.fill(-1);
-    constexpr std::string_view alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    for (std::size_t i = 0; i < alphabet.size(); ++i)
-        values[static_cast<unsigned char>(alphabet[i])] = static_cast<std::int8_t>(i);
-    return values;
-}();
 
 // Whether a number token that no double can hold is too small (true) rather than too large: the decimal exponent of its
 // first digit that is not zero.
@@ -93,16 +85,7 @@ Read read_blob(const Token& token, std::string& bytes, std::string& scratch, Cel
     if (text.size() % 4 != 0) return Read::wrong_type;
     if (text.ends_with('=')) text.remove_suffix(text.ends_with("==") ? 2 : 1);
     const std::size_t mark = bytes.size();
-    std::uint32_t bits = 0;
-    for (std::size_t i = 0; i < text.size(); ++i) {
-        const std::int8_t value = base64_values[static_cast<unsigned char>(text[i])];
-        if (value < 0) {
-            bytes.resize(mark);
-            return Read::wrong_type;
-        }
-        bits = bits << 6 | static_cast<std::uint32_t>(value);
-        if (i % 4 != 0) bytes.push_back(static_cast<char>(bits >> (6 - 2 * (i % 4))));
-    }
+    if (!append_from_base64(bytes, text)) return Read::wrong_type;
     cell.slice = {static_cast<std::uint32_t>(mark), static_cast<std::uint32_t>(bytes.size() - mark)};
     return Read::value;
 }
