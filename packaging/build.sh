@@ -142,6 +142,8 @@ if [ "$(cat "$libraries/versions" 2>/dev/null)" != "${wanted[*]}" ]; then
   echo "${wanted[*]}" >"$libraries/versions"
 fi
 
+quietly packaging/icu-converters.sh "$root/usr/lib/$processor-linux-gnu/libicudata.a" "$libraries/icu" "$tools"
+
 echo "== build" >&2
 quietly cmake --preset release -B "$build" -DWEIR_TESTS=OFF -DWEIR_LIBRARY_SOURCES="$libraries"
 packaging/compile.sh "$build" weir weir_static >&2 || exit
@@ -158,7 +160,7 @@ third_party() {
     libzstd-dev liblz4-dev zlib1g-dev libsnappy-dev libxxhash-dev libraft-dev \
     libre2-dev libprotobuf-dev libedit-dev libbsd-dev libmd-dev libncurses-dev prometheus-cpp-dev \
     nlohmann-json3-dev libtomlplusplus-dev libcli11-dev libboost-dev \
-    libmariadb-dev libmosquitto-dev \
+    libmariadb-dev libmosquitto-dev libicu-dev \
     libpq-dev libmongoc-dev libhiredis-dev librdkafka-dev libcurl4-openssl-dev libmpfr-dev libgmp-dev libexpat1-dev libminizip-dev; do
     file=$root/usr/share/doc/$package/copyright
     [ -f "$file" ] || { echo "error: $file is missing; the packages must contain it. Reinstall $package with its documentation" >&2; return 1; }

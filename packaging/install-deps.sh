@@ -8,7 +8,8 @@ set -euo pipefail
 build_packages=(g++ cmake ninja-build ccache pkg-config libuv1-dev liblmdb-dev libsqlite3-dev libre2-dev nlohmann-json3-dev
   prometheus-cpp-dev libboost-dev libsimdjson-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libxxhash-dev
   libcli11-dev libssl-dev libtomlplusplus-dev libedit-dev libpq-dev libmongoc-dev libhiredis-dev librdkafka-dev
-  libmariadb-dev libmosquitto-dev libcurl4-openssl-dev libprotobuf-dev libprotoc-dev libmpfr-dev libmd-dev libexpat1-dev libminizip-dev ca-certificates)
+  libmariadb-dev libmosquitto-dev libcurl4-openssl-dev libprotobuf-dev libprotoc-dev libmpfr-dev libmd-dev libexpat1-dev libminizip-dev
+  libicu-dev ca-certificates)
 backports_packages=(libraft-dev)
 run_packages=(curl jq)
 # For the plain `tests/run.sh`.

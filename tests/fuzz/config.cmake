@@ -1,1 +1,1 @@
-fuzz_target(config SOURCE config.cc USES obs cli server tcp kafka postgres cluster http auth sql os base)
+fuzz_target(config SOURCE config.cc USES obs cli server tcp kafka postgres cluster http auth sql record os base)

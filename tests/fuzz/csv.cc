@@ -41,8 +41,9 @@ std::string rows_of(std::string_view bytes, std::size_t step, const CsvOptions& 
     Status done;
     for (std::size_t at = 0; at < bytes.size() && done; at += step) {
         std::string text;
-        done = decoder.decode(bytes.substr(at, step), text);
-        if (done) done = reader.feed(text);
+        const Status decoded = decoder.decode(bytes.substr(at, step), text);
+        done = reader.feed(text);
+        if (done) done = decoded;
     }
     std::string text;
     if (done) done = decoder.finish(text);

@@ -35,10 +35,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     for (std::size_t at = 0; at < events.size();) {
         const std::size_t end = events.find('\n', at);
         require(end != std::string::npos);
-        simdjson::dom::object event;
-        require(parser.parse(events.data() + at, end - at).get(event) == simdjson::SUCCESS);
-        require(event["message"].is_string() && event["timestamp"].is_string());
+        const std::string_view line = std::string_view(events).substr(at, end - at);
         at = end + 1;
+        if (!simdjson::validate_utf8(line.data(), line.size())) continue;  // it becomes a dead letter
+        simdjson::dom::object event;
+        require(parser.parse(line.data(), line.size()).get(event) == simdjson::SUCCESS);
+        require(event["message"].is_string() && event["timestamp"].is_string());
     }
     return 0;
 }

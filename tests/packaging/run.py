@@ -20,7 +20,7 @@ import time
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(ROOT, "tests", "system"))
 
-from support import harness, neighbours, targets, three_nodes  # noqa: E402
+from support import code_pages, harness, neighbours, targets, three_nodes  # noqa: E402
 from support.harness import Skip, wait_for  # noqa: E402
 from support.manual import MANUAL, README, blocks, pages  # noqa: E402
 from support.scripts import run_all  # noqa: E402
@@ -116,6 +116,16 @@ def test_the_package_and_the_portable_program_contain_every_client_library():
             with harness.Server(env=env) as server, concurrent.futures.ThreadPoolExecutor(len(urls)) as pool:
                 for name, done in zip(urls, pool.map(functools.partial(server.cli, "connection", "test"), urls)):
                     assert re.search(f"work: {name}: .*refused", done.stderr.decode()), done
+
+
+def test_the_package_and_the_portable_program_read_the_same_encodings():
+    with bare_root() as (_, into), harness.Server(data="/", prefix=into) as server:
+        code_pages.check_all(server)
+    with tempfile.TemporaryDirectory() as folder:
+        output("dpkg-deb", "-x", package("*.deb"), folder)
+        harness.WEIR = folder + "/usr/bin/weir"
+        with harness.Server() as server:
+            code_pages.check_all(server)
 
 
 def test_the_portable_archive_has_a_unit_for_the_place_that_the_manual_names():

@@ -30,7 +30,7 @@ THIRD_PARTY = {
     r"re2/.*": {"record", "store", "schemas"},
     r"google/protobuf/.*": {"schemas"},
     r"lmdb\.h": {"stream"},
-    r"simdjson\.h": {"record"},
+    r"simdjson\.h|unicode/\w+\.h": {"record"},
     r"zstd\.h|lz4\w*\.h|zlib\.h|snappy[-\w]*\.h": {"record", "parquet", "cli"},
     r"expat\.h": {"xlsx", "adapters"},
     r"minizip/\w+\.h": {"xlsx"},

@@ -100,7 +100,7 @@ export const dataPaths: Paths = {
     post: events({
       id: "sendEvents",
       summary: "Store events",
-      about: "It answers when they are on disk. The first event creates a stream that does not exist. A body can have 64 MiB, and may be compressed with gzip or zstd.",
+      about: "It answers when they are on disk. The first event creates a stream that does not exist. A body can have 64 MiB, and may be compressed with gzip or zstd. Text is UTF-8, unless a byte order mark or the charset in Content-Type names another encoding.",
       role: "sender",
       parameters: [
         stream,
@@ -205,7 +205,7 @@ export const dataPaths: Paths = {
     post: events({
       id: "proposeColumns",
       summary: "Propose the columns for a file",
-      about: "The body is the file, or its first 4 MiB. Nothing is stored or created.",
+      about: "The body is the file, or its first 4 MiB. The charset in Content-Type names its encoding. Nothing is stored or created.",
       role: "writer",
       parameters: [
         stream,
@@ -241,7 +241,11 @@ export const dataPaths: Paths = {
       summary: "Turn a Parquet file or an Excel workbook into text",
       about: "The file and its rows can have 64 MiB each. Nothing is stored.",
       role: "writer",
-      parameters: [query("sheet", "The sheet of a workbook. Without it, the first visible one that has values is read.")],
+      parameters: [
+        query("sheet", "The sheet of a workbook. Without it, the first visible one that has values is read."),
+        query("log", "The file is a text log, and its lines become events.", flag()),
+        query("encoding", "The encoding of a log, such as windows-1252. The default is UTF-8."),
+      ],
       body: { "application/octet-stream": bytes },
       responses: { 200: response("A line of JSON with content_type, sheets, notes and, for Parquet, types. Then the rows, in that content type.", { "text/plain": text() }) },
       fails: [504],

@@ -83,7 +83,7 @@ export const schemas: Record<string, Part> = {
       detail: text("For people."),
       retryable: flag("Whether the same request may succeed later."),
       "position?": integer("The byte offset of a mistake in SQL."),
-      "line?": integer(),
+      "line?": integer("Of a mistake in SQL, or with the code wrong_encoding, of the first bad bytes."),
       "column?": integer(),
       "log_changed?": flag("The cursor is from before a restore."),
       "resume_from?": text("The cursor to continue from then."),

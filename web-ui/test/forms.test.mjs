@@ -89,6 +89,23 @@ test("a file whose rows do not fit stores nothing until it is sent again; an exi
   await end();
 });
 
+test("a file that is not UTF-8 is read in the encoding that is chosen beside its preview", async () => {
+  for (const [name, text, refusal, query] of [
+    ["towns.csv", "town,n\nBr\xe3ila,1\n", "Line 2 is not valid in this encoding.", "SELECT town FROM towns"],
+    ["trips.log", "Br\xe3ila\n", "lines that are not UTF-8 become dead letters.", "SELECT message FROM trips"],
+  ]) {
+    const { page, click, choose, upload, closed, end } = await visitor("/s/");
+    await upload(name, Buffer.from(text, "latin1"));
+    await page.getByRole("dialog").getByText(refusal).waitFor();
+    await choose("Encoding", "Windows-1250 (Central European)");
+    await page.getByRole("dialog").getByText("Brăila").locator("visible=true").first().waitFor();
+    await click("Send");
+    await closed();
+    assert.deepEqual(await rows(query), [["Brăila"]]);
+    await end();
+  }
+});
+
 test("a text log is loaded with its times, its levels and whole stack traces", async () => {
   const { page, click, upload, shows, closed, end } = await visitor("/s/");
   await upload("shop.log", "2026-03-05T09:15:00+01:00 ERROR failed\n\tat shop.Cart\n2026-03-05T10:15:00+01:00 INFO done\n");
@@ -257,6 +274,10 @@ test("a source reads files, and a sink writes them", async () => {
   await click("New source");
   await fill("Files", "in/*.csv");
   await shows(`CREATE SOURCE in_from_lake FROM lake('in/*.csv') INTO "in"`);
+  await choose("Encoding", "Windows-1250 (Central European)");
+  await fill("Array that holds the events", "$.Records");
+  await shows("ENCODING 'windows-1250' EACH '$.Records'");
+  await fill("Array that holds the events", "");
   await looks(page, "source");
   await click("Create");
   await closed();

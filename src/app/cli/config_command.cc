@@ -105,7 +105,7 @@ Json schema_of(const server::SettingRecord& record) {
                 "address": {"type": "string"}, "stream": {"type": "string"}, "format": {"enum": ["lines", "syslog"]},
                 "from": {"type": "array", "items": {"type": "string"}}, "tls": {"type": "boolean"},
                 "events_per_second": {"type": "integer"}, "bytes_per_second": {"type": ["integer", "string"]},
-                "proxy_protocol": {"type": "boolean"}},
+                "proxy_protocol": {"type": "boolean"}, "encoding": {"type": "string"}},
                 "required": ["address", "stream"]})");
             return schema;
         case server::SettingType::connections:

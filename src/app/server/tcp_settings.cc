@@ -52,9 +52,9 @@ Status read_listener_field(const FileField& field, tcp::Listener& listener) {
         (field.key == "tls" ? listener.uses_tls : listener.proxy_protocol) = text == "true";
         return expect_kind(field, FileKind::boolean);
     }
-    if (field.key != "address" && field.key != "stream" && field.key != "format") {
-        const std::string meant = nearest(field.key, {"address", "stream", "format", "from", "tls", "proxy_protocol",
-                                                      "events_per_second", "bytes_per_second"});
+    if (field.key != "address" && field.key != "stream" && field.key != "format" && field.key != "encoding") {
+        const std::string meant = nearest(field.key, {"address", "stream", "format", "encoding", "from", "tls",
+                                                      "proxy_protocol", "events_per_second", "bytes_per_second"});
         return bad_listener("unknown key " + printable(field.key) + did_you_mean(meant));
     }
     TRY(expect_kind(field, FileKind::text));
@@ -68,6 +68,11 @@ Status read_listener_field(const FileField& field, tcp::Listener& listener) {
         if (const Status good = sql::check_name(text); !good)
             return bad_value("stream", text, "is not a valid name: " + printable(good.error().detail));
         listener.stream = text;
+    } else if (field.key == "encoding") {
+        const auto encoding = record::parse_text_encoding(text);
+        if (!encoding || record::is_utf16(*encoding))
+            return bad_value("encoding", text, "is not UTF-8 or a known code page, such as windows-1252");
+        listener.encoding = *encoding;
     } else {
         if (text != "lines" && text != "syslog") return bad_value("format", text, "is neither lines nor syslog");
         listener.format = text == "lines" ? tcp::Format::lines : tcp::Format::syslog;
@@ -125,6 +130,8 @@ std::string show_listeners(const Settings& settings) {
             text += (&network == listener.from.data() ? ", from = [\"" : ", \"") + network.text() + '"';
         if (!listener.from.empty()) text += ']';
         text += rates_text({listener.events_per_second, listener.bytes_per_second}, ", ", " = ");
+        if (listener.encoding != record::TextEncoding::utf8)
+            append_all(text, ", encoding = \"", record::encoding_name(listener.encoding), '"');
         if (listener.proxy_protocol) text += ", proxy_protocol = true";
         text += listener.uses_tls ? ", tls = true }" : " }";
     }

@@ -28,11 +28,8 @@ Result<std::string> read_text_file(const std::string& path, std::size_t bytes_ma
     if (got < 0) return Error{Errc::io, path + ": " + std::strerror(failure), failure};
     if (text.size() > bytes_max)
         return make_error(Errc::too_large, path, ": ", what, " may have ", bytes_max / limits::mib, " MiB");
-    // Windows marks its UTF-16. Other encodings are not guessed: a wrong guess would change what the text says.
-    record::TextDecoder decoder(record::marked_encoding(text).value_or(record::TextEncoding::utf8));
     std::string made;
-    TRY(prefixed(decoder.decode(text, made), path, ": "));
-    TRY(prefixed(decoder.finish(made), path, ": "));
+    TRY(prefixed(record::TextDecoder().finish(made, text), path, ": "));
     return made;
 }
 

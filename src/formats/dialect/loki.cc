@@ -33,20 +33,6 @@ using protobuf::Field;
 using protobuf::Reader;
 using protobuf::Type;
 
-// Loki accepts any bytes, but an event must be UTF-8. Only the invalid bytes are read as Latin-1, so a line that was
-// cut inside a character keeps its other characters.
-std::string with_latin1_decoded(std::string_view bytes) {
-    std::string text;
-    while (!bytes.empty()) {
-        const std::size_t size =
-            static_cast<unsigned char>(bytes[0]) < 0x80 ? 1 : utf8_length(bytes.data(), bytes.size());
-        if (size == 0) append_code_point(text, static_cast<unsigned char>(bytes[0]));
-        text += bytes.substr(0, size);
-        bytes.remove_prefix(std::max<std::size_t>(size, 1));
-    }
-    return text;
-}
-
 // Writes the events of both encodings: a stream's labels, and then begin(), metadata and end() for each of its lines.
 class EventWriter {
   public:
@@ -64,13 +50,13 @@ class EventWriter {
     void begin(std::int64_t epoch_ns, std::string_view line) {
         out.raw(R"({"timestamp":)");
         out.time(epoch_ns);
-        add_member("message", line);
-        if (!tenant_.empty()) add_member("_tenant", tenant_);
+        out.member("message", line);
+        if (!tenant_.empty()) out.member("_tenant", tenant_);
         for (const auto& [name, value] : labels_)
-            is_reserved(name) ? add_member("label_" + name, value) : add_member(name, value);
+            is_reserved(name) ? out.member("label_" + name, value) : out.member(name, value);
     }
     void add_metadata(std::string_view name, std::string_view value) {
-        is_reserved(name) || has_label(name) ? add_member(concat("metadata_", name), value) : add_member(name, value);
+        is_reserved(name) || has_label(name) ? out.member(concat("metadata_", name), value) : out.member(name, value);
     }
     void end() {
         const std::uint64_t hash = record::content_hash({0}, out.line());
@@ -88,9 +74,6 @@ class EventWriter {
     bool is_reserved(std::string_view name) const {
         return name == "timestamp" || name == "message" || name == "event_id" ||
                (name == "_tenant" && !tenant_.empty());
-    }
-    void add_member(std::string_view name, std::string_view value) {
-        record::is_utf8(value) ? out.member(name, value) : out.member(name, with_latin1_decoded(value));
     }
     bool has_label(std::string_view name) const { return std::ranges::binary_search(labels_, name, {}, name_of); }
 

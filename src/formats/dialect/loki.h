@@ -16,7 +16,7 @@
 namespace weir::dialect {
 
 // `request` is decompressed. A `tenant` becomes the member _tenant, so equal lines of two tenants get different ids.
-// Bytes that are not UTF-8 are read as Latin-1. A line or a Loki stream that cannot be read becomes a dead letter. If
+// A line or a Loki stream that cannot be read, or is not UTF-8, becomes a dead letter. If
 // the list of streams cannot, the whole request does. Errors: too_large (more than `bytes_max` as JSON).
 Result<record::Translated> read_loki_protobuf(std::string_view request, std::size_t bytes_max,
                                               std::string_view tenant = {});

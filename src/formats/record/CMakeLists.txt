@@ -10,9 +10,9 @@ set(record_sources
 room(record LEVEL 1
   SOURCES ${record_sources}
   DECODERS ${record_sources}
-  USES base LIBS simdjson libzstd liblz4 zlib snappy libxxhash mpfr re2)  # mpfr brings GMP
+  USES base LIBS simdjson libzstd liblz4 zlib snappy libxxhash mpfr re2 icu-uc)  # mpfr brings GMP
 target_sources(weir_record PRIVATE tables.S)
-set(record_tables encodings/tables.gz zones/2025b.txt zones/2026f.txt)
+set(record_tables zones/2025b.txt zones/2026f.txt)
 list(TRANSFORM record_tables PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
 set_source_files_properties(tables.S PROPERTIES
   INCLUDE_DIRECTORIES ${CMAKE_CURRENT_SOURCE_DIR} OBJECT_DEPENDS "${record_tables}")

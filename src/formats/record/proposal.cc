@@ -165,8 +165,10 @@ Result<Proposal> propose_from(const Sample& sample) {
 
 Result<Proposal> propose_columns(const Sample& sample) {
     Result<Proposal> proposal = propose_from(sample);
-    if (!proposal) return Error{Errc::invalid_argument, proposal.error().detail};
-    return proposal;
+    if (proposal) return proposal;
+    Error error = std::move(proposal).error();
+    error.code = Errc::invalid_argument;
+    return error;
 }
 
 }  // namespace weir::record

@@ -1,10 +1,6 @@
-// Tables that are part of the program, as they are in their files: encodings (text_encoding.cc), and time zones in
-// each of their versions (detail/zone.cc).
+// Tables that are part of the program, as they are in their files: time zones in each of their versions (detail/zone.cc).
 .section .rodata
 .balign 16
-.global weir_encodings, weir_encodings_end
-weir_encodings: .incbin "encodings/tables.gz"
-weir_encodings_end: .byte 0
 .global weir_zones_2025b, weir_zones_2025b_end
 weir_zones_2025b: .incbin "zones/2025b.txt"
 weir_zones_2025b_end: .byte 0

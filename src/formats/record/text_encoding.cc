@@ -3,185 +3,76 @@
 #include "base/ascii.h"
 #include "base/check.h"
 #include "base/limits.h"
+#include "base/reason.h"
 #include "base/utf8.h"
-#include "base/wire.h"
-#include "record/inflate.h"
 #include "record/json.h"
 
 #include <algorithm>
 #include <array>
 #include <cstddef>
+#include <unicode/ucnv.h>
+#include <unicode/udata.h>
+#include <unicode/ustring.h>
 #include <utility>
-#include <vector>
-
-extern "C" {
-extern const char weir_encodings[];
-extern const char weir_encodings_end[];
-}
 
 namespace weir::record {
 namespace {
 
-// ---- Code pages
-
-constexpr std::size_t single_units = 128, second_bytes = 192;
-constexpr std::size_t double_units_end = single_units + 128 * second_bytes;
-constexpr std::size_t gb18030_planes_begin = 189'000;  // the number of the sequence that stands for U+10000
-
-// Encodings of one or two bytes a character. Their tables are part of the program (encodings/make.py writes them),
-// because a statically linked program cannot load the modules of iconv. Immutable; any thread.
-struct CodePage {
-    struct Character {
-        char32_t code = 0;      // 0: the bytes are no character
-        std::size_t bytes = 0;  // 0: more bytes are needed
-    };
-
-    std::vector<std::string> names;  // the first one is for people
-    std::u16string units;
-
-    // The character at the front of `text`, whose first byte is not ASCII.
-    Character read(std::string_view text) const {
-        const auto byte = [text](std::size_t i) -> std::size_t { return static_cast<unsigned char>(text[i]); };
-        const char16_t single = units[byte(0) - 0x80];
-        if (single != 0 || units.size() == single_units) return {single, 1};
-        if (text.size() < 2) return {};
-        if (byte(1) >= 0x40) return {units[single_units + (byte(0) - 0x80) * second_bytes + byte(1) - 0x40], 2};
-        if (units.size() == double_units_end) return {0, 2};
-        // GB18030 counts with a byte from 0x81 to 0xFE and a digit, twice.
-        if (text.size() < 4) return {};
-        std::size_t number = 0;
-        for (const std::size_t i : {std::size_t{0}, std::size_t{2}}) {
-            if (byte(i) < 0x81 || byte(i) > 0xFE || byte(i + 1) < '0' || byte(i + 1) > '9') return {0, 4};
-            number = (number * 126 + byte(i) - 0x81) * 10 + byte(i + 1) - '0';
-        }
-        if (double_units_end + number < units.size()) return {units[double_units_end + number], 4};
-        const bool is_in_planes = number >= gb18030_planes_begin && number - gb18030_planes_begin < 0x100000;
-        return {is_in_planes ? static_cast<char32_t>(0x10000 + number - gb18030_planes_begin) : U'\0', 4};
-    }
+struct KnownEncoding {
+    const char* name;       // for people
+    const char* converter;  // ICU's name
+    const char* aliases;    // separated by commas, and without what folded_encoding_name() removes
 };
 
-// In the order of make.py. The first call unpacks them: 350 KB.
-// The layout of the tables is described in encodings/make.py.
-const std::vector<CodePage>& code_pages() {
-    static const std::vector<CodePage> pages = [] {
-        const auto size = static_cast<std::size_t>(&weir_encodings_end[0] - &weir_encodings[0]);
-        const Result<std::string> tables = gunzip({weir_encodings, size}, limits::mib);
-        CHECK(tables.has_value());
-        std::vector<CodePage> made;
-        for (std::string_view rest = tables.value(); !rest.empty();) {
-            CodePage& page = made.emplace_back();
-            const std::size_t line_end = rest.find('\n');
-            for (std::size_t at = 0; at < line_end; at += page.names.back().size() + 1)
-                page.names.emplace_back(rest.substr(at, std::min(rest.find(',', at), line_end) - at));
-            WireReader in(rest.substr(line_end + 1));
-            page.units.resize(in.u32());
-            char16_t before = 0;
-            for (char16_t& unit : page.units)
-                unit = before = static_cast<char16_t>(before + in.u16());
-            rest = in.take(in.left());
-        }
-        return made;
-    }();
-    return pages;
-}
+// As in browsers, a name also stands for the larger encoding that Windows made of it. ICU's own aliases would read
+// latin1 without the euro sign, and cp949 and cp950 as IBM's.
+constexpr auto known_encodings = std::to_array<KnownEncoding>({
+    {"UTF-8", "UTF-8", "utf8sig,utf8mb4,cp65001,usascii,ascii"},
+    {"UTF-16", "UTF-16LE", "utf16le,ucs2"},
+    {"UTF-16BE", "UTF-16BE", ""},
+    {"Windows-1252", "windows-1252", "cp1252,win1252,1252,iso88591,latin1"},
+    {"Mac Roman", "macintosh", "macintosh,mac,xmacroman"},
+    {"Windows-1250", "windows-1250", "cp1250,win1250,1250"},
+    {"Windows-1251", "windows-1251", "cp1251,win1251,1251"},
+    {"Windows-1253", "windows-1253", "cp1253,win1253,1253"},
+    {"Windows-1254", "windows-1254", "cp1254,win1254,1254,iso88599,latin5"},
+    {"Windows-1255", "windows-1255", "cp1255,win1255,1255"},
+    {"Windows-1256", "windows-1256", "cp1256,win1256,1256"},
+    {"Windows-1257", "windows-1257", "cp1257,win1257,1257"},
+    {"Windows-1258", "windows-1258", "cp1258,win1258,1258"},
+    {"Windows-874", "windows-874", "cp874,win874,874,tis620,iso885911"},
+    {"ISO-8859-2", "ISO-8859-2", "latin2"},
+    {"ISO-8859-3", "ISO-8859-3", "latin3"},
+    {"ISO-8859-4", "ISO-8859-4", "latin4"},
+    {"ISO-8859-5", "ISO-8859-5", ""},
+    {"ISO-8859-6", "ISO-8859-6", ""},
+    {"ISO-8859-7", "ISO-8859-7", ""},
+    {"ISO-8859-8", "ISO-8859-8", "iso88598i"},
+    {"ISO-8859-10", "ISO-8859-10", "latin6"},
+    {"ISO-8859-13", "ISO-8859-13", "latin7"},
+    {"ISO-8859-14", "ISO-8859-14", "latin8"},
+    {"ISO-8859-15", "ISO-8859-15", "latin9"},
+    {"CP437", "ibm-437", "ibm437,437"},
+    {"CP850", "ibm-850", "ibm850,850"},
+    {"CP852", "ibm-852", "ibm852,852"},
+    {"CP858", "ibm-858", "ibm858,858"},
+    {"CP866", "ibm-866", "ibm866,866,win866"},
+    {"KOI8-R", "KOI8-R", "koi8"},
+    {"KOI8-U", "KOI8-U", ""},
+    {"Mac Cyrillic", "x-mac-cyrillic", "xmaccyrillic"},
+    {"GBK", "windows-936", "gb2312,cp936,ms936,windows936,936,euccn,xgbk"},
+    {"GB18030", "GB18030", ""},
+    {"Shift JIS", "windows-31j", "sjis,xsjis,cp932,ms932,windows932,932,windows31j,mskanji"},
+    {"EUC-JP", "EUC-JP", "xeucjp"},
+    {"EUC-KR", "windows-949", "cp949,ms949,windows949,949,uhc,ksc56011987"},
+    {"Big5", "windows-950", "cp950,ms950,windows950,950"},
+});
 
-// ---- Whether text that was decoded by a guess reads like a language of western Europe
+constexpr std::size_t mark_bytes_max = 4;
+constexpr std::size_t held_line_bytes_max = limits::mib;  // of a longer bad line, only the end keeps its bytes
 
-using Text16 = std::u16string_view;
-
-// The letters of one word belong to one of these: German, Nordic, French and Dutch, Iberian, Italian.
-constexpr std::array<Text16, 5> western_alphabets{u"äöüßé", u"åäöæøéü", u"àâçéèêëîïôöùûüœ", u"áàâãçéêíñóôõúü",
-                                                  u"àèéìòù"};
-// These may stand anywhere, and those only where no letter follows or precedes them: other code pages have letters
-// there.
-constexpr Text16 punctuation = u"€‚„…‘’“”•–—™\u00A0§©«®°´·»";
-constexpr Text16 before_words = u"¡¿µ£¥±", behind_words = u"²³ºª", between_words = u"¢¼½¾×÷‰";
-
-bool is_among(Text16 set, char16_t c) {
-    return set.find(c) != Text16::npos;
-}
-
-bool is_capital16(char16_t c) {
-    return (c >= 'A' && c <= 'Z') || (c >= 0xC0 && c <= 0xDE && c != 0xD7) || c == u'Œ';
-}
-
-bool is_letter16(char16_t c) {
-    return is_capital16(c) || (c >= 'a' && c <= 'z') || (c >= 0xDF && c <= 0xFF && c != 0xF7) || c == u'œ';
-}
-
-// Where the letters that Czech, Polish, Hungarian and Croatian have in these places do not stand in a western word.
-bool is_misplaced(Text16 word, std::size_t at) {
-    const char16_t next = at + 1 < word.size() ? word[at + 1] : u' ';
-    const char16_t c = word[at];
-    if (c == u'ì') return next != ' ';
-    if (c == u'õ') return next != 'e';
-    if (c == u'ñ') return at > 0 && !is_among(u"aeiouáéíóú", next);
-    if (c == u'æ') return next == ' ' && at > 0 && word[at - 1] == 'i';
-    return c == u'è' && at == 0 && word.size() > 3;
-}
-
-bool is_western_word(Text16 word) {
-    std::u16string small, accented;
-    std::size_t run = 0;
-    for (std::size_t i = 0; i < word.size(); ++i) {
-        const char16_t c = word[i];
-        small += !is_capital16(c) ? c : c == u'Œ' ? u'œ' : static_cast<char16_t>(c + 32);
-        run = c < 0x80 ? 0 : run + 1;
-        if (run == 0) continue;
-        accented += small.back();
-        const auto is_small = [word](std::size_t at) { return at < word.size() && word[at] >= 'a' && word[at] <= 'z'; };
-        if (run > 2 || (is_capital16(c) && i > 0 && (is_small(i - 1) || is_small(i + 1)))) return false;
-    }
-    if (accented.size() == word.size() && word.size() > 1) return false;
-    for (std::size_t i = 0; i < small.size(); ++i)
-        if (is_misplaced(small, i)) return false;
-    return std::ranges::any_of(western_alphabets, [&](Text16 alphabet) {
-        return accented.find_first_not_of(alphabet) == std::u16string::npos;
-    });
-}
-
-bool is_western_sign(Text16 text, std::size_t at) {
-    const char16_t c = text[at], before = at > 0 ? text[at - 1] : u' ',
-                   next = at + 1 < text.size() ? text[at + 1] : u' ';
-    if (before >= 0x80 && next >= 0x80 && c != 0xA0 && next != 0xA0 && before != 0xA0) return false;
-    const bool is_inside = is_letter16(before) && is_letter16(next);
-    if (is_among(u"•§®™", c) && is_letter16(next)) return false;
-    if (is_among(punctuation, c)) return !is_inside || is_among(u"‘’–—…\u00A0´·", c);
-    if (is_among(before_words, c)) return !is_letter16(before) && (!is_letter16(next) || is_among(u"¡¿µ", c));
-    if (is_among(behind_words, c)) return !is_letter16(next) && (!is_letter16(before) || is_among(u"mnN", before));
-    return is_among(between_words, c) && !is_letter16(before) && !is_letter16(next);
-}
-
-// Of the words and signs that are not plain ASCII.
-struct WesternFit {
-    std::size_t likely = 0;
-    std::size_t odd = 0;  // what other alphabets and code pages turn into: "Ïðèâåò", "Wa³êsa", "Dvoøák"
-    bool is_good() const { return odd * 20 <= likely; }
-};
-
-WesternFit western_fit(Text16 text) {
-    WesternFit fit;
-    for (std::size_t at = 0; at < text.size();) {
-        std::size_t end = at;
-        while (end < text.size() && is_letter16(text[end]))
-            ++end;
-        const Text16 part = text.substr(at, std::max<std::size_t>(end - at, 1));
-        if (std::ranges::any_of(part, [](char16_t c) { return c >= 0x80; }))
-            ++((end > at ? is_western_word(part) : is_western_sign(text, at)) ? fit.likely : fit.odd);
-        at += part.size();
-    }
-    return fit;
-}
-
-// ---- Guessing the encoding
-
-constexpr std::size_t looked_at_max = 64 * limits::kib;
-constexpr std::size_t sign_bytes = 4;  // that tell UTF-16: two characters
-
-constexpr auto first_code_page = static_cast<std::size_t>(TextEncoding::windows_1252);
-
-const CodePage& code_page_of(TextEncoding encoding) {
-    return code_pages().at(static_cast<std::size_t>(encoding) - first_code_page);
+const KnownEncoding& known_encoding(TextEncoding encoding) {
+    return known_encodings.at(static_cast<std::size_t>(encoding));
 }
 
 // Shift_JIS, shift-jis and "Shift JIS" are one name.
@@ -192,108 +83,92 @@ std::string folded_encoding_name(std::string_view name) {
     return out;
 }
 
-bool is_ascii(char c) {
-    return static_cast<unsigned char>(c) < 0x80;
-}
+// None of the encodings has a state between two characters, so a converter keeps nothing between calls.
+class Converter {
+  public:
+    explicit Converter(TextEncoding encoding) {
+        if (encoding == TextEncoding::utf8) return;
+        // Only the tables that are linked count, and a confined process may not look for others.
+        static const bool uses_no_files = [] {
+            UErrorCode code = U_ZERO_ERROR;
+            udata_setFileAccess(UDATA_NO_FILES, &code);
+            return U_SUCCESS(code) != 0;
+        }();
+        CHECK(uses_no_files);
+        UErrorCode code = U_ZERO_ERROR;
+        icu_.adoptInstead(ucnv_open(known_encoding(encoding).converter, &code));
+        ucnv_setToUCallBack(icu_.getAlias(), UCNV_TO_U_CALLBACK_STOP, nullptr, nullptr, nullptr, &code);
+        CHECK(U_SUCCESS(code) != 0);
+    }
 
-// How many more of the characters beyond ASCII are valid UTF-8 than not.
-std::ptrdiff_t utf8_majority(std::string_view text) {
-    std::ptrdiff_t good = 0, bad = 0;
-    for (std::size_t at = 0; at < text.size();) {
-        if (is_ascii(text[at])) {
-            ++at;
-            continue;
+    // Appends the characters of `bytes`, and returns how many bytes they have. That leaves a last character that is not
+    // whole, unless `is_end`. nullopt: bytes are not valid, and only the characters before them were appended.
+    std::optional<std::size_t> append(std::string_view bytes, bool is_end, std::string& text) {
+        return icu_.isNull() != 0 ? append_utf8(bytes, is_end, text) : append_converted(bytes, is_end, text);
+    }
+
+  private:
+    static std::optional<std::size_t> append_utf8(std::string_view bytes, bool is_end, std::string& text) {
+        for (std::size_t back = 1; !is_end && back <= std::min<std::size_t>(3, bytes.size()); ++back) {
+            const auto byte = static_cast<unsigned char>(bytes[bytes.size() - back]);
+            if (byte >= 0x80 && byte < 0xC0) continue;
+            if (byte >= 0xC0 && back < (byte >= 0xF0 ? 4U : byte >= 0xE0 ? 3U : 2U)) bytes.remove_suffix(back);
+            break;
         }
-        const auto lead = static_cast<unsigned char>(text[at]);
-        const std::size_t size = lead >= 0xF0 ? 4 : lead >= 0xE0 ? 3 : 2;
-        if (at + size > text.size() && at > 0) break;  // cut off here
-        const bool is_good = is_utf8(text.substr(at, size));
-        (is_good ? good : bad) += 1;
-        at += is_good ? size : 1;
+        if (is_utf8(bytes)) {
+            text += bytes;
+            return bytes.size();
+        }
+        std::size_t at = 0;
+        for (std::size_t size = 1; size > 0 && at < bytes.size(); at += size)
+            size = static_cast<unsigned char>(bytes[at]) < 0x80 ? 1 : utf8_length(&bytes[at], bytes.size() - at);
+        text += bytes.substr(0, at);
+        return std::nullopt;
     }
-    return good - bad;
-}
 
-WesternFit fit_of(std::string_view bytes, TextEncoding encoding) {
-    const CodePage& page = code_page_of(encoding);
-    std::u16string text;
-    for (const char& c : bytes)
-        text += is_ascii(c) ? static_cast<char16_t>(c) : static_cast<char16_t>(page.read({&c, 1}).code);
-    return western_fit(text);
-}
-
-// Windows has Š and Ž where Mac Roman has ä and é. If they only begin words, as in Škoda, either may be meant.
-bool has_only_caron_initials(std::string_view text) {
-    for (std::size_t at = 0; at < text.size(); ++at) {
-        if (is_ascii(text[at])) continue;
-        if ((text[at] != '\x8A' && text[at] != '\x8E') || (at > 0 && is_ascii_letter(text[at - 1]))) return false;
+    std::optional<std::size_t> append_converted(std::string_view bytes, bool is_end, std::string& text) {
+        constexpr std::size_t piece_bytes = 2048, units_max = 2 * piece_bytes;
+        std::array<UChar, units_max> units;
+        std::array<char, 3 * units_max> utf8;
+        ucnv_resetToUnicode(icu_.getAlias());
+        UErrorCode code = U_ZERO_ERROR;
+        for (std::string_view rest = bytes; !rest.empty() && U_SUCCESS(code) != 0;) {
+            const std::string_view piece = rest.substr(0, piece_bytes);
+            rest.remove_prefix(piece.size());
+            const char* source = piece.data();
+            UChar* units_end = units.data();
+            ucnv_toUnicode(icu_.getAlias(), &units_end, units.data() + units.size(), &source, source + piece.size(),
+                           nullptr, static_cast<UBool>(is_end && rest.empty()), &code);
+            std::int32_t size = 0;
+            UErrorCode written = U_ZERO_ERROR;
+            u_strToUTF8(utf8.data(), static_cast<std::int32_t>(utf8.size()), &size, units.data(),
+                        static_cast<std::int32_t>(units_end - units.data()), &written);
+            if (U_FAILURE(written) != 0) return std::nullopt;
+            text.append(utf8.data(), static_cast<std::size_t>(size));
+        }
+        const std::int32_t unused = ucnv_toUCountPending(icu_.getAlias(), &code);
+        if (U_FAILURE(code) != 0) return std::nullopt;
+        return bytes.size() - static_cast<std::size_t>(unused);
     }
-    return true;
-}
 
-// Up to and with its line end.
-std::string_view first_line_of(std::string_view text) {
-    return text.substr(0, std::min(text.find_first_of("\r\n"), text.size() - 1) + 1);
-}
-
-// `bytes` begins with one that is not ASCII, and `before` is the start of its word. nullopt: it is not clear.
-std::optional<TextEncoding> guessed_encoding(const std::string& before, std::string_view bytes) {
-    if (utf8_majority(bytes) >= 0) return TextEncoding::utf8;  // one broken line makes no other encoding of a file
-    std::string text = before;
-    while (!bytes.empty()) {
-        const std::string_view line = first_line_of(bytes);
-        text += is_utf8(line) ? "\n" : line;
-        bytes.remove_prefix(line.size());
-    }
-    if (fit_of(text, TextEncoding::windows_1252).is_good()) return TextEncoding::windows_1252;
-    if (fit_of(text, TextEncoding::mac_roman).is_good() && !has_only_caron_initials(text))
-        return TextEncoding::mac_roman;
-    return std::nullopt;
-}
-
-// Whether a line is in the code page that was guessed for its file, and not UTF-8.
-bool is_line_in(TextEncoding guessed, std::string_view line) {
-    if (std::ranges::all_of(line, is_ascii)) return false;
-    if (!is_utf8(line)) {
-        const auto is_defined = [guessed](const char& c) {
-            return is_ascii(c) || code_page_of(guessed).read({&c, 1}).code >= 0xA0;  // not a control character
-        };
-        return utf8_majority(concat(line, "   ")) <= 0 && std::ranges::all_of(line, is_defined);
-    }
-    // "Spaß…" in Windows-1252 is valid UTF-8 by chance. Latin letters and punctuation in UTF-8 begin with these bytes.
-    return line.find_first_of("\xC2\xC3\xC4\xC5\xE2") == line.npos && fit_of(line, guessed).is_good();
-}
+    icu::LocalUConverterPointer icu_;  // null: UTF-8, which is only validated
+};
 
 }  // namespace
 
 std::optional<TextEncoding> parse_text_encoding(std::string_view name) {
-    using Known = std::pair<std::string_view, TextEncoding>;
-    constexpr std::array<Known, 10> unicode{{
-        {"utf8", TextEncoding::utf8},
-        {"utf8sig", TextEncoding::utf8},
-        {"utf8mb4", TextEncoding::utf8},
-        {"cp65001", TextEncoding::utf8},
-        {"usascii", TextEncoding::utf8},
-        {"ascii", TextEncoding::utf8},
-        {"utf16", TextEncoding::utf16_le},  // a mark in front may say otherwise
-        {"ucs2", TextEncoding::utf16_le},
-        {"utf16le", TextEncoding::utf16_le},
-        {"utf16be", TextEncoding::utf16_be},
-    }};
     const std::string folded = folded_encoding_name(name);
-    for (const auto& [known, encoding] : unicode)
-        if (known == folded) return encoding;
-    const std::vector<CodePage>& pages = code_pages();
-    for (std::size_t i = 0; i < pages.size(); ++i) {
-        for (const std::string& known : pages[i].names)
-            if (folded_encoding_name(known) == folded) return static_cast<TextEncoding>(first_code_page + i);
-    }
-    return std::nullopt;
+    if (folded.empty() || folded.find(',') != std::string::npos) return std::nullopt;
+    const std::string listed = concat(',', folded, ',');
+    const auto* const found = std::ranges::find_if(known_encodings, [&](const KnownEncoding& known) {
+        return concat(',', folded_encoding_name(known.name), ',', known.aliases, ',').find(listed) != std::string::npos;
+    });
+    if (found == known_encodings.end()) return std::nullopt;
+    return static_cast<TextEncoding>(found - known_encodings.begin());
 }
 
 std::string_view encoding_name(TextEncoding encoding) {
-    if (encoding >= TextEncoding::windows_1252) return code_page_of(encoding).names.front();
-    return encoding == TextEncoding::utf8 ? "UTF-8" : "UTF-16";
+    return known_encoding(encoding).name;
 }
 
 std::optional<TextEncoding> marked_encoding(std::string_view text) {
@@ -303,146 +178,104 @@ std::optional<TextEncoding> marked_encoding(std::string_view text) {
     return std::nullopt;
 }
 
-Status TextDecoder::decode(std::string_view bytes, std::string& text) {
-    if (has_begun_ && encoding_ == TextEncoding::utf8) {
-        text += bytes;
-        return {};
-    }
-    pending_ += bytes;
-    return step(More::soon, text);
+std::string encoding_advice(std::string_view example) {
+    if (example.empty()) return "Save it as UTF-8";
+    return concat("If the text has another encoding, name that, as with ", example);
 }
 
-Status TextDecoder::settle(std::string& text) {
-    return pending_.empty() ? Status() : step(More::later, text);
+Error TextDecoder::fault() const {
+    CHECK(bad_line_ > 0);
+    const std::string advice =
+        is_marked_ ? ", which the byte order mark names. Correct that line" : ". " + encoding_advice(example_);
+    return with_reason(Reason::wrong_encoding,
+                       make_error(Errc::corrupt, "line ", bad_line_, " is not ", encoding_name(encoding_), advice),
+                       concat(bad_line_));
 }
 
-Status TextDecoder::finish(std::string& text) {
-    TRY(step(More::never, text));
-    if (pending_.empty() || !encoding_) return {};
-    return make_error(Errc::corrupt, "the ", encoding_name(*encoding_), " text ends within a character");
-}
-
-// By the first bytes. A mark in front of the text decides, and is no part of it.
-Status TextDecoder::begin() {
-    has_begun_ = true;
-    using namespace std::string_view_literals;
-    if (pending_.starts_with("\xff\xfe\0\0"sv) || pending_.starts_with("\0\0\xfe\xff"sv))
-        return Error{Errc::corrupt, "the text is UTF-32, which is not supported; convert it to UTF-8"};
-    if (const auto marked = marked_encoding(pending_)) {
-        const bool is_utf16 = encoding_ == TextEncoding::utf16_le || encoding_ == TextEncoding::utf16_be;
-        if (!encoding_ || (is_utf16 && marked != TextEncoding::utf8)) encoding_ = marked;
-        if (encoding_ == marked) pending_.erase(0, marked == TextEncoding::utf8 ? 3 : 2);
-        return {};
-    }
-    if (encoding_ || pending_.size() < sign_bytes) return {};
-    // Text begins with ASCII, as far as events are concerned.
-    const auto is_zero = [&](std::size_t i) { return pending_[i] == '\0'; };
-    if (!is_zero(0) && is_zero(1) && !is_zero(2) && is_zero(3)) encoding_ = TextEncoding::utf16_le;
-    if (is_zero(0) && !is_zero(1) && is_zero(2) && !is_zero(3)) encoding_ = TextEncoding::utf16_be;
-    return {};
-}
-
-// Also takes the ASCII in front of what is to be looked at. False: more is needed first.
-Result<bool> TextDecoder::find_encoding(More more, std::string& text) {
-    constexpr std::size_t word_bytes = 4;
-    const auto other = std::find_if_not(pending_.begin(), pending_.end(), is_ascii);
-    text.append(pending_.begin(), other);
-    before_.append(other - std::min<std::ptrdiff_t>(other - pending_.begin(), word_bytes), other);
-    before_.erase(0, before_.size() - std::min(before_.size(), word_bytes));
-    pending_.erase(pending_.begin(), other);
-    if (pending_.empty() || (more == More::soon && pending_.size() < looked_at_max)) return false;
-    encoding_ = guessed_encoding(before_, std::string_view(pending_).substr(0, looked_at_max));
-    has_stray_bytes_ = !encoding_;
-    if (has_stray_bytes_ && stray_ == StrayBytes::pass) encoding_ = TextEncoding::utf8;
-    if (encoding_) return true;
-    return Error{Errc::corrupt,
-                 "the text is not UTF-8, and its encoding is not clear; name it with weir produce --encoding or with "
-                 "charset in Content-Type, such as windows-1252, windows-1251, gbk or shift_jis"};
-}
-
-Status TextDecoder::step(More more, std::string& text) {
-    if (!has_begun_) {
-        if (pending_.size() < sign_bytes && more == More::soon) return {};
-        TRY(begin());
-    }
-    if (!encoding_ && !TRY(find_encoding(more, text))) return {};
-    if (encoding_ == TextEncoding::utf16_le || encoding_ == TextEncoding::utf16_be) return take_utf16(text);
-    if (encoding_ == TextEncoding::utf8)
-        text += std::exchange(pending_, {});
-    else if (is_guessed_)
-        take_lines(more, text);
+Status TextDecoder::take(std::string_view bytes, More more, std::string& text) {
+    const bool has_pending = !pending_.empty();
+    if (has_pending) bytes = pending_ += bytes;
+    if (!has_begun_ && !bytes.empty() && (bytes.size() >= mark_bytes_max || more != More::soon)) TRY(begin(bytes));
+    if (has_begun_ && !bytes.empty()) TRY(convert(bytes, more, text));
+    if (has_pending)
+        pending_.erase(0, pending_.size() - bytes.size());
     else
-        return take_code_page(text);
+        pending_ = bytes;
     return {};
 }
 
-// Guessed code pages have one byte a character. A line that fits neither it nor UTF-8 stays as it is.
-void TextDecoder::take_lines(More more, std::string& text) {
-    const TextEncoding guessed = encoding_.value_or(TextEncoding::windows_1252);
-    std::string_view rest = pending_;
-    if (more != More::never) {
-        // A line that has not ended waits. If it cannot, it is cut after an ASCII byte, which is between characters.
-        const std::size_t lines = rest.find_last_of("\r\n") + 1;
-        const bool may_wait = more == More::soon && rest.size() - lines < looked_at_max;
-        const auto others =
-            static_cast<std::size_t>(std::find_if(rest.rbegin(), rest.rend(), is_ascii) - rest.rbegin());
-        if (may_wait)
-            rest = rest.substr(0, lines);
-        else if (others < looked_at_max)
-            rest.remove_suffix(others);
+// Takes the byte order mark off.
+Status TextDecoder::begin(std::string_view& bytes) {
+    using namespace std::string_view_literals;
+    has_begun_ = true;
+    if (bytes.starts_with("\xff\xfe\0\0"sv) || bytes.starts_with("\0\0\xfe\xff"sv))
+        return Error{Errc::corrupt, "the text is UTF-32, which is not supported; convert it to UTF-8"};
+    if (const auto marked = marked_encoding(bytes)) {
+        encoding_ = *marked;
+        is_marked_ = true;
+        bytes.remove_prefix(is_utf16(encoding_) ? 2 : 3);
     }
-    const std::size_t taken = rest.size();
-    while (!rest.empty()) {
-        const std::string_view line = first_line_of(rest);
-        rest.remove_prefix(line.size());
-        if (!is_line_in(guessed, line)) {
-            text += line;
-            continue;
+    // ASCII in UTF-16 is valid in all other encodings too, and would be stored with a zero byte beside each letter.
+    const auto is_zero = [bytes](std::size_t at) { return bytes[at] == '\0'; };
+    if (is_marked_ || is_utf16(encoding_) || bytes.size() < mark_bytes_max || is_zero(0) == is_zero(1) ||
+        is_zero(0) != is_zero(2) || is_zero(1) != is_zero(3))
+        return {};
+    bad_line_ = 1;
+    Error error = fault();
+    append_all(error.detail, ". Its zero bytes suggest ", is_zero(0) ? "utf-16be" : "utf-16le");
+    return error;
+}
+
+// Takes off `bytes` what it has appended.
+Status TextDecoder::convert(std::string_view& bytes, More more, std::string& text) {
+    const bool passes = bad_lines_ == BadLines::pass && !is_utf16(encoding_);
+    std::string_view part = bytes;
+    if (passes && more == More::soon && encoding_ != TextEncoding::utf8) {
+        // A line waits for its end, because all of its bytes are needed if it turns out to be bad.
+        const std::size_t ended = bytes.rfind('\n') + 1;
+        if (bytes.size() - ended < held_line_bytes_max) part = bytes.substr(0, ended);
+    }
+    Converter converter(encoding_);
+    // All lines at once. Only if that fails, one after the other.
+    for (bool is_by_line = is_in_bad_line_; !part.empty();) {
+        const std::string_view piece =
+            is_by_line ? part.substr(0, std::min(part.find('\n'), part.size() - 1) + 1) : part;
+        const bool is_last = piece.size() == part.size();
+        const bool is_end = more == More::never || (passes && piece.ends_with('\n'));
+        const std::size_t before = text.size();
+        const std::optional<std::size_t> used = is_in_bad_line_ ? std::nullopt : converter.append(piece, is_end, text);
+        if (used || is_by_line || !passes) count_lines(std::string_view(text).substr(before), !used);
+        if (!used && !passes) return fault();
+        if (!used) {
+            text.resize(before);
+            if (!std::exchange(is_by_line, true)) continue;
+            text += piece;
+            is_in_bad_line_ = !piece.ends_with('\n');
         }
-        for (const char& c : line)
-            append_code_point(text, is_ascii(c) ? static_cast<char32_t>(c) : code_page_of(guessed).read({&c, 1}).code);
+        bytes.remove_prefix(used.value_or(piece.size()));
+        if (is_last) break;
+        part.remove_prefix(piece.size());
     }
-    pending_.erase(0, taken);
-}
-
-Status TextDecoder::take_code_page(std::string& text) {
-    const CodePage& page = code_page_of(encoding_.value_or(TextEncoding::windows_1252));
-    std::string_view rest = pending_;
-    while (!rest.empty()) {
-        const CodePage::Character c =
-            is_ascii(rest[0]) ? CodePage::Character{static_cast<char32_t>(rest[0]), 1} : page.read(rest);
-        if (c.bytes == 0) break;
-        if (c.code == 0 && rest[0] != '\0')
-            return make_error(Errc::corrupt, "the text is not valid ", page.names.front(), "; is that its encoding?");
-        append_code_point(text, c.code);
-        rest.remove_prefix(c.bytes);
-    }
-    pending_.erase(0, pending_.size() - rest.size());
     return {};
 }
 
-Status TextDecoder::take_utf16(std::string& text) {
-    std::size_t at = 0;
-    const bool is_big = encoding_ == TextEncoding::utf16_be;
-    const auto unit = [&](std::size_t i) {
-        const auto first = static_cast<unsigned char>(pending_[i]),
-                   second = static_cast<unsigned char>(pending_[i + 1]);
-        return static_cast<char32_t>(is_big ? first << 8 | second : second << 8 | first);
-    };
-    const auto is_within = [](char32_t c, char32_t first) { return c >= first && c < first + 0x400; };
-    for (; at + 2 <= pending_.size(); at += 2) {
-        char32_t c = unit(at);
-        if (is_within(c, 0xD800) && at + 4 > pending_.size()) break;
-        if (is_within(c, 0xD800) && is_within(unit(at + 2), 0xDC00)) {
-            at += 2;
-            c = 0x10000 + ((c - 0xD800) << 10) + (unit(at) - 0xDC00);
-        } else if (is_within(c, 0xD800) || is_within(c, 0xDC00)) {
-            return Error{Errc::corrupt, "the text is not valid UTF-16"};
-        }
-        append_code_point(text, c);
-    }
-    pending_.erase(0, at);
-    return {};
+// `is_before_bad`: bytes that are not valid follow `text`.
+void TextDecoder::count_lines(std::string_view text, bool is_before_bad) {
+    if (bad_line_ > 0) return;
+    for (std::size_t at = text.find('\n'); at != std::string_view::npos; at = text.find('\n', at + 1))
+        ++line_feeds_;
+    if (line_feeds_ == 0) returns_ += std::ranges::count(text, '\r');
+    if (is_before_bad) bad_line_ = (line_feeds_ > 0 ? line_feeds_ : returns_) + 1;
+}
+
+std::string decoded_lines(TextEncoding encoding, std::string_view lines) {
+    CHECK(!is_utf16(encoding));
+    TextDecoder decoder(encoding);
+    decoder.begin_in_middle();
+    std::string text;
+    const Status done = decoder.finish(text, lines);
+    CHECK(done.has_value());
+    return text;
 }
 
 }  // namespace weir::record

@@ -53,7 +53,8 @@ struct ChangeConnector {
     std::int64_t every_ms = 0;  // 0: not said
     enum class From : std::uint8_t { unsaid, beginning, now, time } from = From::unsaid;
     std::int64_t from_ms = 0;
-    bool follows = false;                                            // a source reads what is appended to its files
+    std::string encoding = {}, each = {};  // of a source's files: ENCODING and the path of EACH; empty: not said
+    bool follows = false;                  // a source reads what is appended to its files
     bool overwrites = false, stops_on_error = false, skips = false;  // OVERWRITE, ON ERROR STOP, SKIP or ACCEPT LOSS
     std::vector<std::string> key;                                    // KEY: an event replaces the row of these columns
     bool deletes_on_tombstone = false;                               // with KEY: a null value deletes that row

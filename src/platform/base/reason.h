@@ -86,6 +86,7 @@ enum class Reason : std::uint8_t {
     is_protected,  // it would remove the data of a PROTECTED relation. Subject: its name
 
     host_not_allowed,  // outbound.allow does not permit the host. Subject: the entry that would allow it
+    wrong_encoding,    // text is not valid in its encoding. Subject: the number of the line
 };
 
 // with_reason(Reason::no_such_table, make_error(Errc::not_found, "no such table: ", name), name)

@@ -109,7 +109,12 @@ intake::MadeEvent event_of_binary_mode(std::string_view front, std::string_view 
 
 std::optional<Problem> check_json_charset(const MediaType& type) {
     if (is_utf8_charset(type.charset)) return std::nullopt;
-    return unsupported_media("JSON must be UTF-8, but the charset is " + type.charset.substr(0, 50));
+    return unsupported_media("a CloudEvent must be UTF-8, but the charset is " + type.charset.substr(0, 50));
+}
+
+Problem unsupported_charset(const MediaType& type) {
+    return unsupported_media(
+        concat("the charset must be one of ", record::text_encodings_read, ", but it is ", type.charset.substr(0, 50)));
 }
 
 std::optional<Problem> plan_type(const RequestHead& head, intake::Plan& plan) {
@@ -127,6 +132,7 @@ std::optional<Problem> plan_type(const RequestHead& head, intake::Plan& plan) {
                               std::string_view body) { return event_of_binary_mode(attributes, sent_type, body); };
         return cloud_data_of(head.content_type).kind == CloudData::json ? check_json_charset(type) : std::nullopt;
     }
+    const auto encoding = type.charset.empty() ? record::TextEncoding::utf8 : record::parse_text_encoding(type.charset);
     if (same_text(type.name, table_type)) {
         plan.shape = record::BodyShape::ndjson;
         intake::Table& table = plan.table.emplace();
@@ -134,18 +140,17 @@ std::optional<Problem> plan_type(const RequestHead& head, intake::Plan& plan) {
             if (const Status set = table.options.set(name, value); !set)
                 return unsupported_media("in Content-Type, " + set.error().detail);
         }
-        if (type.charset.empty()) return std::nullopt;
-        table.encoding = record::parse_text_encoding(type.charset);
-        if (table.encoding) return std::nullopt;
-        return unsupported_media(concat("the charset of a table must be one of ", record::text_encodings_read,
-                                        ", but it is ", type.charset.substr(0, 50)));
+        table.encoding = encoding;
+        return encoding ? std::nullopt : std::optional(unsupported_charset(type));
     }
     const auto known =
         std::ranges::find_if(known_types, [&](const KnownType& k) { return same_text(k.name, type.name); });
     const bool is_other_json = known == known_types.end() && !structured && is_json_type(type.name);
     if (known == known_types.end() && !is_other_json) return unsupported_type(head.content_type);
     plan.shape = is_other_json ? record::BodyShape::json : known->shape;
-    return check_json_charset(type);
+    if (structured) return check_json_charset(type);
+    plan.json_encoding = encoding;
+    return encoding ? std::nullopt : std::optional(unsupported_charset(type));
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/json_text.h"
+#include "base/number_text.h"
 #include "base/reason.h"
 
 #include <algorithm>
@@ -127,6 +128,8 @@ Answer json_answer(std::initializer_list<JsonMember> members) {
 }
 
 Problem problem_of(const Error& error) {
+    if (error.reason == Reason::wrong_encoding)
+        return {.code = "wrong_encoding", .detail = error.detail, .line = leading_number<std::int64_t>(error.subject)};
     const Mapping m = map(error.code);
     return {.status = m.status,
             .code = errc_name(error.code),
@@ -170,7 +173,8 @@ Answer answer_of(const Problem& problem) {
     append_log_change(out, problem.resume_from);
     if (!problem.outbound_allow.empty()) append_member(out, "outbound_allow", problem.outbound_allow);
     if (problem.position >= 0) append_member(out, "position", problem.position);
-    if (problem.line >= 0) append_members(out, {{"line", problem.line}, {"column", problem.column}});
+    if (problem.line >= 0) append_member(out, "line", problem.line);
+    if (problem.column >= 0) append_member(out, "column", problem.column);
     out += "}\n";
     if (problem.retry_after_s >= 0) a.headers += concat("Retry-After: ", problem.retry_after_s, "\r\n");
     if (!problem.authenticate.empty()) a.headers += "WWW-Authenticate: " + problem.authenticate + "\r\n";

@@ -457,7 +457,7 @@ class CommandParser {
         }
         TRY(in_.expect("to"));
         if (!in_.take("stdout")) return in_.here("0A000", "COPY only writes to STDOUT; in psql, use \\copy");
-        command_.copy = TRY(copy_options());
+        command_.copy = TRY(copy_options(false));
         return {};
     }
 
@@ -474,11 +474,11 @@ class CommandParser {
         }
         TRY(in_.expect("from"));
         if (!in_.take("stdin")) return in_.here("0A000", "COPY only reads from STDIN; in psql, use \\copy");
-        command_.copy = TRY(copy_options());
+        command_.copy = TRY(copy_options(true));
         return in_.is("where") ? in_.here("0A000", "COPY ... WHERE is not supported") : Checked<>();
     }
 
-    Checked<CopyOptions> copy_options() {
+    Checked<CopyOptions> copy_options(bool is_input) {
         using Format = CopyOptions::Format;
         CopyOptions options;
         std::optional<char> delimiter, escape;
@@ -509,7 +509,10 @@ class CommandParser {
                 options.quote = value[0];
             else if (name == "force_quote" && value == "*")
                 options.quotes_all = true;
-            else if (name != "encoding" || (word != "utf8" && word != "utf-8"))
+            else if (const auto encoding = record::parse_text_encoding(word);
+                     name == "encoding" && encoding && (is_input || encoding == record::TextEncoding::utf8))
+                options.encoding = *encoding;
+            else
                 return refused;
         }
         if (is_list) TRY(in_.expect(")"));

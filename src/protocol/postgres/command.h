@@ -5,6 +5,7 @@
 #include "pgsql/outline.h"
 #include "pgsql/translate.h"
 #include "postgres/problem.h"
+#include "record/text_encoding.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -25,6 +26,7 @@ struct CopyOptions {
     bool has_header = false, matches_header = false, quotes_all = false;
     char delimiter = '\t', quote = '"', escape = '"';
     std::string null = "\\N";
+    record::TextEncoding encoding = record::TextEncoding::utf8;  // only COPY FROM can have another
 };
 
 struct Command {

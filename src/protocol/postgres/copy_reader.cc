@@ -61,8 +61,11 @@ char unescaped(std::string_view line, std::size_t& at) {
 }  // namespace
 
 Checked<> CopyReader::read(std::string_view bytes, std::string& values) {
-    unread_ += bytes;
     const bool has_lines = options_.format != CopyOptions::Format::binary;
+    if (!has_lines)
+        unread_ += bytes;
+    else if (const Status decoded = decoder_.decode(bytes, unread_); !decoded)
+        return fault("22021", decoded.error().detail);
     const std::size_t used = TRY(has_lines ? read_lines(values) : read_binary_rows(values));
     unread_.erase(0, used);
     if (used > limits::mib) unread_.shrink_to_fit();
@@ -72,8 +75,11 @@ Checked<> CopyReader::read(std::string_view bytes, std::string& values) {
 }
 
 Checked<> CopyReader::finish(std::string& values) {
-    if (options_.format != CopyOptions::Format::binary)
+    if (options_.format != CopyOptions::Format::binary) {
+        if (const Status decoded = decoder_.finish(unread_); !decoded) return fault("22021", decoded.error().detail);
+        unread_.erase(0, TRY(read_lines(values)));
         return unread_.empty() ? Checked<>() : read_line(unread_, values);
+    }
     return unread_.empty() && is_past_header_ ? Checked<>() : fault("22P04", "unexpected end of the binary data");
 }
 
@@ -108,7 +114,11 @@ Checked<> CopyReader::read_line(std::string_view line, std::string& values) {
         is_past_header_ = true;
         return {};
     }
-    if (!is_valid_text(line)) return fault("22021", bad_encoding);
+    if (line.find('\0') != std::string_view::npos) return fault("22021", bad_encoding);
+    if (!record::is_utf8(line))
+        return fault("22021",
+                     concat("invalid byte sequence for encoding \"", record::encoding_name(decoder_.encoding()), "\". ",
+                            record::encoding_advice(encoding_example)));
     std::size_t at = 0;
     for (const pgsql::Column& column : columns_) {
         if (at > line.size()) return fault("22P04", "missing data for column \"" + column.name + '"');

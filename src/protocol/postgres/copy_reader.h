@@ -8,6 +8,7 @@
 
 #include "postgres/command.h"
 #include "postgres/problem.h"
+#include "record/text_encoding.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -22,7 +23,9 @@ namespace weir::postgres {
 class CopyReader {
   public:
     CopyReader(CopyOptions options, std::vector<pgsql::Column> columns)
-        : options_(std::move(options)), columns_(std::move(columns)) {}
+        : options_(std::move(options)),
+          columns_(std::move(columns)),
+          decoder_(options_.encoding, record::TextDecoder::BadLines::pass, encoding_example) {}
 
     // Both append the rows that are now whole to `values` (statement/packed_values.h). After an error, which names the
     // row, `values` may end within a row.
@@ -35,6 +38,7 @@ class CopyReader {
 
   private:
     using Field = std::optional<std::string_view>;
+    static constexpr std::string_view encoding_example = "COPY ... FROM STDIN (ENCODING 'windows-1252')";
 
     // Both return how many bytes of `unread_` they have used.
     Checked<std::size_t> read_lines(std::string& values);
@@ -47,6 +51,7 @@ class CopyReader {
 
     CopyOptions options_;
     std::vector<pgsql::Column> columns_;
+    record::TextDecoder decoder_;  // not for the binary format
     std::string unread_, field_;
     std::size_t scanned_ = 0;                      // so much of `unread_` has no end of a line
     bool is_quoted_ = false, is_escaped_ = false;  // at that place

@@ -3,6 +3,7 @@
 
 #include "os/address.h"
 #include "os/network.h"
+#include "record/text_encoding.h"
 
 #include <cstdint>
 #include <string>
@@ -23,7 +24,8 @@ struct Listener {
     std::vector<Network> from;  // empty: everybody who can reach the address
     bool uses_tls = false;
     bool proxy_protocol = false;  // connections begin with a PROXY header, and `from` names the proxies
-    std::uint64_t events_per_second = 0, bytes_per_second = 0;  // of all its senders together; 0: no limit
+    std::uint64_t events_per_second = 0, bytes_per_second = 0;   // of all its senders together; 0: no limit
+    record::TextEncoding encoding = record::TextEncoding::utf8;  // never UTF-16
 
     bool allows(const os::SocketAddress& sender) const;
     // A listener with TLS does not, or its senders could go around it.

@@ -14,11 +14,19 @@
 
 namespace weir::connect {
 
+// How a source reads its files, as its statement says.
+struct FileClauses {
+    std::string source;    // its name
+    std::string format;    // "": by the file's name
+    std::string encoding;  // "": UTF-8
+    std::string each;      // the path of the array that has the events; "": there is none
+};
+
 // A file that a source reads.
 struct FileInput {
     int descriptor = -1;  // the reader closes it
     std::string name;
-    std::string format;  // "": by its name
+    FileClauses clauses;
     record::CsvColumns columns;
     // Gets the next events as NDJSON. The same file must give the same events in the same order. Salvaged ones are
     // those that version 0.2 did not give: malformed rows, and the rows that an open quote had joined to one.
@@ -27,13 +35,14 @@ struct FileInput {
     std::function<void(const std::string& note)> on_note;  // what may not have been read as it was meant
 };
 
-// The formats are those of `weir produce`, so the command line brings the readers. A `format` of "" goes by the name.
+// The formats are those of `weir produce`, so the command line brings the readers.
 struct FileReaders {
-    // Errors: corrupt (the rest of the file cannot be read), io, and those of on_events.
+    // Errors: corrupt (the rest of the file cannot be read; with Reason::wrong_encoding, a table has given no events),
+    // io, and those of on_events.
     Status (*read_file)(const FileInput& input) = nullptr;
-    bool (*is_table)(const std::string& format, const std::string& path) = nullptr;
+    bool (*is_table)(const FileClauses& clauses, const std::string& path) = nullptr;
     // Errors: corrupt.
-    Result<AppendedEvents> (*read_appended)(const Appended& piece, const std::string& format,
+    Result<AppendedEvents> (*read_appended)(const Appended& piece, const FileClauses& clauses,
                                             const record::CsvColumns& columns) = nullptr;
     Unpack unpack = nullptr;
 };

@@ -29,7 +29,7 @@ struct MadeEvent {
 };
 
 struct Table {
-    std::optional<record::TextEncoding> encoding{};  // nullopt: detected
+    std::optional<record::TextEncoding> encoding{};  // nullopt: UTF-8
     record::CsvOptions options{};
 };
 
@@ -48,6 +48,11 @@ struct Plan {
     // The body is a CSV table. It becomes NDJSON once the stream is known.
     std::optional<Table> table;
     Coding coding = Coding::identity;
+    // Set if the body is JSON text that may have another encoding: this one, unless a byte order mark names another.
+    std::optional<record::TextEncoding> json_encoding{};
+    // Added to the dead letter of an event that is not UTF-8, for senders that get no warnings: how to name an
+    // encoding.
+    std::string_view encoding_example{};
     std::string key;                // makes the whole body safe to send again; empty: none
     std::string principal;          // whose key it is; empty if there are no API keys
     std::string owner{};            // of a stream that these events create: auth::Caller::owner()
@@ -77,8 +82,8 @@ struct Plan {
 
 // Something that the sender should know although the events were stored.
 struct Warning {
-    std::string_view code;  // no_event_id, no_event_time, no_dedup, table, rounded, extra_places, extra_digits, and
-                            // those of CsvCount
+    std::string_view code;  // no_event_id, no_event_time, no_dedup, table, rounded, extra_places, extra_digits,
+                            // not_utf8, and those of CsvCount
     std::string message;
     std::int64_t count = 0;  // of rows; 0: it is about the stream or the table
 };

@@ -151,7 +151,7 @@ def test_door_statuses_are_what_senders_act_on():
         for kind in ("text/plain", "text/json", "application/vnd.shop+json"):
             assert server.request("POST", events, b'{"event_id":"6"}', {"Content-Type": kind})[0] == 200, kind
         for kind, body in (("text/html", b"a,b"), ("application/x-www-form-urlencoded", b"a=b"), ("text/plain", b"a=b"),
-                           ("multipart/form-data; boundary=x", b"{}"), ("image/png", b"{}"), ("application/x-protobuf", b"{}"), ("application/json; charset=utf-16", b"{}")):
+                           ("multipart/form-data; boundary=x", b"{}"), ("image/png", b"{}"), ("application/x-protobuf", b"{}"), ("application/json; charset=utf-7", b"{}")):
             status, headers, answer = server.request("POST", events, body, {"Content-Type": kind})
             assert status == 415 and json.loads(answer)["code"] == "unsupported_media_type", (kind, status, answer)
             if "charset" not in kind:

@@ -38,7 +38,7 @@ TABLES = {
     "words": (table(header=["Order ID", "CUSTOMER", "Placed at", "Total ", " paid", "Note"]).encode("utf-8-sig"), "text/csv"),
     "separators": (table(header=[*HEADER, ""], rows=[[*row, ""] for row in [*ROWS, [""] * 6]]).encode(), "text/csv"),
     "titles": (table(before=[["Orders", "", "", "", "", ""], [""] * 6]).encode(), "text/csv"),
-    "totals": (table(rows=[*ROWS, ["Total", "", "", "2169.25", "", ""]]).encode("cp1252"), "text/csv"),
+    "totals": (table(rows=[*ROWS, ["Total", "", "", "2169.25", "", ""]]).encode("cp1252"), "text/csv; charset=cp1252"),
 }
 
 
@@ -51,7 +51,8 @@ def test_files_a_table_is_the_same_whoever_saved_it():
             path = os.path.join(folder, name)
             with open(path, "wb") as out:
                 out.write(data)
-            told = server.cli("produce", "p_" + name, path, "--format", "csv")
+            named = ["--encoding", kind.partition("charset=")[2]] if "charset" in kind and name != "unicode" else []
+            told = server.cli("produce", "p_" + name, path, "--format", "csv", *named)
             assert told.returncode == 0 and stored("p_" + name) == STORED, (name, told.stderr, stored("p_" + name))
             assert b"fields separated by" in told.stderr, told.stderr
             if kind:

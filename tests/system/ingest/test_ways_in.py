@@ -51,10 +51,10 @@ def test_ways_in_a_stray_byte_in_a_pipe_affects_only_its_line():
                               stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as pipe:
             pipe.stdin.write(b"GET /caf\xe9\n")
             pipe.stdin.flush()
-            wait_for(lambda: server.sql("SELECT message FROM log"), "the first line")
+            wait_for(lambda: server.sql("SELECT id FROM log_dead_letters"), "the first line")
             pipe.stdin.write(b"\x81\xff\n" + "grün 東京\n".encode())
         assert pipe.returncode == 7
-        assert server.sql("SELECT message FROM log ORDER BY _offset") == [["GET /café"], ["grün 東京"]]
+        assert server.sql("SELECT message FROM log ORDER BY _offset") == [["grün 東京"]]
 
 
 def test_ways_in_protobuf_has_its_json_form():

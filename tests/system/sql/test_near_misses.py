@@ -116,7 +116,7 @@ def test_near_misses_do_not_tell_a_saved_query_of_other_customers():
 
 def push(server, values, **headers):
     streams = [{"stream": {"app": "shop"}, "values": values}]
-    body = json.dumps({"streams": streams}, ensure_ascii=False).encode("latin-1")
+    body = json.dumps({"streams": streams}, ensure_ascii=False).encode()
     if bits := headers.pop("bits", None):
         packer = zlib.compressobj(wbits=bits)
         body, headers["Content-Encoding"] = packer.compress(body) + packer.flush(), "deflate"
@@ -154,7 +154,7 @@ def test_words_skip_added_digits_in_a_query_and_in_a_delete():
         assert server.sql("SELECT count(*) FROM loki_logs") == [[597]]
 
 
-def test_loki_keeps_tenants_apart_and_reads_deflate_and_latin_1():
+def test_loki_keeps_tenants_apart_and_reads_deflate():
     with Server() as server:
         for tenant, bits in ("a", -15), ("b", 15), ("a", None):
             push(server, [["1772698500000000000", "grün"]], bits=bits, **{"X-Scope-OrgID": tenant})

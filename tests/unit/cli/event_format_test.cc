@@ -42,7 +42,10 @@ TEST_CASE("a table is read as it was written, and that is told in a line") {
     const InputOptions csv{.format = EventFormat::csv};
     CHECK(read_as(csv, "id,n\nx,1\n") ==
           "2: {\"id\":\"x\",\"n\":1}\n# UTF-8, fields separated by ',', header in line 1\n");
-    CHECK(read_as(csv, "Preise;;\nid;n;\nM\xFCller;1,5;\nx;1;2;3\n") ==
+    CHECK(read_as(csv, "M\xFCller\n") ==
+          "!line 1 is not UTF-8. If the text has another encoding, name that, as with --encoding windows-1252");
+    CHECK(read_as({.format = EventFormat::csv, .encoding = record::TextEncoding::windows_1252},
+                  "Preise;;\nid;n;\nM\xFCller;1,5;\nx;1;2;3\n") ==
           "3: {\"id\":\"M\u00FCller\",\"n\":1.5}\n- 1 bad_csv, line 4: 4 fields, and the header has 3; not sent\n"
           "# Windows-1252, fields separated by ';', decimal comma, header in line 2\n"
           "# column 3 of the table left out: no name in the header\n# skipped 1 row above the header (line 1)\n");
@@ -53,9 +56,9 @@ TEST_CASE("a table is read as it was written, and that is told in a line") {
           "2: {\"a\":\"M\u00FCller\",\"b\":1}\n# Mac Roman, fields separated by tabs, header in line 1\n");
 }
 
-TEST_CASE("JSON in another encoding is read, and that is told") {
-    CHECK(read_as({}, "{\"a\":\"M\xFCller\"}\n{\"a\":1}\n") ==
-          "1: {\"a\":\"M\u00FCller\"}\n2: {\"a\":1}\n# read as Windows-1252; --encoding overrides that\n");
+TEST_CASE("JSON is read in the encoding that is named") {
+    CHECK(read_as({.encoding = record::TextEncoding::windows_1252}, "{\"a\":\"M\xFCller\"}\n{\"a\":1}\n") ==
+          "1: {\"a\":\"M\u00FCller\"}\n2: {\"a\":1}\n");
     CHECK(read_as({}, "\xef\xbb\xbf{\"a\":\"gr\u00FCn\"}\n") == "1: {\"a\":\"gr\u00FCn\"}\n");
 }
 
@@ -65,8 +68,8 @@ TEST_CASE("raw lines are messages, and lines of an access log events") {
         read_as(raw, "\xef\xbb\xbfone \"two\"\r\n\n  \n{\"a\":1}\t\nlast") ==
         "1: {\"message\":\"one \\\"two\\\"\"}\n4: {\"message\":\"{\\\"a\\\":1}\\u0009\"}\n5: {\"message\":\"last\"}\n");
     CHECK(read_as(raw, "\xff\n") ==
-          "1: {\"message\":\"\xff\"}\n# lines that are not UTF-8 are rejected; if the whole file has another encoding, "
-          "name it with --encoding\n");
+          "1: {\"message\":\"\xff\"}\n# line 1: lines that are not UTF-8 become dead letters. If the text has "
+          "another encoding, name that, as with --encoding windows-1252\n");
     CHECK(read_as(combined, "nope\n\n::1 - - [05/Mar/2026:08:15:00 +0100] \"-\" 408 0\r\n") ==
           "3: {\"timestamp\":\"05/Mar/2026:08:15:00 +0100\",\"ip\":\"::1\",\"status\":408,\"bytes\":0}\n"
           "- 1 bad_line, line 1: not a line of an access log (combined); not sent\n");

@@ -274,7 +274,7 @@ TEST_CASE("what a spreadsheet saves as Unicode text is read, packed or not") {
     Status read;
     while (read && !cut.input->is_at_end())
         read = cut.input->read_some();
-    CHECK(read.error().detail == "test: the UTF-16 text ends within a character");
+    CHECK(read.error().detail == "test: line 1 is not UTF-16, which the byte order mark names. Correct that line");
 }
 
 TEST_CASE("a file that is not there") {

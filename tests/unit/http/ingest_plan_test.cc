@@ -40,7 +40,7 @@ TEST_CASE("What a head says about the body") {
     f("text/json", "", 200, json);
     f("application/vnd.shop.order-v2+JSON; charset=utf-8", "gzip", 200, json, Coding::gzip);
     f("text/plain;charset=UTF-8", "", 200, -1);
-    f("text/plain; charset=utf-16", "", 415);
+    f("text/plain; charset=utf-16", "", 200, -1);
     f("text/csv", "", 200, ndjson);
     f("text/csv; charset=Windows-1252; header=present", "gzip", 200, ndjson, Coding::gzip);
     f("text/csv; charset=utf-7", "", 415);
@@ -52,8 +52,8 @@ TEST_CASE("What a head says about the body") {
     f("application/cloudeventsx", "", 415);
     f("application/cloudevents-other+json", "", 415);
     f("application/jsonx", "", 415);
-    f("application/json; charset=iso-8859-1", "", 415);
-    f("application/x-ndjson; charset=utf-16", "", 415);
+    f("application/json; charset=iso-8859-1", "", 200, json);
+    f("application/x-ndjson; charset=utf-7", "", 415);
     f("application/json", "gzip, zstd", 415);
     f("application/json", "gzip, gzip", 415);
     f("application/json", "br", 415);

@@ -1,133 +1,100 @@
 #include "record/text_encoding.h"
 
-#include <catch2/catch_test_macros.hpp>
+#include "base/reason.h"
 
-#include <string>
+#include <catch2/catch_test_macros.hpp>
 
 namespace weir::record {
 namespace {
 
 using namespace std::string_literals;
+using BadLines = TextDecoder::BadLines;
 
-// Fed `step` bytes at a time; "!why" behind what came before an error.
-std::string utf8_of(const std::string& bytes, std::size_t step, std::optional<TextEncoding> encoding) {
-    TextDecoder decoder(encoding);
-    std::string text;
-    Status done;
-    for (std::size_t at = 0; at < bytes.size() && done; at += step)
-        done = decoder.decode(std::string_view(bytes).substr(at, step), text);
-    if (done) done = decoder.finish(text);
-    return done ? text : text + "!" + done.error().detail;
-}
-
-std::string utf8_of(const std::string& bytes, std::optional<TextEncoding> encoding = std::nullopt) {
-    const std::string whole = utf8_of(bytes, bytes.size() + 1, encoding);
-    for (const std::size_t step : {1u, 2u, 3u, 7u}) {
+// The text, then "#" and the first bad line if there is one, and "!" and the error. The steps make no difference.
+std::string utf8_of(const std::string& bytes, std::string_view name = "", BadLines bad_lines = BadLines::stop) {
+    std::string whole;
+    for (const std::size_t step : {bytes.size() + 1, std::size_t{1}, std::size_t{2}, std::size_t{3}, std::size_t{7}}) {
+        TextDecoder decoder(parse_text_encoding(name), bad_lines, "OPTION");
+        std::string text;
+        Status done;
+        for (std::size_t at = 0; at < bytes.size() && done; at += step)
+            done = decoder.decode(std::string_view(bytes).substr(at, step), text);
+        if (done) done = decoder.finish(text);
+        if (decoder.bad_line() > 0) append_all(text, '#', decoder.bad_line());
+        if (!done) append_all(text, '!', done.error().detail.substr(0, done.error().detail.find(". ")));
+        if (step > bytes.size()) whole = text;
         INFO("in steps of " << step);
-        CHECK(utf8_of(bytes, step, encoding) == whole);
+        CHECK(text == whole);
     }
     return whole;
 }
 
-TEST_CASE("UTF-16 becomes UTF-8, marked or not, whatever its order of bytes") {
-    CHECK(utf8_of("\xFF\xFE\x61\0\xAC\x20\x3D\xD8\0\xDE\n\0"s) == "a\u20AC\U0001F600\n");
-    CHECK(utf8_of("\xFE\xFF\0\x61\x20\xAC\xD8\x3D\xDE\0\0\n"s) == "a\u20AC\U0001F600\n");
-    CHECK(utf8_of("\xFF\xFE").empty());
-    CHECK(utf8_of("i\0d\0\n\0"s) == "id\n");
-    CHECK(utf8_of("\0i\0d\0\n"s) == "id\n");
-    CHECK(utf8_of("i\0d\0"s, TextEncoding::utf16_le) == "id");
-    CHECK(utf8_of("\xFE\xFF\0i"s, parse_text_encoding("UTF-16")) == "i");
-    CHECK(utf8_of("\xFF\xFE\x61\0\x62"s) == "a!the UTF-16 text ends within a character");
-    CHECK(utf8_of("\xFF\xFE\x61\0\0\xDE\x62\0"s) == "a!the text is not valid UTF-16");
-}
-
-TEST_CASE("UTF-8 and ASCII stay as they are, and so does what is no text") {
-    for (const std::string& text : {""s, "a"s, "gr\xC3\xBC\xC3\x9F"s, "\xFF"s, "\x16\x03\x01\xFF\x01\x02"s,
-                                    "\xC3\xBC and one broken \xFC"s, "\0 a line that begins with a zero byte"s})
-        CHECK(utf8_of(text) == text);
+TEST_CASE("UTF-16 needs its mark or its name") {
+    CHECK(utf8_of("\xFF\xFE\x61\0\x3D\xD8\0\xDE"s) == "a😀");
+    CHECK(utf8_of("\xFE\xFF\0\x61\xD8\x3D\xDE\0"s, "utf-16") == "a😀");
+    CHECK(utf8_of("i\0d\0"s, "utf-16le") == "id");
+    CHECK(utf8_of("\0i\0d"s, "utf-16be") == "id");
+    CHECK(utf8_of("i\0d\0"s) == "#1!line 1 is not UTF-8");
+    const std::string refusal = "a#1!line 1 is not UTF-16, which the byte order mark names";
+    CHECK(utf8_of("\xFF\xFE\x61\0\x62"s) == refusal);
+    CHECK(utf8_of("\xFF\xFE\x61\0\0\xDE\x62\0"s, "", BadLines::pass) == refusal);
 }
 
 TEST_CASE("a byte order mark is no part of the text") {
-    CHECK(utf8_of("\xEF\xBB\xBF|") == "|");
-    CHECK(utf8_of("\xEF\xBB\xBF", TextEncoding::utf8).empty());
-}
-
-TEST_CASE("Windows-1252 and Mac Roman are told by which letters their bytes would be") {
-    CHECK(utf8_of("M\xFCller,Garc\xED"
-                  "a,1 \x80\n") == "Müller,García,1 €\n");
-    CHECK(utf8_of("it\x92s \x93quoted\x94 \x96 fine") == "it’s “quoted” – fine");
-    CHECK(utf8_of("M\x9Fller,Garc\x92"
-                  "a\r") == "Müller,García\r");
-    CHECK(utf8_of("caf\x8E, na\x95ve, \x85sterreich") == "café, naïve, Österreich");
-    CHECK(utf8_of("caf\xE9", TextEncoding::mac_roman) == "cafÈ");
-    CHECK(utf8_of(std::string(100'000, 'a') + "\xFC") == std::string(100'000, 'a') + "ü");
+    CHECK(utf8_of("\xEF\xBB\xBF").empty());
+    CHECK(utf8_of("\xEF\xBB\xBFgrün 東京😀", "windows-1252") == "grün 東京😀");
+    CHECK(decoded_lines(TextEncoding::windows_1252, "\xFF\xFE\n") == "ÿþ\n");
 }
 
 TEST_CASE("other encodings are read by their names, and never guessed") {
-    const auto is = [](const char* name, const std::string& bytes, const std::string& text) {
-        INFO(name);
-        CHECK(utf8_of(bytes, parse_text_encoding(name)) == text);
-        TextDecoder decoder(std::nullopt, TextDecoder::StrayBytes::stop);
-        std::string guessed;
-        REQUIRE(decoder.decode(bytes, guessed));
-        const Status done = decoder.finish(guessed);
-        REQUIRE_FALSE(done);
-        CHECK(done.error().detail.find("--encoding") != std::string::npos);
-    };
-    is("windows-1251", "\310\342\340\355,\314\356\361\352\342\340", "Иван,Москва");
-    is("KOI8-R", "\355\317\323\313\327\301", "Москва");
-    is("cp1250", "Wa\263\352sa,\243\363d\237", "Wałęsa,Łódź");
-    is("latin2", "Dvo\370\341k", "Dvořák");
-    is("cp850", "M\201ller,J\201rgen", "Müller,Jürgen");
-    is("windows-1254", "Y\375lmaz", "Yılmaz");
-    is("GBK", "\325\305\316\260,\261\261\276\251", "张伟,北京");
-    is("gb18030", "\261\261\276\251\2010\2118\2249\3746", "北京ß😀");
-    is("Shift_JIS", "\225\134,\261,\203e\203X\203g", "表,ｱ,テスト");
-    is("euc-jp", "\305\354\265\376", "東京");
-    is("EUC-KR", "\274\255\277\357", "서울");
-    is("big5", "\245x\245_", "台北");
-    CHECK(utf8_of("ab\x96", parse_text_encoding("sjis")) == "ab!the Shift JIS text ends within a character");
-    CHECK(utf8_of("ab\x96\n", parse_text_encoding("sjis")).find("!the text is not valid Shift JIS") !=
-          std::string::npos);
+    CHECK(utf8_of("Br\xE3ila", "windows-1250") == "Brăila");
+    CHECK(utf8_of("Br\xE3ila\x80", "latin1") == "Brãila€");
+    CHECK(utf8_of("a\nBr\xE3ila") == "a\nBr#2!line 2 is not UTF-8");
+    CHECK(utf8_of("a\rb\rcaf\xE9") == "a\rb\rcaf#3!line 3 is not UTF-8");
+    CHECK(utf8_of("\x93\x8C\x8B\x9E\x83\x5C,\\", "sjis") == "東京ソ,\\");
+    CHECK(utf8_of("\xB1\xB1\x94\x39\xFC\x36", "gb18030") == "北😀");
+    CHECK(utf8_of("ab\x96", "sjis") == "ab#1!line 1 is not Shift JIS");
+    std::string bytes = "a", text = "a";  // longer than what is converted at once
+    for (int i = 0; i < 3000; ++i) {
+        bytes += "\x93\x8C";
+        text += "東";
+    }
+    CHECK(utf8_of(bytes, "sjis") == text);
 }
 
-TEST_CASE("a quiet input is decided by what is there") {
-    TextDecoder decoder;
+TEST_CASE("a byte that is not UTF-8 affects only its line") {
+    CHECK(utf8_of("ü\ncaf\xE9\nü\n\xC3", "", BadLines::pass) == "ü\ncaf\xE9\nü\n\xC3#2");
+    CHECK(utf8_of("\x93\x8C\n\x93\x8C\x96\n\x93\x8C", "sjis", BadLines::pass) == "東\n\x93\x8C\x96\n東#2");
+}
+
+TEST_CASE("a quiet input gives all of its whole characters") {
+    TextDecoder decoder(parse_text_encoding("sjis"));
     std::string text;
-    REQUIRE(decoder.decode("M\xFCller\n", text));
-    CHECK(text == "M");
-    CHECK_FALSE(decoder.encoding());
+    REQUIRE(decoder.decode("ab\x93\x8C\x8B", text));
     REQUIRE(decoder.settle(text));
-    CHECK(text == "Müller\n");
-    CHECK(decoder.encoding() == TextEncoding::windows_1252);
+    CHECK(text == "ab東");
+    REQUIRE(decoder.finish(text, "\x9E"));
+    CHECK(text == "ab東京");
+}
+
+TEST_CASE("the error for bad bytes has their line and the caller's option") {
+    std::string text;
+    const Status done = TextDecoder(std::nullopt, BadLines::stop, "--encoding x").finish(text, "a\n\xE9");
+    REQUIRE_FALSE(done);
+    CHECK(done.error().reason == Reason::wrong_encoding);
+    CHECK(done.error().subject == "2");
+    CHECK(done.error().detail ==
+          "line 2 is not UTF-8. If the text has another encoding, name that, as with --encoding x");
 }
 
 TEST_CASE("names of encodings") {
     CHECK(parse_text_encoding("Windows-1252") == TextEncoding::windows_1252);
     CHECK(parse_text_encoding("ISO-8859-1") == TextEncoding::windows_1252);
     CHECK(parse_text_encoding("MacRoman") == TextEncoding::mac_roman);
-    CHECK_FALSE(parse_text_encoding("utf-7"));
-    CHECK(encoding_name(TextEncoding::mac_roman) == "Mac Roman");
-}
-
-TEST_CASE("a byte that is not UTF-8 affects only its line") {
-    const auto f = [](const std::string& first, const std::string& later, const std::string& want) {
-        TextDecoder decoder;
-        std::string text;
-        REQUIRE(decoder.decode(first, text));
-        REQUIRE(decoder.settle(text));
-        for (const char& c : later) {
-            REQUIRE(decoder.decode({&c, 1}, text));
-            if (static_cast<unsigned char>(c) >= 0x80) REQUIRE(decoder.settle(text));
-        }
-        REQUIRE(decoder.finish(text));
-        CHECK(text == want);
-    };
-    f("GET /caf\xE9\n", "grün é 東京 Иван 😀\nM\xFCller\n", "GET /café\ngrün é 東京 Иван 😀\nMüller\n");
-    f("GET /caf\xE9\n", "\x81\ngrün", "GET /café\n\x81\ngrün");
-    f("GET /\xE8\xF0\xFF\xFE\xFD\n", "grün\n", "GET /\xE8\xF0\xFF\xFE\xFD\ngrün\n");
-    CHECK(utf8_of("M\xFCller\nJ\xFCrgen\ngrün\n") == "Müller\nJürgen\ngrün\n");
-    CHECK(utf8_of("M\xFCller \xE4\nSpa\xDF\x85\n") == "Müller ä\nSpaß…\n");
+    for (const char* unknown : {"utf-7", "", "-", "cp1252,win1252"})
+        CHECK_FALSE(parse_text_encoding(unknown));
+    for (const TextEncoding one : {TextEncoding::utf16_le, TextEncoding::utf16_be, TextEncoding::mac_roman})
+        CHECK(parse_text_encoding(encoding_name(one)) == one);
 }
 
 }  // namespace

@@ -110,10 +110,10 @@ TEST_CASE("Cisco's origin-id and FortiGate's devname give the host") {
 TEST_CASE("What is not syslog, or not UTF-8, loses nothing") {
     for (const std::string text : {"plain", "<192>x", "<>x", "<1", "<-1>x", "<1234>x"})
         becomes(text, R"("timestamp":"now","message":")" + text + '"');
-    becomes("caf\xe9!", "\"timestamp\":\"now\",\"message\":\"caf\xc3\xa9!\",\"encoding\":\"latin1\"");
+    becomes("caf\xe9!", "\"timestamp\":\"now\",\"message\":\"caf\xe9!\"");
     becomes("caf\xc3", R"("timestamp":"now","message":"caf","truncated":true)", true);
     becomes("süß\xe2\x82", R"("timestamp":"now","message":"süß","truncated":true)");
-    becomes("caf\xe9", R"("timestamp":"now","message":"café","encoding":"latin1")");
+    becomes("caf\xe9", "\"timestamp\":\"now\",\"message\":\"caf\xe9\"");
     std::string out;
     append_syslog_event("\r\n", {}, false, out);
     CHECK(out.empty());

@@ -1,6 +1,7 @@
 // Dialogs that write CREATE SINK and CREATE SOURCE.
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
+import { encodings } from "../base/encodings.ts";
 import { ident, quote, rows, useResource } from "../server/api.ts";
 import { AddConnection, AddConnectionButton } from "../ui/add-connection.tsx";
 import { Check, Field, need, Select, SqlDialog, useFields } from "../ui/form.tsx";
@@ -196,6 +197,8 @@ export function SourceDialog({ connections: listed, ...rest }: Props) {
         `CREATE SOURCE ${ident(field("name"))} FROM ${ident(field("connection"))}(${quote(field("target"))})`,
         `INTO ${ident(field("into"))}`,
         field("format") && `FORMAT ${field("format")}`,
+        field("encoding") && `ENCODING ${quote(field("encoding"))}`,
+        field("each") && `EACH ${quote(field("each"))}`,
         field("follow") && "FOLLOW",
         field("start") && `FROM ${field("start")}`,
       ),
@@ -225,6 +228,14 @@ export function SourceDialog({ connections: listed, ...rest }: Props) {
           )}
           {kind === "kafka" && !hasMany && <Select label="Begin with" name="start" of={starts} />}
         </div>
+        {target === "Files" && !["PARQUET", "XLSX"].includes(field("format")) && (
+          <div class="fields">
+            <Select label="Encoding" name="encoding" of={encodings} />
+            {["", "NDJSON"].includes(field("format")) && (
+              <Field label="Array that holds the events" name="each" placeholder="none, or $.Records" />
+            )}
+          </div>
+        )}
         {hasMany && !isMirror && <Check label="Copy the positions of consumer groups" name="groups" />}
         {kind === "folder" && <Check label="Follow files that grow, such as logs" name="follow" />}
         <div class="fields">

@@ -13,21 +13,24 @@ const sampleBytes = 4 << 20;
 export interface Source {
   rows: Blob;
   content_type?: string;
+  encoding?: string; // that the user has chosen, if the rows are still in it
   types?: string;
   is_log?: boolean;
   sheets: string[]; // the first is the one that was read
   notes: string[];
 }
 
-export async function sourceOf(file: File, sheet: string, signal: AbortSignal): Promise<Source> {
+export async function sourceOf(file: File, sheet: string, encoding: string, signal: AbortSignal): Promise<Source> {
   if (file.size > bytesMost)
     throw new Error(`The page sends files of up to ${f.bytes(bytesMost)}. Use weir produce, which reads files of any size.`);
   const head = await file.slice(0, 5).text();
   const isLog = /\.(log|out)([.-][\d-]+)?$/i.test(file.name) && !/^\s*(\{|\[\s*\{)/.test(head);
   if (!isLog && !["PAR1\x15", "PK\x03\x04"].some((mark) => head.startsWith(mark)) && !/\.(parquet|xlsx?)$/i.test(file.name))
-    return { rows: file, sheets: [], notes: [] };
+    return { rows: file, encoding, sheets: [], notes: [] };
   const how = { body: file, type: "application/octet-stream", signal, isRead: true };
-  const bytes = new Uint8Array(await ask(`/v1/unpack?sheet=${encodeURIComponent(sheet)}&log=${isLog}`, how, (r) => r.arrayBuffer()));
+  const bytes = new Uint8Array(
+    await ask(`/v1/unpack?sheet=${encodeURIComponent(sheet)}&log=${isLog}&encoding=${encoding}`, how, (r) => r.arrayBuffer()),
+  );
   const end = bytes.indexOf(10);
   return { ...(parse(new TextDecoder().decode(bytes.subarray(0, end))) as unknown as Source), rows: new Blob([bytes.subarray(end + 1)]) };
 }
@@ -54,7 +57,7 @@ export interface Wishes {
 
 // A header of "" leaves the layout to the server.
 export function mediaType(source: Source, detected: string, header = ""): string {
-  const type = source.content_type ?? detected;
+  const type = source.content_type ?? (source.encoding ? `${detected}; charset=${source.encoding}` : detected);
   return header === "" ? type : `${type}; ${header === "-1" ? "header=absent" : `header=present; title-rows=${header}`}`;
 }
 
@@ -77,6 +80,13 @@ export async function proposalFor(
     await text(`/v1/streams/${encodeURIComponent(stream)}/proposal?${query}`, { body, type, signal, isRead: true }),
   ) as unknown as Proposal;
 }
+
+export const encodingAdvice = "If the file has another encoding, such as Windows-1252, choose that under Encoding.";
+// The server's own words name a parameter of HTTP.
+export const failureOf = (failure: Problem) =>
+  failure.code === "wrong_encoding"
+    ? `Line ${f.full(failure.at.line ?? 1)} is not valid in this encoding. ${encodingAdvice}`
+    : sentenceOf(failure);
 
 export const sentenceOf = (said: string | Problem) =>
   `${(typeof said === "string" ? said : said.detail).replace(/^./, (c) => c.toUpperCase()).replace(/\.$/, "")}.`;

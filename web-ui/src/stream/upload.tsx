@@ -1,6 +1,7 @@
 // A file for a stream: its first rows, the columns of a new stream, what a dry run says, and a button that sends it.
 import { useSignal } from "@preact/signals";
 import { useMemo, useRef } from "preact/hooks";
+import { encodings } from "../base/encodings.ts";
 import * as f from "../base/format.ts";
 import { streamPath } from "../base/router.tsx";
 import { say } from "../base/say.ts";
@@ -14,7 +15,7 @@ import { Check, type Fields, FormDialog, Select, useFields } from "../ui/form.ts
 import { Says, Status, Wide } from "../ui/values.tsx";
 import { retentions } from "./alter.tsx";
 import { ColumnFields, columnsSql, nameNow, typeNow } from "./columns-form.tsx";
-import { fingerprintOf, mediaType, noteUpload, proposalFor, sentenceOf, sourceOf, uploadedAt } from "./file.ts";
+import { encodingAdvice, failureOf, fingerprintOf, mediaType, noteUpload, proposalFor, sentenceOf, sourceOf, uploadedAt } from "./file.ts";
 
 interface Outcome {
   accepted: number;
@@ -29,6 +30,12 @@ interface Props {
   onClose: () => void;
   onSent: () => void;
 }
+
+// By the code of a warning whose message is for programs.
+const ownWords: Record<string, string> = {
+  no_event_id: "These events have no id, so sending the file again stores them again.",
+  not_utf8: `Some lines are not valid in this encoding. ${encodingAdvice}`,
+};
 
 const total = (o: Outcome) => o.accepted + o.duplicates + o.rejected;
 const counts = (o: Outcome) =>
@@ -64,7 +71,7 @@ export function Upload({ file, stream, onClose, onSent }: Props) {
   const info = existing.error.value ? undefined : existing.data.value;
   const isTable = typeof info === "object" && Boolean(info.settings.table); // RETAIN removes a table's changes, never its rows
   const isDeclaring = field("declare") !== "";
-  const source = useResource((signal) => sourceOf(file, field("sheet"), signal));
+  const source = useResource((signal) => sourceOf(file, field("sheet"), field("encoding"), signal));
   const proposed = useResource(
     (signal) =>
       source.data.value &&
@@ -107,7 +114,7 @@ export function Upload({ file, stream, onClose, onSent }: Props) {
       await sql(`DROP STREAM ${ident(name.value)}`);
       created.current = "";
     }
-    if (outcome instanceof Error) throw outcome;
+    if (outcome instanceof Error) throw outcome.code === "wrong_encoding" ? new Error(failureOf(outcome)) : outcome;
     if (outcome.accepted > 0) warned.value = statement;
     const advice =
       outcome.accepted > 0
@@ -117,6 +124,7 @@ export function Upload({ file, stream, onClose, onSent }: Props) {
       [
         `Nothing was stored: ${f.full(outcome.rejected)} of ${f.full(total(outcome), "rows")} would be rejected. ${advice}`,
         ...outcome.errors.slice(0, 3).map((e) => e.message),
+        ...(outcome.warnings?.some((w) => w.code === "not_utf8") ? [encodingAdvice] : []),
       ].join("\n"),
     );
   };
@@ -146,6 +154,7 @@ export function Upload({ file, stream, onClose, onSent }: Props) {
   const headers = proposal?.table?.leading_rows.flatMap((row, i) => (row ? [[String(i), `Row ${i + 1}: ${row}`] as const] : []));
   const found = proposal?.table?.header ? `row ${proposal.table.title_rows + 1}` : "there is none";
   const sheets = useMemo(() => source.data.value?.sheets ?? [], [source.data.value === undefined]); // in the order of the first response
+  const isText = !source.data.value?.content_type || source.data.value.is_log;
   return (
     <FormDialog
       title={`Send ${file.name}${stream && ` to ${stream}`}`}
@@ -169,6 +178,7 @@ export function Upload({ file, stream, onClose, onSent }: Props) {
           </label>
         )}
         {sheets.length > 1 && <Select label="Sheet" name="sheet" of={sheets.map((sheet, i) => [i === 0 ? "" : sheet, sheet] as const)} />}
+        {isText && <Select label="Encoding" name="encoding" of={encodings} />}
         {headers && (
           <Select
             label="Header"
@@ -202,7 +212,7 @@ export function Upload({ file, stream, onClose, onSent }: Props) {
       ))}
       {failure ? (
         <p class="status err" role="alert">
-          {sentenceOf(failure)}
+          {failureOf(failure)}
         </p>
       ) : !proposal ? (
         <p class="dim" role="status">
@@ -306,7 +316,7 @@ const FirstRows = ({ all }: { all: Candidate[] }) =>
 const Verdict = ({ dry, failure }: { dry: Outcome | undefined; failure: Problem | undefined }) => (
   <div role="status" class="stack">
     {failure ? (
-      <Status tone="err">{failure.detail}</Status>
+      <Status tone="err">{failure.code === "wrong_encoding" ? failureOf(failure) : failure.detail}</Status>
     ) : !dry ? (
       <span class="dim">Dry run …</span>
     ) : (
@@ -321,7 +331,7 @@ const Verdict = ({ dry, failure }: { dry: Outcome | undefined; failure: Problem 
     ))}
     {dry?.warnings?.map((w) => (
       <small key={w.message} class="dim">
-        {w.code === "no_event_id" ? "These events have no id, so sending the file again stores them again." : w.message}
+        {ownWords[w.code] ?? w.message}
       </small>
     ))}
   </div>

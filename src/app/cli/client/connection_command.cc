@@ -1,6 +1,7 @@
 // `weir connection ls | test NAME`, and the hidden command that a server starts for each sink and source.
 #include "base/encodings.h"
 #include "base/limits.h"
+#include "binder/tokens.h"
 #include "cli/client/connection_add.h"
 #include "cli/client/rows.h"
 #include "cli/command.h"
@@ -16,11 +17,22 @@
 namespace weir::cli {
 namespace {
 
+// Without a FORMAT, the caller chooses one.
+Result<InputOptions> source_options(const connect::FileClauses& clauses, const record::CsvColumns& columns) {
+    InputOptions options;
+    options.encoding = record::parse_text_encoding(clauses.encoding);
+    options.encoding_example =
+        concat("ALTER SOURCE ", sql::quoted_if_needed(clauses.source), " ENCODING 'windows-1252'");
+    options.each = clauses.each;
+    options.columns = columns;
+    if (!clauses.format.empty()) set_format(options, TRY(parse_event_format(clauses.format)));
+    return options;
+}
+
 Status read_source_file(const connect::FileInput& file) {
     constexpr std::int64_t events_max = 10'000;
-    InputOptions options;
-    set_format(options, file.format.empty() ? event_format_of({file.name}) : TRY(parse_event_format(file.format)));
-    options.columns = file.columns;
+    InputOptions options = TRY(source_options(file.clauses, file.columns));
+    if (file.clauses.format.empty()) set_format(options, event_format_of({file.name}));
     options.tells_layout = false;
     options.sends_bad_rows = true;
     EventInput input = EventInput::of_descriptor(file.descriptor, file.name, options);
@@ -42,16 +54,13 @@ Status read_source_file(const connect::FileInput& file) {
     return read;
 }
 
-bool is_source_table(const std::string& format, const std::string& path) {
-    return format.empty() ? event_format_of({path}) == EventFormat::csv : format == "csv";
+bool is_source_table(const connect::FileClauses& clauses, const std::string& path) {
+    return clauses.format.empty() ? event_format_of({path}) == EventFormat::csv : clauses.format == "csv";
 }
 
-Result<connect::AppendedEvents> read_source_lines(const connect::Appended& piece, const std::string& format,
+Result<connect::AppendedEvents> read_source_lines(const connect::Appended& piece, const connect::FileClauses& clauses,
                                                   const record::CsvColumns& columns) {
-    InputOptions options;
-    if (!format.empty()) options.format = TRY(parse_event_format(format));
-    options.columns = columns;
-    return appended_events(piece, std::move(options));
+    return appended_events(piece, TRY(source_options(clauses, columns)));
 }
 
 // Errors are ignored, because the list itself has been printed.

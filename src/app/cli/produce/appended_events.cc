@@ -12,47 +12,59 @@ namespace weir::cli {
 namespace {
 
 // Each line goes to the server as it stands, which keeps one that is no JSON as a dead letter.
-Status add_json_lines(std::string_view bytes, std::optional<record::TextEncoding> encoding, EventLines& out) {
-    std::string decoded;
-    record::TextDecoder decoder(encoding);
-    TRY(decoder.decode(bytes, decoded));
-    TRY(decoder.finish(decoded));
-    std::string_view text = decoded;
+void add_json_lines(std::string_view text, EventLines& out) {
     for (std::int64_t number = 1; !text.empty(); number++) {
         const std::string_view line = text.substr(0, text.find('\n'));
         if (line.find_first_not_of(" \t\r") != std::string_view::npos) out.add(line, number);
         text.remove_prefix(std::min(line.size() + 1, text.size()));
     }
-    return {};
+}
+
+// A piece has the beginning of its file only if it is the first one, or if it has the head of a table.
+Result<std::string> text_of_piece(const connect::Appended& piece, const InputOptions& options,
+                                  std::vector<std::string>& notes) {
+    using record::TextEncoding;
+    const std::string bytes = piece.table_head + piece.text;
+    const bool has_beginning = piece.lines_before == 0 || !piece.table_head.empty();
+    const TextEncoding named = options.encoding.value_or(TextEncoding::utf8);
+    const TextEncoding encoding = has_beginning ? record::marked_encoding(bytes).value_or(named) : named;
+    if (record::is_utf16(encoding))
+        return Error{Errc::corrupt, "a file in UTF-16 cannot be followed. Have it written in UTF-8"};
+    if (encoding != named && !piece.is_table)
+        return make_error(Errc::corrupt, "the file's byte order mark says UTF-8, so it cannot be followed as ",
+                          record::encoding_name(named), ". Follow it without naming an encoding");
+    record::TextDecoder decoder(named, record::TextDecoder::BadLines::pass, options.encoding_example);
+    if (!has_beginning) decoder.begin_in_middle();
+    std::string text;
+    TRY(decoder.finish(text, bytes));
+    if (decoder.bad_line() > 0) notes.push_back(bad_lines_note(encoding, options));
+    return text;
 }
 
 }  // namespace
 
 Result<connect::AppendedEvents> appended_events(const connect::Appended& piece, InputOptions options) {
-    using record::TextEncoding;
     if (piece.lines_before == 0) TRY(refuse_binary_format(piece.text));
-    const auto encoding =
-        piece.lines_before == 0 && !options.encoding ? record::marked_encoding(piece.text) : options.encoding;
-    if (encoding == TextEncoding::utf16_le || encoding == TextEncoding::utf16_be)
-        return Error{Errc::corrupt, "a file in UTF-16 cannot be followed. Have it written in UTF-8"};
+    connect::AppendedEvents read;
+    const std::string text = TRY(text_of_piece(piece, options, read.notes));
     if (options.format == EventFormat::combined && piece.lines_before == 0 && W3cLog::begins(piece.text))
         return Error{Errc::corrupt,
                      "a W3C log cannot be followed. Send each finished file with weir produce --format combined"};
     if (piece.is_table) options.format = EventFormat::csv;
-    if (!piece.is_table && !options.encoding) options.encoding = TextEncoding::utf8;
     options.tells_layout = false;
     options.sends_bad_rows = true;
+    options.is_decoded = true;
 
-    connect::AppendedEvents read;
     const std::int64_t head_lines = std::ranges::count(piece.table_head, '\n');
     EventLines lines(head_lines + 1);
     FormatReader reader(options, lines, piece.path);
     if (options.format == EventFormat::ndjson) {
-        TRY(add_json_lines(piece.text, options.encoding, lines));
+        add_json_lines(text, lines);
     } else {
-        TRY(reader.feed(piece.table_head + piece.text));
+        TRY(reader.feed(text));
         TRY(reader.finish());
-        read.notes = reader.take_notes();
+        for (std::string& note : reader.take_notes())
+            read.notes.push_back(std::move(note));
     }
     LineBatch batch = lines.take(SIZE_MAX, SIZE_MAX, true);
     read.events = std::move(batch.body);

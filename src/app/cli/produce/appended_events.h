@@ -9,8 +9,8 @@
 
 namespace weir::cli {
 
-// JSON has one event on each line. Only the encoding of a table is detected; other text is UTF-8 unless `options` name
-// another. A piece that is a table is read as CSV. Errors: corrupt.
+// JSON has one event on each line. A piece that is a table is read as CSV. In every format, a line that is not valid in
+// its encoding keeps its bytes, and becomes a dead letter. Errors: corrupt.
 Result<connect::AppendedEvents> appended_events(const connect::Appended& piece, InputOptions options);
 
 // As connect::Unpack.

@@ -147,9 +147,21 @@ void set_format(InputOptions& options, EventFormat format) {
     options.format = format;
     if (!is_binary(format)) return;
     options.encoding = record::TextEncoding::utf8;
+    options.is_decoded = true;
     options.table.separator = ',';
     options.table.has_number_cells = true;
     options.tells_layout = false;
+}
+
+record::TextDecoder decoder_for(const InputOptions& options) {
+    using enum record::TextDecoder::BadLines;
+    return record::TextDecoder(options.encoding, options.format == EventFormat::csv ? stop : pass,
+                               options.encoding_example);
+}
+
+std::string bad_lines_note(record::TextEncoding encoding, const InputOptions& options) {
+    return concat("lines that are not ", record::encoding_name(encoding), " become dead letters. ",
+                  record::encoding_advice(options.encoding_example));
 }
 
 std::string bad_rows_note(const LeftOut& rows) {
@@ -161,15 +173,13 @@ FormatReader::FormatReader(const InputOptions& options, EventLines& out, const s
     : format_(is_table(options.format)    ? EventFormat::csv
               : is_binary(options.format) ? EventFormat::ndjson
                                           : options.format),
-      sends_bad_rows_(options.sends_bad_rows),
       out_(out),
-      decoder_(options.encoding, options.format == EventFormat::csv ? record::TextDecoder::StrayBytes::stop
-                                                                    : record::TextDecoder::StrayBytes::pass),
+      options_(options),
+      decoder_(decoder_for(options)),
       json_(out),
       table_(options.table, columns_of_file(options), *this),
       ends_lines_at_cr_(format_ == EventFormat::combined),  // an access log escapes a CR within a line
-      has_told_layout_(!options.tells_layout),
-      has_told_encoding_(options.encoding.has_value() || !options.tells_layout) {
+      has_told_layout_(!options.tells_layout) {
     if (options.joins_lines) joiner_.emplace();
     out.add_members(options.names_file ? file : "", options.year);
     if (auto path = record::parse_path(options.each); path && !path.value().empty())
@@ -178,10 +188,16 @@ FormatReader::FormatReader(const InputOptions& options, EventLines& out, const s
 
 Status FormatReader::take(std::string_view bytes, More more) {
     if (more == More::never) has_counts_to_tell_ = true;
+    if (options_.is_decoded) return take_text(bytes, more);
     std::string text;
-    TRY(more == More::soon    ? decoder_.decode(bytes, text)
-        : more == More::later ? decoder_.settle(text)
-                              : decoder_.finish(text));
+    Status decoded = more == More::soon    ? decoder_.decode(bytes, text)
+                     : more == More::later ? decoder_.settle(text)
+                                           : decoder_.finish(text);
+    TRY(take_text(text, decoded ? more : More::soon));
+    return decoded;
+}
+
+Status FormatReader::take_text(std::string_view text, More more) {
     const auto give_to = [&](auto& reader) -> Status {
         TRY(reader.feed(text));
         if (more == More::soon) return {};
@@ -206,7 +222,7 @@ Status FormatReader::take(const record::CsvRow& row) {
     if (row.line > joined_until_) joined_until_ = table_.open_quote_end();
     if (row.fault.empty()) {
         if (!row.json.empty()) out_.add(row.json, row.line, row.line <= joined_until_);
-    } else if (sends_bad_rows_ && !row.json.empty()) {
+    } else if (options_.sends_bad_rows && !row.json.empty()) {
         out_.add(row.json, row.line, true);
         // A reader of appended rows does not count lines as the file does, so the line at the end is left off.
         out_.leave_out(bad_row_sent, row.line, table_.open_quote_end() > 0 ? "a quote is not closed" : row.fault);
@@ -277,20 +293,13 @@ void FormatReader::add_line(std::string_view line, std::int64_t number) {
 
 std::vector<std::string> FormatReader::take_notes() {
     std::vector<std::string> notes;
-    const auto encoding = decoder_.encoding();
-    const bool is_other = encoding && *encoding != record::TextEncoding::utf8 && !has_told_encoding_;
+    const record::TextEncoding encoding = decoder_.encoding();
     const auto layout = format_ == EventFormat::csv ? table_.layout() : std::nullopt;
-    if (layout && !std::exchange(has_told_layout_, true)) {
-        has_told_encoding_ = has_told_encoding_ || is_other;
-        const auto known = encoding.value_or(record::TextEncoding::utf8);
-        notes.push_back(concat(record::encoding_name(known), ", ", layout_text(*layout)));
-    } else if (is_other && (format_ != EventFormat::csv || has_told_layout_)) {
-        has_told_encoding_ = true;
-        notes.push_back(concat("read as ", record::encoding_name(*encoding), "; --encoding overrides that"));
-    } else if (format_ != EventFormat::csv && decoder_.has_stray_bytes() && !std::exchange(has_told_encoding_, true)) {
-        notes.emplace_back(
-            "lines that are not UTF-8 are rejected; if the whole file has another encoding, name it with --encoding");
-    }
+    if (layout && !std::exchange(has_told_layout_, true))
+        notes.push_back(concat(record::encoding_name(encoding), ", ", layout_text(*layout)));
+    const bool passes_bad_lines = format_ != EventFormat::csv && !record::is_utf16(encoding);
+    if (passes_bad_lines && decoder_.bad_line() > 0 && !std::exchange(has_told_bad_lines_, true))
+        notes.push_back(concat("line ", decoder_.bad_line(), ": ", bad_lines_note(encoding, options_)));
     for (; table_notes_told_ < table_.notes().size(); ++table_notes_told_)
         notes.push_back(table_.notes()[table_notes_told_]);
     if (std::exchange(has_counts_to_tell_, false)) {

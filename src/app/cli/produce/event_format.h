@@ -49,7 +49,7 @@ Status refuse_binary_format(std::string_view first);
 
 struct InputOptions {
     EventFormat format = EventFormat::ndjson;
-    std::optional<record::TextEncoding> encoding{};  // nullopt: told by the text
+    std::optional<record::TextEncoding> encoding{};  // nullopt: UTF-8. A byte order mark wins
     record::CsvOptions table{};
     record::CsvColumns columns{};  // of the stream, for tables
     bool tells_layout = true;      // notes also name the encoding and the layout that were detected
@@ -60,10 +60,16 @@ struct InputOptions {
     bool joins_lines = false;
     bool names_file = false;
     std::string year{};  // for event times without a year (see record::TwelveMonths); empty if not given
+    std::string encoding_example = "--encoding windows-1252";  // how the user names an encoding, for messages
+    bool is_decoded = false;  // the input is UTF-8 already, except for lines that are to be rejected
 };
 
 // Sets the format, and for Parquet and xlsx what is known about the text that they become.
 void set_format(InputOptions& options, EventFormat format);
+
+// A table is refused whole if a line is not valid in its encoding. In other text, only that line is rejected.
+record::TextDecoder decoder_for(const InputOptions& options);
+std::string bad_lines_note(record::TextEncoding encoding, const InputOptions& options);
 
 // The reason under which such rows are counted, although they are not left out, and the note about them.
 inline constexpr const char* bad_row_sent = "bad_row_sent";
@@ -89,6 +95,7 @@ class FormatReader : private record::CsvSink {
   private:
     enum class More : std::uint8_t { soon, later, never };
     Status take(std::string_view bytes, More more);
+    Status take_text(std::string_view text, More more);
     Status take(const record::CsvRow& row) override;
     void take_lines(std::string_view text);
     void end_line();
@@ -96,8 +103,8 @@ class FormatReader : private record::CsvSink {
     void end_joined();
 
     const EventFormat format_;
-    const bool sends_bad_rows_;
     EventLines& out_;
+    const InputOptions options_;
     record::TextDecoder decoder_;
     JsonEvents json_;
     record::CsvReader table_;
@@ -111,7 +118,7 @@ class FormatReader : private record::CsvSink {
     std::int64_t joined_line_ = 0;
     int settles_ = 0;                // since the last bytes
     std::int64_t joined_until_ = 0;  // the last line that an open quote reached
-    bool has_told_layout_ = false, has_told_encoding_ = false, has_counts_to_tell_ = false;
+    bool has_told_layout_ = false, has_told_bad_lines_ = false, has_counts_to_tell_ = false;
     std::size_t table_notes_told_ = 0;
 };
 

@@ -72,6 +72,12 @@ struct EventInput::State {
     std::string raw;  // read and not yet inflated
     std::size_t raw_at = 0;
 
+    // A table in a regular file is read twice: first only to see that all of it is valid in its encoding. So a table
+    // that is refused has stored nothing, and can be sent again.
+    std::unique_ptr<State> trial;  // the first reading, until it ends
+    std::optional<record::TextDecoder> trial_decoder;
+    std::optional<off_t> own_start;  // of a trial, which leaves the descriptor's offset alone
+
     std::optional<BinaryRows> binary;
     std::string peeked;  // unpacked, and not read yet
 
@@ -98,6 +104,8 @@ struct EventInput::State {
     void begin_events();
     Status read_binary(std::string& text);
     void take_file(int descriptor, std::string path);
+    void begin_trial();
+    Status advance_trial();
     Status open_next();
     Status read_more();
     Status read_text(std::string& text);
@@ -147,6 +155,35 @@ void EventInput::State::take_file(int descriptor, std::string path) {
     binary.reset();
     made += lines.bytes_added();
     begin_events();
+    begin_trial();
+}
+
+void EventInput::State::begin_trial() {
+    trial.reset();
+    struct stat facts {};
+    if (options.format != EventFormat::csv || ::fstat(fd, &facts) != 0 || !S_ISREG(facts.st_mode)) return;
+    trial = std::make_unique<State>();
+    trial->fd = ::fcntl(fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+    trial->own_start = ::lseek(fd, 0, SEEK_CUR);
+    trial_decoder = decoder_for(options);
+}
+
+// Does a part of the work, so that the caller can be stopped. Any other damage is left to the second reading, which
+// gives the rows before it.
+Status EventInput::State::advance_trial() {
+    constexpr int reads_at_once = 64;
+    std::string bytes, text;
+    for (int i = 0; i < reads_at_once && trial && trial_decoder; ++i) {
+        bytes.clear();
+        text.clear();
+        const bool is_readable =
+            trial->read_text(bytes) &&
+            (std::exchange(trial->has_text, trial->has_text || !bytes.empty()) || refuse_binary_format(bytes));
+        const bool is_last = trial->is_unpacked();
+        if (is_readable) TRY(is_last ? trial_decoder->finish(text, bytes) : trial_decoder->decode(bytes, text));
+        if (is_last || !is_readable) trial.reset();
+    }
+    return {};
 }
 
 void EventInput::State::begin_events() {
@@ -167,8 +204,12 @@ Result<EventInput::Beginning> EventInput::peek(std::size_t bytes) {
         if (!s.peeked.empty() && !s.has_buffered() && ::poll(&input, 1, quiet_ms) == 0) break;
         TRY(s.read_text(s.peeked));
     }
-    if (const Status is_text = refuse_binary_format(s.peeked); !is_text)
-        return make_error(Errc::corrupt, s.name, ": ", is_text.error().detail);
+    TRY(prefixed(refuse_binary_format(s.peeked), s.name, ": "));
+    if (s.options.format == EventFormat::csv) {
+        std::string text;
+        record::TextDecoder decoder = decoder_for(s.options);
+        TRY(prefixed(s.is_unpacked() ? decoder.finish(text, s.peeked) : decoder.decode(s.peeked, text), s.name, ": "));
+    }
     return Beginning{s.peeked, s.is_unpacked(), s.binary ? s.binary->types() : std::string()};
 }
 
@@ -214,11 +255,8 @@ Status EventInput::State::understood(const Status& done) {
         !lines.envelope().empty() && !std::exchange(has_told_envelope, true))
         notes.push_back(concat(name, ": this file is one event, and most of it is the array ", lines.envelope(),
                                ". To store its elements as events, add --each '", lines.envelope(), "'"));
-    if (!done) {
-        failed = true;
-        return make_error(done.error().code, name, ": ", done.error().detail);
-    }
-    return {};
+    if (!done) failed = true;
+    return prefixed(done, name, ": ");
 }
 
 int EventInput::fd() const {
@@ -248,7 +286,8 @@ std::vector<std::string> EventInput::take_notes() {
 
 Status EventInput::State::read_raw() {
     std::array<char, read_bytes> bytes;
-    const ssize_t got = ::read(fd, bytes.data(), bytes.size());
+    const ssize_t got =
+        own_start ? ::pread(fd, bytes.data(), bytes.size(), *own_start + read) : ::read(fd, bytes.data(), bytes.size());
     if (got < 0 && (errno == EINTR || errno == EAGAIN)) return {};
     if (got < 0) return Error{Errc::io, name + ": " + std::strerror(errno), errno};
     file_ended = got == 0;
@@ -321,6 +360,8 @@ Status EventInput::State::read_more() {
         if (to_come.empty() || !lines.empty()) return {};  // what is there is taken first
         TRY(open_next());
     }
+    TRY(prefixed(advance_trial(), name, ": "));
+    if (trial) return {};
     std::string text = std::exchange(peeked, {});
     if (text.empty()) TRY(read_text(text));
     Status done = std::exchange(has_text, has_text || !text.empty()) ? Status() : refuse_binary_format(text);
@@ -364,7 +405,7 @@ Status EventInput::State::read_text(std::string& text) {
 
 Result<std::optional<LineBatch>> EventInput::take(std::int64_t events_max, std::size_t bytes_max, bool take_less) {
     State& s = *state_;
-    if (take_less && !s.failed && !s.file_is_read()) TRY(s.understood(s.format->settle()));
+    if (take_less && !s.failed && !s.trial && !s.file_is_read()) TRY(s.understood(s.format->settle()));
     LineBatch batch =
         s.lines.take(static_cast<std::size_t>(events_max), bytes_max, take_less || s.failed || s.file_is_read());
     if (batch.lines.empty()) return std::optional<LineBatch>();

@@ -23,7 +23,7 @@ void EventLines::add(std::string_view event, std::int64_t line, bool is_salvaged
     // What is no JSON goes as it is, so that the server keeps it as a dead letter.
     if (each_.empty() || !record::is_json(event)) return add_event(event, line, is_salvaged);
     const record::Elements elements = record::elements_at(event, each_);
-    if (!elements.is_found) leave_out("no_array", line, "it has no array at the path that --each names; not sent");
+    if (!elements.is_found) leave_out("no_array", line, "it has no array at the given path; not sent");
     for (const std::string_view element : elements.all)
         add_event(element, line, is_salvaged);
 }

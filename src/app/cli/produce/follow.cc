@@ -304,6 +304,7 @@ class Shipper {
         rejected_ += rejected;
         for (const Json& warning : member(answer, "warnings")) {
             const std::string code = string_of(member(warning, "code"));
+            if (code == "not_utf8") continue;                 // take() has said it, with this command's option
             if (code != "no_event_id" && code != "no_dedup")  // nothing is resent without its key
                 say_once(code, concat("warning: ", code, ": ", string_of(member(warning, "message"))));
         }

@@ -351,6 +351,7 @@ void Producer::count_warnings(const Json& warnings) {
     if (!warnings.is_array()) return;
     for (const Json& warning : warnings) {
         const std::string code = string_of(member(warning, "code"));
+        if (code == "not_utf8") continue;  // the reader of the input says it, with this command's option
         if (report_.warnings.size() == warning_codes_max && !report_.warnings.contains(code)) continue;
         const auto [known, is_new] = report_.warnings.try_emplace(code, 0);
         known->second += integer_of(member(warning, "count"));

@@ -186,8 +186,7 @@ void declare_produce(Command& weir) {
     produce.flag("--multiline", &words.multiline, "lines of text: make one event of a message and its stack trace");
     produce.flag("--name-file", &words.name_file, "add the file's path to each event, as source_file");
     produce.option("--sheet", &words.sheet, "NAME", "xlsx: the sheet to read; default: the first");
-    produce.option("--encoding", &words.encoding, "NAME",
-                   "such as utf-16, windows-1251, gbk or shift_jis; default: detected");
+    produce.option("--encoding", &words.encoding, "NAME", "such as windows-1252, gbk or shift_jis; default: utf-8");
     produce.option("--separator", &words.separator, "CHAR",
                    "csv: field separator, a character or tab; default: detected");
     produce.option("--decimal", &words.decimal_mark, "MARK", "csv, xlsx: decimal mark, ',' or '.'; default: detected");

@@ -25,11 +25,14 @@ Error unpacks_too_large() {
 }
 
 // Reads an access log as --format combined does, and any other as --multiline does.
-Result<std::string> unpacked_log(std::string_view file) {
+Result<std::string> unpacked_log(std::string_view file, std::optional<record::TextEncoding> encoding) {
     const bool is_access_log = access_log_event(file.substr(0, file.find_first_of("\r\n"))).has_value();
     EventLines lines;
-    FormatReader reader(
-        {.format = is_access_log ? EventFormat::combined : EventFormat::raw, .joins_lines = !is_access_log}, lines);
+    FormatReader reader({.format = is_access_log ? EventFormat::combined : EventFormat::raw,
+                         .encoding = encoding,
+                         .joins_lines = !is_access_log,
+                         .encoding_example = "the encoding windows-1252"},
+                        lines);
     TRY(reader.feed(file));
     TRY(reader.finish());
     if (lines.bytes_added() > limits::body_bytes_max) return unpacks_too_large();
@@ -44,9 +47,10 @@ Result<std::string> unpacked_log(std::string_view file) {
     return concat('\1', head, '\n', lines.take(SIZE_MAX, SIZE_MAX, true).body);
 }
 
-// `wanted` is "log", or "sheet=" and a name.
+// `wanted` is "log=" and an encoding, or "sheet=" and a name.
 Result<std::string> unpacked_response(int socket, const std::string& wanted) {
-    const std::string sheet = wanted == "log" ? "" : wanted.substr(wanted.find('=') + 1);
+    const bool is_log = wanted.starts_with("log=");
+    const std::string name = wanted.substr(wanted.find('=') + 1), sheet = is_log ? "" : name;
     std::string file;
     std::array<char, 64 * limits::kib> piece;
     for (ssize_t got = 0; (got = ::recv(socket, piece.data(), piece.size(), 0)) > 0;)
@@ -59,7 +63,7 @@ Result<std::string> unpacked_response(int socket, const std::string& wanted) {
     const bool is_parquet = file.starts_with("PAR1");
     if (!is_parquet && !is_workbook(file)) {
         TRY(refuse_binary_format(file));
-        if (wanted == "log") return unpacked_log(file);
+        if (is_log) return unpacked_log(file, record::parse_text_encoding(name));
         return Error{Errc::corrupt, "this is neither a Parquet file nor an Excel workbook (.xlsx)"};
     }
     BinaryRows rows = TRY(BinaryRows::of_bytes(file, is_parquet ? EventFormat::parquet : EventFormat::xlsx, sheet));

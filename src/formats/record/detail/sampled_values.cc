@@ -50,14 +50,18 @@ class EventRows final : public CsvSink {
     std::string first_fault;
 };
 
+bool is_table_sample(const Sample& sample, std::string_view text) {
+    const char first = JsonCursor(text).peek();
+    return sample.is_table.value_or(first != '{' && first != '[');
+}
+
+// In JSON, a line that is not valid in the encoding costs only its event.
 Result<std::string> sample_text(const Sample& sample) {
-    const auto marked = marked_encoding(sample.bytes);
-    const bool is_json = sample.is_table == false;
-    TextDecoder decoder(marked ? marked : sample.encoding,
-                        is_json ? TextDecoder::StrayBytes::pass : TextDecoder::StrayBytes::stop);
+    TextDecoder decoder(sample.encoding, TextDecoder::BadLines::pass, charset_example);
     std::string text;
     TRY(decoder.decode(sample.bytes, text));
     TRY(sample.is_whole ? decoder.finish(text) : decoder.settle(text));
+    if (is_table_sample(sample, text) && decoder.bad_line() > 0) return decoder.fault();
     if (text.find('\0') != std::string::npos)
         return Error{Errc::invalid_argument, "this file is not text. For a compressed file, use weir produce"};
     return text;
@@ -376,8 +380,7 @@ void SampledField::add(std::string_view text, std::int64_t row, bool is_number_c
 Result<SampledValues> sample_values(const Sample& sample, Proposal& proposal) {
     if (!sample.files.empty()) return sample_tables(sample, proposal);
     const std::string text = TRY(sample_text(sample));
-    const char first = JsonCursor(text).peek();
-    if (!sample.is_table.value_or(first != '{' && first != '[')) return sample_json(sample, text, proposal);
+    if (!is_table_sample(sample, text)) return sample_json(sample, text, proposal);
     SampledValues sampled;
     TRY(sample_table(sample, text, sampled, proposal));
     return sampled;

@@ -1,5 +1,7 @@
 // CREATE, DROP, PAUSE, RESUME and ALTER of sinks and sources.
 #include "base/ascii.h"
+#include "record/path.h"
+#include "record/text_encoding.h"
 #include "record/time.h"
 #include "sql/parse/parsers.h"
 
@@ -67,6 +69,20 @@ Status parse_remember(Cursor& cursor, ChangeConnector& change) {
     return change.ttl_ms > 0 ? Status() : cursor.error(cursor.previous(), "REMEMBER must be longer than 0");
 }
 
+Status parse_encoding(Cursor& cursor, ChangeConnector& change) {
+    change.encoding = lower_ascii(TRY(cursor.filled_string("an encoding in single quotes, such as 'windows-1252'")));
+    if (record::parse_text_encoding(change.encoding)) return {};
+    return cursor.error(cursor.previous(), concat("ENCODING takes ", record::text_encodings_read));
+}
+
+Status parse_each_path(Cursor& cursor, ChangeConnector& change) {
+    change.each = TRY(cursor.filled_string("the path of an array in single quotes, such as '$.Records'"));
+    const auto steps = record::parse_path(change.each);
+    const auto is_element = [](const record::PathStep& step) { return step.index >= 0; };
+    if (steps && !steps.value().empty() && std::ranges::none_of(steps.value(), is_element)) return {};
+    return cursor.error(cursor.previous(), "EACH takes the path of an array by its names, such as '$.Records'");
+}
+
 // Returns false if the cursor is at no clause that only a source has.
 Result<bool> parse_source_clause(Cursor& cursor, ChangeConnector& change) {
     if (TRY(cursor.accept_once({"INTO"}))) {
@@ -78,6 +94,10 @@ Result<bool> parse_source_clause(Cursor& cursor, ChangeConnector& change) {
         change.with_groups = true;
     } else if (TRY(cursor.accept_once({"REMEMBER"}))) {
         TRY(parse_remember(cursor, change));
+    } else if (TRY(cursor.accept_once({"ENCODING"}))) {
+        TRY(parse_encoding(cursor, change));
+    } else if (TRY(cursor.accept_once({"EACH"}))) {
+        TRY(parse_each_path(cursor, change));
     } else if (TRY(cursor.accept_once({"PREFIX"}))) {
         change.prefix = TRY(cursor.name("the beginning of a name after PREFIX"));
     } else if (TRY(cursor.accept_once({"SHARD"}))) {
@@ -288,6 +308,7 @@ Status parse_source_action(Cursor& cursor, ChangeConnector& change) {
     if (TRY(cursor.accept_once({"ON", "REPLACE"}))) return parse_on_replace(cursor, change);
     if (TRY(cursor.accept_once({"ON", "MIGRATION"}))) return parse_on_migration(cursor, change);
     if (TRY(cursor.accept_once({"REMEMBER"}))) return parse_remember(cursor, change);
+    if (TRY(cursor.accept_once({"ENCODING"}))) return parse_encoding(cursor, change);
     if (cursor.accept({"KEEP", "COLUMN"})) {
         const std::string mirror = TRY(cursor.name("mirror.column after KEEP COLUMN"));
         TRY(cursor.expect_op(".", "the mirror"));
@@ -296,8 +317,8 @@ Status parse_source_action(Cursor& cursor, ChangeConnector& change) {
     }
     const bool adds = cursor.accept({"ADD"});
     if (!adds && !cursor.accept({"DROP"}))
-        return cursor.unexpected({"ACCEPT ERRORS", "ADD", "DROP", "KEEP COLUMN", "ON MIGRATION", "ON REPLACE",
-                                  "PROMOTE", "REMEMBER", "VERIFY"});
+        return cursor.unexpected({"ACCEPT ERRORS", "ADD", "DROP", "ENCODING", "KEEP COLUMN", "ON MIGRATION",
+                                  "ON REPLACE", "PROMOTE", "REMEMBER", "VERIFY"});
     if (cursor.accept({"TABLE"}) || cursor.accept({"TOPIC"}))
         return parse_more_targets(cursor, adds ? change.tables : change.dropped_tables);
     if (!cursor.accept({"EXCEPT"})) return cursor.unexpected({"TABLE", "EXCEPT"});

@@ -7,6 +7,7 @@
 #include "http/detail/call.h"
 #include "http/detail/read_wait.h"
 #include "os/process.h"
+#include "record/text_encoding.h"
 
 #include <algorithm>
 #include <cerrno>
@@ -73,17 +74,20 @@ class Unpacking {
 
 Result<Answer> handle_unpack(const RouteContext& context, const Call& call, const Parameters& parameters,
                              Reply& reply) {
-    TRY(check_known(parameters, {"sheet", "log"}));
+    TRY(check_known(parameters, {"sheet", "log", "encoding"}));
     const bool is_log = TRY(flag_parameter(parameters, "log"));
     if (!is_log && !call.body.starts_with("PAR1") && !call.body.starts_with("PK"))
         return bad_input(
             "this is neither a Parquet file nor an .xlsx workbook without a password. Save an .xls file as .xlsx");
     const std::string_view sheet = parameter(parameters, "sheet").value_or("");
-    os::Child child =
-        TRY(os::Child::spawn({.program = "/proc/self/exe",
-                              .arguments = {"weir", "unpack-worker", "--", is_log ? "log" : concat("sheet=", sheet)},
-                              .nice = unpack_nice,
-                              .sees_secrets = false}));
+    const std::string_view encoding = filled_parameter(parameters, "encoding").value_or("utf-8");
+    if (!record::parse_text_encoding(encoding))
+        return bad_input(concat("encoding must be one of ", record::text_encodings_read));
+    const std::string wanted = is_log ? concat("log=", encoding) : concat("sheet=", sheet);
+    os::Child child = TRY(os::Child::spawn({.program = "/proc/self/exe",
+                                            .arguments = {"weir", "unpack-worker", "--", wanted},
+                                            .nice = unpack_nice,
+                                            .sees_secrets = false}));
     const Unpacking process(context, call, reply, child);
     TRY(process.send(call.body));
     Result<std::string> piece = TRY(process.receive());

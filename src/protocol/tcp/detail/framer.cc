@@ -17,18 +17,23 @@ constexpr std::size_t kept_capacity_max = limits::kib;  // between messages
 void Framer::put(std::string_view bytes, const Arrival& arrival, std::string& out) {
     CHECK(bytes.size() <= limits::mib);  // so a line that is too long always passes through unfinished_
     if (format_ == Format::lines)
-        put_lines(bytes, out);
+        put_lines(bytes, arrival.encoding, out);
     else
         put_syslog(bytes, arrival, out);
 }
 
-void Framer::put_lines(std::string_view bytes, std::string& out) {
+void Framer::put_lines(std::string_view bytes, record::TextEncoding encoding, std::string& out) {
     const std::size_t first = bytes.find('\n');
     if (first != std::string_view::npos) {
         const std::size_t end = bytes.rfind('\n') + 1;
         keep(bytes.substr(0, first), line_bytes_max);
-        out.reserve(out.size() + unfinished_.size() + end - first);
-        out.append(unfinished_).append(bytes.substr(first, end - first));
+        const std::string_view ended = bytes.substr(first, end - first);
+        if (encoding == record::TextEncoding::utf8) {
+            out.reserve(out.size() + unfinished_.size() + ended.size());
+            out.append(unfinished_).append(ended);
+        } else {
+            out += record::decoded_lines(encoding, unfinished_ += ended);
+        }
         reset();
         bytes.remove_prefix(end);
     }
@@ -87,7 +92,7 @@ void Framer::finish(bool is_cut, const Arrival& arrival, std::string& out) {
     if (format_ == Format::syslog)
         append_syslog_event(unfinished_, arrival, is_truncated_ || is_cut || framing_ == Framing::counted, out);
     else if (!is_cut && !unfinished_.empty())
-        put_lines("\n", out);
+        put_lines("\n", arrival.encoding, out);
     reset();
 }
 

@@ -40,7 +40,7 @@ class Framer {
   private:
     enum class Framing : std::uint8_t { undecided, delimited, counted };
 
-    void put_lines(std::string_view bytes, std::string& out);
+    void put_lines(std::string_view bytes, record::TextEncoding encoding, std::string& out);
     void put_syslog(std::string_view bytes, const Arrival& arrival, std::string& out);
     bool decide(char next);  // true: it has used `next`
     void keep(std::string_view bytes, std::size_t bytes_max);

@@ -125,8 +125,8 @@ void Loop::on_datagram(std::size_t port_index, std::string_view bytes, const os:
         port.dropped.add();
         return warn(port, "tcp_dropped", "UDP messages arrive faster than they can be stored");
     }
-    append_syslog_event(bytes, {address, record::format_rfc3339(parts_.clock.wall_ms())}, false,
-                        source.backlog.lines());
+    append_syslog_event(bytes, {address, record::format_rfc3339(parts_.clock.wall_ms()), port.listener->encoding},
+                        false, source.backlog.lines());
 }
 
 std::size_t Loop::next_read_bytes() const {
@@ -164,6 +164,7 @@ void Loop::store(Source& source) {
     plan.content_type = "application/x-ndjson";
     plan.shape = record::BodyShape::ndjson;
     plan.may_pass = true;
+    plan.encoding_example = R"(encoding = "windows-1252" in tcp.listeners)";
     if (&source != &source.port->datagrams) plan.hold_ms = replica::long_hold_ms;
     source.ticket =
         intake_.submit(source.id, std::move(plan), source.backlog.take_batch(), budget_.lease(intake::Account::bodies));

@@ -68,7 +68,9 @@ void Loop::on_bytes(net::Connection& connection, std::string_view bytes) {
     }
     const std::size_t before = sender.backlog.size();
     const bool is_new_line = sender.framer.unfinished_bytes() == 0;
-    sender.framer.put(bytes, {sender.address, record::format_rfc3339(parts_.clock.wall_ms())}, sender.backlog.lines());
+    sender.framer.put(bytes,
+                      {sender.address, record::format_rfc3339(parts_.clock.wall_ms()), sender.port->listener->encoding},
+                      sender.backlog.lines());
     charge(*sender.port, std::string_view(sender.backlog.lines()).substr(before), bytes.size());
     if (is_over_limit(*sender.port)) sender.port->meter->count_throttled();
     if (!is_new_line && sender.backlog.size() == before) return;
@@ -114,8 +116,9 @@ void Loop::on_closed(net::Connection& connection) {
 
 void Loop::stop_reading(Sender& sender, bool is_cut) {
     if (sender.state != SenderState::reading) return;
-    sender.framer.finish(is_cut, {sender.address, record::format_rfc3339(parts_.clock.wall_ms())},
-                         sender.backlog.lines());
+    sender.framer.finish(
+        is_cut, {sender.address, record::format_rfc3339(parts_.clock.wall_ms()), sender.port->listener->encoding},
+        sender.backlog.lines());
     sender.state = SenderState::storing;
     if (favoured_ == sender.id) favoured_ = 0;
 }

@@ -59,17 +59,6 @@ void append_structured_data(const StructuredData& elements, std::string& out) {
     out += '}';
 }
 
-// Every byte becomes the character with its number, so the bytes can be recovered.
-std::string from_latin1(std::string_view bytes) {
-    std::string text;
-    for (const char c : bytes) {
-        const auto byte = static_cast<unsigned char>(c);
-        if (byte >= 0x80) text += static_cast<char>(0xc0 | byte >> 6);
-        text += byte >= 0x80 ? static_cast<char>(0x80 | (byte & 0x3f)) : c;
-    }
-    return text;
-}
-
 // Leaves out a last character that truncation has cut in two.
 std::string_view whole_characters(std::string_view text) {
     for (std::size_t cut = 0; cut <= std::min<std::size_t>(3, text.size()); ++cut)
@@ -77,12 +66,17 @@ std::string_view whole_characters(std::string_view text) {
     return text;
 }
 
-// Senders cut long messages after a number of bytes. Latin-1 can end the same way, but has no UTF-8 before that.
+// Senders cut long messages after a number of bytes. A code page can end the same way, but has no UTF-8 before that.
 bool is_cut_utf8(std::string_view text) {
     const std::string_view whole = whole_characters(text), rest = text.substr(whole.size());
     const auto is_high = [](char c) { return static_cast<unsigned char>(c) >= 0x80; };
     return !rest.empty() && static_cast<unsigned char>(rest.front()) >= 0xc2 && std::ranges::all_of(rest, is_high) &&
            std::ranges::any_of(whole, is_high);
+}
+
+// In RFC 5424, a byte order mark after the header says that the text is UTF-8.
+bool is_marked_as_utf8(std::string_view bytes) {
+    return bytes.find(" \xEF\xBB\xBF") != std::string_view::npos;
 }
 
 }  // namespace
@@ -95,10 +89,13 @@ void append_syslog_event(std::string_view message, const Arrival& arrival, bool 
     while (message.ends_with('\n') || message.ends_with('\r') || message.ends_with('\0'))
         message.remove_suffix(1);
     if (message.empty()) return;
-    is_truncated = is_truncated || is_cut_utf8(message);
-    if (is_truncated) message = whole_characters(message);
-    const std::string converted = record::is_utf8(message) ? std::string() : from_latin1(message);
-    if (!converted.empty()) message = converted;
+    std::string converted;
+    if (arrival.encoding != record::TextEncoding::utf8 && !is_marked_as_utf8(message)) {
+        message = converted = record::decoded_lines(arrival.encoding, message);
+    } else {
+        is_truncated = is_truncated || is_cut_utf8(message);
+        if (is_truncated) message = whole_characters(message);
+    }
 
     const std::optional<std::size_t> priority = take_priority(message);
     const Fields fields = priority ? parse_header(message) : Fields{.message = message};
@@ -119,7 +116,6 @@ void append_syslog_event(std::string_view message, const Arrival& arrival, bool 
     if (!fields.structured_data.empty()) append_structured_data(fields.structured_data, out);
     append_name("message", out);
     record::append_json_string(fields.message, out);
-    if (!converted.empty()) append_text("encoding", "latin1", out);
     if (is_truncated) out += ",\"truncated\":true";
     out += "}\n";
 }

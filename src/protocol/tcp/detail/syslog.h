@@ -4,6 +4,8 @@
 // Pure functions; any thread.
 #pragma once
 
+#include "record/text_encoding.h"
+
 #include <map>
 #include <string>
 #include <string_view>
@@ -12,8 +14,9 @@
 namespace weir::tcp {
 
 struct Arrival {
-    std::string_view source;  // the sender's IP address
-    std::string_view time;    // RFC 3339
+    std::string_view source;                                     // the sender's IP address
+    std::string_view time;                                       // RFC 3339
+    record::TextEncoding encoding = record::TextEncoding::utf8;  // the listener's
 };
 
 // By element, then by parameter. A parameter may be repeated.
@@ -39,7 +42,8 @@ Fields parse_header(std::string_view text);
 
 bool begins_with_priority(std::string_view message);  // "<0>" to "<191>"
 
-// Appends the event and a line feed; nothing for an empty message.
+// Appends the event and a line feed; nothing for an empty message. Bytes that are not valid in the encoding stay as
+// they are, so that the event becomes a dead letter.
 void append_syslog_event(std::string_view message, const Arrival& arrival, bool is_truncated, std::string& out);
 
 }  // namespace weir::tcp

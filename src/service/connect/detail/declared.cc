@@ -90,6 +90,7 @@ std::vector<statement::Declared::CreatedTable> created_tables_of(const catalog::
 std::string comparable_statement(sql::ChangeConnector said) {
     said.from = sql::ChangeConnector::From::unsaid;
     said.overwrites = false;
+    said.encoding.clear();
     said.every_ms = said.max_length = said.ttl_ms = said.held_bytes_max = 0;
     if (!said.is_source && said.format == "parquet") said.format.clear();
     if (said.is_source && said.tables.empty()) said.stops_on_error = false;

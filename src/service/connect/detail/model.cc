@@ -55,6 +55,10 @@ void members_of_lossless(auto& d, const auto& visit) {
     visit("is_detached", d.is_detached);
 }
 
+void members_of_text_files(auto& said, const auto& visit) {
+    visit("encoding", said.encoding), visit("each", said.each);
+}
+
 void members_of_first_table(auto& t, const auto& visit) {
     visit("target", t.target), visit("relation", t.relation), visit("relation_id", t.relation_id);
     visit("is_created", t.is_created), visit("error", t.error), visit("id", t.id);
@@ -257,6 +261,8 @@ std::string Definition::statement() const {
     if (said.with_groups) text += " WITH GROUPS";
     if (!said.prefix.empty()) text += " PREFIX " + sql::quoted_if_needed(said.prefix);
     if (!said.format.empty()) text += " FORMAT " + said.format;
+    if (!said.encoding.empty()) text += " ENCODING " + sql::quote_string(said.encoding);
+    if (!said.each.empty()) text += " EACH " + sql::quote_string(said.each);
     if (said.is_lossless) text += " LOSSLESS";
     if (said.held_bytes_max > 0) text += " MAX HELD " + sql::format_size(said.held_bytes_max);
     if (said.follows) text += " FOLLOW";
@@ -314,6 +320,8 @@ std::string encode_definition(const Definition& definition) {
     if (definition.said.copies_replaced.value_or(false)) json["copies_replaced"] = true;
     if (!definition.said.copies_migrated.value_or(true)) json["copies_once"] = true;
     if (definition.said.writes_in_parts) json["in_parts"] = true;
+    if (!definition.said.encoding.empty() || !definition.said.each.empty())
+        members_of_text_files(definition.said, PutMember{json});
     if (definition.has_session()) json["client_id"] = definition.client_id;
     if (definition.mirrors_mysql) json["mirrors_mysql"] = true;
     return json_text(json);
@@ -325,6 +333,7 @@ Definition decode_definition(std::string_view text) {
     members_of_definition(definition, GetMember{json});
     members_of_calls(definition, GetMember{json});
     members_of_lossless(definition, GetMember{json});
+    members_of_text_files(definition.said, GetMember{json});
     members_of_call_limits(definition.said.call, GetMember{json});
     for (const Json& table : list_member(json, "tables"))
         members_of_first_table(definition.tables.emplace_back(), GetMember{table});

@@ -3,6 +3,7 @@
 #include "adapters/database_rows.h"
 #include "base/text.h"
 #include "binder/tokens.h"
+#include "record/text_encoding.h"
 #include "record/time.h"
 
 #include <algorithm>
@@ -83,6 +84,9 @@ std::string list_alteration(const sql::ChangeConnector& stored, const sql::Chang
         actions.emplace_back(copies ? "ON MIGRATION COPY" : "ON MIGRATION CONTINUE");
     if (wanted.ttl_ms != stored.ttl_ms)
         actions.push_back("REMEMBER " + (wanted.ttl_ms > 0 ? record::format_duration(wanted.ttl_ms) : "FOREVER"));
+    const auto encoding_of = [](const auto& said) { return said.encoding.empty() ? "utf-8" : said.encoding; };
+    if (record::parse_text_encoding(encoding_of(wanted)) != record::parse_text_encoding(encoding_of(stored)))
+        actions.push_back("ENCODING " + sql::quote_string(encoding_of(wanted)));
     if (actions.empty()) return {};
     return concat("ALTER SOURCE ", sql::quoted_if_needed(stored.name), ' ', join_with(actions, ", "),
                   wanted.overwrites ? " OVERWRITE" : "");

@@ -2,6 +2,7 @@
 
 #include "adapters/file_store.h"
 #include "base/ascii.h"
+#include "base/format_rules.h"
 #include "binder/tokens.h"
 #include "catalog/mirrored_topics.h"
 #include "connect/detail/calls.h"
@@ -23,6 +24,7 @@
 #include "os/bell.h"
 #include "record/exact_number.h"
 #include "record/json.h"
+#include "record/text_encoding.h"
 #include "record/time.h"
 
 #include <algorithm>
@@ -60,6 +62,19 @@ Status check_catalog_target(const Change& said) {
         concat("a table of a catalog needs its namespace, such as ", said.connection, "('shop.orders')"));
 }
 
+// ENCODING and EACH.
+Status check_text_clauses(const Change& said, bool reads_files) {
+    if (!said.each.empty() && (!reads_files || (!said.format.empty() && said.format != "ndjson")))
+        return invalid_connector("EACH is only for a source of JSON files");
+    if (said.encoding.empty()) return {};
+    if (!reads_files || said.format == "parquet" || said.format == "xlsx" || said.format == "records")
+        return invalid_connector("ENCODING is only for a source of text files, and not for PARQUET, XLSX or RECORDS");
+    const auto encoding = record::parse_text_encoding(said.encoding);
+    if (said.follows && encoding && record::is_utf16(*encoding))
+        return invalid_connector("files in UTF-16 cannot be followed. Have them written in UTF-8, or omit FOLLOW");
+    return {};
+}
+
 Status check_endpoint(const Change& said, Kind kind) {
     const std::string of_kind = concat("the connection ", said.connection, " (", connection::kind_name(kind), ")");
     const auto is_format = [&said](std::initializer_list<std::string_view> formats) {
@@ -85,6 +100,7 @@ Status check_endpoint(const Change& said, Kind kind) {
             "only a source of PostgreSQL has PUBLICATION, and only one of a database has ON ERROR or ON REPLACE");
     if (said.is_source && said.ttl_ms != 0 && !traits.remembers_files)
         return invalid_connector("REMEMBER is only for a source of files, without FOLLOW");
+    TRY(check_text_clauses(said, has_files(kind)));
     if (said.follows && kind != Kind::folder)
         return invalid_connector("FOLLOW is only for files in a folder, and " + of_kind + " has none");
     if (kind == Kind::webhook && !said.target.empty())
@@ -490,15 +506,16 @@ Result<catalog::Changed> accept_errors(const Parts& parts, const Definition& sou
                        {find_state(*objects, source.id, accepted_part).revision + 1, source.id, std::to_string(last)});
 }
 
-// ALTER SOURCE ... REMEMBER.
+// ALTER SOURCE ... REMEMBER or ENCODING.
 Status alter_file_source(const Parts& parts, const Change& statement, Definition& source) {
     if (!statement.tables.empty() || !statement.excepted.empty() || !statement.dropped_tables.empty() ||
         !statement.dropped_exceptions.empty() || !statement.kept_columns.empty() || statement.copies_replaced ||
         statement.copies_migrated)
-        return invalid_connector("REMEMBER is for a source of files, and the other actions are not");
-    source.said.ttl_ms = statement.ttl_ms;
+        return invalid_connector("REMEMBER and ENCODING are for a source of files, and the other actions are not");
+    if (statement.ttl_ms != 0) source.said.ttl_ms = statement.ttl_ms;
+    if (!statement.encoding.empty()) source.said.encoding = statement.encoding;
     TRY(kind_of_endpoint(parts, source.said));
-    source.said.ttl_ms = std::max<std::int64_t>(statement.ttl_ms, 0);
+    source.said.ttl_ms = std::max<std::int64_t>(source.said.ttl_ms, 0);
     return {};
 }
 
@@ -652,6 +669,8 @@ Status check_view_for_files(const sql::CreateView& view, bool replaces_files) {
 Result<catalog::Changed> change_connector(const Parts& parts, const AskWorker& ask, const Change& statement) {
     TRY(parts.catalog.home().catch_up(leader_patience));
     const auto catalog = parts.catalog.snapshot();
+    if (!statement.encoding.empty() || !statement.each.empty())
+        TRY(require_format(catalog->format, since::source_encoding_and_each, "a source's ENCODING or EACH"));
     const bool is_held = apply::is_held(*catalog->objects);
     if (is_held &&
         ((statement.is_source && statement.from == Change::From::now) || statement.verb == Change::Verb::verify))
@@ -679,7 +698,7 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskWorker& a
         return promote_topics(parts, definition, statement.promoted, statement.skips);
     } else if (statement.verb == Change::Verb::accept) {
         return accept_errors(parts, definition);
-    } else if (statement.verb == Change::Verb::alter && statement.ttl_ms != 0) {
+    } else if (statement.verb == Change::Verb::alter && (statement.ttl_ms != 0 || !statement.encoding.empty())) {
         TRY(alter_file_source(parts, statement, definition));
     } else if (statement.verb == Change::Verb::alter && definition.has_topics()) {
         TRY(alter_topic_lists(definition.said, statement));

@@ -224,7 +224,7 @@ Result<record::StreamPtr> Job::stream() {
 Status for_each_line(const FileReaders& readers, int descriptor, const std::string& path,
                      const std::function<Status(std::string_view line)>& on_line) {
     std::string left_out;
-    FileInput input{descriptor, path, "ndjson", {}, {}, {}, {}};
+    FileInput input{descriptor, path, {"", "ndjson", "", ""}, {}, {}, {}, {}};
     input.on_events = [&on_line](std::string_view lines, const std::vector<bool>& /*are_salvaged*/) -> Status {
         while (!lines.empty()) {
             const std::string_view line = lines.substr(0, std::min(lines.find('\n'), lines.size() - 1) + 1);

@@ -131,6 +131,7 @@ Result<std::string> run_archive_job(const Channel& channel, const connection::Co
 
 Error run_sink(Job& job, const FileReaders& readers);
 Error run_call_sink(Job& job);
+FileClauses file_clauses_of(const Job& job);
 Error run_file_source(Job& job, const FileReaders& readers);
 Error run_follow_source(Job& job, const FileReaders& readers);
 Error run_kafka_source(Job& job);

@@ -5,6 +5,7 @@
 #include "base/encodings.h"
 #include "base/json_text.h"
 #include "base/limits.h"
+#include "base/reason.h"
 #include "base/text.h"
 #include "base/wire.h"
 #include "binder/tokens.h"
@@ -62,14 +63,14 @@ class Lines : public record::CsvSink {
     std::string text_;
 };
 
-Error table_error(const Error& error) {
-    return {error.code == Errc::corrupt ? Errc::invalid_argument : error.code, error.detail + "; nothing was stored"};
+Error body_error(const Error& error) {
+    const Errc code = error.code == Errc::corrupt ? Errc::invalid_argument : error.code;
+    return with_reason(error.reason, {code, error.detail + "; nothing was stored"}, error.subject);
 }
 
 // Reads all of the table, or only until its first rows have reached the reader's sink.
 Status read_table(const Table& table, std::string_view body, bool wants_all, record::CsvReader& reader) {
-    const auto marked = record::marked_encoding(body);
-    record::TextDecoder decoder(marked ? marked : table.encoding, record::TextDecoder::StrayBytes::stop);
+    record::TextDecoder decoder(table.encoding, record::TextDecoder::BadLines::stop, record::charset_example);
     constexpr std::size_t piece_bytes = 256 * limits::kib;
     std::string text;
     for (std::size_t at = 0; at < body.size(); at += piece_bytes) {
@@ -82,6 +83,43 @@ Status read_table(const Table& table, std::string_view body, bool wants_all, rec
     TRY(decoder.finish(text));
     TRY(reader.feed(text));
     return reader.finish();
+}
+
+// Makes UTF-8 of a JSON body that has another encoding. Errors: too_large, corrupt.
+Status convert_json(Work& work, record::TextEncoding named, std::size_t bytes_max) {
+    if (record::marked_encoding(work.body).value_or(named) == record::TextEncoding::utf8) return {};
+    record::TextDecoder decoder(named, record::TextDecoder::BadLines::pass, record::charset_example);
+    constexpr std::size_t piece_bytes = 256 * limits::kib;
+    std::string text;
+    for (std::size_t at = 0; at < work.body.size() && text.size() <= bytes_max; at += piece_bytes)
+        TRY(decoder.decode(std::string_view(work.body).substr(at, piece_bytes), text));
+    if (text.size() <= bytes_max) TRY(decoder.finish(text));
+    if (text.size() > bytes_max)
+        return make_error(Errc::too_large, "as UTF-8, the body is larger than ", bytes_max / limits::mib,
+                          " MiB; split it");
+    text.reserve(text.size() + record::JsonDecoder::padding_bytes);
+    work.body = std::move(text);
+    work.held_bytes = work.body.capacity();
+    work.plan.json_encoding = record::TextEncoding::utf8;
+    return {};
+}
+
+// Tells the sender of events that are not UTF-8 how to name their encoding.
+void advise_on_encoding(Work& work, record::DecodedEvents& events) {
+    if (!work.plan.json_encoding && work.plan.encoding_example.empty()) return;
+    for (record::Rejection& rejection : events.rejected) {
+        if (rejection.reason != record::Reject::malformed_json ||
+            record::is_utf8(std::string_view(work.body).substr(rejection.raw.offset, rejection.raw.size)))
+            continue;
+        if (work.plan.json_encoding)
+            return work.warnings.push_back(
+                {"not_utf8", concat("the event with index ", rejection.index,
+                                    " is the first whose bytes are not valid text, and such events are rejected. ",
+                                    record::encoding_advice(record::charset_example))});
+        const std::string advice = ". " + record::encoding_advice(work.plan.encoding_example);
+        if (rejection.message.size() + advice.size() <= limits::dead_letter_message_bytes_max)
+            rejection.message += advice;
+    }
 }
 
 // The rows are read again once the stream is there: another node may just have declared it.
@@ -219,6 +257,13 @@ Step Decoder::begin(Work& work) {
         // Its size is known now, so it queues again until there is memory for its columns.
         if (work.is_large && work.body.size() > batch_bytes_max) return Step::wants_thread;
     }
+    if (const auto named = work.plan.json_encoding) {
+        const std::size_t bytes_max = std::min(bytes_max_, limits::body_bytes_max);
+        if (const Status made = convert_json(work, *named, bytes_max); !made) {
+            if (made.error().code == Errc::too_large && bytes_max < limits::body_bytes_max) return Step::wants_thread;
+            return end_with(work, body_error(made.error()));
+        }
+    }
     if (!work.plan.request_fields.empty() && !work.plan.is_public) unwrap_form(work.plan.content_type, work.body);
     if (work.plan.is_public) replace_lone_surrogates(work.body);
     if (!work.plan.shape && work.plan.request_fields.empty() && !work.body.empty() && !looks_like_json(work.body))
@@ -280,7 +325,7 @@ Step Decoder::find_stream(Work& work) {
     if (work.plan.table) {
         if (bytes_max_ <= loop_body_bytes_max) return Step::wants_thread;
         auto first = look_at_first_rows(*work.plan.table, work.body, name);
-        if (!first) return end_with(work, table_error(first.error()));
+        if (!first) return end_with(work, body_error(first.error()));
         work.first = std::move(first).value();
     } else if (work.shape == record::BodyShape::cloudevents) {
         work.first.kind = catalog::Undeclared::cloudevents;
@@ -447,7 +492,7 @@ Step Decoder::decode(Work& work) {
         if (const Status made = make_lines(work); !made) {
             const Errc code = made.error().code;
             if (code == Errc::too_large && bytes_max_ < limits::body_bytes_max) return Step::wants_thread;
-            return end_with(work, table_error(made.error()));
+            return end_with(work, body_error(made.error()));
         }
     }
     const record::Stream& stream = *work.stream;
@@ -509,6 +554,7 @@ Step Decoder::decode(Work& work) {
             rejection.message = fault->second;
     }
     add_unreadable(work, *events);
+    advise_on_encoding(work, *events);
     if (events->lines == 0) return end_without_events(work, shard);
     if (stream.schema.needs_keys() && std::ranges::any_of(events->key, [](record::Slice key) { return key.size == 0; }))
         return end_with(

@@ -80,8 +80,8 @@ std::optional<record::TextEncoding> charset_of(const connection::HttpResponse& r
 std::string answer_as_json(const connection::HttpResponse& response, std::string body) {
     // Valid UTF-8 stays as it is, because many services name ISO 8859-1 by default.
     if (const auto charset = charset_of(response); charset && !record::is_utf8(body)) {
-        record::TextDecoder decoder(charset);
-        if (std::string decoded; decoder.decode(body, decoded) && decoder.finish(decoded)) body = std::move(decoded);
+        record::TextDecoder decoder(charset, record::TextDecoder::BadLines::stop);
+        if (std::string decoded; decoder.finish(decoded, body)) body = std::move(decoded);
     }
     if (body.starts_with(byte_order_mark) && record::is_utf8(body)) body.erase(0, byte_order_mark.size());
     if (body.empty()) return "null";

@@ -6,6 +6,7 @@
 // removed. That time never passes a file that is still unread, so an outage skips nothing.
 #include "adapters/file_store.h"
 #include "adapters/record_lines.h"
+#include "base/reason.h"
 #include "binder/tokens.h"
 #include "connect/follow/file_names.h"
 #include "connect/worker/job.h"
@@ -321,18 +322,18 @@ class FileSource {
             return is_only_this && progress_.file.empty() ? put_off(file, opened.error()) : opened.error();
         }
         job_.mark_healthy();
-        unread_.erase(file.path);
+        const bool was_begun = progress_.file == file.path;
+        auto waited = unread_.extract(file.path);
         // Salvaged events have their own count, so that `passed` means the same to version 0.2.
         std::int64_t& salvaged = progress_.until;
-        if (progress_.file != file.path) progress_.position.passed = salvaged = 0;
+        if (!was_begun) progress_.position.passed = salvaged = 0;
         progress_.file = file.path;
         progress_.version = file.version;
         std::int64_t skipped = progress_.position.passed, skipped_salvaged = salvaged, left_out = 0;
         std::string problems;
         const bool has_records = records_.has_value();
         const std::int64_t repeated_before = progress_.repeated;
-        FileInput input{
-            opened.value(), file.path, has_records ? "ndjson" : job_.definition.said.format, {}, {}, {}, {}};
+        FileInput input{opened.value(), file.path, file_clauses_of(job_), {}, {}, {}, {}};
         if (!stream->schema.lenient && !has_records) input.columns = record::csv_columns(stream->schema);
         input.on_events = [&](std::string_view lines, const std::vector<bool>& are_salvaged) -> Status {
             if (has_records) return store_records(lines, skipped, stream->schema.partitions);
@@ -357,6 +358,15 @@ class FileSource {
         input.on_note = [&notes](const std::string& note) { notes.push_back(note); };
         Status done = readers_.read_file(input);
         if (!done && done.error().code != Errc::corrupt) return done;
+        // The file waits for the right ENCODING, or for a corrected version.
+        if (!done && done.error().reason == Reason::wrong_encoding && progress_.position.passed + salvaged == 0) {
+            progress_.file.clear();
+            if (!waited.empty()) unread_.insert(std::move(waited));
+            return put_off(file, done.error());
+        }
+        // An earlier run has stored a part of it in another encoding, so no other file can go first.
+        if (!done && done.error().reason == Reason::wrong_encoding && was_begun && skipped == progress_.position.passed)
+            return Error{Errc::unsupported, done.error().detail};
         if (!done)
             problems += (progress_.position.passed > 0 ? "the rest cannot be read: " : "") + done.error().detail + "; ";
         for (const std::string& note : notes)
@@ -383,6 +393,12 @@ class FileSource {
 };
 
 }  // namespace
+
+FileClauses file_clauses_of(const Job& job) {
+    const sql::ChangeConnector& said = job.definition.said;
+    const bool is_json = said.format == "records" || !said.each.empty();
+    return {said.name, is_json ? "ndjson" : said.format, said.encoding, said.each};
+}
 
 Error run_file_source(Job& job, const FileReaders& readers) {
     return FileSource(job, readers).run();

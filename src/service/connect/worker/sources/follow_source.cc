@@ -19,16 +19,16 @@ class FollowSource {
     FollowSource(Job& job, const FileReaders& readers)
         : job_(job),
           pattern_(job.definition.said.target),
+          clauses_(file_clauses_of(job)),
           readers_(readers),
           store_(adapters::file_store(job.connection)) {}
 
     Error run() {
         if (job_.connection.kind != connection::Kind::folder)
             return {Errc::unsupported, "FOLLOW needs a folder, and the connection names none any more"};
-        const std::string& format = job_.definition.said.format;
         Follower follower = TRY(Follower::open(
             {.is_wanted = [this](const std::string& path) { return matches_pattern(pattern_, path); },
-             .is_table = [&](const std::string& path) { return readers_.is_table(format, path); },
+             .is_table = [&](const std::string& path) { return readers_.is_table(clauses_, path); },
              .open = [this](const std::string& path) { return open(path); },
              .unpack = readers_.unpack,
              .on_problem = [this](const std::string& path, const std::string& why) { return report(path, why); }},
@@ -91,8 +91,7 @@ class FollowSource {
         std::int64_t count = 0;
         const bool has_more = TRY(follower.read(followed_lines_max, [&](const Appended& piece) -> Status {
             const record::StreamPtr stream = TRY(job_.in_snapshot([this] { return job_.stream(); }));
-            AppendedEvents read =
-                TRY(readers_.read_appended(piece, job_.definition.said.format, record::csv_columns(stream->schema)));
+            AppendedEvents read = TRY(readers_.read_appended(piece, clauses_, record::csv_columns(stream->schema)));
             events = std::move(read.events);
             count = std::ssize(read.lines);
             job_.progress.position.refused += read.left_out;
@@ -112,6 +111,7 @@ class FollowSource {
 
     Job& job_;
     const std::string pattern_;
+    const FileClauses clauses_;
     const FileReaders readers_;
     const std::unique_ptr<adapters::FileStore> store_;
     std::set<std::string> obstacles_, notes_;  // that were reported
