@@ -32,7 +32,7 @@ find_package(PkgConfig REQUIRED)
 
 # One interface target a third-party library; a room names the ones it owns in LIBS.
 foreach(lib IN ITEMS libuv sqlite3 re2 protobuf lmdb simdjson libzstd liblz4 zlib snappy libxxhash raft libcrypto libssl libedit hiredis mpfr libmd expat minizip
-    icu-uc)
+    icu-uc libutf8proc)
   string(TOUPPER ${lib} up)
   string(REPLACE "-" "_" up ${up})
   pkg_check_modules(${up} REQUIRED IMPORTED_TARGET ${lib})

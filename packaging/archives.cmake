@@ -45,6 +45,7 @@ link_archives(LIBSSL -lssl -lcrypto)
 link_archives(LIBEDIT -l:libedit.a -l:libtinfo.a -l:libbsd.a -l:libmd.a)
 link_archives(PROMETHEUS archive_prometheus)
 link_archives(HIREDIS -l:libhiredis.a)
+link_archives(LIBUTF8PROC -l:libutf8proc.a)
 link_archives(ICU_UC -l:libicuuc.a ${sources}/icu/libicuconverters.a)  # made by packaging/icu-converters.sh
 
 # packaging/client-libraries.sh has compiled these.

@@ -160,7 +160,7 @@ third_party() {
     libzstd-dev liblz4-dev zlib1g-dev libsnappy-dev libxxhash-dev libraft-dev \
     libre2-dev libprotobuf-dev libedit-dev libbsd-dev libmd-dev libncurses-dev prometheus-cpp-dev \
     nlohmann-json3-dev libtomlplusplus-dev libcli11-dev libboost-dev \
-    libmariadb-dev libmosquitto-dev libicu-dev \
+    libmariadb-dev libmosquitto-dev libicu-dev libutf8proc-dev \
     libpq-dev libmongoc-dev libhiredis-dev librdkafka-dev libcurl4-openssl-dev libmpfr-dev libgmp-dev libexpat1-dev libminizip-dev; do
     file=$root/usr/share/doc/$package/copyright
     [ -f "$file" ] || { echo "error: $file is missing; the packages must contain it. Reinstall $package with its documentation" >&2; return 1; }

@@ -9,7 +9,7 @@ build_packages=(g++ cmake ninja-build ccache pkg-config libuv1-dev liblmdb-dev l
   prometheus-cpp-dev libboost-dev libsimdjson-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libxxhash-dev
   libcli11-dev libssl-dev libtomlplusplus-dev libedit-dev libpq-dev libmongoc-dev libhiredis-dev librdkafka-dev
   libmariadb-dev libmosquitto-dev libcurl4-openssl-dev libprotobuf-dev libprotoc-dev libmpfr-dev libmd-dev libexpat1-dev libminizip-dev
-  libicu-dev ca-certificates)
+  libicu-dev libutf8proc-dev ca-certificates)
 backports_packages=(libraft-dev)
 run_packages=(curl jq)
 # For the plain `tests/run.sh`.

@@ -31,6 +31,7 @@ THIRD_PARTY = {
     r"google/protobuf/.*": {"schemas"},
     r"lmdb\.h": {"stream"},
     r"simdjson\.h|unicode/\w+\.h": {"record"},
+    r"utf8proc\.h": {"base"},
     r"zstd\.h|lz4\w*\.h|zlib\.h|snappy[-\w]*\.h": {"record", "parquet", "cli"},
     r"expat\.h": {"xlsx", "adapters"},
     r"minizip/\w+\.h": {"xlsx"},

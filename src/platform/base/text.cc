@@ -6,64 +6,20 @@
 #include <array>
 #include <cmath>
 #include <cstdio>
+#include <utf8proc.h>
 
 namespace weir {
 namespace {
 
-// One code point of UTF-8 from the front; a broken byte is one code point by itself.
-char32_t take_code_point(std::string_view& text) {
-    const auto byte = [&](std::size_t i) { return static_cast<unsigned char>(text[i]); };
-    const unsigned char lead = byte(0);
-    std::size_t length = lead < 0x80 ? 1 : lead >= 0xf0 ? 4 : lead >= 0xe0 ? 3 : lead >= 0xc2 ? 2 : 1;
-    char32_t point = length == 1 ? lead : lead & (0x7fu >> length);
-    if (length > text.size()) length = 1;
-    for (std::size_t i = 1; i < length; ++i) {
-        if ((byte(i) & 0xc0) != 0x80) {
-            length = 1;
-            point = 0xfffd;
-            break;
-        }
-        point = point << 6 | (byte(i) & 0x3fu);
-    }
-    text.remove_prefix(length);
-    return point;
-}
-
-struct Range {
-    char32_t first;
-    char32_t last;
-};
-
-// The blocks that matter in practice, after Unicode's EastAsianWidth (W, F) and general category Mn.
-constexpr std::array<Range, 18> wide_ranges{{{0x1100, 0x115f},
-                                             {0x26a1, 0x26a1},  // the emoji of logs: high voltage, check mark ...
-                                             {0x2705, 0x2705},
-                                             {0x274c, 0x274c},
-                                             {0x2b50, 0x2b50},
-                                             {0x2e80, 0x303e},
-                                             {0x3041, 0xa4cf},
-                                             {0xac00, 0xd7a3},
-                                             {0xf900, 0xfaff},
-                                             {0xfe30, 0xfe6f},
-                                             {0xff00, 0xff60},
-                                             {0xffe0, 0xffe6},
-                                             {0x1f300, 0x1f64f},
-                                             {0x1f680, 0x1f6ff},
-                                             {0x1f7e0, 0x1f7eb},
-                                             {0x1f900, 0x1f9ff},
-                                             {0x1fa70, 0x1faff},
-                                             {0x20000, 0x3fffd}}};
-constexpr std::array<Range, 4> zero_ranges{{{0x0300, 0x036f}, {0x200b, 0x200f}, {0x20d0, 0x20ff}, {0xfe00, 0xfe0f}}};
-
-template <std::size_t N>
-bool within(const std::array<Range, N>& ranges, char32_t point) {
-    return std::ranges::any_of(ranges, [&](const Range& r) { return r.first <= point && point <= r.last; });
-}
-
-// Of the first character, which is taken off.
+// Of the first character, which is taken off. A broken byte and a control character take one column.
 int take_width(std::string_view& text) {
-    const char32_t point = take_code_point(text);
-    return within(zero_ranges, point) ? 0 : within(wide_ranges, point) ? 2 : 1;
+    utf8proc_int32_t point = 0;
+    const utf8proc_ssize_t size =
+        static_cast<unsigned char>(text[0]) < 0x80
+            ? 0
+            : utf8proc_iterate(reinterpret_cast<const utf8proc_uint8_t*>(text.data()), std::ssize(text), &point);
+    text.remove_prefix(size > 0 ? static_cast<std::size_t>(size) : 1);
+    return size > 0 && point >= 0xA0 ? utf8proc_charwidth(point) : 1;
 }
 
 // One is the other cut short, or with letters left out: list and ls, out and output.
