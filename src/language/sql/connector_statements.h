@@ -1,6 +1,8 @@
 // The statements about sinks and sources, as plain values.
 #pragma once
 
+#include "record/folder_level.h"
+
 #include <array>
 #include <cstdint>
 #include <optional>
@@ -76,9 +78,10 @@ struct ChangeConnector {
     std::vector<std::string> dropped_tables = {}, dropped_exceptions = {};
     CallClauses call = {};
     bool with_groups = false;  // a source that mirrors Kafka topics also copies the positions of their groups
-    std::vector<std::string> promoted = {};  // names or patterns of topics
-    bool is_lossless = false;                // a sink writes whole records, and retention waits for it
-    std::int64_t held_bytes_max = 0;         // its MAX HELD; 0: not said, -1: NONE
+    std::vector<std::string> promoted = {};         // names or patterns of topics
+    bool is_lossless = false;                       // a sink writes whole records, and retention waits for it
+    std::int64_t held_bytes_max = 0;                // its MAX HELD; 0: not said, -1: NONE
+    std::vector<record::FolderLevel> folders = {};  // PARTITION BY; empty: not said
 };
 
 }  // namespace weir::sql

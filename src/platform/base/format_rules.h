@@ -9,6 +9,7 @@
 namespace weir::since {
 
 // Format 11: sources and sinks.
+constexpr Format sink_folders = Format::v11;              // a sink's PARTITION BY
 constexpr Format source_encoding_and_each = Format::v11;  // these two clauses of a source of files
 
 // Format 11: dashboards and alerts.

@@ -5,7 +5,7 @@ room(adapters LEVEL 6
           files/folder.cc files/s3.cc files/s3_xml.cc files/s3_keys.cc files/aws_settings.cc files/data_file.cc files/avro_file.cc files/manifests.cc files/table_files.cc
           files/table_metadata.cc files/iceberg_table.cc files/rest_client.cc files/catalog_table.cc files/expired_files.cc files/field_values.cc files/partitions.cc
           mysql_events.cc mysql_gtids.cc mysql_reader.cc mysql_statements.cc mysql_tables.cc mysql_values.cc detail/mysql_client.cc
-          kafka_cluster.cc mqtt_reader.cc parquet_records.cc range_names.cc
+          kafka_cluster.cc mqtt_reader.cc parquet_records.cc partition_folders.cc range_names.cc
   DECODERS database_rows.cc postgres_rows.cc clickhouse/types.cc files/avro_file.cc files/manifests.cc
            mysql_events.cc mysql_gtids.cc mysql_statements.cc mysql_values.cc
   USES base record schemas parquet os tls store connection

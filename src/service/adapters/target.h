@@ -23,6 +23,7 @@
 #include "base/result.h"
 #include "connection/connection.h"
 #include "connection/http_client.h"
+#include "record/folder_level.h"
 #include "record/schema.h"
 #include "store/value.h"
 
@@ -146,6 +147,7 @@ struct Sink {
     // The target changes this text, and the runner keeps it for the next run (known_columns.h).
     std::shared_ptr<std::string> known_columns = std::make_shared<std::string>();
     bool is_lossless = false;  // then the relation ends with the columns of record_lines.h, if the target has columns
+    std::vector<record::FolderLevel> folders = {};  // PARTITION BY; empty: by day
 };
 
 struct Traits {

@@ -237,6 +237,22 @@ Result<bool> parse_sink_setting(Cursor& cursor, ChangeConnector& change) {
     return true;
 }
 
+// Behind PARTITION BY. A column named day or hour needs quotes.
+Result<std::vector<record::FolderLevel>> parse_folder_levels(Cursor& cursor) {
+    std::vector<record::FolderLevel> levels;
+    TRY(cursor.expect_op("(", "PARTITION BY"));
+    do {
+        if (cursor.accept({"DAY"}))
+            levels.push_back({record::FolderKind::day});
+        else if (cursor.accept({"HOUR"}))
+            levels.push_back({record::FolderKind::hour});
+        else
+            levels.push_back({record::FolderKind::column, TRY(cursor.name("DAY, HOUR or a column"))});
+    } while (cursor.accept_op(","));
+    TRY(cursor.expect_op(")", "the items of PARTITION BY"));
+    return levels;
+}
+
 Status parse_connector_definition(Cursor& cursor, ChangeConnector& change) {
     std::tie(change.name, change.is_optional) = TRY(parse_new_name(cursor, change.is_source ? "SOURCE" : "SINK"));
     TRY(cursor.expect({"FROM"}));
@@ -272,6 +288,8 @@ Status parse_connector_definition(Cursor& cursor, ChangeConnector& change) {
             change.writes_in_parts = true;
         } else if (!change.is_source && TRY(cursor.accept_once({"LOSSLESS"}))) {
             change.is_lossless = true;
+        } else if (!change.is_source && TRY(cursor.accept_once({"PARTITION", "BY"}))) {
+            change.folders = TRY(parse_folder_levels(cursor));
         } else {
             return change.is_source ? settle_source_targets(cursor, change) : Status();
         }

@@ -4,6 +4,7 @@
 #include "adapters/record_lines.h"
 #include "adapters/values.h"
 #include "base/ascii.h"
+#include "base/encodings.h"
 #include "base/wire.h"
 #include "record/time.h"
 
@@ -16,7 +17,7 @@
 namespace weir::adapters {
 namespace {
 
-constexpr std::int64_t ms_a_day = 86'400'000;
+constexpr std::int64_t ms_an_hour = 3'600'000, ms_a_day = 24 * ms_an_hour;
 constexpr std::size_t data_bytes_max = 128'000'000;
 constexpr std::size_t open_days_max = 64, open_partitions_max = 1'024, main_days_max = 2, main_day_rows_min = 2'000;
 
@@ -25,13 +26,8 @@ constexpr auto iceberg_names = std::to_array<std::string_view>(
     {"_file", "_pos", "_deleted", "_spec_id", "_partition", "_change_type", "_change_ordinal", "_commit_snapshot_id",
      "_row_id", "_last_updated_sequence_number", "_day"});
 
-// Readers take a folder's key for a column. It never changes, because a range that is repeated needs the same path.
-std::string day_key(const Sink& sink) {
-    std::string key = "day";
-    while (sink.created_in >= since::sinks_avoid_reserved_names &&
-           std::ranges::count(sink.first_columns, key, lower_ascii) > 0)
-        key.insert(0, "event_");
-    return key;
+std::vector<FolderKey> folder_keys_of(const Sink& sink) {
+    return folder_keys(sink.folders, sink.first_columns, sink.created_in);
 }
 
 void take_subtype(parquet::Field& field, const Column& column) {
@@ -73,7 +69,9 @@ std::vector<parquet::Field> fields_of(const Sink& sink, const std::function<bool
         added = {{is_iceberg ? choose("_partition", "_stream_partition") : "_partition", int32}, {"_offset", int64}};
         if (!relation.time_column) added.push_back({"_time", time});
     }
-    std::set<std::string> taken;
+    std::set<std::string> taken, keys;
+    for (const FolderKey& key : folder_keys_of(sink))
+        keys.insert(lower_ascii(key.name));
     for (const Column& column : relation.columns)
         taken.insert(lower_ascii(column.name));
     std::vector<parquet::Field> fields;
@@ -81,7 +79,7 @@ std::vector<parquet::Field> fields_of(const Sink& sink, const std::function<bool
     for (const Column& column : relation.columns) {
         const std::string lower = lower_ascii(column.name);
         const bool is_added = std::ranges::count(added, lower, &parquet::Field::name) > 0;
-        const bool is_reserved = is_iceberg ? std::ranges::count(iceberg_names, lower) > 0 : lower == day_key(sink);
+        const bool is_reserved = is_iceberg ? std::ranges::count(iceberg_names, lower) > 0 : keys.contains(lower);
         std::string name = column.name;
         if (is_added || is_reserved) {
             std::string own = (name.starts_with('_') ? "_own" : "_own_") + name;
@@ -116,6 +114,57 @@ DataFiles::DataFiles(const Sink& sink, std::vector<parquet::Field> fields, std::
         if (columns_.size() < fields_.size()) columns_.push_back({fields_[columns_.size()].name, type});
     for (std::size_t c = 0; c < fields_.size(); c++)
         if (fields_[c].id != left_out_id) written_.push_back(c);
+    for (const FolderKey& key : folder_keys_of(sink)) {
+        const auto column = std::ranges::find(sink.relation.columns, key.name, &Column::name);
+        folders_.push_back({key.kind, escaped_in_folder(key.name) + '=',
+                            static_cast<std::size_t>(column - sink.relation.columns.begin())});
+    }
+}
+
+Status DataFiles::check_folder_columns() const {
+    using enum parquet::Type;
+    for (const Folder& folder : folders_) {
+        if (folder.kind != record::FolderKind::column) continue;
+        const std::string key = percent_decoded(folder.start.substr(0, folder.start.size() - 1));
+        if (folder.field == sink_.relation.columns.size())
+            return make_error(Errc::unsupported, sink_.relation_name, " no longer has the column ", key,
+                              " of the sink's PARTITION BY. Add it again and use RESUME SINK, or create another sink");
+        const parquet::Type type = fields_[folder.field].type;
+        if (type != text && type != int64 && type != boolean && type != date)
+            return make_error(Errc::unsupported, "the type of ", key, " does not fit the sink's PARTITION BY. ",
+                              folder_types_advice);
+    }
+    return {};
+}
+
+std::optional<std::string> DataFiles::folder_value(const Row& row, std::size_t field) {
+    const store::Value value = stored(row, field).value_or(store::Value());
+    if (value.type == store::ValueType::integer) {
+        const parquet::Type type = fields_[field].type;
+        if (type == parquet::Type::boolean) return value.integer != 0 ? "true" : "false";
+        return type == parquet::Type::date ? time_in_folder(record::FolderKind::day, value.integer * ms_a_day)
+                                           : std::to_string(value.integer);
+    }
+    if (value.text.size() > folder_value_bytes_max) return std::nullopt;
+    std::string escaped = escaped_in_folder(value.text);
+    return escaped.size() <= folder_value_bytes_max ? std::optional(std::move(escaped)) : std::nullopt;
+}
+
+// Files are kept by the text of their folder, so two of them never get one path.
+void DataFiles::find_folder(const Row& row) {
+    if (partition_.empty()) partition_.emplace_back(std::string());
+    std::string& path = std::get<std::string>(partition_.front());
+    path.clear();
+    const std::int64_t hour = floor_divided(row.time_ms, ms_an_hour);
+    for (Folder& folder : folders_) {
+        if (folder.kind == record::FolderKind::column)
+            folder.value = folder_value(row, folder.field).value_or(std::string(null_folder_value));
+        else if (hour != last_hour_)
+            folder.value = time_in_folder(folder.kind, row.time_ms);
+        if (!path.empty()) path += '/';
+        path.append(folder.start).append(folder.value);
+    }
+    last_hour_ = hour;
 }
 
 store::Value DataFiles::value_of(const Row& row, std::size_t field) const {
@@ -141,6 +190,14 @@ Status DataFiles::add(std::span<const Row> rows) {
                 return value_misfit(columns_[c].name, fields_[c], value_of(row, c));
             misfits[columns_[c].name]++;
         }
+        for (const Folder& folder : folders_) {
+            if (folder.kind != record::FolderKind::column || folder_value(row, folder.field)) continue;
+            if (!sink_.is_lossless)
+                return make_error(Errc::invalid_argument, "the value of ", columns_[folder.field].name,
+                                  " is too long for the name of a folder, which takes ", folder_value_bytes_max,
+                                  " bytes. To keep such rows, use PARTITION BY a shorter column");
+            misfits[columns_[folder.field].name]++;
+        }
     }
     for (const auto& [column, count] : misfits)
         misfits_[column] += count;
@@ -159,7 +216,10 @@ Status DataFiles::add(std::span<const Row> rows) {
 }
 
 const Partition& DataFiles::partition_of(const Row& row) {
-    if (!spec_) return partition_ = {floor_divided(row.time_ms, ms_a_day)};
+    if (!spec_) {
+        find_folder(row);
+        return partition_;
+    }
     partition_.clear();
     for (const PartitionField& field : spec_->fields)
         partition_.push_back(field.source ? field.apply(stored(row, *field.source).value_or(store::Value()))
@@ -232,7 +292,10 @@ std::size_t DataFiles::held_bytes() const {
 }
 
 bool DataFiles::is_full() const {
-    return held_bytes() >= data_bytes_max || open_.size() >= (is_daily() ? open_days_max : open_partitions_max);
+    const std::size_t open_max = !sink_.folders.empty() ? open_folders_max
+                                 : is_daily()           ? open_days_max
+                                                        : open_partitions_max;
+    return held_bytes() >= data_bytes_max || open_.size() >= open_max;
 }
 
 std::vector<DataFile> DataFiles::take() {
@@ -243,9 +306,11 @@ std::vector<DataFile> DataFiles::take() {
         open.file.is_mixed = mixes_ && partition.empty();
         if (open.file.is_mixed) {
             open.file.folder = "mixed";
+        } else if (!spec_) {
+            open.file.folder = std::get<std::string>(partition.front());
         } else if (is_daily()) {
             const std::int64_t* const day = std::get_if<std::int64_t>(&partition.front());
-            open.file.folder = day_key(sink_) + '=' +
+            open.file.folder = folders_.front().start +
                                (day != nullptr ? record::format_rfc3339(*day * ms_a_day).substr(0, 10) : "null");
         }
         if (open.parquet) {

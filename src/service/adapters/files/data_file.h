@@ -2,6 +2,7 @@
 #pragma once
 
 #include "adapters/files/partitions.h"
+#include "adapters/partition_folders.h"
 #include "adapters/target.h"
 #include "base/result.h"
 #include "parquet/values.h"
@@ -23,7 +24,7 @@ namespace weir::adapters {
 struct DataFile {
     Partition partition;
     bool is_mixed = false;  // its rows are of any days
-    std::string folder;     // "day=2026-01-31"; empty unless the files are by day
+    std::string folder;     // such as "day=2026-01-31"; empty for other partitions of an Iceberg table
     std::string bytes;
     std::int64_t size = 0;  // of the bytes, also once they are moved away
     std::int64_t rows = 0;
@@ -41,10 +42,12 @@ std::int64_t plain_time_ms(const parquet::Field& field, std::string_view value);
 
 class DataFiles {
   public:
-    // `fields`: those of fields_of(), as the table has them. Without `spec`, a row goes to the day of Row::time_ms.
-    // `sink` outlives this object.
+    // `fields`: those of fields_of(), as the table has them. Without `spec`, a row goes to the folder that
+    // Sink::folders names. `sink` outlives this object.
     DataFiles(const Sink& sink, std::vector<parquet::Field> fields, std::optional<PartitionSpec> spec = {});
 
+    // Call it before add() if the sink has PARTITION BY. Errors: unsupported.
+    Status check_folder_columns() const;
     // All rows or none. Errors: invalid_argument (a value does not fit its column's type). A lossless sink keeps the
     // whole event in other columns, so it writes NULL for such a value unless the column is required.
     Status add(std::span<const Row> rows);
@@ -63,6 +66,15 @@ class DataFiles {
         DataFile file;
     };
 
+    struct Folder {
+        record::FolderKind kind = record::FolderKind::day;
+        std::string start;       // "day="
+        std::size_t field = 0;   // of a column
+        std::string value = {};  // of the last row
+    };
+
+    std::optional<std::string> folder_value(const Row& row, std::size_t field);  // nothing: it is too long
+    void find_folder(const Row& row);                                            // makes it the one value of partition_
     bool is_daily() const { return !spec_ || spec_->is_daily; }
     store::Value value_of(const Row& row, std::size_t field) const;
     // The results of these two last until the next call.
@@ -79,6 +91,8 @@ class DataFiles {
     std::vector<Column> columns_;       // one for each field
     std::map<Partition, Open> open_;    // the mixed file has the empty partition
     Partition partition_;
+    std::vector<Folder> folders_;
+    std::optional<std::int64_t> last_hour_;  // of the times in folders_
     std::string scratch_;
     CountsByColumn misfits_;
     bool mixes_ = false;

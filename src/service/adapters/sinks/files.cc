@@ -1,14 +1,18 @@
-// Files of Parquet, NDJSON or whole records in folders by day: TARGET/day=2026-01-31/ID.parquet. The id names a range
-// of rows that was logged first, so a retry, or a run that wakes up late, only writes the same files again.
-// range_names.h describes the names.
+// Files of Parquet, NDJSON or whole records in folders: TARGET/day=2026-01-31/ID.parquet. The id names a range of rows
+// that was logged first, so a retry, or a run that wakes up late, only writes the same files again. range_names.h
+// describes the names, and partition_folders.h the folders.
 #include "adapters/file_store.h"
 #include "adapters/files/data_file.h"
 #include "adapters/record_lines.h"
 #include "adapters/sinks/sinks.h"
+#include "base/encodings.h"
+#include "base/wire.h"
 #include "os/clock.h"
+#include "record/fingerprint.h"
 #include "record/time.h"
 #include "record/zstd_frame.h"
 
+#include <algorithm>
 #include <map>
 #include <utility>
 
@@ -20,15 +24,27 @@ class FilesTarget final : public Target {
     explicit FilesTarget(const Sink& sink)
         : sink_(sink), store_(file_store(sink.connection, sink.on_retry)), files_(sink, fields_of(sink)) {}
 
+    Result<std::optional<Position>> begin() override {
+        TRY(files_.check_folder_columns());
+        return std::optional<Position>();
+    }
+
     Status write(const Batch& batch) override { return files_.add(batch.rows); }
     std::size_t held_bytes() const override { return files_.held_bytes(); }
     bool is_full() const override { return files_.is_full(); }
     CountsByColumn take_misfits() override { return files_.take_misfits(); }
 
     Status commit(const std::string& id, const Position& /*after*/) override {
-        const std::string name = id + extension_of(sink_.format, sink_.is_lossless);
-        for (DataFile& file : files_.take())
-            TRY(store_->put(sink_.target + '/' + file.folder + '/' + name, std::move(file.bytes)));
+        const bool has_values =
+            std::ranges::count(sink_.folders, record::FolderKind::column, &record::FolderLevel::kind) > 0;
+        for (DataFile& file : files_.take()) {
+            // A file system that ignores the case of letters has one folder for two values, so their files must differ.
+            const std::string mark =
+                has_values ? '.' + to_hex(bytes_of(le64(record::fingerprint({}, file.folder).hi))) : "";
+            TRY(store_->put(
+                concat(sink_.target, '/', file.folder, '/', id, mark, extension_of(sink_.format, sink_.is_lossless)),
+                std::move(file.bytes)));
+        }
         return {};
     }
 

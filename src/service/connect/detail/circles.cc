@@ -1,6 +1,7 @@
 #include "connect/detail/circles.h"
 
 #include "adapters/file_store.h"
+#include "adapters/partition_folders.h"
 #include "adapters/range_names.h"
 #include "base/ascii.h"
 #include "base/json.h"
@@ -53,6 +54,19 @@ Addresses brokers_of(const apply::ObjectMap& objects, const CircleEnd& end) {
     return all;
 }
 
+// Returns folders that the sink could write. Where `pattern` names the value of one, it has that value.
+std::string sample_folders(const Definition& sink, const std::string& pattern, const std::string& day) {
+    std::string path;
+    for (const adapters::FolderKey& key : adapters::folder_keys(sink.said.folders, sink.columns, sink.created_in)) {
+        const bool is_records = sink.file_format() == adapters::FileFormat::records;
+        const std::string start = concat('/', is_records ? "day" : adapters::escaped_in_folder(key.name), '=');
+        const std::size_t at = ('/' + pattern).find(start);
+        const std::string named = at == std::string::npos ? "00" : pattern.substr(at + start.size() - 1);
+        append_all(path, start, key.kind == record::FolderKind::day ? day : named.substr(0, named.find('/')));
+    }
+    return path;
+}
+
 bool reads_sink_files(const CircleEnd& source, const CircleEnd& sink, std::int64_t now_ms) {
     const std::string root = adapters::location_of(source.connection);
     const std::string folder = adapters::location_of(sink.connection) + sink.definition.said.target;
@@ -63,9 +77,10 @@ bool reads_sink_files(const CircleEnd& source, const CircleEnd& sink, std::int64
     // RECORDS goes by the day of arrival, and the other formats by the event time.
     if (const auto days = day_range_in(pattern); days && (format != adapters::FileFormat::records || day <= days->last))
         day = days->last;
-    const std::string file = concat(format == adapters::FileFormat::iceberg ? "/data" : "", "/day=", day, '/',
-                                    adapters::RangeName{sink.definition.origin(), sink.definition.epoch, 0, 1}.id(),
-                                    adapters::extension_of(format, sink.definition.said.is_lossless));
+    const std::string file =
+        concat(format == adapters::FileFormat::iceberg ? "/data" : "", sample_folders(sink.definition, pattern, day),
+               '/', adapters::RangeName{sink.definition.origin(), sink.definition.epoch, 0, 1}.id(),
+               adapters::extension_of(format, sink.definition.said.is_lossless));
     return matches_pattern(pattern, (folder + file).substr(root.size()));
 }
 

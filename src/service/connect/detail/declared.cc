@@ -19,13 +19,15 @@
 namespace weir::connect {
 namespace {
 
-// Gives a sink's KEY and requests the names that its stream's columns have now.
+// Gives a sink's KEY, folders and requests the names that its stream's columns have now.
 void rename_sink_columns(const catalog::CatalogSnapshot& present, Definition& sink) {
     const record::StreamPtr stream = present.stream(sink.said.relation);
     if (stream == nullptr || stream->id.packed() != sink.relation_id) return;
     std::vector<std::string*> names = request_columns(sink.said.call);
     for (std::string& name : sink.said.key)
         names.push_back(&name);
+    for (record::FolderLevel& level : sink.said.folders)
+        if (level.kind == record::FolderKind::column) names.push_back(&level.column);
     for (std::string* name : names) {
         const auto first = static_cast<std::size_t>(std::ranges::find(sink.columns, *name) - sink.columns.begin());
         const int now = first < sink.numbers.size() ? stream->schema.numbered(sink.numbers[first]) : -1;
@@ -102,6 +104,9 @@ std::string comparable_statement(sql::ChangeConnector said) {
     said.relation = lower_ascii(said.relation);
     for (std::string& name : said.key)
         name = lower_ascii(name);
+    for (record::FolderLevel& level : said.folders)
+        level.column = lower_ascii(level.column);
+    if (said.folders.size() == 1 && said.folders[0].kind == record::FolderKind::day) said.folders.clear();
     said.call.stream = lower_ascii(said.call.stream);
     for (std::string* name : request_columns(said.call))
         *name = lower_ascii(*name);

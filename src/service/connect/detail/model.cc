@@ -1,5 +1,7 @@
 #include "connect/detail/model.h"
 
+#include "adapters/partition_folders.h"
+#include "base/ascii.h"
 #include "base/encodings.h"
 #include "base/ids.h"
 #include "base/json.h"
@@ -195,6 +197,22 @@ std::string request_columns_text(std::string_view clause, const sql::CallClauses
     return text.empty() ? text : text + ')';
 }
 
+std::string folder_levels_text(const std::vector<record::FolderLevel>& levels) {
+    std::string text;
+    for (const record::FolderLevel& level : levels) {
+        const bool looks_like_time = same_text(level.column, "day") || same_text(level.column, "hour");
+        text += text.empty() ? " PARTITION BY (" : ", ";
+        text += level.kind != record::FolderKind::column ? upper_ascii(enum_name(level.kind))
+                : looks_like_time                        ? in_sql_quotes(level.column, '"')
+                                                         : sql::quoted_if_needed(level.column);
+    }
+    return text.empty() ? text : text + ')';
+}
+
+void members_of_folder_level(auto& f, const auto& visit) {
+    visit("kind", f.kind), visit("column", f.column);
+}
+
 // Leaves the defaults out.
 std::string call_clauses_text(const sql::CallClauses& call) {
     sql::CallClauses unsaid;
@@ -263,6 +281,7 @@ std::string Definition::statement() const {
     if (!said.format.empty()) text += " FORMAT " + said.format;
     if (!said.encoding.empty()) text += " ENCODING " + sql::quote_string(said.encoding);
     if (!said.each.empty()) text += " EACH " + sql::quote_string(said.each);
+    text += folder_levels_text(said.folders);
     if (said.is_lossless) text += " LOSSLESS";
     if (said.held_bytes_max > 0) text += " MAX HELD " + sql::format_size(said.held_bytes_max);
     if (said.follows) text += " FOLLOW";
@@ -297,7 +316,10 @@ adapters::FileFormat Definition::file_format() const {
 }
 
 adapters::Traits Definition::traits(connection::Kind kind) const {
-    return adapters::traits_of(kind, file_format(), replaces_files);
+    adapters::Traits all = adapters::traits_of(kind, file_format(), replaces_files);
+    // Each row of a batch can open a folder, and the limit is checked only between batches.
+    if (!said.folders.empty()) all.rows_max = adapters::open_folders_max;
+    return all;
 }
 
 Status Definition::check_whole_results(connection::Kind kind) const {
@@ -320,6 +342,8 @@ std::string encode_definition(const Definition& definition) {
     if (definition.said.copies_replaced.value_or(false)) json["copies_replaced"] = true;
     if (!definition.said.copies_migrated.value_or(true)) json["copies_once"] = true;
     if (definition.said.writes_in_parts) json["in_parts"] = true;
+    for (const record::FolderLevel& level : definition.said.folders)
+        members_of_folder_level(level, PutMember{json["folders"].emplace_back()});
     if (!definition.said.encoding.empty() || !definition.said.each.empty())
         members_of_text_files(definition.said, PutMember{json});
     if (definition.has_session()) json["client_id"] = definition.client_id;
@@ -342,6 +366,8 @@ Definition decode_definition(std::string_view text) {
     if (json.contains("copies_replaced")) definition.said.copies_replaced = true;
     if (json.contains("copies_once")) definition.said.copies_migrated = false;
     definition.said.writes_in_parts = json.contains("in_parts");
+    for (const Json& level : list_member(json, "folders"))
+        members_of_folder_level(definition.said.folders.emplace_back(), GetMember{level});
     GetMember{json}("client_id", definition.client_id);
     definition.mirrors_mysql = json.contains("mirrors_mysql");
     return definition;

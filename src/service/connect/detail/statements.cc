@@ -8,6 +8,7 @@
 #include "connect/detail/calls.h"
 #include "connect/detail/circles.h"
 #include "connect/detail/dead_letter.h"
+#include "connect/detail/folder_levels.h"
 #include "connect/detail/left_out.h"
 #include "connect/detail/lossless.h"
 #include "connect/detail/mirrors.h"
@@ -322,7 +323,10 @@ Status bind_relation(const Parts& parts, const AskWorker& ask, Kind kind, Defini
         return catalog::no_stream(*present, said.relation);
     }
     // The KEY of a sink that goes on with its stream has the names that the columns had at first.
-    if (definition.relation_id != relation_before) TRY(bind_sink_clauses(kind, columns, definition));
+    if (definition.relation_id != relation_before) {
+        TRY(bind_sink_clauses(kind, columns, definition));
+        TRY(bind_folder_levels(*present, kind, columns, definition));
+    }
     if (definition.columns.empty()) {
         definition.columns = std::move(columns);
         definition.numbers = std::move(numbers);

@@ -126,6 +126,7 @@ class SinkRun {
         sink_.relation_name = definition.said.relation;
         sink_.revision = definition.revision;
         sink_.is_lossless = definition.said.is_lossless;
+        sink_.folders = definition.said.folders;
         *sink_.known_columns = saved_columns_ = TRY(job_.load(known_columns_part));
         target_ = adapters::make_target(sink_);
         const Result<std::optional<Position>> begun = target_->begin();
