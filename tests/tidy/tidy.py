@@ -235,7 +235,6 @@ TOKENIZERS = {
     "language/sql/definition_text.cc": "lays out stored definitions",
     "service/statement/warnings/name_doubts.cc": "parses a change for the binder, because a statement keeps no tree",
     "service/statement/reading/plain_views.cc": "puts views in front of a query that may not parse",
-    "protocol/http/routes/dashboards_route.cc": "numbers the variables of a query that may not parse",
     "language/pgsql/detail/mistakes.cc": "explains statements that have failed",
     "app/cli/shell/sql_completion.cc": "completes half a statement",
     "language/sql/stream_scope.cc": "filters recorded statements, which may be cut off",

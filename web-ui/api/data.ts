@@ -12,6 +12,7 @@ const stream = segment("stream", "The stream's name.", "orders");
 const withBindings = query("bindings", "Adds the bindings, for a client that runs the SQL itself.", flag());
 const savedQuery = segment("query", "The saved query's name.", "revenue");
 const dashboard = segment("dashboard", "The dashboard's name.", "shop");
+const tileRange = query("range", "A duration that ends now, instead of the dashboard's.", text(), "7d");
 const group = segment("group", "The group's name.", "billing");
 const shard = query("shard", "The shard whose objects are meant.", count(0, 65535, 0));
 const objectKind = choice(["stream", "table", "view", "plain view", "sink", "source", "alert", "query", "dashboard"]);
@@ -385,11 +386,11 @@ export const dataPaths: Paths = {
     post: saved({
       id: "shareDashboard",
       summary: "Create or replace a dashboard's link",
-      about: "A link shows the rows of all customers, so a request that names a customer is refused.",
+      about: "A link shows the rows of all customers, so a request that names a customer is refused. The link keeps range, the values of variables as v.NAME, and two times as v.from and v.to.",
       role: "admin",
-      parameters: [dashboard],
+      parameters: [dashboard, tileRange],
       responses: ok(object({ name: text(), link: text("The link's secret."), applied_index: appliedIndex, "warnings?": list(text()) })),
-      fails: [404, 409, 504],
+      fails: [404, 409, 413, 504],
     }),
     delete: saved({ id: "unshareDashboard", summary: "Revoke a dashboard's link", role: "admin", parameters: [dashboard], responses: ok(ref("Changed")), fails: [404, 504] }),
   },
@@ -407,12 +408,13 @@ export const dataPaths: Paths = {
     get: saved({
       id: "openEmbeddedDashboard",
       summary: "Open a dashboard with a token",
-      about: "It takes only a token, and shows no SQL. The values of variables follow as v.NAME, and the range as v.from and v.to.",
+      about: "It takes only a token, and shows no SQL. The values of variables follow as v.NAME, and two times as v.from and v.to.",
       role: "reader",
       parameters: [
         dashboard,
         query("tile", "Returns this tile's result instead.", count(0)),
         query("choices", "Returns the choices of this variable instead."),
+        tileRange,
         query("time_zone", "The viewer's zone, for a dashboard that follows it."),
         ifNoneMatch,
       ],

@@ -26,7 +26,7 @@ const dashboard = {
   tiles: list(ref("Tile"), undefined, { maxItems: 24 }),
   "range?": text("A duration such as 1h.", { examples: ["1h"] }),
   "time_zone?": text("A zone's name, or viewer. The default is UTC.", { examples: ["Europe/Berlin"] }),
-  "variables?": list(closed({ name: text(undefined, { pattern: "^[a-z0-9_]+$" }), "default?": label, "sql?": label, "multiple?": flag("The viewer can choose several values.") }), undefined, { maxItems: 8 }),
+  "variables?": list(closed({ name: text(undefined, { pattern: "^[a-z0-9_\\u0080-\\uffff]+$" }), "default?": label, "sql?": label, "multiple?": flag("The viewer can choose several values.") }), undefined, { maxItems: 8 }),
 };
 const group = {
   name: text(),
@@ -120,6 +120,9 @@ export const schemas: Record<string, Part> = {
   SqlRequest: closed({
     query: text(undefined, { examples: ["SELECT count(*) FROM orders"] }),
     "params?": list({ type: ["string", "number", "boolean", "null"] }, "Values for ?1, ?2 and so on.", { maxItems: 1000 }),
+    "parameters?": list(closed({ name: text(), "type?": text("As in a saved query, such as INTEGER or TEXT[]. The default is TEXT."), value: {} }), "Values for the :names of a query, instead of params.", { maxItems: 32 }),
+    "range?": text("A duration that ends now. It gives :from and :to.", { examples: ["1h"] }),
+    "tile?": flag("Runs the query as a dashboard does: automatic buckets fit the range, and a rate over time ends at its last sample."),
     "min_index?": text("Waits until the server has applied this applied_index."),
     "timeout_ms?": count(1, undefined, 10_000),
     "max_rows?": count(1, undefined, 10_000),
@@ -302,7 +305,7 @@ export const schemas: Record<string, Part> = {
   Tile: closed({ title: label, sql: savedQuery.sql, "width?": count(1, 6), "height?": count(1, 4), "display?": ref("Display"), "form?": { ...anyObject("The choices that the page made it from."), additionalProperties: text() } }),
   DashboardDefinition: closed(dashboard),
   ListedDashboard: object({ name: text(), ...dashboard, ...stamps }),
-  Dashboard: object({ name: text(), ...dashboard, ...stamps, ...bindings, shared: flag("Whether it has a link."), "per_customer?": list(text(), "The per-customer relations that its tiles read. A link shows all their rows."), views: list(list(text()), "The views that each tile reads.") }),
+  Dashboard: object({ name: text(), ...dashboard, ...stamps, ...bindings, shared: flag("Whether it has a link."), "chosen?": text("The parameters with which this link was made, as in a URL."), "per_customer?": list(text(), "The per-customer relations that its tiles read. A link shows all their rows."), views: list(list(text()), "The views that each tile reads.") }),
   Group: object(group),
   GroupDetails: object({
     ...group,

@@ -55,6 +55,7 @@ Status check_object(const CatalogKind& kind, std::string_view name, const Object
             TRY(require_format(in_force, kind.members[i].since,
                                concat("a ", kind.noun, " with ", kind.members[i].name)));
     }
+    if (kind.name == "dashboard") TRY(require_format_of_variables(body, in_force));
     return {};
 }
 

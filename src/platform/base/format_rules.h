@@ -13,6 +13,8 @@ constexpr Format sink_folders = Format::v11;              // a sink's PARTITION 
 constexpr Format source_encoding_and_each = Format::v11;  // these two clauses of a source of files
 
 // Format 11: dashboards and alerts.
+constexpr Format link_with_choices = Format::v11;       // an older node would show the defaults, and so other rows
+constexpr Format variables_beyond_ascii = Format::v11;  // in their names
 
 // Formats up to 10. Only a replay, or something that was stored then, can meet their absence.
 

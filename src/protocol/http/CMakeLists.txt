@@ -5,7 +5,7 @@ room(http LEVEL 12
           live/ws_frame.cc live/ws_handshake.cc routes/events_route.cc live/filter_thread.cc routes/groups_route.cc routes/history_route.cc live/live_server.cc live/live_request.cc
           foreign/elastic.cc foreign/influx.cc foreign/otlp.cc foreign/push.cc foreign/request.cc
           passing/guest.cc passing/pass.cc registry/registry_route.cc routes/iceberg_route.cc routes/keys_route.cc routes/login_route.cc
-          serving/description.cc serving/embedded_route.cc serving/endpoint.cc serving/rows_route.cc serving/shared_runs.cc serving/token_check.cc serving/tokens_route.cc
+          serving/description.cc serving/embedded_route.cc serving/endpoint.cc serving/rows_route.cc serving/shared_runs.cc serving/tiles.cc serving/token_check.cc serving/tokens_route.cc
           live/live_text.cc live/web_socket.cc live/stream_feed.cc live/tails.cc live/tails_serve.cc live/view_feed.cc
           routes/connections_route.cc routes/search_route.cc
   DECODERS cloud_event.cc ingest_plan.cc json_object.cc live/live_request.cc media_type.cc parser.cc routes.cc sql_request.cc live/ws_frame.cc

@@ -67,7 +67,7 @@ Result<Answer> ShortSql::read(const Call& call) {
     if (!parsed) return for_a_worker();
     SqlRequest& request = parsed.value();
     if (request.format == ResultFormat::parquet || !request.time_zone.empty() || !request.binding.empty() ||
-        !request.customers.empty())
+        !request.customers.empty() || request.named)
         return for_a_worker();
     // A key that asks for more than it may is refused where other statements are.
     const bool asks_for_more =

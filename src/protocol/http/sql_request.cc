@@ -67,6 +67,27 @@ Result<std::string> zone_named(const std::string& name) {
     return lower_ascii(name) == "utc" ? "" : name;
 }
 
+// Names and types are those of a saved query's parameters. Values are checked when they are bound.
+Result<std::vector<apply::DeclaredParameter>> named_parameters(const Json& list) {
+    const auto is_parameter = [](const Json& one) {
+        return one.is_object() && one.contains("value") && one.size() == (one.contains("type") ? 3U : 2U);
+    };
+    if (!list.is_array() || !std::ranges::all_of(list, is_parameter))
+        return bad_input("parameters must be an array of objects with name, value and optionally type");
+    Json declarations = list;
+    for (Json& one : declarations)
+        one.erase("value");
+    std::vector<apply::DeclaredParameter> named = TRY(apply::declared_parameters(json_text(declarations)));
+    for (std::size_t i = 0; i < named.size(); ++i) {
+        const Json& value = list[i]["value"];
+        if (value.is_number_float() && named[i].type == apply::ParameterType::decimal)
+            return bad_input("write the value of a DECIMAL as a string, because a JSON number may lose digits");
+        named[i].has_default = true;
+        if (!value.is_null()) named[i].default_text = value.is_string() ? value.get<std::string>() : json_text(value);
+    }
+    return named;
+}
+
 Status read_json(std::string_view body, SqlRequest& out) {
     const Json json = TRY(
         read_json_object(body,
@@ -82,6 +103,14 @@ Status read_json(std::string_view body, SqlRequest& out) {
             for (const Json& p : value)
                 out.parameters.push_back(TRY(parameter_of(p)));
             keep_digits(body, out.parameters);
+        } else if (name == "parameters") {
+            out.named = TRY(named_parameters(value));
+        } else if (name == "range") {
+            if (!value.is_string()) return bad_input("range must be a string: \"1h\"");
+            out.range = value.get<std::string>();
+        } else if (name == "tile") {
+            if (!value.is_boolean()) return bad_input("tile is true or false");
+            out.is_tile = value.get<bool>();
         } else if (name == "min_index") {
             if (!value.is_string()) return bad_input("min_index must be a string: \"0:17\"");
             out.min_index = TRY(parse_min_index(value.get_ref<const std::string&>()));
@@ -103,11 +132,14 @@ Status read_json(std::string_view body, SqlRequest& out) {
             out.binding = value.get<std::string>();
         } else {
             return bad_input("unknown member " + name.substr(0, 100) +
-                             "; known are query, params, min_index, timeout_ms, max_rows, require_current, careful, "
-                             "time_zone, binding");
+                             "; known are query, params, parameters, range, tile, min_index, timeout_ms, max_rows, "
+                             "require_current, careful, time_zone, binding");
         }
     }
     if (!json.contains("query")) return bad_input("member query is missing");
+    if (!out.named && (out.is_tile || !out.range.empty())) out.named.emplace();
+    if (out.named && json.contains("params"))
+        return bad_input("params cannot be combined with parameters, range or tile; write each parameter as :name");
     return {};
 }
 

@@ -69,3 +69,53 @@ def test_dashboards_keep_a_range_and_variables_and_a_link_gets_only_their_defaul
         assert ask(server, "GET", tile)[1]["rows"] == [[2 * 86_400_000, "C'ôte", 1, ":country"]]
         assert ask(server, "GET", tile + "&country=DE")[0] == 400
         assert ":nope is no variable" in ask(server, "GET", tile.replace("tile=0", "tile=1"))[1]["detail"]
+
+
+def test_a_link_keeps_the_choices_that_it_was_made_with():
+    sql = "SELECT :to - :from, :country, count(*) FROM (VALUES ('a'), ('b'), ('c')) WHERE column1 IN (:größe)"
+    variables = [{"name": "country", "default": "DE"}, {"name": "größe", "multiple": True}]
+    board = {"title": "Shop", "variables": variables, "tiles": [{"title": "All", "sql": sql}]}
+    size = "v.gr%C3%B6%C3%9Fe"
+    with Server() as server:
+        shop = "/v1/dashboards/shop"
+        assert ask(server, "PUT", shop, board)[0] == 200
+        for wrong, status in (("range=soon", 400), ("v.nope=1", 400), ("country=DE", 400), ("v.from=x", 400),
+                              ("v.country=a&v.country=b", 400), ("v.country=" + "x" * 3000, 413)):
+            assert ask(server, "POST", f"{shop}/link?{wrong}")[0] == status, wrong
+        for choices, row in ((f"v.from=2026-03-01&v.to=2026-03-02&{size}=a", [86_400_000, "DE", 1]),
+                             (f"range=7d&v.country=&{size}=a&{size}=b", [7 * 86_400_000, None, 2])):
+            link = ask(server, "POST", f"{shop}/link?{choices}")[1]["link"]
+            assert ask(server, "GET", f"{shop}/shared?link={link}")[1]["chosen"] == choices
+            assert ask(server, "GET", f"{shop}/shared?link={link}&tile=0")[1]["rows"] == [row]
+        secret = link.split(".")[0]
+        for other in (secret, f"{secret}.{b'range=30d'.hex()}"):
+            assert ask(server, "GET", f"{shop}/shared?link={other}&tile=0")[0] == 404
+        assert ask(server, "PUT", shop, BOARD)[0] == 200
+        status, answer = ask(server, "GET", f"{shop}/shared?link={link}&tile=0")
+        assert status == 404 and "a filter that the dashboard no longer has" in answer["detail"]
+
+
+def test_sql_takes_named_parameters_and_a_range():
+    def run(query, **members):
+        status, answer = ask(server, "POST", "/v1/sql", {"query": query, **members})
+        return answer["rows"] if status == 200 else answer["detail"]
+
+    def typed(kind, value):
+        return [{"name": "a", "type": kind, "value": value}]
+
+    with Server() as server:
+        assert run("SELECT :a + 1, :a", parameters=typed("INTEGER", "41")) == [[42, 41]]
+        assert run("SELECT 2 IN (:a), 3 IN (:a)", parameters=typed("INTEGER[]", [1, "2"])) == [[1, 0]]
+        assert run("SELECT :a IS NULL", parameters=[{"name": "a", "value": None}]) == [[1]]
+        assert run("SELECT :to - :from", range="2d") == [[2 * 86_400_000]]
+        for members, words in (({"parameters": typed("INTEGER", "x")}, "parameter a must be an integer"),
+                               ({"parameters": typed("DECIMAL", 0.1)}, "as a string"),
+                               ({"parameters": typed("WORD", "x")}, "the type of a parameter is"),
+                               ({"parameters": []}, "parameter a is missing"),
+                               ({"parameters": [{"name": "a"}]}, "an array of objects with name, value"),
+                               ({"parameters": {"a": 1}}, "an array of objects with name, value"),
+                               ({"parameters": [], "params": []}, "cannot be combined"),
+                               ({"range": "soon"}, "range must be a duration"),
+                               ({"tile": True}, ":a is no variable")):
+            assert words in run("SELECT :a", **members), members
+        assert "only a query" in run("DROP STREAM s", tile=True)

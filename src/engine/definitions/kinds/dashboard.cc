@@ -1,5 +1,6 @@
 // Dashboards, and the links that open one without a key. A link is an object of its own with its dashboard's name, so
 // saving a dashboard cannot bring back a revoked link.
+#include "base/format_rules.h"
 #include "base/json.h"
 #include "base/limits.h"
 #include "base/utf8.h"
@@ -100,6 +101,10 @@ Status check_tile(const Json& tile) {
     return {};
 }
 
+bool is_beyond_ascii(char c) {
+    return static_cast<unsigned char>(c) >= 0x80;
+}
+
 Status check_variable(const Json& variable, std::set<std::string>& names) {
     TRY(demand_that(variable.is_object() && variable.contains("name"), "a variable needs a name"));
     for (const auto& item : variable.items()) {
@@ -116,8 +121,10 @@ Status check_variable(const Json& variable, std::set<std::string>& names) {
             return make_error(Errc::invalid_argument, "its sql may only read: ", reads.error().detail);
     }
     const std::string name = variable.value("name", "");
-    TRY(demand_that(name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_") == std::string::npos,
-                    "its name can only have small letters, digits and _"));
+    const auto is_allowed = [](char c) {
+        return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_' || is_beyond_ascii(c);
+    };
+    TRY(demand_that(std::ranges::all_of(name, is_allowed), "its name can only have small letters, digits and _"));
     return demand_that(names.insert(name).second, "the name " + name + " is taken; choose another one");
 }
 
@@ -172,6 +179,13 @@ std::vector<DeclaredParameter> declared_variables(std::string_view json) {
         all.push_back(std::move(one));
     }
     return all;
+}
+
+Status require_format_of_variables(const ObjectBody& body, Format in_force) {
+    for (const DeclaredParameter& variable : declared_variables(body[DashboardMember::variables]))
+        if (std::ranges::any_of(variable.name, is_beyond_ascii))
+            return require_format(in_force, since::variables_beyond_ascii, "a variable whose name is not ASCII");
+    return {};
 }
 
 CatalogKinds dashboard_kinds() {

@@ -26,6 +26,8 @@ CatalogKinds customer_access_kinds();
 
 // How a saved query or a tile is shown: a JSON object. Errors: invalid_argument.
 Status check_display(const std::string& text);
+// Of a valid dashboard. Errors: as require_format().
+Status require_format_of_variables(const ObjectBody& body, Format in_force);
 
 // Takes the body of a saved query. Errors: invalid_argument.
 Status check_query_parameters(const ObjectBody& body);

@@ -3,6 +3,7 @@
 
 #include "base/limits.h"
 #include "base/result.h"
+#include "definitions/saved_query.h"
 #include "http/detail/call.h"
 #include "http/detail/read_wait.h"
 #include "http/detail/result_writer.h"
@@ -28,6 +29,10 @@ struct SqlRequest {
     std::string time_zone;               // empty: UTC
     std::string binding;                 // as in a statement::Request
     std::vector<std::string> customers;  // preview the rows that these customers get; empty: no preview
+    // The statement names its parameters, as in :country. Each has its value as its default.
+    std::optional<std::vector<apply::DeclaredParameter>> named;
+    std::string range;     // such as "1h": it gives :from and :to
+    bool is_tile = false;  // see serving/tiles.h
 };
 
 // Returns a key's scope as it is, or narrowed to `customers` if there are any. Errors: invalid_argument.
@@ -39,5 +44,9 @@ inline Result<sql::StreamScope> scope_for(const sql::StreamScope& of_key, const 
 // body). Errors: invalid_argument (unknown members and parameters too), too_large (the statement), unsupported (the
 // content type).
 Result<SqlRequest> read_sql_request(std::string_view content_type, std::string_view body, const Parameters& url);
+
+// Runs `asked`, with the text and the values of `bound` if that is not null. Blocks.
+Result<Answer> answer_sql(const RouteContext& context, const Call& call, SqlRequest asked, const BoundQuery* bound,
+                          Reply& reply);
 
 }  // namespace weir::http

@@ -1,8 +1,12 @@
 // What /v1/dashboards has beyond other catalog objects (objects_route.cc): the views that tiles read, and the links
 // that open a dashboard without a key.
+//
+// A link is a secret. If it was made with a range or with values of variables, a dot and those parameters follow, in
+// hex. The stored hash covers both parts, so a holder cannot choose other values.
+#include "base/encodings.h"
+#include "base/format_rules.h"
 #include "base/json.h"
 #include "base/text.h"
-#include "binder/tokens.h"
 #include "cluster/shard_calls.h"
 #include "definitions/archive_objects.h"
 #include "definitions/saved_query.h"
@@ -10,8 +14,9 @@
 #include "http/detail/call.h"
 #include "http/detail/read_wait.h"
 #include "http/detail/result_writer.h"
+#include "http/detail/sql_request.h"
+#include "http/serving/tiles.h"
 #include "os/digest.h"
-#include "query/query_log.h"
 #include "record/time.h"
 #include "statement/customers.h"
 #include "statement/visible.h"
@@ -138,40 +143,25 @@ Answer dashboard_changed(const RouteContext& context, const Call& call, const ca
     return dashboard_answer(out);
 }
 
-// The body for /v1/sql that runs a tile. A link has the stored range and defaults: other values could show other rows.
-Result<std::string> tile_request(const StoredDashboard& stored, const std::string& tile_sql, std::int64_t now_ms,
-                                 std::string_view viewer_zone) {
-    constexpr std::int64_t usual_range_ms = 3'600'000;
-    Json values = Json::object();
-    values[":from"] =
-        record::format_rfc3339(now_ms - record::parse_duration_ms(stored.range()).value_or(usual_range_ms));
-    values[":to"] = record::format_rfc3339(now_ms);
-    const auto variables = apply::declared_variables(stored.object->body[apply::DashboardMember::variables]);
-    for (const apply::DeclaredParameter& variable : variables)
-        values[":" + variable.name] = variable.default_text ? Json(*variable.default_text) : Json();
-    const std::string text = TRY(apply::with_lists_read(tile_sql, variables));
-    std::string query = concat(query::QueryLog::page_mark, ' ');
-    Json params = Json::array();
-    std::size_t copied = 0;
-    for (const sql::Token& token : TRY(sql::tokenize(text))) {
-        if (token.kind != sql::TokenKind::parameter) continue;
-        const auto value = values.find(std::string(token.text));
-        if (value == values.end())
-            return make_error(Errc::invalid_argument, token.text,
-                              " is no variable of this dashboard; add it under Settings");
-        params.push_back(*value);
-        const bool is_time = token.text == ":from" || token.text == ":to";  // it is bound as text
-        query += concat(text.substr(copied, token.end() - token.text.size() - copied), is_time ? " CAST(?" : "?",
-                        params.size(), is_time ? " AS TIMESTAMP)" : "");
-        copied = token.end();
-    }
-    Json request = Json::object();
-    request["query"] = query + text.substr(copied);
-    request["binding"] = stored.texts().binding_of(tile_sql);
-    request["params"] = std::move(params);
-    const std::string zone(stored.time_zone() == apply::zone_of_viewer ? viewer_zone : stored.time_zone());
-    if (!zone.empty()) request["time_zone"] = zone;
-    return json_text(request);
+constexpr std::size_t link_choices_bytes_max = 2'048;
+
+// Returns the part of a link after its secret, for the URL's parameters.
+Result<std::string> link_suffix(const RouteContext& context, const Call& call, const Parameters& parameters,
+                                const StoredDashboard& stored) {
+    if (parameters.empty()) return std::string();
+    TRY(require_format(stored.snapshot->format, since::link_with_choices, "a link with a range or variables"));
+    if (call.query.size() > link_choices_bytes_max)
+        return make_error(Errc::too_large, "the values of a link are limited to ", link_choices_bytes_max,
+                          " bytes; choose fewer of them");
+    const TileChoices choices = TRY(read_choices(*stored.object, parameters, nullptr, context.parts.clock.wall_ms()));
+    TRY(bind_values({.sql = "", .parameters = choices.declared}, choices.values, nullptr));
+    return '.' + to_hex(call.query);
+}
+
+// Returns the parameters with which a link was made, as in a URL.
+std::string chosen_in_link(std::string_view link) {
+    const std::size_t dot = link.find('.');
+    return dot == link.npos ? "" : from_hex(link.substr(dot + 1)).value_or("");
 }
 
 }  // namespace
@@ -197,7 +187,7 @@ Result<Answer> handle_share_dashboard(const RouteContext& context, const Call& c
     TRY(check_names_no_customer(parameters));
     const StoredDashboard stored = TRY(called_dashboard(context, call));
     TRY(statement::check_disk_space(context.statements));
-    const std::string secret = os::random_secret();
+    const std::string secret = os::random_secret() + TRY(link_suffix(context, call, parameters, stored));
     const apply::ObjectBody body{os::hex_of(os::Sha256().of(secret))};
     const catalog::Changed changed = TRY(context.parts.catalog.put_object(kind_of_links(), call.parameter, body));
     Json out = Json::object({{"link", secret}});
@@ -220,7 +210,8 @@ Result<Answer> handle_shared_dashboard(const RouteContext& context, const Call& 
     TRY(check_names_no_customer(parameters));
     TRY(check_known(parameters, {"link", "tile", "time_zone"}));
     TRY(statement::check_ready(context.statements));
-    const os::Digest presented = os::Sha256().of(parameter(parameters, "link").value_or(""));
+    const std::string link(parameter(parameters, "link").value_or(""));
+    const os::Digest presented = os::Sha256().of(link);
     const auto stored = find_dashboard(context.parts.catalog.snapshot(), call.parameter);
     const auto known = stored && stored.value().link != nullptr ? os::parse_digest(stored.value().link->body[0])
                                                                 : std::optional<os::Digest>();
@@ -228,18 +219,30 @@ Result<Answer> handle_shared_dashboard(const RouteContext& context, const Call& 
     if (!known || !os::same_digest(*known, presented) || apply::is_held(*stored.value().snapshot->objects))
         return Error{Errc::not_found, "this link opens no dashboard; it may have been revoked or replaced"};
     const auto number = parameter(parameters, "tile");
-    if (!number) return dashboard_answer(whole_dashboard(context, call.parameter, stored.value()));
+    const apply::CatalogObject& dashboard = *stored.value().object;
+    const std::string chosen = chosen_in_link(link);
+    const auto choices = read_choices(dashboard, TRY(parse_query(chosen)), nullptr, context.parts.clock.wall_ms());
+    // Without its filter, the link would show more than it was made for.
+    if (!choices)
+        return Error{Errc::not_found, "this link has a filter that the dashboard no longer has; ask for a new link"};
+    if (!number) {
+        Json out = whole_dashboard(context, call.parameter, stored.value());
+        if (!chosen.empty()) out["chosen"] = chosen;
+        return dashboard_answer(out);
+    }
     const Json tiles = stored.value().tiles();
     const auto tile = parse_unsigned(*number, INT32_MAX);
     if (!tile || static_cast<std::size_t>(*tile) >= tiles.size())
         return bad_input(concat("tile must be a number below ", tiles.size()));
     const std::string text = tiles[static_cast<std::size_t>(*tile)].value("sql", "");
-    Call asked = call;
-    asked.caller = {.peer = call.caller.peer, .name = "link:" + call.parameter, .only_reads = true};
-    asked.content_type = "application/json";
-    asked.body = TRY(tile_request(stored.value(), text, context.parts.clock.wall_ms(),
-                                  parameter(parameters, "time_zone").value_or("")));
-    return handle_sql(context, asked, {}, reply);
+    const BoundQuery bound = TRY(
+        bind_stored_tile(dashboard, text, choices.value(), nullptr, parameter(parameters, "time_zone").value_or("")));
+    Call of_link = call;
+    of_link.caller = {.peer = call.caller.peer, .name = "link:" + call.parameter, .only_reads = true};
+    SqlRequest asked;
+    asked.time_zone = bound.time_zone;
+    asked.binding = bound.endpoint->binding;
+    return answer_sql(context, of_link, std::move(asked), &bound, reply);
 }
 
 }  // namespace weir::http

@@ -9,9 +9,12 @@
 #include "http/detail/read_wait.h"
 #include "http/detail/result_writer.h"
 #include "http/detail/sql_request.h"
+#include "http/serving/tiles.h"
+#include "query/query_log.h"
 #include "sql/statement.h"
 #include "statement/execute.h"
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -157,6 +160,27 @@ Problem statement_problem(const statement::Outcome& outcome, const std::string& 
     return sql_problem_of(error, text);
 }
 
+Result<BoundQuery> bind_named(const SqlRequest& asked, std::int64_t now_ms) {
+    if (const auto parsed = sql::parse(asked.statement); parsed && !sql::is_read(parsed.value()))
+        return bad_input("only a query takes parameters, range or tile; write ?1 and send params instead");
+    TileChoices choices{*asked.named, {}, now_ms};
+    if (!asked.range.empty())
+        for (apply::DeclaredParameter& end : TRY(range_parameters(asked.range, now_ms)))
+            choices.declared.push_back(std::move(end));
+    if (asked.is_tile) return bind_tile(asked.statement, choices, nullptr, asked.binding);
+    BoundQuery bound{std::make_shared<const Endpoint>(TRY(Endpoint::of(asked.statement, choices.declared)))};
+    bound.values = TRY(bind_values(*bound.endpoint, {}, nullptr));
+    return bound;
+}
+
+// Returns the place in `sent` of a place in the text that has run, or -1 if the two differ before it and after it.
+std::int64_t position_as_sent(std::int64_t position, std::string_view ran, std::string_view sent) {
+    if (position < 0 || position > std::ssize(ran)) return -1;
+    const auto at = static_cast<std::size_t>(position);
+    if (sent.starts_with(ran.substr(0, at))) return position;
+    return sent.ends_with(ran.substr(at)) ? position + std::ssize(sent) - std::ssize(ran) : -1;
+}
+
 }  // namespace
 
 void classify_sql(Call& call, const Parameters& parameters) {
@@ -191,12 +215,20 @@ Result<Answer> handle_sql(const RouteContext& context, const Call& call, const P
         // Rows are streamed, and a response to HEAD must have none.
         if (call.method == "HEAD") return Answer{.content_type = content_type_of(asked.format)};
     }
+    if (!asked.named) return answer_sql(context, call, std::move(asked), nullptr, reply);
+    const BoundQuery bound = TRY(bind_named(asked, context.parts.clock.wall_ms()));
+    return answer_sql(context, call, std::move(asked), &bound, reply);
+}
+
+Result<Answer> answer_sql(const RouteContext& context, const Call& call, SqlRequest asked, const BoundQuery* bound,
+                          Reply& reply) {
     AnswerSink sink(context, asked.format, reply);
+    const bool is_tile = bound != nullptr && bound->is_tile;
     const bool is_shared_tile = call.route->handler != handle_sql;
     // A definition ignores the sender's time zone, so that it means the same for every sender.
     if (!asked.time_zone.empty() && is_definition(asked.statement)) asked.time_zone.clear();
-    const statement::Request request{
-        .text = std::move(asked.statement),
+    statement::Request request{
+        .text = asked.statement,
         .parameters = std::move(asked.parameters),
         .min_index = std::move(asked.min_index),
         .timeout_ms = asked.timeout_ms,
@@ -207,8 +239,8 @@ Result<Answer> handle_sql(const RouteContext& context, const Call& call, const P
         .committed = call.committed,
         .on_read = [&sink](const statement::Freshness& freshness,
                            std::int64_t until_us) { sink.begin_read(freshness, until_us); },
-        // A shared dashboard's link is checked only here.
-        .may_pass = !is_shared_tile,
+        // A shared dashboard's link is checked only here, and a tile can take several queries.
+        .may_pass = !is_tile,
         .was_passed = call.was_passed,
         .time_zone = asked.time_zone,
         .worst_health = asked.requires_current ? catalog::Health::current : catalog::Health::stopped,
@@ -216,10 +248,19 @@ Result<Answer> handle_sql(const RouteContext& context, const Call& call, const P
         .query_zone = asked.time_zone,
         .wants_buckets = true,
         .binding = std::move(asked.binding)};
+    if (bound != nullptr) {
+        request.text =
+            is_shared_tile ? concat(query::QueryLog::page_mark, ' ', bound->endpoint->sql) : bound->endpoint->sql;
+        request.parameters = bound->values;
+        // Named parameters mean what they will mean in a saved query.
+        request.has_exact_parameters = !is_tile;
+        request.amount_parameters = amount_parameters(*bound, nullptr);
+    }
     auth::Caller caller = call.caller;
     if (asked.careful) caller.careful = asked.careful;
     caller.streams = TRY(scope_for(caller.streams, asked.customers));
-    const statement::Outcome outcome = statement::execute(context.statements, caller, request, sink);
+    const statement::Outcome outcome = is_tile ? execute_tile(context, caller, request, sink)
+                                               : statement::execute(context.statements, caller, request, sink);
     if (outcome.elsewhere) {
         reply.pass_to(*outcome.elsewhere, outcome.is_read);
         return Answer();
@@ -229,7 +270,12 @@ Result<Answer> handle_sql(const RouteContext& context, const Call& call, const P
         return Answer();
     }
     if (!sink.written()) return refused(sink.written().error(), request.text);
-    if (!outcome.summary) return answer_of(statement_problem(outcome, request.text));
+    if (!outcome.summary) {
+        Error error = outcome.summary.error();
+        if (bound != nullptr)
+            error.position = is_tile ? -1 : position_as_sent(error.position, request.text, asked.statement);
+        return answer_of(statement_problem({std::move(error), outcome.cause}, asked.statement));
+    }
     const query::QuerySummary& summary = outcome.summary.value();
     return sink.finish({.truncated = summary.truncated,
                         .applied_index = index_text(context.parts.catalog.home().id(), summary.applied_index),

@@ -1,14 +1,11 @@
 // GET /v1/dashboards/{dashboard}/embedded: a dashboard for a token's holder. It has the layout without any SQL, the
-// rows of a tile (`tile=N`), or the choices of a variable (`choices=NAME`). Values come as `v.NAME`.
+// rows of a tile (`tile=N`), or the choices of a variable (`choices=NAME`). Values come as `range` and `v.NAME`.
 #include "base/json.h"
 #include "definitions/object_json.h"
 #include "http/detail/read_wait.h"
 #include "http/serving/endpoint.h"
-#include "record/time.h"
-#include "record/time_math.h"
+#include "http/serving/tiles.h"
 
-#include <algorithm>
-#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -18,25 +15,10 @@ namespace {
 
 using apply::DashboardMember;
 
-// The range and the variables, with the defaults that the page would use.
-std::vector<apply::DeclaredParameter> dashboard_parameters(const apply::CatalogObject& dashboard, std::int64_t now_ms) {
-    constexpr std::int64_t usual_range_ms = 3'600'000;
-    const std::int64_t range_ms =
-        record::parse_duration_ms(dashboard.body[DashboardMember::range]).value_or(usual_range_ms);
-    std::vector<apply::DeclaredParameter> all{
-        {"from", apply::ParameterType::timestamp, true, record::format_rfc3339(now_ms - range_ms)},
-        {"to", apply::ParameterType::timestamp, true, record::format_rfc3339(now_ms)}};
-    for (apply::DeclaredParameter& variable : apply::declared_variables(dashboard.body[DashboardMember::variables]))
-        all.push_back(std::move(variable));
-    return all;
-}
-
 Result<Endpoint> endpoint_of_item(const apply::CatalogObject& dashboard, const Json& item) {
-    const std::vector<apply::DeclaredParameter> declared = dashboard_parameters(dashboard, 0);
+    const std::vector<apply::DeclaredParameter> declared = TRY(read_choices(dashboard, {}, nullptr, 0)).declared;
     Endpoint endpoint = TRY(Endpoint::of(item.value("sql", ""), declared));
-    for (const apply::DeclaredParameter& used : endpoint.parameters)
-        if (std::ranges::count(declared, used.name, &apply::DeclaredParameter::name) == 0)
-            return bad_input(concat(':', used.name, " is no variable of this dashboard; add it under Settings"));
+    TRY(check_variables_declared(endpoint, declared));
     return endpoint;
 }
 
@@ -108,30 +90,16 @@ Result<Answer> handle_embedded_dashboard(const RouteContext& context, const Call
     const auth::Grant& grant = *call.grant;
     (void)catch_up_with_leader(context);
     const auto dashboard = TRY(find_saved(context, call, true, call.parameter));
-    const apply::StoredSql stored = stored_sql_of(*dashboard, true);
-    TRY(check_target(grant, true, call.parameter, stored.token_digest()));
+    TRY(check_target(grant, true, call.parameter, stored_sql_of(*dashboard, true).token_digest()));
     if (parameters.empty()) return embedded_layout(grant, *dashboard);
-    std::vector<apply::DeclaredParameter> declared = dashboard_parameters(*dashboard, context.parts.clock.wall_ms());
-    Parameters values;
-    for (const auto& [name, value] : parameters) {
-        if (name == "tile" || name == "choices" || name == "time_zone") continue;
-        if (!name.starts_with("v.")) return bad_input("unknown parameter " + name.substr(0, 100));
-        // An empty value is the choice "All", which is NULL. bind_values() refuses it for a fixed variable.
-        const auto known = std::ranges::find(declared, name.substr(2), &apply::DeclaredParameter::name);
-        if (value.empty() && known != declared.end() && grant.fixed_value(known->name) == nullptr)
-            known->default_text.reset();
-        else
-            values.emplace_back(name.substr(2), value);
-    }
+    Parameters chosen = parameters;
+    std::erase_if(chosen, [](const auto& given) {
+        return given.first == "tile" || given.first == "choices" || given.first == "time_zone";
+    });
+    const TileChoices choices = TRY(read_choices(*dashboard, chosen, &grant, context.parts.clock.wall_ms()));
     const std::string text = TRY(asked_sql(grant, *dashboard, parameters));
-    Endpoint endpoint = TRY(Endpoint::of(text, declared));
-    endpoint.binding = stored.binding_of(text);
-    BoundQuery query{std::make_shared<const Endpoint>(std::move(endpoint))};
-    query.values = TRY(bind_values(*query.endpoint, values, &grant));
-    query.time_zone = dashboard->body[DashboardMember::time_zone];
-    if (query.time_zone == apply::zone_of_viewer) query.time_zone = parameter(parameters, "time_zone").value_or("");
-    if (!query.time_zone.empty()) TRY(record::LocalClock::of(query.time_zone, record::sql_zone_table));
-    query.is_for_page = true;
+    const BoundQuery query =
+        TRY(bind_stored_tile(*dashboard, text, choices, &grant, parameter(parameters, "time_zone").value_or("")));
     return run_bound(context, call, query);
 }
 

@@ -151,12 +151,13 @@ Result<std::vector<query::OwnedValue>> bind_values(const Endpoint& endpoint, con
     return values;
 }
 
-std::uint64_t amount_parameters(const Endpoint& endpoint, const auth::Grant* grant) {
+std::uint64_t amount_parameters(const BoundQuery& query, const auth::Grant* grant) {
+    const Endpoint& endpoint = *query.endpoint;
     static_assert(endpoint_parameters_max <= 64);
     std::uint64_t bits = 0;
     for (std::size_t i = 0; i < endpoint.parameters.size(); ++i) {
         const DeclaredParameter& one = endpoint.parameters[i];
-        const bool is_amount = one.type == ParameterType::real || one.type == ParameterType::decimal;
+        const bool is_amount = query.is_tile || one.type == ParameterType::real || one.type == ParameterType::decimal;
         if (is_amount && (grant == nullptr || grant->fixed_value(one.name) == nullptr)) bits |= std::uint64_t{1} << i;
     }
     return bits;

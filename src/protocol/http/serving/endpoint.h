@@ -40,7 +40,7 @@ struct BoundQuery {
     std::vector<query::OwnedValue> values = {};
     ResultFormat format = ResultFormat::rows;
     std::string time_zone = {};
-    bool is_for_page = false;  // which shows that a result was cut, and needs the time buckets of its columns
+    bool is_tile = false;  // see tiles.h. The page shows that its result was cut, and needs its columns' time buckets
     bool requires_current = false;
     std::int64_t timeout_ms = 0;  // instead of the endpoint's; 0: the caller has not asked
     std::int64_t rows_max = 0;    // the result is cut there; 0: a long result fails
@@ -53,8 +53,9 @@ struct BoundQuery {
 Result<std::vector<query::OwnedValue>> bind_values(const Endpoint& endpoint, const Parameters& url,
                                                    const auth::Grant* grant);
 // Returns a bit for each REAL or DECIMAL parameter that no token fixes. Such a value is an amount and does not identify
-// a customer, so it is safe to compare it as a number: 9.9 equals "9.90".
-std::uint64_t amount_parameters(const Endpoint& endpoint, const auth::Grant* grant);
+// a customer, so it is safe to compare it as a number: 9.9 equals "9.90". A tile's variables have no types, so each of
+// them counts as an amount, as it does for the tile's owner.
+std::uint64_t amount_parameters(const BoundQuery& query, const auth::Grant* grant);
 // Returns values for a query that is only described: the defaults, and else NULL.
 std::vector<query::OwnedValue> default_values(const Endpoint& endpoint);
 // As bind_values(), for a call of /v1/queries/{query}/rows, which also has `format` and `require_current`.

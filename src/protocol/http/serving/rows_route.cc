@@ -6,6 +6,7 @@
 #include "http/detail/read_wait.h"
 #include "http/detail/sql_request.h"
 #include "http/serving/endpoint.h"
+#include "http/serving/tiles.h"
 #include "statement/doubts.h"
 #include "statement/execute.h"
 #include "statement/visible.h"
@@ -196,7 +197,7 @@ Answer run_bound(const RouteContext& context, const Call& call, const BoundQuery
         .rows_max = query.rows_max > 0 ? query.rows_max : limits::sql_rows_default,
         .series_rows_max = is_holder ? holder_buckets_max : 0,
         .has_exact_parameters = true,
-        .amount_parameters = amount_parameters(*query.endpoint, call.grant.get()),
+        .amount_parameters = amount_parameters(query, call.grant.get()),
         .arrived_us = call.arrived_us,
         .committed = call.committed,
         .on_read = [&read](const statement::Freshness& freshness, std::int64_t) { read = freshness; },
@@ -204,17 +205,21 @@ Answer run_bound(const RouteContext& context, const Call& call, const BoundQuery
         .worst_health = query.requires_current ? catalog::Health::current : catalog::Health::stopped,
         .hides_causes = is_holder,
         .query_zone = query.time_zone,
-        .wants_buckets = query.is_for_page,
+        .wants_buckets = query.is_tile,
         .binding = query.endpoint->binding};
     std::optional<ServedRows> served(std::in_place, query.format, call);
-    statement::Outcome outcome = statement::execute(context.statements, caller, request, *served);
+    const auto run = [&] {
+        return query.is_tile ? execute_tile(context, caller, request, *served)
+                             : statement::execute(context.statements, caller, request, *served);
+    };
+    statement::Outcome outcome = run();
     if (is_holder && !call.grant->fixed.empty() && served->fits() && may_be_by_value(outcome)) {
         request.first_parameters = fixed_numbers(*query.endpoint, *call.grant);
         served.emplace(query.format, call);
-        outcome = statement::execute(context.statements, caller, request, *served);
+        outcome = run();
     }
     ServedRows& rows = *served;
-    const bool may_cut = query.is_for_page || query.rows_max > 0;
+    const bool may_cut = query.is_tile || query.rows_max > 0;
     if (!rows.fits() || (outcome.summary && outcome.summary.value().truncated && !may_cut))
         return refused(make_error(Errc::too_large, "the result has more than ", request.rows_max, " rows or ",
                                   served_bytes_max / limits::mib, " MiB; ask for less"));

@@ -39,7 +39,7 @@ std::string name_of_run(const Call& call, std::uint64_t access_changes) {
     out.i64(query.timeout_ms);
     out.i64(query.rows_max);
     out.bytes(query.time_zone);
-    out.u64(amount_parameters(*query.endpoint, call.grant.get()));
+    out.u64(amount_parameters(query, call.grant.get()));
     // A text with the same digest may have its parameters in another order.
     for (const apply::DeclaredParameter& one : query.endpoint->parameters)
         out.bytes(one.name);
