@@ -319,3 +319,22 @@ test("a stream that is loaded back is decoded by the original's subject, and ear
   noFaults(page);
   await page.context().close();
 });
+
+test("a new sink of files can have folders by a column and by the hour", async (t) => {
+  const folder = fs.mkdtempSync(path.join(os.tmpdir(), "weir-sink-"));
+  t.after(() => fs.rmSync(folder, { recursive: true }));
+  const node = await Node.start({ env: { WEIR_CONNECTIONS: `{ out = { url = "file://${folder}" } }` } });
+  t.after(() => node.end());
+  await node.sql("CREATE STREAM orders (country TEXT)");
+  const page = await tab(`${node.url}/connectors`);
+  const field = (label) => page.getByRole("dialog").getByLabel(label, { exact: true });
+  await page.getByRole("button", { name: "New sink" }).click();
+  await field("Write").selectOption({ label: "orders (stream)" });
+  await field("Partition by").selectOption({ label: "the hour" });
+  await field("And by the column").fill("country");
+  await page.getByRole("region", { name: "The statement" }).filter({ hasText: 'PARTITION BY ("country", HOUR)' }).waitFor();
+  await page.getByRole("button", { name: "Create", exact: true }).click();
+  await page.getByRole("row", { name: /orders_to_out .*running/ }).waitFor();
+  noFaults(page);
+  await page.context().close();
+});

@@ -42,6 +42,10 @@ const sinkFormats = [
   ["ICEBERG", "Iceberg"],
 ] as const;
 const streamFormats = [...sinkFormats, ["RECORDS", "Whole records"]] as const;
+const folderTimes = [
+  ["DAY", "the day"],
+  ["HOUR", "the hour"],
+] as const;
 const starts = [
   ["", "the oldest event"],
   ["NOW", "now"],
@@ -89,6 +93,9 @@ export function SinkDialog({ connections: listed, ...rest }: Props) {
   const isTable = relations.find((r) => r.name === field("relation"))?.kind === "table";
   const format = kind === "iceberg" ? "ICEBERG" : field("format");
   const mayBeLossless = isStream && /^(PARQUET|ICEBERG|RECORDS)$/.test(format);
+  // Without quotes, a column named day or hour would stand for the event time.
+  const column = field("folderColumn") && `"${field("folderColumn").replaceAll('"', '""')}"`;
+  const folders = [column, field("folderTime")].filter(Boolean).join(", ");
   const write = () => {
     need(connections.length > 0, "A sink needs a connection.");
     need(field("relation"), "A sink needs a stream, view or table.");
@@ -103,6 +110,7 @@ export function SinkDialog({ connections: listed, ...rest }: Props) {
         field("answers") && `RETURNING INTO ${ident(field("answers"))} CONCURRENCY ${field("concurrency") || 8}`,
         field("format") && `FORMAT ${field("format")} EVERY ${field("every")}`,
         kind === "iceberg" && `FORMAT ICEBERG EVERY ${field("every")}`,
+        folders !== "" && folders !== "DAY" && `PARTITION BY (${folders})`,
         field("lossless") && "LOSSLESS",
         field("inserts") && `EVERY ${field("inserts")}`,
         field("start") && `FROM ${field("start")}`,
@@ -142,6 +150,12 @@ export function SinkDialog({ connections: listed, ...rest }: Props) {
             <Field label="Replace rows by key" name="key" placeholder="none, or shop, id" />
           )}
         </div>
+        {/^(PARQUET|NDJSON)$/.test(format) && (
+          <div class="fields">
+            <Select label="Partition by" name="folderTime" of={folderTimes} />
+            {format === "PARQUET" && <Field label="And by the column" name="folderColumn" placeholder="none, or country" />}
+          </div>
+        )}
         {isStream && kind === "webhook" && (
           <div class="fields">
             <Field label="Call for each event, and keep the answers in" name="answers" placeholder="no stream: send batches" />
