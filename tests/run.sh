@@ -176,10 +176,10 @@ interop_tests() {
     sequelize typeorm pg drizzle-kit drizzle-orm prisma@6 @prisma/client@6 @prisma/adapter-pg@6 ||
     { fail "npm cannot install the clients"; return; }
   if ! command -v micromamba >/dev/null; then
-    echo "micromamba is not installed, so MongoDB, SeaweedFS and Kubernetes must be in PATH, and MYSQLD must name MySQL 8.4"
-  elif [ ! -x build/servers/bin/weed ]; then
+    echo "micromamba is not installed, so MongoDB, SeaweedFS, MinIO and Kubernetes must be in PATH, and MYSQLD must name MySQL 8.4"
+  elif [ ! -x build/servers/bin/minio ]; then
     micromamba create --quiet --yes --prefix "$PWD/build/servers" --override-channels --channel conda-forge \
-      mongodb seaweedfs kubernetes-server kubernetes-client kubernetes-helm etcd docker-compose ||
+      mongodb seaweedfs minio-server minio-client kubernetes-server kubernetes-client kubernetes-helm etcd docker-compose ||
       { fail "micromamba cannot install the servers from conda-forge"; return; }
   fi
   # Apart from the others, because its programs have the names of MariaDB's.
@@ -197,7 +197,7 @@ interop_tests() {
   fi
   script "interop: Kafka's clients" tests/interop/run.sh build/release/weir
   for name in upgrade same_everywhere tpch tpcds postgres_clients orms groups connectors warehouses existing_tables archive \
-    altered_tables dbt_sources debezium mysql_mirrors tuned_databases moving bucket postfix collector schema_pairs containers; do
+    least_rights altered_tables dbt_sources debezium mysql_mirrors tuned_databases moving bucket postfix collector schema_pairs containers; do
     script "interop: $name" "$python" "tests/interop/$name.py" build/release/weir
   done
 }
