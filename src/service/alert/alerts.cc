@@ -2,6 +2,7 @@
 // catalog.
 #include "alert/alerts.h"
 
+#include "alert/detail/conditions.h"
 #include "alert/detail/watcher.h"
 #include "base/json.h"
 #include "record/time.h"
@@ -153,14 +154,9 @@ query::OwnedRows alert_rows(const Parts& parts, const Watcher& watcher, const sq
     return rows;
 }
 
-// Something that is wrong now, and is not silenced.
-struct Condition {
-    std::string name;
-    const BuiltIn* built_in = nullptr;  // null: a user's alert
-    Finding finding;
-};
-
-std::vector<Condition> current_conditions(const Parts& parts, const Watcher& watcher, const sql::StreamScope& scope) {
+// What the alerts find now. `health` is current_health().
+std::vector<Condition> alerted_conditions(const Parts& parts, const Watcher& watcher, const Health& health,
+                                          const sql::StreamScope& scope) {
     const std::int64_t now_ms = parts.statements.clock.wall_ms();
     const auto objects = parts.statements.catalog.snapshot()->objects;
     const auto silences_of = [&objects](const BuiltIn& one) {
@@ -171,26 +167,34 @@ std::vector<Condition> current_conditions(const Parts& parts, const Watcher& wat
         if (status.built_in != nullptr && status.built_in->onset != Onset::lasting) continue;
         const Silences silences = status.built_in != nullptr ? silences_of(*status.built_in) : status.silences;
         for (const auto& [object, instance] : status.state.instances)
-            if (instance.is_firing && silenced_until_ms(silences, object) <= now_ms)
-                all.push_back({status.state.alert, status.built_in, instance.finding});
+            if (instance.is_firing)
+                all.push_back({status.state.alert, instance.finding, status.built_in,
+                               silenced_until_ms(silences, object) > now_ms});
     }
-    const Health health = current_health(parts, scope);
     for (const BuiltIn& one : built_in_alerts()) {
         if (one.onset == Onset::lasting) continue;
         const Silences silences = silences_of(one);
-        for (Finding& finding : one.check(health, {}).value_or(std::vector<Finding>()))
-            if (silenced_until_ms(silences, finding.object) <= now_ms)
-                all.push_back({one.name, &one, std::move(finding)});
+        for (const Finding& finding : one.check(health, {}).value_or(std::vector<Finding>()))
+            all.push_back({one.name, finding, &one, silenced_until_ms(silences, finding.object) > now_ms});
     }
     return all;
 }
 
 query::OwnedRows condition_rows(const Parts& parts, const Watcher& watcher, const sql::StreamScope& scope) {
+    const Health health = current_health(parts, scope);
+    const catalog::HealthReport::Ptr report = parts.statements.catalog.health();
+    const auto visible = catalog::within(report->definitions(), scope);
+    std::vector<Condition> all = alerted_conditions(parts, watcher, health, scope);
+    for (Condition& one : conditions_without_alerts(all, health, *report, *visible, scope))
+        all.push_back(std::move(one));
     query::OwnedRows rows;
-    for (const Condition& one : current_conditions(parts, watcher, scope)) {
+    for (const Condition& one : all) {
+        if (one.is_silenced) continue;
+        const Place place = place_of(one, *visible);
         rows.push_back({text_or_null(one.name), text_or_null(one.finding.object), text_or_null(one.finding.kind),
                         text_or_null(one.finding.text),
-                        text_or_null(one.built_in != nullptr ? one.built_in->about : "")});
+                        text_or_null(one.built_in != nullptr ? one.built_in->about : ""), text_or_null(place.link),
+                        text_or_null(place.subject_kind), text_or_null(place.subject)});
     }
     return rows;
 }
@@ -200,7 +204,8 @@ std::vector<obs::Metrics::Sample> condition_samples(const Parts& parts, const Wa
     std::map<obs::Labels, double> counts;
     for (const BuiltIn& one : built_in_alerts())
         counts[{{"name", one.name}}] = 0;
-    for (const Condition& one : current_conditions(parts, watcher, {})) {
+    for (const Condition& one : alerted_conditions(parts, watcher, current_health(parts, {}), {})) {
+        if (one.is_silenced) continue;
         obs::Labels labels{{"name", one.name}};
         if (one.built_in != nullptr) labels["object"] = one.finding.object;
         if (one.built_in != nullptr && one.built_in->subject == Subject::own_node && one.finding.object == parts.node)
@@ -220,8 +225,7 @@ void register_alert_metrics(const Parts& parts, const Watcher& watcher) {
     const auto statuses = [&parts, &watcher] {
         return alert_statuses(parts, watcher, *parts.statements.catalog.snapshot()->objects);
     };
-    parts.metrics.on_scrape("weir_condition",
-                            "Above 0 for each thing that is wrong and not silenced, as in sys.conditions.", false,
+    parts.metrics.on_scrape("weir_condition", "Above 0 for each finding of an alert in sys.conditions.", false,
                             [&parts, &watcher] { return condition_samples(parts, watcher); });
     parts.metrics.on_scrape("weir_alerts_firing", "Objects for which an alert fires.", false, [statuses] {
         Samples samples;
@@ -267,18 +271,20 @@ std::vector<query::ServerTable> Alerts::tables(const std::function<const Alerts&
     const auto conditions = [alerts](const sql::StreamScope& scope) {
         return condition_rows(alerts().parts_, *alerts().watcher_, scope);
     };
-    return {{"sys.alerts", query::RowsFrom::every_shard,
-             query::typed_columns(
-                 "name TEXT, object TEXT, state TEXT, since TIMESTAMP, message TEXT, connection TEXT, silenced_until "
-                 "TIMESTAMP, undelivered INTEGER, delivery_error TEXT, about TEXT, key TEXT, statement TEXT, reads "
-                 "JSON, clauses JSON, warnings TEXT"),
-             [within] { return within({}); }, within},
-            {"sys.alert_firings", query::RowsFrom::every_shard,
-             query::typed_columns("name TEXT, object TEXT, since TIMESTAMP, resolved_at TIMESTAMP"),
-             [firings] { return firings({}); }, firings},
-            {"sys.conditions", query::RowsFrom::every_shard,
-             query::typed_columns("name TEXT, object TEXT, kind TEXT, message TEXT, about TEXT"),
-             [conditions] { return conditions({}); }, conditions}};
+    return {
+        {"sys.alerts", query::RowsFrom::every_shard,
+         query::typed_columns(
+             "name TEXT, object TEXT, state TEXT, since TIMESTAMP, message TEXT, connection TEXT, silenced_until "
+             "TIMESTAMP, undelivered INTEGER, delivery_error TEXT, about TEXT, key TEXT, statement TEXT, reads "
+             "JSON, clauses JSON, warnings TEXT"),
+         [within] { return within({}); }, within},
+        {"sys.alert_firings", query::RowsFrom::every_shard,
+         query::typed_columns("name TEXT, object TEXT, since TIMESTAMP, resolved_at TIMESTAMP"),
+         [firings] { return firings({}); }, firings},
+        {"sys.conditions", query::RowsFrom::every_shard,
+         query::typed_columns(
+             "name TEXT, object TEXT, kind TEXT, message TEXT, about TEXT, link TEXT, subject_kind TEXT, subject TEXT"),
+         [conditions] { return conditions({}); }, conditions}};
 }
 
 }  // namespace weir::alert

@@ -78,6 +78,8 @@ std::string text_at(const RowSet& rows, const std::vector<Cell>& row, const char
     return at < row.size() && row[at].kind != Cell::Kind::null ? row[at].text : std::string();
 }
 
+constexpr const char* relation_fault = "relation";
+
 // A condition, in the form that the JSON member `faults` has.
 struct Fault {
     std::string kind, name, object, state, message;
@@ -112,7 +114,12 @@ std::optional<std::vector<Fault>> faults_of(Client& client) {
         const auto text = [&](const char* name) { return text_at(*shown, row, name); };
         const bool is_of_connector = text("name") == "sys.connector_failing" || text("name") == "sys.sink_dead_letters";
         if (is_of_connector && std::ranges::count(*faults, text("object"), &Fault::name) > 0) continue;
-        faults->push_back({"alert", text("name"), text("object"), "firing", text("message")});
+        if (text("name") == "sys.paused")
+            faults->push_back({text("kind"), text("object"), "", "paused", text("message")});
+        else if (text("name") == "sys.not_current")
+            faults->push_back({relation_fault, text("object"), "", text("kind"), text("message")});
+        else
+            faults->push_back({"alert", text("name"), text("object"), "firing", text("message")});
     }
     return faults;
 }
@@ -130,7 +137,9 @@ Json faults_as_json(const std::vector<Fault>& faults) {
     return all;
 }
 
-std::string format_faults(const std::vector<Fault>& faults) {
+// Leaves relations to format_health(), which also names their readers.
+std::string format_faults(std::vector<Fault> faults) {
+    std::erase_if(faults, [](const Fault& fault) { return fault.kind == relation_fault; });
     std::string text;
     for (const Fault& fault : std::span(faults).first(std::min(faults.size(), fault_lines_max))) {
         std::string line =

@@ -1,5 +1,5 @@
-// The one list of conditions: what can be wrong with a server. Each is a built-in alert, and sys.conditions shows it to
-// `weir status`, the page and Prometheus. Each finding names its object and the next step. No I/O.
+// The built-in alerts: what can be wrong with a server. sys.conditions (conditions.h) shows their findings to `weir
+// status` and the page, and weir_condition to Prometheus. Each finding names its object and the next step. No I/O.
 #pragma once
 
 #include "alert/detail/health.h"
@@ -16,6 +16,11 @@ inline constexpr std::int64_t pending_checks = 3;
 
 inline constexpr const char* elections_alert = "sys.elections";
 inline constexpr const char* undelivered_alert = "sys.alerts_undelivered";
+inline constexpr const char* view_stopped_alert = "sys.view_stopped";
+inline constexpr const char* view_lag_alert = "sys.view_lag";
+inline constexpr const char* incomplete_alert = "sys.incomplete";
+inline constexpr const char* source_lag_alert = "sys.source_lag";
+inline constexpr const char* connector_failing_alert = "sys.connector_failing";
 
 // What the objects of an alert are.
 enum class Subject : std::uint8_t {
@@ -31,11 +36,28 @@ enum class Onset : std::uint8_t {
     urgent,   // like at_once, but its alert does not wait. Its check may only use the nodes' disk health
 };
 
+// The screen of the page that helps with a finding.
+enum class Screen : std::uint8_t {
+    alert,
+    cluster,
+    storage,
+    keys,
+    telemetry,
+    stream,
+    relation,  // that of a flow, or else that of a stream
+    dead_letters,
+    late_rows,
+    windows,
+    connector,
+    group,
+};
+
 struct BuiltIn {
     const char* name;
     const char* about;
     Subject subject;
-    Findings (*check)(const Health& health, const State& state);
+    Screen screen;
+    Findings (*check)(const Health& health, const State& state);  // null: it is only a condition, and never an alert
     Onset onset = Onset::lasting;
 };
 

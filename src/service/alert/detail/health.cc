@@ -261,6 +261,7 @@ void add_connectors(const query::ServerTable& table, Consumer::Kind kind, const 
         const std::string state = cell("state").text;
         if (const auto known = parse_enum<apply::ConnectorState>(state); known && apply::is_failing(*known))
             connector.error = state + ": " + cell("error").text;
+        if (kind == Consumer::Kind::source) connector.fills = {connector.relation};
         connector.connection = cell("connection").text;
         connector.dead_letters = cell("dead_letters").integer;
         connector.missed = cell("missed").integer;
@@ -281,7 +282,9 @@ void add_source_tables(const query::ServerTable& table, std::vector<Consumer>& c
         const auto source = std::ranges::find_if(consumers, [&](const Consumer& one) {
             return one.kind == Consumer::Kind::source && one.name == cell("source").text;
         });
-        if (source == consumers.end() || !source->error.empty()) continue;
+        if (source == consumers.end()) continue;
+        source->fills.push_back(cell("relation").text);
+        if (!source->error.empty()) continue;
         if (parse_enum<apply::MirrorState>(cell("state").text) == apply::MirrorState::stopped)
             source->error = concat("stopped for ", cell("target").text, ": ", cell("error").text);
         else if (cell("refused").integer > 0)
@@ -293,10 +296,12 @@ void add_source_tables(const query::ServerTable& table, std::vector<Consumer>& c
 void add_source_topics(const query::ServerTable& table, std::vector<Consumer>& consumers) {
     for (const std::vector<query::OwnedValue>& row : table.rows()) {
         const auto cell = [&](const char* name) { return cell_of(table, row, name).text; };
-        if (parse_enum<apply::MirrorState>(cell("state")) != apply::MirrorState::stopped) continue;
-        for (Consumer& one : consumers)
-            if (one.kind == Consumer::Kind::source && one.name == cell("source") && one.error.empty())
-                one.error = concat("stopped for ", cell("topic"), ": ", cell("error"));
+        const bool is_stopped = parse_enum<apply::MirrorState>(cell("state")) == apply::MirrorState::stopped;
+        for (Consumer& one : consumers) {
+            if (one.kind != Consumer::Kind::source || one.name != cell("source")) continue;
+            one.fills.push_back(cell("topic"));
+            if (is_stopped && one.error.empty()) one.error = concat("stopped for ", cell("topic"), ": ", cell("error"));
+        }
     }
 }
 

@@ -73,6 +73,7 @@ struct Consumer {
     bool is_paused = false;
     std::int64_t missed = 0;   // the records that were removed before a group committed them, or a sink wrote them
     std::int64_t skipped = 0;  // see query::GroupPosition
+    std::vector<std::string> fills = {};  // of a source: its streams and tables
 };
 
 inline constexpr std::int64_t old_transaction_ms = 15 * 60'000;
