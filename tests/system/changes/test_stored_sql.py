@@ -258,3 +258,12 @@ def test_stored_sql_reads_the_member_of_a_dropped_declaration() -> None:
         assert read(server, "/v1/queries/own/rows", token) == [["/new/ann"]]
         run(server, "CREATE OR REPLACE QUERY own AS SELECT s.page FROM s WHERE owner = :owner")
         assert warnings() == ""
+
+
+def test_a_saved_query_with_an_interval_parameter_follows_a_rename() -> None:
+    with Server() as server:
+        run(server, "CREATE TABLE t (k INTEGER PRIMARY KEY, page TEXT, ts TIMESTAMP); "
+                    "INSERT INTO t VALUES (1, '/ann', now()); "
+                    "CREATE QUERY recent (:age INTERVAL DEFAULT '1 day') AS "
+                    "SELECT page FROM t WHERE ts > now() - :age; ALTER TABLE t RENAME COLUMN page TO path")
+        assert read(server, "/v1/queries/recent/rows") == [["/ann"]]
