@@ -16,6 +16,8 @@ export function Dialog({
   class?: string;
 }) {
   const dialog = useRef<HTMLDialogElement>(null);
+  // A drag from inside the dialog to its backdrop is a click on the backdrop too, and so is one the other way round.
+  const isOnBackdrop = useRef(false);
   useEffect(() => {
     const before = document.activeElement;
     const shown = dialog.current!;
@@ -36,7 +38,9 @@ export function Dialog({
         e.preventDefault();
         onClose();
       }}
-      onClick={(e) => e.target === dialog.current && onClose()}
+      onPointerDown={(e) => (isOnBackdrop.current = e.target === dialog.current)}
+      onPointerUp={(e) => (isOnBackdrop.current &&= e.target === dialog.current)}
+      onClick={(e) => isOnBackdrop.current && e.target === dialog.current && onClose()}
     >
       <div class="dialog-inner">
         <header class="dialog-head">
