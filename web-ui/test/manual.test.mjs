@@ -112,6 +112,17 @@ test("the search finds the jobs that people name in their own words", async () =
     await page.getByRole("combobox", { name: "Go to" }).fill(words);
     await page.getByRole("option", { name: new RegExp(`^${section}.*manual`) }).first().waitFor();
   }
+  for (const [words, first] of [["keys", /^Keys/], ["A-1502", /^Find A-1502/], ["backup", /manual/]]) {
+    await page.getByRole("combobox", { name: "Go to" }).fill(words);
+    await page.getByRole("option", { name: first, selected: true }).waitFor();
+  }
+  await page.keyboard.press("Enter");
+  await page.waitForURL(/manual\/backup/);
+  await page.getByRole("searchbox", { name: "Search the manual" }).fill("late events");
+  await page.getByRole("article").getByRole("link", { name: "Late events", exact: true }).waitFor();
+  await accessible(page);
+  await page.keyboard.press("Enter");
+  await page.waitForURL(/manual\/windows#late-events/);
   noFaults(page);
   await page.context().close();
 });

@@ -1,12 +1,13 @@
 // The manual of the running version, one page at a time.
 import { h, type ComponentChild } from "preact";
-import { useEffect } from "preact/hooks";
-import type { ManualNode, ManualPage } from "manual:text";
-import { hash, Link, sqlPath } from "../base/router.tsx";
+import { useEffect, useMemo } from "preact/hooks";
+import type { ManualBook, ManualNode, ManualPage } from "manual:text";
+import { go, hash, Link, query, sqlPath } from "../base/router.tsx";
 import { origin, usePart } from "../server/api.ts";
+import { NameFilter } from "../ui/choice.tsx";
 import { Copy } from "../ui/copy.tsx";
 import { Icon } from "../ui/icons.tsx";
-import { loadManual } from "../ui/manual.ts";
+import { loadManual, searchOf } from "../ui/manual.ts";
 import type { PageProps } from "../ui/pages.ts";
 import { Nowhere, Shown } from "../ui/states.tsx";
 
@@ -14,12 +15,16 @@ export default function Manual({ rest }: PageProps) {
   const text = usePart(loadManual);
   return (
     <Shown of={text} what="The manual">
-      {(book) => <Book pages={book.pages} id={rest[0]} />}
+      {(book) => <Book book={book} id={rest[0]} />}
     </Shown>
   );
 }
 
-function Book({ pages, id }: { pages: ManualPage[]; id: string | undefined }) {
+function Book({ book, id }: { book: ManualBook; id: string | undefined }) {
+  const { pages } = book;
+  const wanted = query.value.get("search")?.trim() ?? "";
+  const search = useMemo(() => (wanted ? searchOf(book) : undefined), [wanted !== ""]);
+  const found = search?.(wanted).slice(0, 20);
   const at = pages.findIndex((p) => p.id === id);
   const page = pages[at];
   const next = pages[at + 1];
@@ -59,7 +64,25 @@ function Book({ pages, id }: { pages: ManualPage[]; id: string | undefined }) {
         />
       </nav>
       <article>
-        {page ? (
+        <form class="manual-search" role="search" onSubmit={(e) => (e.preventDefault(), found?.[0] && go(found[0].to))}>
+          <NameFilter label="Search the manual" of="search" />
+        </form>
+        {found ? (
+          <>
+            <h1>Search</h1>
+            {found.length === 0 && <p role="status">Nothing was found. Try other words.</p>}
+            <dl class="manual-list">
+              {found.map(({ to, label, about }) => (
+                <div key={to}>
+                  <dt>
+                    <Link to={to}>{label}</Link>
+                  </dt>
+                  <dd>{about.replace("manual: ", "")}</dd>
+                </div>
+              ))}
+            </dl>
+          </>
+        ) : page ? (
           <>
             <p class="dim">
               <Link to="/manual/">Manual</Link> / {page.group}
@@ -75,9 +98,6 @@ function Book({ pages, id }: { pages: ManualPage[]; id: string | undefined }) {
         ) : (
           <>
             <h1>Manual</h1>
-            <p>
-              Press <kbd>Ctrl K</kbd> to search it.
-            </p>
             <Contents
               pages={pages}
               open={false}

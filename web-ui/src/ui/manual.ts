@@ -47,6 +47,10 @@ export function searchOf({ pages, keywords, fillers, synonyms }: ManualBook) {
     const pairs = words.slice(1).map((w, i) => scores(` ${words[i]} ${w} `, 0.4));
     const terms = [...words.map((w, i) => scores(` ${w} `, 1, i === words.length - 1)), ...pairs];
     const hits = sections.map((s, at) => ({ ...s, to: `/manual/${s.to}`, score: s.weight * terms.reduce((sum, t) => sum + t[at]!, 0) }));
-    return hits.filter((s) => s.score > 0).sort((a, b) => b.score - a.score);
+    // `isTopic`: the words are in the section's heading, its page's title or its keywords, and not only in its text.
+    return hits
+      .filter((s) => s.score > 0)
+      .map((s) => ({ ...s, isTopic: words.every((w) => `${s.head}${s.page}${s.keys}`.includes(` ${w} `)) }))
+      .sort((a, b) => b.score - a.score);
   };
 }

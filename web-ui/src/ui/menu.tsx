@@ -19,6 +19,7 @@ interface Entry {
   label: string;
   about: string;
   to: string;
+  isTopic?: boolean; // as in searchOf()
 }
 
 const upload: Entry = { label: "Upload a file", about: "send CSV, Excel, JSON or Parquet to a stream", to: "/s/" };
@@ -48,17 +49,18 @@ export function Palette() {
   const shown = useRef(
     computed(() => {
       const all = [
-        ...pages.filter((p) => p.key && isOffered(p)).map((p) => ({ label: p.title, about: p.about, to: p.path })),
+        ...pages.filter((p) => (p.key || p.tabOf) && isOffered(p)).map((p) => ({ label: p.title, about: p.about, to: p.path })),
         ...(may("write") ? [upload] : []),
         ...names.value,
       ];
       const words = text.value.toLowerCase().split(/\s+/).filter(Boolean);
       const named = all.filter((e) => words.every((w) => `${e.label} ${e.about}`.toLowerCase().includes(w)));
-      const entries = [...named, ...(search.value?.(text.value) ?? [])].slice(0, 50);
-      // One word that names nothing is most likely a value. Otherwise the best match comes first.
+      const found = search.value?.(text.value) ?? [];
+      const entries = [...named, ...found].slice(0, 50);
+      // One word that is neither a name nor a topic of the manual is most likely a value. Otherwise the best match comes first.
       const value = text.value.trim();
       if (value)
-        entries.splice(named.length === 0 && words.length === 1 ? 0 : 1, 0, {
+        entries.splice(named.length === 0 && words.length === 1 && !found[0]?.isTopic ? 0 : 1, 0, {
           label: `Find ${value}`,
           about: "in all events and dead letters",
           to: `/find?q=${encodeURIComponent(value)}`,

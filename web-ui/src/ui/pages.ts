@@ -18,7 +18,7 @@ export interface Page {
   needsMetrics?: boolean; // the rail and the palette have it only if a stream holds metrics
   tabOf?: string; // a tab beside this entry of the rail
   of?: string; // the rail entry that is lit for it
-  key?: string; // `g` then this key; a view that has one is also in the palette
+  key?: string; // `g` then this key; the palette has the views with a key, and all tabs
   about: string; // one line for the palette
   manual?: string; // where the manual explains it, below /manual/
 }
