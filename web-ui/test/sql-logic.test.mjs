@@ -10,6 +10,7 @@ import { buildSync } from "esbuild";
 const src = path.join(path.dirname(fileURLToPath(import.meta.url)), "../src/sql");
 const folder = fs.mkdtempSync(path.join(os.tmpdir(), "weir-sql-"));
 test.after(() => fs.rmSync(folder, { recursive: true }));
+Object.assign(globalThis, { document: { addEventListener() {}, documentElement: { dataset: {} } }, matchMedia: () => ({ addEventListener() {} }) });
 async function load(name) {
   const out = path.join(folder, `${name}.mjs`);
   buildSync({ entryPoints: [path.join(src, name)], bundle: true, format: "esm", outfile: out, logLevel: "error" });
@@ -55,6 +56,7 @@ test("completion: tables behind FROM, columns of the tables that the statement n
   assert.deepEqual(offered("SELECT o. FROM orders o", 9), ["cents", '"group"']);
   assert.deepEqual(offered("SELECT 'ce"), []);
   assert.deepEqual(offered("-- ce"), []);
+  for (const complete of ["SELECT 1 FROM orders WHERE a = :ce", "SELECT 1 AS", "SELECT 1 OR"]) assert.deepEqual(offered(complete), [], complete);
   assert.deepEqual(offered("SELECT arg"), ["arg_max(", "arg_min("]);
   assert.deepEqual(offered("SELECT appr"), ["approx_quantile("]);
   assert.ok(offered("sel").includes("select"));

@@ -8,6 +8,7 @@ export const dayMs = 86_400_000;
 export interface Calendar {
   unit: "year" | "month" | "day" | "minute"; // minutes only for local times, which have no zone
   zone: string; // on whose clock the values are read
+  isZoned: boolean; // its days differ from zone to zone, unlike dates
   months: number; // of a bucket; or else its milliseconds, if those are known
   ms: number;
 }
@@ -29,7 +30,7 @@ const unitsMs: Record<string, number> = { s: 1000, m: 60_000, h: 3_600_000, d: d
 export function calendarOf({ type, bucket, time_zone }: Column, values: string[]): Calendar | undefined {
   const [, count, unit] = /^(\d+)(mo|[smhdw])$/.exec(bucket ?? "") ?? [];
   const [months, ms] = unit === "mo" ? [Number(count), 0] : [0, Number(count ?? 0) * (unitsMs[unit ?? ""] ?? 0)];
-  const cut = { zone: time_zone ?? "UTC", months, ms };
+  const cut = { zone: time_zone ?? "UTC", isZoned: time_zone !== undefined, months, ms };
   if (months > 0) return { unit: months % 12 === 0 ? "year" : "month", ...cut };
   if (ms > 0 && ms % dayMs === 0) return { unit: "day", ...cut };
   if (bucket) return time_zone ? undefined : { unit: "minute", ...cut };

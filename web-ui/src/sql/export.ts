@@ -1,5 +1,7 @@
 // Files of a result: every value is the text that the server sent, except that CSV is for spreadsheets.
+import { calendarOf, labelIn } from "../base/calendar.ts";
 import { unquote } from "../base/json.ts";
+import type { Column } from "../base/schema.ts";
 import { save } from "../ui/save.ts";
 import { apart, cells } from "./answer.ts";
 import type { Result } from "./run.ts";
@@ -23,14 +25,25 @@ function csvValue(token: string): string {
 // `values`: each as JSON.
 export const csvLine = (values: string[]) => `${values.length === 1 && values[0] === "null" ? '""' : values.map(csvValue).join(",")}\r\n`;
 
+// The start of a day, a month or a year becomes its date in the zone where it was cut. As a UTC time, it could have another date.
+function withDates(columns: Column[]) {
+  const calendars = columns.map((c) => (c.bucket ? calendarOf(c, []) : undefined));
+  return (token: string, c: number) => {
+    const calendar = calendars[c];
+    const date = calendar && calendar.unit !== "minute" && token.startsWith('"') && labelIn({ ...calendar, unit: "day" }, unquote(token));
+    return date ? `"${date}"` : token;
+  };
+}
+
 export function* parts({ columns, rows }: Pick<Result, "columns" | "rows">, format: Format): Generator<string> {
   const names = apart(columns).map((c) => c.name);
   const keys = names.map((name) => JSON.stringify(name));
+  const dated = withDates(columns);
   if (format === "csv") yield `\uFEFF${names.map(csvText).join(",")}\r\n`;
   if (format === "json") yield "[";
   for (let i = 0; i < rows.length; i++) {
     const values = cells(rows[i]!);
-    if (format === "csv") yield csvLine(values);
+    if (format === "csv") yield csvLine(values.map(dated));
     else {
       const object = `{${values.map((v, c) => `${keys[c]}:${v}`).join(",")}}`;
       yield format === "ndjson" ? `${object}\n` : `${i > 0 ? "," : ""}\n${object}`;

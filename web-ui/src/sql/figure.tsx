@@ -64,7 +64,9 @@ export function Figure({
       <BigNumber title={title} times={times} values={lines[0]?.values.slice(0, complete) ?? []} display={display} calendar={calendar} />
     );
   }
-  const windows = display.chart === "columns" ? { ends, filling } : undefined;
+  const [from, to] = span?.map((ms) => wallOf(ms, calendar?.zone ?? "UTC")) ?? [];
+  const covered = span && ([from!, to! + 1] as [number, number]);
+  const windows = display.chart === "columns" ? { ends, filling, covered } : undefined;
   const instant = (ms: number) => (calendar ? instantOf(ms, calendar.zone) : ms);
   const picked = (i: number, line: number | undefined): Picked => ({
     time: { column: drawn.timeColumn, from: instant(times[i]!), to: instant(ends[i]!) },

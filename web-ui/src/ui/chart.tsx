@@ -1,9 +1,9 @@
 // Lines or windows over time. uPlot draws (loaded when the first chart is shown); a sentence, a table and the arrow keys say the
 // same to who does not see it. Charts on one page share their crosshair.
 import { useSignal } from "@preact/signals";
-import { useEffect, useId, useRef } from "preact/hooks";
+import { useEffect, useId, useLayoutEffect, useRef } from "preact/hooks";
 import type uPlot from "uplot";
-import { type Calendar, wallLabel } from "../base/calendar.ts";
+import { type Calendar, shownZone, wallLabel } from "../base/calendar.ts";
 import { axisLabels, clock, day, minutesAhead, type Num, sideBySide, withUnit, zoneName } from "../base/format.ts";
 import { useKeys } from "../base/keys.ts";
 import { isDark, place, zone } from "../base/prefs.ts";
@@ -28,7 +28,8 @@ interface Props {
   area?: boolean;
   legend?: "total" | "last"; // what the legend shows unasked, and says that it shows; by default the present
   // `times` are the starts of windows. Those from `filling` on still get events: they are hatched, and not what the legend says.
-  windows?: { ends: number[]; filling: number | undefined };
+  // Those that reach beyond the `covered` time range are hatched too.
+  windows?: { ends: number[]; filling: number | undefined; covered?: [from: number, end: number] };
   calendar?: Calendar; // `times` stand for days, months or years, and are those of its zone's clock
   span?: [from: number, to: number]; // the axis shows at least these times
   band?: [low: number, high: number]; // two of the lines, with a filled area between them
@@ -144,6 +145,9 @@ function lineAt({ lines, windows }: Props, index: number, height: number, near: 
   return least <= near ? distances.indexOf(least) : undefined;
 }
 const isFilling = ({ times, windows }: Props, i: number) => times[i]! >= (windows?.filling ?? Infinity);
+const isCut = ({ times, windows }: Props, i: number) =>
+  windows?.covered !== undefined && (times[i]! < windows.covered[0] || windows.ends[i]! > windows.covered[1]);
+const partialNote = (props: Props, i: number) => (isFilling(props, i) ? ", still filling" : isCut(props, i) ? ", partial" : "");
 const lastOf = (values: (number | null)[]) => values.findLast((v) => v !== null) ?? null;
 // What the legend says unasked: now, or the last value that is complete.
 const latestOf = (props: Props, line: Line) =>
@@ -220,7 +224,7 @@ export function Chart(props: Props) {
             ...p.windows,
             times: p.times,
             lines: p.lines.map((l, i) => ({ values: l.values, color: colors[i]! })),
-            isFilling: (i) => isFilling(p, i),
+            isPartial: (i) => partialNote(p, i) !== "",
           });
       };
       const tint = now.shaded && faint(token("err"), 0.14);
@@ -370,8 +374,9 @@ export function Chart(props: Props) {
             {title}
           </span>
         )}
+        {calendar?.isZoned && calendar.zone !== shownZone() && <span class="dim">days in {calendar.zone}</span>}
         <Legend of={props} index={index} />
-        <span class="chart-at dim">{index !== undefined && when(props, times[index]!)}</span>
+        <span class="chart-at dim">{index !== undefined && when(props, times[index]!) + partialNote(props, index)}</span>
         {!fills && (
           <button
             type="button"
@@ -395,7 +400,7 @@ export function Chart(props: Props) {
                   <tr key={t}>
                     <td>
                       {calendar ? wallLabel(t, calendar.unit) : `${day(t)} ${clock(t, { withMs: false })}`}
-                      {isFilling(props, times.length - all.length + i) && ", still filling"}
+                      {partialNote(props, times.length - all.length + i)}
                     </td>
                     {lines.map((l) => (
                       <td class="right num" key={l.label}>
@@ -438,6 +443,18 @@ function Legend({ of, index }: { of: Props; index: number | undefined }) {
   const chars = Math.max(
     ...keys.map(({ line, usual }) => Math.min(line.label.length, 30) + (of.legend ? usualFormat(usual) : short(1.25)).length),
   );
+  // A tile has room for only some rows of keys.
+  const list = useRef<HTMLSpanElement>(null);
+  const [hidden, isOpen] = [useSignal(0), useSignal(false)];
+  useLayoutEffect(() => {
+    const box = list.current!;
+    const isBelow = (key: Element) => key.getBoundingClientRect().bottom > box.getBoundingClientRect().bottom + 2 - box.scrollTop;
+    const count = () => void (hidden.value = [...box.children].filter(isBelow).length);
+    const watch = new ResizeObserver(count);
+    watch.observe(box);
+    count();
+    return () => watch.disconnect();
+  }, [lines.length, chars]);
   return (
     <>
       {note && (
@@ -445,7 +462,7 @@ function Legend({ of, index }: { of: Props; index: number | undefined }) {
           {note}:
         </span>
       )}
-      <span class={`legend ${lines.length > 1 ? "many" : ""}`} style={{ "--chars": chars }}>
+      <span ref={list} class={`legend ${lines.length > 1 ? "many" : ""} ${isOpen.value ? "open" : ""}`} style={{ "--chars": chars }}>
         {keys.map(({ line, i }, at) => (
           <span class="key" key={line.label} title={line.label}>
             <i class={windows ? "dash swatch" : `dash d${dashOf(line, i)}`} style={{ color: `var(--${colorOf(line, i)})` }} />
@@ -453,6 +470,11 @@ function Legend({ of, index }: { of: Props; index: number | undefined }) {
           </span>
         ))}
       </span>
+      {(hidden.value > 0 || isOpen.value) && (
+        <button type="button" class="legend-more" aria-expanded={isOpen.value} onClick={() => (isOpen.value = !isOpen.value)}>
+          {isOpen.value ? "Show fewer" : `${hidden.value} more series`}
+        </button>
+      )}
     </>
   );
 }

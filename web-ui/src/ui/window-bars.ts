@@ -5,7 +5,7 @@ export interface Windows {
   times: number[]; // their starts, epoch ms
   ends: number[];
   lines: { values: (number | null)[]; color: string }[];
-  isFilling: (i: number) => boolean;
+  isPartial: (i: number) => boolean;
 }
 
 // The lowest and the highest point of the stacks.
@@ -28,7 +28,7 @@ function hatch(ctx: CanvasRenderingContext2D, x: number, y: number, width: numbe
   ctx.restore();
 }
 
-export function drawWindows(u: uPlot, { times, ends, lines, isFilling }: Windows) {
+export function drawWindows(u: uPlot, { times, ends, lines, isPartial }: Windows) {
   const { ctx } = u;
   const x = (ms: number) => Math.round(u.valToPos(ms / 1000, "x", true));
   const y = (value: number) => Math.round(u.valToPos(value, "y", true));
@@ -46,7 +46,7 @@ export function drawWindows(u: uPlot, { times, ends, lines, isFilling }: Windows
       const [from, to] = [y(stack[i]!), y((stack[i]! += value))];
       const gap = Math.floor(Math.min((right - left) / 6, 3 * devicePixelRatio));
       const box = [left, Math.min(from, to), Math.max(right - left - gap, 2), Math.max(Math.abs(to - from), value === 0 ? 0 : 1)] as const;
-      if (isFilling(i)) hatch(ctx, ...box);
+      if (isPartial(i)) hatch(ctx, ...box);
       else ctx.fillRect(...box);
     });
   }
