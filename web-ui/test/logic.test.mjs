@@ -147,10 +147,9 @@ test("an axis has one scale, and its currency in front", () => {
 });
 
 test("only a tile's own parameters are bound, and only a plain range follows the dashboard", async () => {
-  const { bound, followingRange } = await load("sql/parameters.ts");
-  assert.deepEqual(bound(`SELECT :a, ':a', x::a, ":a", :b -- :c`, new Map([["a", "'"], ["b", null]])), { query: `SELECT ?1, ':a', x::a, ":a", ?2 -- :c`, params: ["'", null] });
-  assert.equal(bound("SELECT :to - :from", new Map([["from", "2026-01-01"], ["to", "2026-01-02"]])).query, "SELECT CAST(?1 AS TIMESTAMP) - CAST(?2 AS TIMESTAMP)");
-  assert.throws(() => bound("SELECT :c", new Map()), /no variable c/);
+  const { withLiterals, followingRange } = await load("sql/parameters.ts");
+  assert.equal(withLiterals(`SELECT :a, ':a', x::a, ":a", :b -- :c`, new Map([["a", "'"], ["b", null]])), `SELECT '''', ':a', x::a, ":a", NULL -- :c`);
+  assert.equal(withLiterals("SELECT :from, :größe", new Map([["from", "2026-01-01"], ["größe", "L"]])), "SELECT CAST('2026-01-01' AS TIMESTAMP), 'L'");
   assert.deepEqual(followingRange("WHERE (t >= ago('9m')) AND a"), { sql: "WHERE (t BETWEEN :from AND :to) AND a", span: "9m" });
   for (const sql of ["t >= ago('2h') AND t < ago('1h')", "t > ago('1h') - 5", "a > ago('1h') OR b > ago('1d')", "SELECT 1"]) assert.equal(followingRange(sql), undefined, sql);
 });

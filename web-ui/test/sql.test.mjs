@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import test from "node:test";
-import { accessible, assertWalk, everyLook, narrow, Node, noFaults, saved, shot, tab, visit, walk } from "./harness.mjs";
+import { accessible, assertWalk, everyLook, narrow, Node, noFaults, onPhoneAndLaptop, saved, shot, tab, visit, walk } from "./harness.mjs";
 
 const node = await Node.start();
 await node.sql("CREATE STREAM orders (id TEXT, country TEXT, cents INTEGER, big INTEGER, note TEXT, at TIMESTAMP, raw JSON FROM '$.raw', EVENT TIME at, DEDUP KEY (id) WITHIN 1h)");
@@ -114,7 +114,7 @@ test("completion knows tables, their columns and functions, by the keyboard alon
   await page.keyboard.type("select cou");
   const list = page.getByRole("listbox", { name: "Completions" });
   await list.getByRole("option", { name: /count\(/ }).waitFor();
-  await page.keyboard.press("Enter");
+  await page.keyboard.press("Tab");
   await page.keyboard.type("*) from ord");
   await list.getByRole("option", { name: /^orders stream/ }).waitFor();
   await accessible(page);
@@ -276,4 +276,63 @@ test("the keyboard reaches everything, wide and narrow", async () => {
     assertWalk(await walk(page));
     await page.context().close();
   }
+});
+
+test("Enter keeps what was typed, and a new row limit runs the query again", async () => {
+  const page = await tab(`${node.url}/sql?rows=1000`);
+  await page.getByRole("button", { name: "orders", exact: true }).waitFor();
+  const typed = "SELECT id AS n\n, cents AS c\nFROM orders\nORDER BY n\n";
+  await editor(page).focus();
+  await page.keyboard.type(typed);
+  assert.equal(await editor(page).inputValue(), typed);
+  await page.keyboard.press("Control+Enter");
+  await outcome(page, "1,000 rows");
+  await page.getByLabel("Row limit").selectOption("10000");
+  await outcome(page, "3,000 rows");
+  noFaults(page);
+  await page.context().close();
+});
+
+test("a query's parameters have fields, are saved with their types and defaults, and become a tile's variables", async () => {
+  const page = await tab(at("SELECT count(*) AS n FROM orders WHERE country IN (:Countries) AND cents >= :least", "&view=chart&chart=number"), { expectErrors: true });
+  const click = (name) => page.getByRole("button", { name, exact: true }).click();
+  const counts = (countries, least) => page.locator(".big-value", { hasText: new RegExp(`^${Array.from({ length: 3000 }).filter((_, i) => i % 4 < countries && (i * 37) % 5000 >= least).length} `) }).waitFor();
+  const stored = async () => (({ parameters, max_age }) => ({ parameters, max_age }))(JSON.parse((await node.ask("/v1/queries/large")).text));
+  await done(page);
+  await page.getByLabel("Type of Countries").selectOption("TEXT[]");
+  await page.getByLabel("Type of least").selectOption("INTEGER");
+  await page.getByLabel(":Countries").fill("DE, FR");
+  await page.getByLabel(":least").fill("4000");
+  await page.keyboard.press("Enter");
+  await counts(2, 4000);
+  await onPhoneAndLaptop(page, "sql-parameters");
+  await click("Save");
+  await page.getByRole("dialog").getByLabel("Name").fill("large");
+  await page.getByLabel("Default of :Countries").fill("DE");
+  await page.getByLabel("Default of :least").fill("1000");
+  await onPhoneAndLaptop(page, "sql-save-parameters");
+  await page.keyboard.press("Enter");
+  await page.getByRole("dialog").waitFor({ state: "detached" });
+  const parameters = [{ name: "Countries", type: "TEXT[]", default: ["DE"] }, { name: "least", type: "INTEGER", default: 1000 }];
+  assert.deepEqual((await stored()).parameters, parameters);
+
+  // Saving it again keeps what the dialog does not show.
+  const whole = { parameters: [parameters[0], { ...parameters[1], checks: [":least > 0"] }], max_age: "5s" };
+  const body = JSON.stringify({ ...whole, sql: await editor(page).inputValue(), display: { chart: "number" } });
+  assert.equal((await node.ask("/v1/queries/large", { method: "PUT", body, headers: { "Content-Type": "application/json" } })).status, 200);
+  await visit(page, "/queries");
+  await page.getByRole("link", { name: "Run large" }).click();
+  await counts(1, 1000);
+  for (const name of ["Save", "Replace it"]) await click(name);
+  await page.getByRole("dialog").waitFor({ state: "detached" });
+  assert.deepEqual(await stored(), whole);
+
+  for (const name of ["Add to dashboard", "Add"]) await click(name);
+  await page.waitForURL(/dashboards/);
+  await counts(1, 1000);
+  await page.getByLabel("least").fill("4000");
+  await page.keyboard.press("Enter");
+  await counts(1, 4000);
+  noFaults(page);
+  await page.context().close();
 });

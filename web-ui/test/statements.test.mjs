@@ -77,7 +77,6 @@ test("for generated filters, splits and zones, the list, the charts, the tile an
     // A tile takes the buckets' zone from its dashboard, and gets the dashboard's variables.
     const tile = page.withVariables(page.statementOf({ ...plan, bucket: "'1d'" }), new Map([["status", "CAST(status AS TEXT)"]]), [{ name: "status" }]);
     for (const [statement, status, isOverTime] of [[page.statementOf(plan)], [page.statementOf({ ...plan, bucket: "'1d'", zone }), undefined, true], [tile, 404, true]]) {
-      const { query, params } = page.bound(statement, new Map([["status", "404"]]));
       const own = matching.filter((e) => !status || e.status === status), bucketOf = (e) => (isOverTime ? clockOf(e).slice(0, 10) : "");
       const cells = (all) => [...grouped(all, bucketOf)].map(([bucket, some]) => [bucket, valueOf(some)]);
       const scoreOf = (all) => (isSum ? total(cells(all).map(([, v]) => v)) : Math[isLowest ? "min" : "max"](...cells(all).map(([, v]) => v)));
@@ -88,7 +87,7 @@ test("for generated filters, splits and zones, the list, the charts, the tile an
         ...ranked.flatMap(({ key, all }) => cells(all).map(([bucket, value]) => [bucket, key, rounded(value)])),
         ...cells(rest.flatMap(({ all }) => all)).map(([bucket, value]) => [bucket, `(${rest.length} others)`, hasOthers ? rounded(value) : null]),
       ];
-      const answer = page.answerIn(await page.answerTo(query, { params, zone: status && zone }));
+      const answer = page.answerIn(await page.answerTo(statement, { isTile: true, parameters: [{ name: "status", value: "404" }], zone: status && zone }));
       const dayOf = (time) => new Date(time).toLocaleDateString("sv", { timeZone: zone });
       const got = answer.rows.map((row) => JSON.parse(row)).map((row) => [isOverTime ? dayOf(row[0]) : "", row.at(-2), rounded(row.at(-1))]);
       assert.deepEqual(got.map(String).sort(), expected.map(String).sort(), `${about}\n${statement}`);

@@ -3,7 +3,7 @@ import type { ComponentChildren } from "preact";
 import { shownZone } from "../base/calendar.ts";
 import * as f from "../base/format.ts";
 import { Link, setQuery } from "../base/router.tsx";
-import { AddToDashboard } from "../dashboard/add.tsx";
+import { type Added, AddToDashboard } from "../dashboard/add.tsx";
 import { autoMark, bucketFor, buckets, bucketsFrom } from "../dashboard/buckets.ts";
 import { showEvents } from "../dashboard/events.ts";
 import { SaveTile } from "../dashboard/rebuild.tsx";
@@ -16,7 +16,6 @@ import { type Display, displayPath } from "../sql/display.ts";
 import { type Asked, draw, rolesOf } from "../sql/drawing.ts";
 import { Figure } from "../sql/figure.tsx";
 import { type Form, formFor } from "../sql/form.ts";
-import { untilLastSample } from "../sql/rates.ts";
 import { seriesCounts } from "../sql/series.ts";
 import { Choice, Pick, plainly } from "../ui/choice.tsx";
 import { Copy } from "../ui/copy.tsx";
@@ -40,7 +39,7 @@ export interface Source {
   conditionsOf: (age: string | undefined) => string[]; // without an age, those of the chosen range
   ends: [from: number, to: number];
   age?: string;
-  tileAge?: string;
+  tileAge?: string; // without an age: the one that a tile gets if it follows the range of its dashboard
   least?: string; // the smallest useful bucket
   hasWindows?: boolean; // of that size, which a bucket must not cut
   hasDays?: boolean; // its times stand for days, in any zone
@@ -90,11 +89,16 @@ export function Builder(props: Props) {
     unit: unitOf(plan),
     ...(by ? { [isOverTime ? "by" : "x"]: splitName(by, measures) } : isOverTime && { by: "-" }),
   };
-  const tile = (last = source.tileAge) => {
+  const tile = (last = age) => {
     const sql = statementOf(planOf(last)),
       form = source.formOf({ measure: measures.map(measureText), by: by ? [by.name] : [], chart: [chart] });
     return { title, display, width: chart === "number" ? 1 : 2, sql, form: formFor(sql, { ...form, title }) };
   };
+  const added = (): Added => ({
+    tile: tile(),
+    aged: source.tileAge ? { tile: tile(source.tileAge), isFixed: isNarrowed() } : undefined,
+    zone: isZoned ? shownZone() : undefined,
+  });
   const span = (): Asked["span"] =>
     age ? [serverNow() - f.durationMs(age)!, serverNow()] : isNarrowed() ? [ends[0], Math.min(ends[1] + 1, serverNow())] : undefined;
   const isSum = choices.offers.ways[measures[0]!.how]!.combine === "sum";
@@ -135,7 +139,7 @@ export function Builder(props: Props) {
         {asked("dashboard") ? (
           <SaveTile dashboard={asked("dashboard")} build={tile} />
         ) : (
-          <AddToDashboard tile={tile} zone={zone} isMain={!editPath} />
+          <AddToDashboard added={added} isMain={!editPath} />
         )}
       </div>
       {unknown && (
@@ -261,7 +265,8 @@ interface Previewed {
 function Preview({ source, statement, display, title, height, chosen, span }: Previewed) {
   const result = useResource(async (signal) => {
     void source.tick?.value; // loads again when it changes
-    const { columns, rows, truncated, warnings } = answerIn(await untilLastSample(statement, (one) => answerTo(one, { signal })));
+    const { columns: all, rows, truncated, warnings } = answerIn(await answerTo(statement, { isTile: true, signal }));
+    const columns = source.hasDays ? all.map((c) => ({ ...c, time_zone: undefined })) : all; // a date belongs to no zone
     const roles = rolesOf(columns, rows, display);
     return {
       truncated,

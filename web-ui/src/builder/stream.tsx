@@ -11,6 +11,7 @@ import { storedFilter } from "../events/old-filter.ts";
 import {
   addChip,
   agedSql,
+  ageFor,
   ageNow,
   eventsName,
   eventTimeSql,
@@ -23,6 +24,7 @@ import {
   typedFilter,
   whereOf,
   wholeFilter,
+  zoneOfDays,
 } from "../events/scope.ts";
 import { SearchBox } from "../events/search-box.tsx";
 import { failuresOf, type Filter, filterSql, modeOf, searchWord } from "../events/search.ts";
@@ -32,7 +34,6 @@ import type { StreamInfo } from "../server/stream-info.ts";
 import { serverNow } from "../server/views.ts";
 import { Pick } from "../ui/choice.tsx";
 import { Shown } from "../ui/states.tsx";
-import { ranges } from "../ui/time-range.tsx";
 import { Builder, type Origin, type Source } from "./builder.tsx";
 import { asked, choicesOf } from "./choices.ts";
 import { describe, type Described, hasMeasurements, hasMetrics, metricNames } from "./metric.ts";
@@ -181,6 +182,7 @@ function Loaded({ info, fields, found, alert }: Props & Alerting & { found: Foun
     plan: {
       stream: eventsName(info),
       time,
+      zone: hasDays ? zoneOfDays(time) : undefined,
       metric: measured,
       filter: filterText(fields),
       share: { words: part.text, sql: filterSql(part, fields) || "true" },
@@ -193,8 +195,7 @@ function Loaded({ info, fields, found, alert }: Props & Alerting & { found: Foun
     ],
     ends: [found.from, found.to],
     age,
-    // A dashboard's range ends now, so the tile gets the shortest one that has these events.
-    tileAge: age ?? ranges.find((range) => serverNow() - found.from <= f.durationMs(range)!),
+    tileAge: age ? undefined : ageFor(found.from),
     least: hasDays ? "1d" : metric ? "1m" : undefined, // SDKs export once a minute by default
     hasDays,
     hasEvents: true,

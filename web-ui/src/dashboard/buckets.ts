@@ -1,4 +1,5 @@
 // Bucket sizes that fit a time range. A size that is marked, as in bucket(ts, '1m' /* auto */), follows the range.
+// The server fits it when it runs a tile (src/language/sql/tile_query.h), by the same rule.
 import { durationMs } from "../base/format.ts";
 
 export const buckets = ["1s", "5s", "10s", "30s", "1m", "5m", "10m", "30m", "1h", "3h", "12h", "1d", "7d", "1mo", "12mo"];
@@ -13,6 +14,7 @@ export const bucketFor = (spanMs: number, least?: string, most = 90) =>
 
 export const autoMark = (least?: string) => `/* auto${least ? `, at least ${least}` : ""} */`;
 
+// For a link from a tile to another screen.
 export const withFittingBuckets = (sql: string, spanMs: number) =>
   sql.replace(
     /'\d+[a-z]+' \/\* auto(?:, at least (\w+))? \*\//g,

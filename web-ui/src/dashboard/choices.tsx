@@ -2,9 +2,10 @@
 import * as f from "../base/format.ts";
 import { plain } from "../base/json.ts";
 import { setQuery } from "../base/router.tsx";
-import { tokensIn, useResource } from "../server/api.ts";
+import { type Parameter, tokensIn, useResource } from "../server/api.ts";
 import { serverNow } from "../server/views.ts";
 import { namesIn, usesRange, type Values } from "../sql/parameters.ts";
+import { usualType } from "../sql/values.tsx";
 import { endOf, isAge, rangeLabel, ranges, TimeRange, timesLabel } from "../ui/time-range.tsx";
 import { type Dashboard, identityOf, usualRange, type Variable, zoneOf } from "./model.ts";
 import { SeveralValues } from "./several.tsx";
@@ -16,8 +17,9 @@ export interface Chosen {
   variables: [name: string, value: string | string[]][]; // "": all, which is NULL in SQL
 }
 
+// `address` is that of the screen, or what a link was made with.
 export function chosenOf(d: Dashboard, address: URLSearchParams): Chosen {
-  const [from, to] = ["from_ms", "to_ms"].map((name) => f.millis(Number(address.get(name) || NaN)));
+  const [from, to] = ["from", "to"].map((end) => f.millis(address.get(`v.${end}`) || Number(address.get(`${end}_ms`) || NaN)));
   const asked = address.get("range") ?? "";
   return {
     range: from !== undefined && to !== undefined ? [from, to] : isAge(asked) ? asked : (d.range ?? usualRange),
@@ -33,14 +35,43 @@ export const boundsOf = (range: Chosen["range"]): [number, number] =>
 
 export const spanMsOf = ({ range }: Chosen) => (typeof range === "string" ? (f.durationMs(range) ?? 0) : endOf(range[1])! - range[0]);
 
-export function valuesOf({ range, variables }: Chosen): Values {
-  // The page knows the server's clock only to a second or two, and a live tile must not miss the newest event.
-  const [from, to] = boundsOf(range).map((ms, i) => new Date(ms + (i === 1 && typeof range === "string" ? 2000 : 0)).toISOString());
-  return new Map<string, string | string[] | null>([
-    ["from", from!],
-    ["to", to!],
-    ...variables.map(([name, value]) => [name, value || null] as const),
-  ]);
+// The page knows the server's clock only to a second or two, and the end of an age must not miss the newest event.
+const timesOf = (range: Chosen["range"]) =>
+  boundsOf(range).map(
+    (ms, i) => [i === 0 ? "from" : "to", new Date(ms + (i === 1 && typeof range === "string" ? 2000 : 0)).toISOString()] as const,
+  );
+
+// For a link to another screen, where the range no longer moves.
+export const valuesOf = ({ range, variables }: Chosen): Values =>
+  new Map([...timesOf(range), ...variables.map(([name, value]) => [name, value || null] as const)]);
+
+// An age goes to the server as it is, so that every viewer's range is by the same clock.
+const givenIn = ({ range, variables }: Chosen) => [...(typeof range === "string" ? [] : timesOf(range)), ...variables];
+
+// For /v1/sql, to run a text as a tile.
+export const tileRequest = (chosen: Chosen) => ({
+  isTile: true,
+  range: typeof chosen.range === "string" ? chosen.range : undefined,
+  parameters: givenIn(chosen).map(([name, value]): Parameter => ({
+    name,
+    type: Array.isArray(value) ? "TEXT[]" : usualType(name),
+    value: value || null,
+  })),
+});
+
+// For the routes of links and tokens: the choices of the parameters `names`.
+export const tileQuery = (chosen: Chosen, names: string[]) => [
+  ...(typeof chosen.range === "string" && names.some((name) => name === "from" || name === "to") ? [["range", chosen.range]] : []),
+  ...givenIn(chosen).flatMap(([name, value]) => (names.includes(name) ? [value].flat().map((one) => [`v.${name}`, one]) : [])),
+];
+
+// The parameters for which the viewer has not kept the dashboard's default.
+export function changedIn(of: Dashboard, chosen: Chosen): string[] {
+  const usual = chosenOf(of, new URLSearchParams());
+  return [
+    ...(hasRange(of) && chosen.range !== usual.range ? ["from", "to"] : []),
+    ...chosen.variables.filter((one, i) => JSON.stringify(one) !== JSON.stringify(usual.variables[i])).map(([name]) => name),
+  ];
 }
 
 // Changes when the tile has to start anew.
@@ -57,18 +88,12 @@ export const zoomTo = (from?: number, to?: number) => setQuery({ from_ms: from?.
 
 const hasRange = (d: Dashboard) => d.tiles.some((tile) => usesRange(tile.sql));
 
-// For a wall, where nobody chooses.
-export function ChosenText({ of, chosen: { range, variables } }: { of: Dashboard; chosen: Chosen }) {
-  const span = typeof range === "string" ? rangeLabel(range) : timesLabel(range);
-  return (
-    <span class="dim">
-      {[
-        ...(hasRange(of) ? [span] : []),
-        ...variables.filter(([, value]) => value).map(([name, value]) => `${name}: ${[value].flat().join(", ")}`),
-      ].join(" · ")}
-    </span>
-  );
-}
+// For a wall or a link, where nobody chooses.
+export const chosenText = (of: Dashboard, { range, variables }: Chosen) =>
+  [
+    ...(hasRange(of) ? [typeof range === "string" ? rangeLabel(range) : timesLabel(range)] : []),
+    ...variables.filter(([, value]) => value).map(([name, value]) => `${name}: ${[value].flat().join(", ")}`),
+  ].join(" · ");
 
 // `list` runs the query of a variable's choices, and gives the text of its response.
 type ListChoices = (variable: Variable, abort: AbortSignal) => Promise<string>;

@@ -15,7 +15,8 @@ import { Check, Field, FormDialog, Select, useFields } from "../ui/form.tsx";
 import { Shown } from "../ui/states.tsx";
 import { Says } from "../ui/values.tsx";
 import { rangeLabel, ranges } from "../ui/time-range.tsx";
-import { conditionFor, filterableIn, lackedBy, withFilter } from "./filters.ts";
+import { changedIn, type Chosen, chosenOf, chosenText, tileQuery } from "./choices.tsx";
+import { conditionFor, filterableIn, lackedBy, withFilter, withOtherVariables } from "./filters.ts";
 import { type Dashboard, dashboardApi, dashboardPath, usualRange, variablesMost, withTileMoved, withTiles } from "./model.ts";
 
 const upTo = (n: number) => Array.from({ length: n }, (_, i) => String(i + 1));
@@ -131,15 +132,17 @@ export function SettingsDialog({ of, apply, close }: Editing) {
     sql: field(`sql ${i}`) || undefined,
     multiple: of.variables?.[i]?.multiple,
   }));
-  const save = async () =>
+  const save = async () => {
+    const isGone = (name: string) => !variables.some((v) => v.name === name);
+    const names = new Map(of.variables?.flatMap((v, i) => (isGone(v.name) ? [[v.name, field(`name ${i}`)] as const] : [])));
     apply({
-      ...of,
+      ...withOtherVariables(of, variables, names),
       title: field("title"),
       columns: Number(field("columns")) || undefined,
       range: field("range"),
       time_zone: field("zone") || undefined,
-      variables,
     });
+  };
   const range = of.range ?? usualRange;
   return (
     <FormDialog title="Dashboard settings" verb="Apply" fields={field} submit={save} close={close}>
@@ -167,7 +170,7 @@ export function SettingsDialog({ of, apply, close }: Editing) {
               label={`Name of variable ${i + 1}`}
               name={`name ${i}`}
               value={of.variables?.[i]?.name}
-              pattern="[a-z0-9_]+"
+              pattern="[\p{Ll}\p{Lm}\p{Lo}\p{M}\p{N}_]+"
               title="Small letters, digits and _"
               placeholder="country"
             />
@@ -193,7 +196,7 @@ export function SettingsDialog({ of, apply, close }: Editing) {
       </div>
       <p class="dim">
         Tiles get the range as <code>:from</code> and <code>:to</code>, and a variable as <code>:name</code>. Clear a name to remove its
-        variable.
+        variable and its filter.
       </p>
     </FormDialog>
   );
@@ -214,15 +217,32 @@ export const AllCustomers = ({ head, of }: { head: string; of: string[] }) => (
 );
 
 // During the preview of a customer, it offers a token instead, because a link would not show what the screen shows.
-export function ShareDialog({ name, of, customer, close }: { name: string; of: Dashboard; customer?: string; close: () => void }) {
+export function ShareDialog({
+  name,
+  of,
+  chosen,
+  customer,
+  close,
+}: {
+  name: string;
+  of: Dashboard;
+  chosen: Chosen;
+  customer?: string;
+  close: () => void;
+}) {
   const made = useSignal("");
+  const isAsChosen = useSignal(true);
+  const changed = changedIn(of, chosen);
+  const shown = chosenText(of, isAsChosen.value ? chosen : chosenOf(of, new URLSearchParams()));
   // The screen's copy can be ten seconds old.
   const now = useResource((signal) => get<Dashboard>(dashboardApi(name), { signal }));
   const tables = (now.data.value ?? of).per_customer;
   const { attempt, dismiss, failed } = useAction(close);
-  const ask = (method: string) => text(`${dashboardApi(name)}/link`, { method });
+  const ask = (method: string, choices = "") =>
+    text(`${dashboardApi(name)}/link${choices && `?${choices}`}`, { method, showsWarnings: true });
   const make = async () => {
-    made.value = link(`${dashboardPath(name)}?link=${(parse(await ask("POST")) as { link: string }).link}`);
+    const choices = String(new URLSearchParams(isAsChosen.value ? tileQuery(chosen, changed) : []));
+    made.value = link(`${dashboardPath(name)}?link=${(parse(await ask("POST", choices)) as { link: string }).link}`);
     return staysOpen;
   };
   const token = JSON.stringify({ dashboard: name, customers: [customer], origins: [`${location.protocol}//YOUR_SITE`] });
@@ -244,6 +264,22 @@ export function ShareDialog({ name, of, customer, close }: { name: string; of: D
           <>
             {tables && <AllCustomers head="A link shows the rows of all customers." of={tables} />}
             <p>Anyone who has the link sees this dashboard without an API key. The link opens nothing else and changes nothing.</p>
+            {changed.length > 0 && (
+              <label class="check">
+                <input
+                  type="checkbox"
+                  checked={isAsChosen.value}
+                  disabled={made.value !== ""}
+                  onChange={(e) => (isAsChosen.value = e.currentTarget.checked)}
+                />{" "}
+                Share my choices instead of the dashboard's defaults
+              </label>
+            )}
+            {shown && (
+              <p>
+                The link shows <b>{shown}</b>. Its viewers cannot change that.
+              </p>
+            )}
             {made.value ? (
               <>
                 <Snippet of={made.value} />

@@ -1,9 +1,10 @@
 // From a point of a chart to the events behind it.
+import { wallOf } from "../base/calendar.ts";
 import { quote } from "../base/ident.ts";
 import { plain } from "../base/json.ts";
 import { go, stillHere, streamPath } from "../base/router.tsx";
 import { say } from "../base/say.ts";
-import { eventTimeSql, timeLiteral } from "../events/scope.ts";
+import { betweenSql, eventTimeSql, isDateSql } from "../events/scope.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
 import type { Picked } from "../sql/drawing.ts";
 import { bare, bucketedTime, expressionOf, filtersOf, outlineOf, rangedTime } from "../sql/outline.ts";
@@ -16,8 +17,8 @@ export function leadsToEvents(sql: string, timeColumn?: string): boolean {
   return outline !== undefined && (timeColumn === undefined || bucketedTime(outline, timeColumn) !== undefined);
 }
 
-// Without a time and a value in `picked`, it shows all events that the statement reads.
-export async function showEvents(sql: string, values: Values, { time, value }: Picked) {
+// Without a time and a value in `picked`, it shows all events that the statement reads. `zone` is that in which it has run.
+export async function showEvents(sql: string, values: Values, { time, value }: Picked, zone = "UTC") {
   const outline = outlineOf(sql)!,
     ranged = rangedTime(outline);
   const isHere = stillHere();
@@ -36,6 +37,8 @@ export async function showEvents(sql: string, values: Values, { time, value }: P
     ? [[ranged, Date.parse(String(values.get("from"))), Date.parse(String(values.get("to")))]]
     : [];
   if (time) spans.push([bucketedTime(outline, time.column)!, time.from, time.to - 1]);
+  // On the stream's screen, a date is midnight UTC.
+  for (const span of spans.filter(([of]) => isDateSql(of))) [span[1], span[2]] = [wallOf(span[1], zone), wallOf(span[2], zone)];
   go(eventsPath(info, where, spans));
 }
 
@@ -47,8 +50,7 @@ export function eventsPath(info: StreamInfo, conditions: string[], spans: [time:
     where = conditions.filter((c) => c !== search);
   // The stream's own range is one of event time. Any other time becomes a condition.
   const own = spans.filter(([of]) => of === eventTimeSql(info));
-  for (const [of, from, to] of spans)
-    if (of !== eventTimeSql(info)) where.push(`${of} BETWEEN ${timeLiteral(from)} AND ${timeLiteral(to)}`);
+  for (const [of, from, to] of spans) if (of !== eventTimeSql(info)) where.push(betweenSql(of, from, to).join(" AND "));
   const address = new URLSearchParams(
     own.length > 0
       ? { from_ms: String(Math.max(...own.map((s) => s[1]))), to_ms: String(Math.min(...own.map((s) => s[2]))) }

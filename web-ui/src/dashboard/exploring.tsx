@@ -10,13 +10,13 @@ import { displayPath } from "../sql/display.ts";
 import type { Picked } from "../sql/drawing.ts";
 import { download } from "../sql/export.ts";
 import { isCountOrSum, outlineOf, trendSql } from "../sql/outline.ts";
-import { bound, eachName, usesRange, usesWindows, withLiterals } from "../sql/parameters.ts";
+import { eachName, usesRange, usesWindows, withLiterals } from "../sql/parameters.ts";
 import { pointsIn } from "../sql/series.ts";
 import { Dropdown } from "../ui/dropdown.tsx";
 import { Icon } from "../ui/icons.tsx";
 import { linesOf, timesOf, withMissingTimes } from "../ui/lines.ts";
 import { bucketFor, withFittingBuckets } from "./buckets.ts";
-import { boundsOf, type Chosen, spanMsOf, valuesOf, zoomTo } from "./choices.tsx";
+import { boundsOf, type Chosen, spanMsOf, tileRequest, valuesOf, zoomTo } from "./choices.tsx";
 import { leadsToEvents, showEvents } from "./events.ts";
 import type { Tile } from "./model.ts";
 import { chartPath } from "./origin.ts";
@@ -32,12 +32,11 @@ export function exploringOf(
   { views, isStill, editPath }: { views: string[]; isStill: boolean; editPath?: string },
 ): Exploring {
   const periodMs = spanMsOf(chosen),
-    sql = withFittingBuckets(tile.sql, periodMs),
-    hasRange = usesRange(sql);
+    hasRange = usesRange(tile.sql),
+    sql = hasRange ? withFittingBuckets(tile.sql, periodMs) : tile.sql;
   const rowsIn = async (statement: string | undefined, range: Chosen["range"], signal: AbortSignal) => {
     if (!statement) return [];
-    const { query, params } = bound(statement, valuesOf({ ...chosen, range }));
-    return (await tokens(query, { params, zone, signal })).rows;
+    return (await tokens(statement, { ...tileRequest({ ...chosen, range }), zone, signal })).rows;
   };
   const history: Exploring["history"] = (column, signal) =>
     untracked(async () => {
@@ -59,7 +58,7 @@ export function exploringOf(
       return { periodMs, before: numberIn(before[0]?.[column]), trend: line?.values ?? [] };
     });
   if (isStill) return { history: hasRange ? history : undefined };
-  const show = (picked: Picked) => showEvents(sql, valuesOf(chosen), picked);
+  const show = (picked: Picked) => showEvents(sql, valuesOf(chosen), picked, zone);
   const pick: Exploring["pick"] = (timeColumn) => (views.length === 0 && leadsToEvents(sql, timeColumn) ? show : undefined);
   // An alert reads all groups, and its range moves with the clock.
   const moving: Record<string, string> = { from: `ago('${Math.ceil(periodMs / 1000)}s')`, to: "now()" };

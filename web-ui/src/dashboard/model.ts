@@ -43,6 +43,9 @@ export const variablesMost = 8;
 // The zone in which its queries run. Nothing: UTC.
 export const zoneOf = ({ time_zone }: Pick<Dashboard, "time_zone">) => (time_zone === "viewer" ? shownZone() : time_zone);
 
+// That of a new dashboard: the zone of its first chart's days, unless that is UTC by default, or else its author's.
+export const newZone = (ofChart?: string) => [ofChart, shownZone()].find((zone) => zone && zone !== "UTC");
+
 export const dashboardPath = (name: string) => `/dashboards/${encodeURIComponent(name)}`;
 export const dashboardApi = (name: string) => `/v1${dashboardPath(name)}`;
 export const sharedApi = (name: string, link: string) => `${dashboardApi(name)}/shared?link=${encodeURIComponent(link)}`;
@@ -74,16 +77,16 @@ export const change = async (name: string, edit: (now: Dashboard) => Dashboard) 
   save(name, edit(await get<Dashboard>(dashboardApi(name))));
 
 // Returns the name, which is made from the title and is not one of `taken`.
-export async function create(title: string, tiles: Tile[], taken: Listed[], range?: string, zone?: string): Promise<string> {
+export async function create(board: Dashboard, taken: Listed[]): Promise<string> {
   const stem =
-    title
+    board.title
       .toLowerCase()
       .replace(/[^a-z0-9]+/g, "_")
       .replace(/^[^a-z]+|_$/g, "")
       .slice(0, 60) || "dashboard";
   let name = stem;
   for (let n = 2; taken.some((d) => d.name.toLowerCase() === name); n++) name = `${stem}_${n}`;
-  await save(name, { title, columns: tiles[0]?.width ? 4 : undefined, range, time_zone: zone, tiles });
+  await save(name, board);
   return name;
 }
 

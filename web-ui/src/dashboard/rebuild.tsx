@@ -1,11 +1,9 @@
 // Saves what the chart builder shows into the tile that it was opened from.
 import { useSignal } from "@preact/signals";
-import { durationMs } from "../base/format.ts";
 import { go, Link, query, stillHere } from "../base/router.tsx";
 import { get } from "../server/api.ts";
 import { checksumOf } from "../sql/form.ts";
 import { followingRange, namesIn, usesRange } from "../sql/parameters.ts";
-import { withFittingBuckets } from "./buckets.ts";
 import { draftOf } from "./draft.ts";
 import { filterableIn, withVariables } from "./filters.ts";
 import { change, type Dashboard, dashboardApi, dashboardPath, type Tile, usualRange, withSql, withTiles } from "./model.ts";
@@ -15,9 +13,8 @@ type Build = (age?: string) => Tile;
 
 // The tile keeps its size, its filters, and a title or a unit that somebody has typed.
 async function rebuilt(old: Tile, board: Dashboard, build: Build): Promise<Tile> {
-  const range = board.range ?? usualRange,
-    next = build(usesRange(old.sql) ? usualRange : undefined);
-  const ranged = usesRange(old.sql) ? withFittingBuckets(followingRange(next.sql)?.sql ?? next.sql, durationMs(range)!) : next.sql;
+  const next = build(usesRange(old.sql) ? usualRange : undefined);
+  const ranged = usesRange(old.sql) ? (followingRange(next.sql)?.sql ?? next.sql) : next.sql;
   const variables = board.variables?.filter((v) => namesIn(old.sql).includes(v.name)) ?? [];
   const sql = withVariables(ranged, await filterableIn(ranged), variables);
   const lost = variables.find((v) => !namesIn(sql).includes(v.name));

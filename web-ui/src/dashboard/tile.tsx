@@ -196,7 +196,8 @@ export function TileBox({
         ? 0
         : (answer?.rows.length ?? 0) - tableRowsMax;
   // The size of an automatic bucket changes with the range, and so does what a column counts.
-  const bucket = drawn?.kind === "series" && drawn.addsUp && tile.sql.includes("/* auto") && drawn.stepMs < 28 * 86_400_000 && drawn.stepMs;
+  const bucket =
+    drawn?.kind === "series" && drawn.addsUp && (span || tile.sql.includes("/* auto")) && drawn.stepMs < 28 * 86_400_000 && drawn.stepMs;
   const box = useRef<HTMLElement>(null);
   useLayoutEffect(() => fillGrid(box.current!.parentElement!), [isCompact, state === "failed"]); // both change its size
   return (

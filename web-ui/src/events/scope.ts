@@ -1,11 +1,12 @@
 // Which events of a stream the address asks for: filters, a range of event time, the columns to show, and the order.
-import { dayMs } from "../base/calendar.ts";
+import { dayMs, shownZone, wallOf } from "../base/calendar.ts";
 import { durationMs, millis } from "../base/format.ts";
 import { ident, quote } from "../base/ident.ts";
 import { query, setQuery } from "../base/router.tsx";
 import { sql } from "../server/api.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
-import { isAge } from "../ui/time-range.tsx";
+import { serverNow } from "../server/views.ts";
+import { isAge, ranges } from "../ui/time-range.tsx";
 import type { Field } from "./fields.ts";
 import { levels } from "./levels.ts";
 import { storedFilter } from "./old-filter.ts";
@@ -43,10 +44,12 @@ export const storedEvents = (info: StreamInfo) =>
 // Links of version 0.8 have 24h for 1d.
 export const askedAge = () => [query.value.get("range")].find((age) => age === "all" || isAge(age))?.replace(/^24h$/, "1d");
 export const ageNow = (info: StreamInfo) => askedAge() ?? (storedEvents(info) > largeEvents && !query.value.has("from") ? "1h" : "all");
+// A dashboard's range ends now. This is the shortest one that reaches back to `ms`.
+export const ageFor = (ms: number) => ranges.find((range) => serverNow() - ms <= durationMs(range)!);
 // from_ms= or to_ms= of the address; undefined where that is no time that SQL can write, as if it were not there.
 export function timeNow(name: "from_ms" | "to_ms") {
   const ms = millis(Number(query.value.get(name) || NaN));
-  return ms !== undefined && /^\d{4}-/.test(new Date(ms).toISOString()) ? Math.round(ms) : undefined;
+  return ms !== undefined && /^\d{4}-/.test(new Date(ms + 1).toISOString()) ? Math.round(ms) : undefined;
 }
 // The range has been narrowed to certain times. Both ends belong to it, and it takes the place of the age.
 export const isNarrowed = () => timeNow("from_ms") !== undefined || timeNow("to_ms") !== undefined;
@@ -73,10 +76,13 @@ export function declaredTimeSql({
   return columns.find((c) => c.name === name)?.declared === "DATE" ? `CAST(${time} AS TIMESTAMP)` : time;
 }
 
+// Whether a time is a DATE, which the cast turns into midnight in the zone of the query.
+export const isDateSql = (time: string) => time.startsWith("CAST(");
+
 // Whether the times are all midnight UTC, and so stand for days. Their first and last mostly show that they are not.
 export async function areDays(info: StreamInfo, time: string, ends: number[], signal?: AbortSignal): Promise<boolean> {
   if (ends.length === 0 || ends.some((ms) => ms % dayMs !== 0)) return false;
-  if (time.startsWith("CAST(")) return true;
+  if (isDateSql(time)) return true;
   return (
     (await sql(`SELECT 1 FROM ${ident(eventsName(info))} WHERE epoch_ms(${time}) % ${dayMs} <> 0 LIMIT 1`, { signal })).rows.length === 0
   );
@@ -102,13 +108,32 @@ export function eventTimeSql(info: StreamInfo): string {
 
 export const timeLiteral = (ms: number) => quote(new Date(ms).toISOString());
 export const ageSql = (info: StreamInfo, time = eventTimeSql(info)) => agedSql(time, ageNow(info));
-export const agedSql = (time: string, age: string) => (age === "all" ? [] : [`${time} >= ago('${age}')`]);
-const boundSql = (time: string, op: string, ms: number | undefined) => (ms === undefined ? [] : [`${time} ${op} ${timeLiteral(ms)}`]);
-export const narrowedSql = (time: string) => [...boundSql(time, ">=", timeNow("from_ms")), ...boundSql(time, "<=", timeNow("to_ms"))];
+// Which dates are recent depends on the viewer's clock.
+const zoneFor = (time: string) => (isDateSql(time) ? shownZone() : "UTC");
+export const agedSql = (time: string, age: string) =>
+  age === "all"
+    ? []
+    : [zoneFor(time) === "UTC" ? `${time} >= ago('${age}')` : `${time} > date(ago('${age}') AT TIME ZONE ${quote(zoneFor(time))})`];
+// `last` is the last millisecond of the range, and its microseconds belong to it.
+export function betweenSql(time: string, from: number | undefined, last: number | undefined) {
+  // Without an offset, the bounds select the same dates in every zone.
+  const literal = (ms: number) => (isDateSql(time) ? timeLiteral(ms).replace("Z", "") : timeLiteral(ms));
+  return [
+    ...(from === undefined ? [] : [`${time} >= ${literal(from)}`]),
+    ...(last === undefined ? [] : [`${time} < ${literal(last + 1)}`]),
+  ];
+}
+// The zone of a chart's buckets, if its times stand for days. Another one would move each midnight UTC to the day before.
+export const zoneOfDays = (time: string) => (isDateSql(time) ? undefined : "UTC");
+export const narrowedSql = (time: string) => betweenSql(time, timeNow("from_ms"), timeNow("to_ms"));
 // The time range as conditions. None: all time. With `now`, an age does not move with the clock.
 export function rangeSql(info: StreamInfo, time = eventTimeSql(info), now?: number): string[] {
   const ageMs = durationMs(ageNow(info));
-  return isNarrowed() ? narrowedSql(time) : now && ageMs ? boundSql(time, ">=", now - ageMs) : ageSql(info, time);
+  return isNarrowed()
+    ? narrowedSql(time)
+    : now && ageMs
+      ? betweenSql(time, wallOf(now - ageMs, zoneFor(time)), undefined)
+      : ageSql(info, time);
 }
 
 // The events of the time range that meet some conditions: a part for each time column. `from` is "FROM ... WHERE ...".

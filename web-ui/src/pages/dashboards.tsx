@@ -1,13 +1,13 @@
 // The list of dashboards, and one of them: in the frame, or alone on a wall screen (?wall, or a shared link).
-import { untracked, useSignal } from "@preact/signals";
+import { useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
+import { shownZone } from "../base/calendar.ts";
 import * as f from "../base/format.ts";
 import { useKeys } from "../base/keys.ts";
 import { go, Link, query, streamPath, viewPath } from "../base/router.tsx";
 import { say } from "../base/say.ts";
 import { recent } from "../dashboard/add.tsx";
-import { withFittingBuckets } from "../dashboard/buckets.ts";
-import { boundsOf, Choices, chosenOf, ChosenText, ignoredBy, keyOf, spanMsOf, valuesOf } from "../dashboard/choices.tsx";
+import { boundsOf, Choices, chosenOf, chosenText, ignoredBy, keyOf, tileRequest } from "../dashboard/choices.tsx";
 import { AllCustomers, FilterDialog, SettingsDialog, ShareDialog, TileDialog } from "../dashboard/dialogs.tsx";
 import { draftOf } from "../dashboard/draft.ts";
 import { exploringOf } from "../dashboard/exploring.tsx";
@@ -20,6 +20,7 @@ import {
   dashboardPath,
   identityOf,
   listDashboards,
+  newZone,
   sharedApi,
   type Tile,
   withTileMoved,
@@ -30,8 +31,7 @@ import { Board, TileBox, useNow } from "../dashboard/tile.tsx";
 import { answerTo, get, node, text, useResource } from "../server/api.ts";
 import { may } from "../server/me.ts";
 import { loadViews } from "../server/views.ts";
-import { bound, usesRange } from "../sql/parameters.ts";
-import { untilLastSample } from "../sql/rates.ts";
+import { usesRange } from "../sql/parameters.ts";
 import { Onward } from "../ui/action.ts";
 import { AsCustomer, previewedCustomer } from "../ui/as-customer.tsx";
 import { cliOf, CopyAs, curlOf, shell } from "../ui/copy.tsx";
@@ -90,7 +90,9 @@ function All() {
           title="New dashboard"
           verb="Create"
           close={() => (creating.value = false)}
-          submit={async (field) => new Onward(dashboardPath(await create(field("title"), [], await listDashboards())))}
+          submit={async (field) =>
+            new Onward(dashboardPath(await create({ title: field("title"), time_zone: newZone(), tiles: [] }, await listDashboards())))
+          }
         >
           <Field label="Title" name="title" required maxLength={200} />
         </FormDialog>
@@ -146,7 +148,7 @@ function One({ name, link }: { name: string; link: string | null }) {
   const named = ["customer", "customers", "weir.customer"].some((one) => query.peek().has(one)) ? "&customer=" : "";
   const board = useResource(
     (signal) =>
-      get<Dashboard & { views: string[][]; bindings?: Record<string, string> }>(
+      get<Dashboard & { views: string[][]; bindings?: Record<string, string>; chosen?: string }>(
         link ? sharedApi(name, link) + named : `${dashboardApi(name)}?bindings=true`,
         { signal },
       ),
@@ -158,6 +160,7 @@ function One({ name, link }: { name: string; link: string | null }) {
   const draft = draftOf(name);
   // Edit mode ends with the screen, unless something has changed or a tile is open in the builder.
   useEffect(() => () => void (draftOf(name).isChanged || query.peek().get("dashboard") === name || draftOf(name).close()), []);
+  useEffect(() => void (board.data.value && !isSaving.value && draft.follow(board.data.value)), [board.data.value]);
   const now = useNow();
   const wall = isWall();
   const chosenNow = [...query.value].filter(([key]) => key !== "wall");
@@ -195,12 +198,12 @@ function One({ name, link }: { name: string; link: string | null }) {
     if (isSaving.value) return;
     isSaving.value = true;
     try {
-      await draft.save();
-      board.data.value = { ...d, views: d.tiles.map(viewsOf), bindings: stored.bindings };
+      const saved = await draft.save();
+      board.data.value = { ...saved, views: saved.tiles.map(viewsOf), bindings: stored.bindings };
       failed.value = "";
       board.reload();
       // Edit mode goes on if the user has changed something or opened a dialog while the save was under way.
-      if (draft.rebase() || open.value !== undefined) return say("Saved. Your later changes are not saved yet.");
+      if (draft.rebase(saved) || open.value !== undefined) return say("Saved. Your later changes are not saved yet.");
       open.value = then;
       draft.close();
     } catch (e) {
@@ -216,16 +219,11 @@ function One({ name, link }: { name: string; link: string | null }) {
     </button>
   );
   const columns = columnsOf(d);
-  const chosen = chosenOf(d, link ? new URLSearchParams() : query.value);
+  const chosen = chosenOf(d, link ? new URLSearchParams(stored.chosen) : query.value);
   const zone = zoneOf(d);
   const customer = link ? undefined : previewedCustomer();
-  const runSql = async (sql: string, signal: AbortSignal) => {
-    const values = untracked(() => valuesOf(chosen));
-    return untilLastSample(withFittingBuckets(sql, spanMsOf(chosen)), (one) => {
-      const { query: statement, params } = bound(one, values);
-      return answerTo(statement, { params, zone, binding: stored.bindings?.[sql] || undefined, customer, signal });
-    });
-  };
+  const runSql = (sql: string, signal: AbortSignal) =>
+    answerTo(sql, { ...tileRequest(chosen), zone, binding: stored.bindings?.[sql] || undefined, customer, signal });
   const run = (tile: Tile, at: number, signal: AbortSignal) =>
     link
       ? text(`${sharedApi(name, link)}&tile=${at}${zone ? `&time_zone=${encodeURIComponent(zone)}` : ""}`, { signal })
@@ -264,8 +262,8 @@ function One({ name, link }: { name: string; link: string | null }) {
     <>
       <div class="page-head board-head">
         <h1>{d.title}</h1>
-        {zone && <span class="dim">days in {zone}</span>}
-        {wall && <ChosenText of={d} chosen={chosen} />}
+        {(zone ?? shownZone()) !== "UTC" && <span class="dim">days in {zone ?? "UTC"}</span>}
+        {wall && <span class="dim">{chosenText(d, chosen)}</span>}
         {wall && customer && <span class="dim">as customer {customer}</span>}
         <span class="spring" />
         {!wall && !link && <AsCustomer />}
@@ -380,7 +378,9 @@ function One({ name, link }: { name: string; link: string | null }) {
       )}
       {open.value === "settings" && <SettingsDialog {...editing} />}
       {open.value === "filter" && <FilterDialog {...editing} />}
-      {open.value === "share" && <ShareDialog name={name} of={d} customer={customer} close={() => (close(), board.reload())} />}
+      {open.value === "share" && (
+        <ShareDialog name={name} of={d} chosen={chosen} customer={customer} close={() => (close(), board.reload())} />
+      )}
       {open.value === "delete" && (
         <Danger
           title={`Delete ${d.title}?`}

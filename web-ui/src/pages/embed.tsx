@@ -1,8 +1,7 @@
 // A dashboard in a frame of another site: /embed/NAME?token=. It reads everything through the one route that its token
 // opens, and never sees SQL.
-import { untracked } from "@preact/signals";
 import { query } from "../base/router.tsx";
-import { boundsOf, Choices, chosenOf, ignoredBy, keyOf, valuesOf } from "../dashboard/choices.tsx";
+import { boundsOf, Choices, chosenOf, ignoredBy, keyOf, tileQuery } from "../dashboard/choices.tsx";
 import { columnsOf, type Dashboard, dashboardApi, type Tile, type Variable, zoneOf } from "../dashboard/model.ts";
 import { Board, TileBox, useNow } from "../dashboard/tile.tsx";
 import { apiKey, get, text, useResource } from "../server/api.ts";
@@ -46,10 +45,7 @@ export default function Embed({ rest: [name] }: PageProps) {
   const zone = zoneOf(d);
   const columns = columnsOf(d);
   const run = (what: Record<string, string>, sql: string, signal: AbortSignal) => {
-    const values = untracked(() => valuesOf(chosen));
-    const url = new URLSearchParams({ ...what, ...(zone && { time_zone: zone }) });
-    for (const parameter of new Set(namesIn(sql)))
-      for (const value of [values.get(parameter) ?? ""].flat()) url.append(`v.${parameter}`, value);
+    const url = new URLSearchParams([...Object.entries({ ...what, ...(zone && { time_zone: zone }) }), ...tileQuery(chosen, namesIn(sql))]);
     return text(`${api}?${url}`, { signal });
   };
   return (

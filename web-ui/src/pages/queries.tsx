@@ -7,7 +7,7 @@ import { AddToDashboard } from "../dashboard/add.tsx";
 import { get, text, useResource } from "../server/api.ts";
 import { may } from "../server/me.ts";
 import { namesIn } from "../sql/parameters.ts";
-import { SaveDialog, savedPath, type SavedQuery } from "../sql/saved.tsx";
+import { defaultsOf, SaveDialog, savedPath, type SavedQuery } from "../sql/saved.tsx";
 import { NameFilter } from "../ui/choice.tsx";
 import { cliOf, CopyAs, curlOf } from "../ui/copy.tsx";
 import { Danger } from "../ui/danger.tsx";
@@ -80,10 +80,14 @@ function List({ all, reload }: { all: SavedQuery[]; reload: () => void }) {
               </Link>
               <AddToDashboard
                 label={`Add to dashboard: ${q.name}`}
-                tile={() => ({
-                  title: (q.description || q.name).slice(0, 200),
-                  sql: q.sql,
-                  display: q.display?.stream ? { chart: "table" } : q.display,
+                added={() => ({
+                  tile: {
+                    title: (q.description || q.name).slice(0, 200),
+                    sql: q.sql,
+                    display: q.display?.stream ? { chart: "table" } : q.display,
+                  },
+                  zone: "UTC",
+                  parameters: defaultsOf(q),
                 })}
               />
               {may("save") && (

@@ -14,7 +14,6 @@ import { loadMetricStreams, type MetricStream } from "../server/metric-streams.t
 import type { StreamInfo } from "../server/stream-info.ts";
 import { serverNow } from "../server/views.ts";
 import { quietAfterMs } from "../sql/drawing.ts";
-import { untilLastSample } from "../sql/rates.ts";
 import { NameFilter } from "../ui/choice.tsx";
 import { CopyAs, formsOf } from "../ui/copy.tsx";
 import { withMissingTimes } from "../ui/lines.ts";
@@ -81,7 +80,7 @@ async function smallChart({ info, metric: name, field }: Listed, range: string, 
     measures: [measure],
     bucket: `'${bucket}'`,
   };
-  const { rows } = JSON.parse(await untilLastSample(statementOf(plan), (one) => answerTo(one, { signal }))) as {
+  const { rows } = JSON.parse(await answerTo(statementOf(plan), { isTile: true, signal })) as {
     rows: [time: string, value: number | null][];
   };
   const points = new Map(rows.map(([at, value]) => [f.millis(at)!, value]));

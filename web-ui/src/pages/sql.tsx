@@ -22,8 +22,9 @@ import { Grid } from "../sql/grid.tsx";
 import { changesRows, dangerOf, hasDelete, onlyReads, quoted, type Statement, statementAt, unitsOf } from "../sql/lex.ts";
 import { type Question, questionOf } from "../sql/question.ts";
 import { cancel, type Result, result, run } from "../sql/run.ts";
-import { SaveDialog } from "../sql/saved.tsx";
+import { loadSaved, SaveDialog, type SavedQuery } from "../sql/saved.tsx";
 import { isDrawable, shapeOf, titleOf } from "../sql/shape.ts";
+import { ParameterFields, parametersOf, withValues } from "../sql/values.tsx";
 import { AsCustomer, previewedCustomer } from "../ui/as-customer.tsx";
 import { Choice, Pick, plainly } from "../ui/choice.tsx";
 import { cliOf, CopyAs, curlOf, shell } from "../ui/copy.tsx";
@@ -60,7 +61,8 @@ export default function Sql() {
   const ask = useSignal<(Statement & Partial<Question>) | undefined>(undefined);
   const counting = useSignal(false);
   const pastOpen = useSignal(false);
-  const saving = useSignal("");
+  const saving = useSignal<{ sql: string; opened?: SavedQuery } | undefined>(undefined);
+  const caret = useSignal(0);
   const tables = useResource((s) => loadCatalog(s));
   const rows = rowChoices.includes(query.value.get("rows") ?? "") ? query.value.get("rows")! : "10000";
   const time = timeChoices.find(([, ms]) => String(ms) === query.value.get("timeout_ms"))?.[1] ?? 10_000;
@@ -83,7 +85,7 @@ export default function Sql() {
     } else {
       setQuery({ q: undefined });
     }
-    const r = await run(statement.text, source, statement.start, limits);
+    const r = await run(statement.text, source, statement.start, { ...limits, parameters: parametersOf(statement.text) });
     if (r.state === "cancelled") return say("Cancelled", false);
     if (isKept) remember({ sql: source, at: Date.now(), rows: r.rows.length, ok: r.state === "done" });
     if (r.state === "done") say(r.columns.length > 0 ? withUnit(r.rows.length, "rows") : "Done", false);
@@ -130,16 +132,21 @@ export default function Sql() {
   // The editor gets the focus, because typing would otherwise run shortcuts. Not on a touch screen, where a keyboard would hide the result.
   useEffect(() => void (matchMedia("(pointer: coarse)").matches || editor.current?.focus()), []);
   const runAgain = (changed: Partial<typeof limits>) => {
-    if (now && onlyReads(now.statement)) void run(now.statement, now.source, now.offset, { ...limits, ...changed });
+    if (now && onlyReads(now.statement))
+      void run(now.statement, now.source, now.offset, { ...limits, parameters: now.parameters, ...changed });
   };
   const chooseZone = (name: string) => {
     setQuery({ zone: name });
     runAgain({ zone: name || undefined });
   };
+  const chooseRows = (most: string) => {
+    setQuery({ rows: most === "10000" ? undefined : most });
+    runAgain({ maxRows: Number(most) });
+  };
   useEffect(() => {
     if (!refresh || !visible.value || now?.state !== "done" || !onlyReads(now.statement)) return;
     const timer = setTimeout(
-      () => void run(now.statement, now.source, now.offset, { ...limits, quietly: true }),
+      () => void run(now.statement, now.source, now.offset, { ...limits, parameters: now.parameters, quietly: true }),
       Math.min(durationMs(refresh)!, 86_400_000),
     );
     return () => clearTimeout(timer);
@@ -167,6 +174,7 @@ export default function Sql() {
       unit: undefined,
       refresh: undefined,
       warn_above: undefined,
+      saved: undefined,
     });
     const statement = statementAt(sql, 0);
     if (statement && onlyReads(statement.text)) void start(statement);
@@ -179,10 +187,15 @@ export default function Sql() {
       ? { at: Math.max(0, now.offset + unitsOf(now.statement, where)), detail: problem.detail }
       : undefined;
   const one = () => statementAt(text.value, editor.current?.caret() ?? 0)?.text ?? "";
+  const save = async () => {
+    const [sql, name] = [one(), query.value.get("saved")];
+    // If it cannot be read now, the dialog finds it when the user saves under its name.
+    saving.value = { sql, opened: name ? await loadSaved(name).catch(() => undefined) : undefined };
+  };
   const copied = () => {
-    const sql = one();
+    const sql = withValues(one(), parametersOf(one()));
     // If it was cut: all of its rows, and the time for them.
-    const isCut = now?.truncated && now.statement === sql && mayTakeAll(now);
+    const isCut = now?.truncated && now.statement === one() && mayTakeAll(now);
     const parameters = [
       isCut && "max_rows=1000000000&timeout_ms=600000",
       zone && `time_zone=${encodeURIComponent(zone)}`,
@@ -215,7 +228,8 @@ export default function Sql() {
         <Tables names={catalog.value.tables} failed={tables.error.value?.detail} insert={(s) => editor.current?.insert(s)} open={set} />
         <div class="sql-main">
           <section class="panel" aria-label="Statement">
-            <Editor text={text} fault={fault} onRun={go} handle={(h) => (editor.current = h)} />
+            <Editor text={text} fault={fault} onRun={go} onCaret={(at) => (caret.value = at)} handle={(h) => (editor.current = h)} />
+            <ParameterFields statement={statementAt(text.value, caret.value)?.text ?? ""} run={go} />
             <div class="panel-foot">
               {running ? (
                 <button type="button" class="button" onClick={cancel} title="Esc">
@@ -230,7 +244,7 @@ export default function Sql() {
                 Explain
               </button>
               {may("save") && (
-                <button type="button" class="button" onClick={() => (saving.value = one())} disabled={text.value.trim() === ""}>
+                <button type="button" class="button" onClick={save} disabled={text.value.trim() === ""}>
                   <Icon name="saved" /> Save
                 </button>
               )}
@@ -251,12 +265,7 @@ export default function Sql() {
                   now={refresh ?? ""}
                   set={(every) => setQuery({ refresh: every })}
                 />
-                <Pick
-                  label="Row limit"
-                  of={rowChoices.map((r) => [r, full(r)])}
-                  now={rows}
-                  set={(most) => setQuery({ rows: most === "10000" ? undefined : most })}
-                />
+                <Pick label="Row limit" of={rowChoices.map((r) => [r, full(r)])} now={rows} set={chooseRows} />
                 <Pick
                   label="Timeout"
                   of={timeChoices.map(([label, ms]) => [String(ms), label])}
@@ -287,7 +296,17 @@ export default function Sql() {
           {danger?.stream && <InUse name={danger.stream} />}
         </Danger>
       )}
-      {saving.value && <SaveDialog from={{ sql: saving.value, display: displayOf(query.value) }} close={() => (saving.value = "")} />}
+      {saving.value && (
+        <SaveDialog
+          from={{
+            sql: saving.value.sql,
+            display: displayOf(query.value),
+            parameters: parametersOf(saving.value.sql).flatMap(({ name, type }) => (query.value.has(`t.${name}`) ? { name, type } : [])),
+          }}
+          opened={saving.value.opened}
+          close={() => (saving.value = undefined)}
+        />
+      )}
       {pastOpen.value && <PastDialog close={() => (pastOpen.value = false)} open={set} />}
     </>
   );
@@ -331,14 +350,17 @@ function Answer({ now, located }: { now: Result; located: boolean }) {
               />
             )}
             {now.state === "done" && asChart && may("admin") && /^\s*(select|with)\b/i.test(now.statement) && (
-              <Link class="button small" to={newAlertPath(now.statement)}>
+              <Link class="button small" to={newAlertPath(withValues(now.statement, now.parameters))}>
                 <Icon name="bell" /> Alert on this
               </Link>
             )}
             {now.state === "done" && onlyReads(now.statement) && (
               <AddToDashboard
-                zone={query.value.get("zone") || undefined}
-                tile={() => ({ title: title().slice(0, 60), sql: now.statement, display: displayOf(query.value) })}
+                added={() => ({
+                  tile: { title: title().slice(0, 60), sql: now.statement, display: displayOf(query.value) },
+                  zone: query.value.get("zone") || "UTC",
+                  parameters: now.parameters,
+                })}
               />
             )}
             {now.state !== "running" && now.rows.length > 0 && (
@@ -560,7 +582,8 @@ function Examples({ tables, open }: { tables: Table[]; open: (sql: string) => vo
         ))}
       </ul>
       <p class="dim">
-        <kbd>Ctrl Enter</kbd> runs the statement at the caret, <kbd>Ctrl Space</kbd> completes, <kbd>Esc</kbd> cancels.
+        <kbd>Ctrl Enter</kbd> runs the statement at the caret, <kbd>Ctrl Space</kbd> lists names, <kbd>Tab</kbd> completes, <kbd>Esc</kbd>{" "}
+        cancels.
       </p>
     </div>
   );

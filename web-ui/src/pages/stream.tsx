@@ -499,7 +499,7 @@ function Filter({ info, fields }: { info: StreamInfo; fields: Field[] }) {
         <Dropdown label="Saved" icon="saved" class="saved-searches">
           {() => <Later>{({ SavedSearches }) => <SavedSearches stream={info.name} onSave={() => (isSaving.value = true)} />}</Later>}
         </Dropdown>
-        <RangeChoice info={info} />
+        <RangeChoice info={info} fields={fields} />
       </SearchBox>
       {isSaving.value && (
         <Later>

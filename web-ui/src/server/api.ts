@@ -225,8 +225,18 @@ export interface SqlAnswer {
   warnings?: string[];
 }
 
+// The value of a :name in a query.
+export interface Parameter {
+  name: string;
+  type?: string;
+  value: string | string[] | null;
+}
+
 interface How {
   params?: (string | null)[];
+  parameters?: Parameter[];
+  range?: string; // an age, which gives :from and :to
+  isTile?: boolean; // its buckets fit the range, and a rate ends at its last sample
   timeoutMs?: number;
   zone?: string;
   binding?: string; // of the stored SQL that the statement was made from
@@ -238,10 +248,10 @@ export const sqlApi = (customer?: string) => (customer ? `/v1/sql?customer=${enc
 export const pageMark = "/* page */";
 // A change begins with any other word than these. Only stored queries begin with a comment or a parenthesis.
 const changeStart = /^\s*(?!(select|with|explain|values|table|from|show|describe)\b)[a-z]/i;
-export function answerTo(statement: string, { params, timeoutMs, zone, binding, customer, signal: abort }: How) {
+export function answerTo(statement: string, { params, parameters, range, isTile, timeoutMs, zone, binding, customer, signal: abort }: How) {
   const query = /^\s*(select|with|explain)\b/i.test(statement) ? `${pageMark} ${statement}` : statement;
   return text(sqlApi(customer), {
-    body: JSON.stringify({ query, params, timeout_ms: timeoutMs, time_zone: zone, binding }),
+    body: JSON.stringify({ query, params, parameters, range, tile: isTile, timeout_ms: timeoutMs, time_zone: zone, binding }),
     type: "application/json",
     signal: abort,
     timeoutMs,

@@ -17,6 +17,7 @@ interface Props {
   text: Signal<string>;
   fault?: { at: number; detail: string };
   onRun: () => void;
+  onCaret: (at: number) => void;
   handle: (handle: EditorHandle) => void;
 }
 
@@ -32,7 +33,7 @@ function colour(t: Token, next: Token | undefined, inFault: boolean) {
   return name ? <span class={`t-${name}`}>{t.text}</span> : t.text;
 }
 
-export function Editor({ text, fault, onRun, handle }: Props) {
+export function Editor({ text, fault, onRun, onCaret, handle }: Props) {
   const area = useRef<HTMLTextAreaElement>(null);
   const paint = useRef<HTMLPreElement>(null);
   const gutter = useRef<HTMLPreElement>(null);
@@ -40,6 +41,8 @@ export function Editor({ text, fault, onRun, handle }: Props) {
   const offers = useSignal<Completion>(none);
   const asking = useRef<boolean | undefined>(undefined); // what look() was called with, until it has nothing to offer
   const at = useSignal(0);
+  // Enter takes an offer only if the user has asked for the list or moved in it. Any word may be complete, such as a new alias.
+  const isChoosing = useSignal(false);
   const spot = useSignal({ x: 0, y: 0 });
   const value = text.value;
 
@@ -77,6 +80,7 @@ export function Editor({ text, fault, onRun, handle }: Props) {
         );
     const found = complete(a.value, a.selectionStart, catalog.peek(), asked);
     at.value = 0;
+    isChoosing.value = asked;
     asking.current = asked || found.offers.length > 0 ? asked : undefined;
     if (found.offers.length > 0) place(found.from);
     offers.value = found;
@@ -111,14 +115,17 @@ export function Editor({ text, fault, onRun, handle }: Props) {
   useEffect(() => list.current?.querySelector("[aria-selected=true]")?.scrollIntoView({ block: "nearest" }), [at.value]);
 
   const open = offers.value.offers.length > 0;
+  const choose = (index: number) => {
+    at.value = (index + offers.value.offers.length) % offers.value.offers.length;
+    isChoosing.value = true;
+  };
   const key = (e: KeyboardEvent) => {
-    const count = offers.value.offers.length;
     if (e.key === "Enter" && (e.ctrlKey || e.metaKey)) (close(), onRun());
     else if (e.key === " " && e.ctrlKey) look(true);
     else if (e.key === "Escape" && open) close();
-    else if (open && e.key === "ArrowDown") at.value = (at.value + 1) % count;
-    else if (open && e.key === "ArrowUp") at.value = (at.value + count - 1) % count;
-    else if (open && (e.key === "Enter" || e.key === "Tab") && !e.shiftKey) accept(at.value);
+    else if (open && e.key === "ArrowDown") choose(at.value + 1);
+    else if (open && e.key === "ArrowUp") choose(at.value - 1);
+    else if (open && (e.key === "Tab" || (e.key === "Enter" && isChoosing.value)) && !e.shiftKey) accept(at.value);
     else if (e.key === "Enter" && !e.shiftKey) {
       // The next line begins where this one does.
       const a = area.current!;
@@ -165,9 +172,12 @@ export function Editor({ text, fault, onRun, handle }: Props) {
           placeholder="SELECT …"
           onInput={(e) => {
             text.value = e.currentTarget.value;
+            onCaret(e.currentTarget.selectionStart);
             look(false);
           }}
           onKeyDown={key}
+          onKeyUp={(e) => onCaret(e.currentTarget.selectionStart)}
+          onClick={(e) => onCaret(e.currentTarget.selectionStart)}
           onScroll={scroll}
           onBlur={close}
           onPointerDown={close}
@@ -194,6 +204,7 @@ export function Editor({ text, fault, onRun, handle }: Props) {
             }}
           >
             <span class="mono">{o.label}</span> <span class="dim">{o.about}</span>
+            {i === at.value && !isChoosing.value && <kbd aria-hidden="true">Tab</kbd>}
           </li>
         ))}
       </ul>

@@ -147,6 +147,7 @@ export function complete(text: string, caret: number, catalog: Catalog, asked: b
   const before = tokens(text.slice(0, caret));
   const last = before.at(-1);
   if (last?.kind === "comment" || last?.kind === "string" || last?.kind === "number") return none;
+  if (last?.kind === "word" && before.at(-2)?.text === ":" && before.at(-3)?.text !== ":") return none; // a parameter
   let word = last?.kind === "word" ? last.text : "";
   let lead = before.slice(0, word ? -1 : undefined);
   // sys.streams is one word here; a column behind a table's alias is not.
@@ -161,7 +162,7 @@ export function complete(text: string, caret: number, catalog: Catalog, asked: b
   const small = word.toLowerCase();
   const offers: Offer[] = [];
   const offer = (label: string, about: string, insert = label) => {
-    if (label.toLowerCase().startsWith(small) && label.toLowerCase() !== small) offers.push({ label, insert, about });
+    if (label.toLowerCase().startsWith(small)) offers.push({ label, insert, about });
   };
   const previous = here.at(-1);
   const wantsTable =
@@ -178,8 +179,11 @@ export function complete(text: string, caret: number, catalog: Catalog, asked: b
       if (word.startsWith("_")) for (const c of hidden) offer(c, "of every event");
     }
   }
+  // After a complete word, the list would only take the arrow keys away.
+  const longer = offers.filter((o) => o.label.toLowerCase() !== small);
+  if (!asked && longer.length < offers.length) return none;
   const seen = new Set<string>();
-  return { from: caret - word.length, offers: offers.filter((o) => !seen.has(o.insert) && seen.add(o.insert)).slice(0, mostOffers) };
+  return { from: caret - word.length, offers: longer.filter((o) => !seen.has(o.insert) && seen.add(o.insert)).slice(0, mostOffers) };
 }
 
 // Positions in answers are bytes; the editor counts UTF-16 units.

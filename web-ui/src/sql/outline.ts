@@ -1,7 +1,7 @@
 // The parts of a SELECT over one stream or view, so that the page can filter it, add a trend, and link to its events.
 // Joins, unions and WITH have no outline, except for a statement that chooses its series, which has that of its points.
 import { ident } from "../base/ident.ts";
-import { skipped, type Values, withLiterals } from "./parameters.ts";
+import { parameterName, skipped, type Values, withLiterals } from "./parameters.ts";
 import { pointsIn } from "./series.ts";
 
 export interface Outline {
@@ -16,7 +16,9 @@ export interface Outline {
 // The same length of text, with # for quoted text and parameters, _ for whatever is nested, and spaces for comments.
 function topLevel(sql: string): string {
   let depth = 0;
-  const quiet = sql.replace(new RegExp(`${skipped}|:\\w+`, "g"), (all) => (/^(--|\/\*)/.test(all) ? " " : "#").repeat(all.length));
+  const quiet = sql.replace(new RegExp(`${skipped}|:${parameterName}`, "g"), (all) =>
+    (/^(--|\/\*)/.test(all) ? " " : "#").repeat(all.length),
+  );
   return quiet.replace(/\w+|[^]/g, (token) => {
     if (/^(\)|end)$/i.test(token) && depth > 0) depth--;
     const shown = depth > 0 ? "_".repeat(token.length) : token;
@@ -96,6 +98,17 @@ export function withCondition(sql: string, condition: string): string {
   return `${sql.slice(0, start)}${!before ? "\nWHERE" : `${hasOr(before) ? `(${before})` : before}\n  AND`} ${condition}${sql.slice(end)}`;
 }
 
+// The variable of a condition such as (:country IS NULL OR country = :country), and what it then tests.
+const filterIn = (condition: string) => new RegExp(`^:(${parameterName}) IS NULL OR ([^]+)$`, "i").exec(bare(condition))?.slice(1) ?? [];
+
+export function withoutFilter(sql: string, variable: string): string {
+  const outline = outlineOf(sql),
+    kept = outline?.conditions.filter((condition) => filterIn(condition)[0] !== variable);
+  if (!outline || kept!.length === outline.conditions.length) return sql;
+  const before = sql.slice(0, outline.where[0]);
+  return (kept!.length > 0 ? before + kept!.join("\n  AND ") : before.replace(/\s+where\b\s*$/i, "")) + sql.slice(outline.where[1]);
+}
+
 export const bare = (sql: string): string => (/^\(_*\)$/.test(topLevel(sql)) ? bare(sql.slice(1, -1).trim()) : sql);
 const rangedIn = (condition: string) => /^([^]+?)\s+BETWEEN :from AND :to$/i.exec(bare(condition))?.[1];
 // The time that the dashboard's range applies to.
@@ -118,7 +131,7 @@ export function filtersOf({ conditions }: Outline, values: Values): string[] {
   return conditions
     .filter((c) => !rangedIn(c))
     .flatMap((condition) => {
-      const [, name, rest] = /^:(\w+) IS NULL OR ([^]+)$/i.exec(bare(condition)) ?? [];
+      const [name, rest] = filterIn(condition);
       return name && values.get(name) === null ? [] : [withLiterals(rest ?? bare(condition), values)];
     });
 }

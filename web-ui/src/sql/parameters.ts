@@ -1,4 +1,4 @@
-// The parameters of a tile's SQL: :from and :to for the dashboard's time range, and :name for each variable.
+// The parameters of SQL. A tile has :from and :to for the dashboard's time range, and :name for each variable.
 import { quote } from "../base/ident.ts";
 
 export type Values = Map<string, string | string[] | null>;
@@ -7,7 +7,8 @@ export type Values = Map<string, string | string[] | null>;
 export const skipped = /--[^\n]*|\/\*[^]*?\*\/|'(?:''|[^'])*'|"(?:""|[^"])*"|`[^`]*`|::/.source;
 const replaced = (sql: string, what: RegExp, by: (found: string) => string) =>
   sql.replace(new RegExp(`${skipped}|${what.source}`, "gi"), (all, found: string | undefined) => (found === undefined ? all : by(found)));
-export const eachName = (sql: string, by: (name: string) => string) => replaced(sql, /:(\w+)/, by);
+export const parameterName = "[\\w\\u0080-\\uffff]+"; // as the server reads it
+export const eachName = (sql: string, by: (name: string) => string) => replaced(sql, new RegExp(`:(${parameterName})`), by);
 
 export function namesIn(sql: string): string[] {
   const names: string[] = [];
@@ -21,47 +22,24 @@ export const usesWindows = (sql: string, columns: string[] = []) =>
     ([, quoted, name = quoted]) => ["window_start", "window_end", ...columns].some((one) => one.toLowerCase() === name!.toLowerCase()),
   );
 
-// The range is sent as text. Without the cast, greatest(:from, ago('7d')) or :to - :from would not read it as a time.
+// The range is written as text. Without the cast, greatest(:from, ago('7d')) or :to - :from would not read it as a time.
 const typed = (name: string, value: string) => (name === "from" || name === "to" ? `CAST(${value} AS TIMESTAMP)` : value);
 
-// A list stands for its values in IN (:name), and for their JSON array anywhere else.
-const withValues = (sql: string, values: Values, write: (value: string | null) => string, unknown: (name: string) => string) =>
-  replaced(sql, /(\bIN\s*\(\s*:\w+|:\w+)/, (found) => {
+// For a link to another screen. A list stands for its values in IN (:name), and for their JSON array anywhere else.
+export const withLiterals = (sql: string, values: Values) =>
+  replaced(sql, new RegExp(`(\\bIN\\s*\\(\\s*:${parameterName}|:${parameterName})`), (found) => {
     const [before = "", name = ""] = found.split(":"),
       value = values.get(name);
-    if (value === undefined) return before + unknown(name);
-    return (
-      before + (!Array.isArray(value) ? typed(name, write(value)) : before ? value.map(write).join(", ") : write(JSON.stringify(value)))
-    );
+    if (value === undefined) return found;
+    if (Array.isArray(value)) return before + (before ? value.map(quote).join(", ") : quote(JSON.stringify(value)));
+    return before + typed(name, value === null ? "NULL" : quote(value));
   });
-
-// The values travel beside the statement, so they never become SQL.
-export function bound(sql: string, values: Values) {
-  const params: (string | null)[] = [];
-  const query = withValues(
-    sql,
-    values,
-    (value) => `?${params.push(value)}`,
-    (name) => {
-      throw new Error(`this dashboard has no variable ${name}; add it under Edit, Settings`);
-    },
-  );
-  return { query, params };
-}
-
-// For the SQL screen, which has no parameters.
-export const withLiterals = (sql: string, values: Values) =>
-  withValues(
-    sql,
-    values,
-    (value) => (value === null ? "NULL" : quote(value)),
-    (name) => `:${name}`,
-  );
 
 // The statement with the dashboard's range in place of its own `>= ago('1h')`. One with several different spans compares them, and stays as it is.
 export function followingRange(sql: string): { sql: string; span: string } | undefined {
   const spans = new Set<string>();
-  const ranged = replaced(sql, /(?<![<>-])>=?\s*ago\('(\d+[smhdw])'\)(?!\s*[-+*/|])/, (span) => (spans.add(span), "BETWEEN :from AND :to"));
+  const since = /(?<![<>-])>=?\s*(ago\('\d+[smhdw]'\)|date\(ago\('\d+[smhdw]'\) AT TIME ZONE '[^']*'\))(?!\s*[-+*/|])/;
+  const ranged = replaced(sql, since, (age) => (spans.add(age.split("'")[1]!), "BETWEEN :from AND :to"));
   // The last argument of otel_delta() is the start of the range.
   const next = /\botel_delta\(/i.test(sql)
     ? replaced(ranged, /\), ago\('(\d+[smhdw])'\)\)/, (span) => (spans.add(span), "), :from)"))

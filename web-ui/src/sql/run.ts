@@ -3,11 +3,12 @@
 import { signal } from "@preact/signals";
 import { withUnit } from "../base/format.ts";
 import type { Column } from "../base/schema.ts";
-import { ask, Problem, sqlApi } from "../server/api.ts";
+import { ask, type Parameter, Problem, sqlApi } from "../server/api.ts";
 import { AnswerReader } from "./answer.ts";
 
 export interface Result {
   statement: string;
+  parameters?: Required<Parameter>[];
   source: string; // the editor's whole text
   offset: number; // of the statement in it
   state: "running" | "done" | "failed" | "cancelled";
@@ -30,6 +31,7 @@ const refreshMsMost = 3_600_000; // a REFRESH has its view's time limit, and not
 export const cancel = () => abort?.abort();
 
 export interface Limits {
+  parameters?: Required<Parameter>[];
   maxRows?: number;
   timeoutMs?: number;
   zone?: string; // of the statement; UTC by default
@@ -44,6 +46,7 @@ export async function run(statement: string, source: string, offset: number, lim
   const started = performance.now();
   let now: Result = {
     statement,
+    parameters: limits.parameters,
     source,
     offset,
     state: "running",
@@ -63,7 +66,13 @@ export async function run(statement: string, source: string, offset: number, lim
   show();
   const ticker = setInterval(show, 100);
   try {
-    const body = JSON.stringify({ query: statement, max_rows: limits.maxRows, timeout_ms: limits.timeoutMs, time_zone: limits.zone });
+    const body = JSON.stringify({
+      query: statement,
+      parameters: limits.parameters?.length ? limits.parameters : undefined,
+      max_rows: limits.maxRows,
+      timeout_ms: limits.timeoutMs,
+      time_zone: limits.zone,
+    });
     const answer = new AnswerReader(rows, (columns) => show({ columns }));
     const timeoutMs = /\bREFRESH\s+MATERIALIZED\b/i.test(statement) ? refreshMsMost : limits.timeoutMs;
     const how = { body, type: "application/json", signal: mine.signal, timeoutMs, showsWarnings: true };

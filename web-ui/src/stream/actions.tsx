@@ -4,11 +4,13 @@ import { shownZone } from "../base/calendar.ts";
 import { durationMs } from "../base/format.ts";
 import { go, query, sqlPath } from "../base/router.tsx";
 import { statementOf } from "../builder/statement.ts";
+import type { Added } from "../dashboard/add.tsx";
 import { autoMark, bucketFor } from "../dashboard/buckets.ts";
 import { filterText, formOfAddress } from "../dashboard/origin.ts";
 import type { Field } from "../events/fields.ts";
 import {
   agedSql,
+  ageFor,
   ageNow,
   eventsName,
   eventTimeSql,
@@ -19,18 +21,17 @@ import {
   sortOf,
   whereOf,
   wholeFilter,
+  zoneOfDays,
 } from "../events/scope.ts";
 import { fieldItem } from "../events/statements.ts";
 import { pageEvents } from "../events/stored.ts";
 import { ident } from "../server/api.ts";
 import { may } from "../server/me.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
-import { serverNow } from "../server/views.ts";
 import { formFor } from "../sql/form.ts";
 import { Onward } from "../ui/action.ts";
 import { Dropdown } from "../ui/dropdown.tsx";
 import { Icon, type IconName } from "../ui/icons.tsx";
-import { ranges } from "../ui/time-range.tsx";
 import type { Counts } from "./histogram.tsx";
 import { Later } from "./later.tsx";
 
@@ -45,11 +46,9 @@ export function listSql(info: StreamInfo, fields: Field[]): string {
   return `SELECT ${items} FROM ${ident(eventsName(info))}${whereOf([...rangeSql(info), ...filterOf(fields)])} ORDER BY ${order} LIMIT ${pageEvents}`;
 }
 
-// The histogram as a tile. A dashboard's range ends now, so the tile gets the shortest one that has these events.
-function tileOf(info: StreamInfo, fields: Field[], counts: Counts | undefined) {
+// The histogram as a tile. Without an age, it has the chosen range.
+function tileOf(info: StreamInfo, fields: Field[], counts: Counts | undefined, age: string | undefined) {
   const [time, level] = [eventTimeSql(info), fields.find((f) => f.isLevel)];
-  const age =
-    isNarrowed() || ageNow(info) === "all" ? ranges.find((range) => serverNow() - (counts?.from ?? 0) <= durationMs(range)!) : ageNow(info);
   const spanMs = age ? durationMs(age)! : counts ? counts.to - counts.from : Infinity;
   const [by, least] = [level && { ...level, name: "level" }, counts?.hasDays ? "1d" : undefined];
   const sql = statementOf({
@@ -58,6 +57,7 @@ function tileOf(info: StreamInfo, fields: Field[], counts: Counts | undefined) {
     conditions: [...(age ? agedSql(time, age) : rangeSql(info)), ...filterOf(fields)],
     measures: [{ how: "events" }],
     by,
+    zone: counts?.hasDays ? zoneOfDays(time) : undefined,
     bucket: `'${bucketFor(spanMs, least)}' ${autoMark(least)}`,
   });
   const title = `${info.name}${filterText(fields) && `: ${filterText(fields)}`}`.slice(0, 200);
@@ -67,6 +67,16 @@ function tileOf(info: StreamInfo, fields: Field[], counts: Counts | undefined) {
     form: formFor(sql, { ...formOfAddress({ stream: info.name }, { measure: ["events"], by: by ? [by.name] : [] }), title }),
     width: 2,
     display: { chart: "columns" as const },
+  };
+}
+
+function addedOf(info: StreamInfo, fields: Field[], counts: Counts | undefined): Added {
+  const age = isNarrowed() || ageNow(info) === "all" ? undefined : ageNow(info),
+    fitting = age ? undefined : ageFor(counts?.from ?? 0);
+  return {
+    tile: tileOf(info, fields, counts, age),
+    aged: fitting ? { tile: tileOf(info, fields, counts, fitting), isFixed: isNarrowed() } : undefined,
+    zone: counts?.hasDays ? undefined : shownZone(),
   };
 }
 
@@ -108,11 +118,7 @@ export function Actions({ info, fields, counts }: { info: StreamInfo; fields: Fi
             open.value === "save" ? (
               <Download info={info} fields={fields} matching={counts?.events} close={close} />
             ) : open.value === "dashboard" ? (
-              <AddDialog
-                tile={tileOf(info, fields, counts)}
-                zone={counts?.hasDays || shownZone() === "UTC" ? undefined : shownZone()}
-                close={close}
-              />
+              <AddDialog {...addedOf(info, fields, counts)} close={close} />
             ) : open.value === "bell" ? (
               <AlertDialog
                 from={{ source: `stream ${info.name}`, match: wholeFilter(fields) }}

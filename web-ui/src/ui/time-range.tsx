@@ -1,5 +1,6 @@
 // The time picker of all screens: an age such as the last hour, or two times that were typed or dragged.
 import { useSignal } from "@preact/signals";
+import { dayMs, shownZone, wallLabel, wallOf } from "../base/calendar.ts";
 import * as f from "../base/format.ts";
 import { useKeys } from "../base/keys.ts";
 import { say } from "../base/say.ts";
@@ -20,6 +21,14 @@ export const rangeLabel = (age: string) =>
 type Times = [fromMs: number | undefined, lastMs: number | undefined];
 export const endOf = (last: number | undefined) => (last !== undefined && (last + 1) % 1000 === 0 ? last + 1 : last);
 
+// A date is midnight UTC in every zone. These are the first date in a range, and the first one after it.
+const datesOf = ([from, last]: Times) =>
+  [from, last === undefined ? undefined : last + 1].map((ms) => (ms === undefined ? "" : wallLabel(Math.ceil(ms / dayMs) * dayMs, "day")));
+function datesLabel(times: Times) {
+  const [from, to] = datesOf(times);
+  return to ? `${from} to ${to}`.trim() : `from ${from}`;
+}
+
 export function timesLabel([from, last]: Times) {
   const to = endOf(last);
   const withMs = (to ?? Infinity) - (from ?? -Infinity) < 10_000;
@@ -36,13 +45,14 @@ interface Props {
   names?: Record<string, string>; // of choices that are not ages
   narrow?: (from?: number, to?: number) => void; // without it there are only ages. Without times, it returns to the age
   needsBothEnds?: boolean;
+  hasDays?: boolean; // the data's times are dates
 }
 
-export function TimeRange({ now, set, of = ranges, names, narrow, needsBothEnds }: Props) {
+export function TimeRange({ now, set, of = ranges, names, narrow, needsBothEnds, hasDays }: Props) {
   const isTyping = useSignal(false);
   const times = typeof now === "string" ? undefined : now;
   const labelOf = (age: string) => names?.[age] ?? rangeLabel(age);
-  const label = typeof now === "string" ? labelOf(now) : timesLabel(now);
+  const label = typeof now === "string" ? labelOf(now) : hasDays ? datesLabel(now) : timesLabel(now);
   const at = of.findIndex((age) => labelOf(age) === label);
   const next = () => {
     const age = of[(at + 1) % of.length]!;
@@ -55,6 +65,7 @@ export function TimeRange({ now, set, of = ranges, names, narrow, needsBothEnds 
     select.value = of[at] ?? "";
     isTyping.value = true;
   };
+  const present = hasDays ? wallOf(Date.now(), shownZone()) : Date.now();
   return (
     <div class="time-range">
       <Icon name="clock" />
@@ -74,7 +85,8 @@ export function TimeRange({ now, set, of = ranges, names, narrow, needsBothEnds 
       )}
       {isTyping.value && (
         <Between
-          times={times ?? [Date.now() - (f.durationMs(String(now)) ?? 3_600_000), needsBothEnds ? Date.now() : undefined]}
+          times={times ?? [present - (f.durationMs(String(now)) ?? (hasDays ? dayMs : 3_600_000)), needsBothEnds ? present : undefined]}
+          hasDays={hasDays}
           isRequired={needsBothEnds}
           narrow={narrow!}
           close={() => (isTyping.value = false)}
@@ -91,9 +103,11 @@ function ofField(text: string): number | undefined {
   return asUtc === undefined ? undefined : asUtc - f.minutesAhead(asUtc - f.minutesAhead(asUtc) * 60_000) * 60_000;
 }
 
-function Between(props: { times: Times; isRequired?: boolean; narrow: (...times: Times) => void; close: () => void }) {
-  const texts = { From: useSignal(toField(props.times[0])), To: useSignal(toField(endOf(props.times[1]))) };
-  const [from, to] = [ofField(texts.From.value), ofField(texts.To.value)];
+function Between(props: { times: Times; isRequired?: boolean; hasDays?: boolean; narrow: (...times: Times) => void; close: () => void }) {
+  const { times, hasDays } = props;
+  const [first = "", after = ""] = hasDays ? datesOf(times) : [toField(times[0]), toField(endOf(times[1]))];
+  const texts = { From: useSignal(first), To: useSignal(after) };
+  const [from, to] = [texts.From.value, texts.To.value].map((text) => (hasDays ? f.millis(text) : ofField(text)));
   const isReversed = from !== undefined && to !== undefined && to <= from;
   const apply = (e: Event) => {
     e.preventDefault();
@@ -105,11 +119,11 @@ function Between(props: { times: Times; isRequired?: boolean; narrow: (...times:
       <form class="form" onSubmit={apply}>
         {Object.entries(texts).map(([name, text]) => (
           <label key={name}>
-            {name} ({f.zoneName()})
+            {name} ({hasDays ? "date" : f.zoneName()})
             <input
-              type="datetime-local"
+              type={hasDays ? "date" : "datetime-local"}
               step={1}
-              max="9999-12-30T00:00"
+              max={hasDays ? "9999-12-30" : "9999-12-30T00:00"}
               required={props.isRequired}
               value={text.value}
               onInput={(e) => (text.value = e.currentTarget.value)}

@@ -1,7 +1,7 @@
 // The chart builder over the rows of a view or a table.
 import { useSignal } from "@preact/signals";
 import { AlertButton } from "../alerts/editor.tsx";
-import { dayMs, wallOf } from "../base/calendar.ts";
+import { dayMs, shownZone, wallOf } from "../base/calendar.ts";
 import * as f from "../base/format.ts";
 import { query, setQuery, viewPath } from "../base/router.tsx";
 import type { Column } from "../base/schema.ts";
@@ -9,7 +9,7 @@ import { Builder, type Origin, type Source } from "../builder/builder.tsx";
 import { asked, choicesOf, type Offered } from "../builder/choices.ts";
 import { waysOf } from "../builder/statement.ts";
 import { formOfAddress } from "../dashboard/origin.ts";
-import { agedSql, askedAge, isNarrowed, narrow, narrowedSql, setAge, timeNow, timesNow } from "../events/scope.ts";
+import { agedSql, ageFor, askedAge, isNarrowed, narrow, narrowedSql, setAge, timeNow, timesNow, zoneOfDays } from "../events/scope.ts";
 import { ident, sql, useResource } from "../server/api.ts";
 import { type Definition, hasFixedWindows, isKey, serverNow, type Standing } from "../server/views.ts";
 import { Pick } from "../ui/choice.tsx";
@@ -97,6 +97,11 @@ function Loaded(props: Props & Awaited<ReturnType<typeof find>> & { changes: Pro
   const [sizeMs = 0, zone] = [f.durationMs(time?.bucket ?? ""), time?.time_zone ?? "UTC"];
   const isOffset = sizeMs > 0 && wallOf(last, zone) % Math.min(sizeMs, dayMs) !== 0;
   const hasDays = !sizeMs && last !== 0 && first % dayMs === 0 && last % dayMs === 0;
+  // The windows add up to the viewer's days only if one starts at each of her midnights, in winter and in summer.
+  const fitsViewer =
+    dayMs % sizeMs === 0 &&
+    [first, last, last - 182 * dayMs].every((ms) => (wallOf(ms, shownZone()) - wallOf(ms, zone)) % Math.min(sizeMs, dayMs) === 0);
+  const isDates = time?.type === "DATE" || hasDays || (sizeMs >= dayMs && !time?.time_zone);
   const newestEvent = Math.max(...s.marks.map((m) => f.millis(m.max_event_time) ?? -Infinity));
   const readsTime = choices.isOverTime || age !== undefined || isNarrowed(); // without windows, an alert reads all rows
   const source: Source = {
@@ -106,14 +111,16 @@ function Loaded(props: Props & Awaited<ReturnType<typeof find>> & { changes: Pro
       time: at,
       overlaps,
       bucket: isNewest || overlaps || isOffset ? "" : undefined,
-      zone: hasDays || sizeMs >= 3_600_000 ? zone : undefined, // a bucket in another zone could cut a window
+      // A tile names this zone, because a bucket in that of its dashboard could cut a window.
+      zone: isDates ? zoneOfDays(at) : !sizeMs ? undefined : !fitsViewer ? zone : sizeMs >= 3_600_000 ? shownZone() : undefined,
     },
     conditionsOf: (since) => (!time ? [] : since ? agedSql(at, since) : isNewest ? [newest] : narrowedSql(at)),
     ends: age ? [serverNow() - f.durationMs(age)!, serverNow()] : [timeNow("from_ms") ?? first, timeNow("to_ms") ?? last],
     age,
-    tileAge: age,
+    tileAge: isNarrowed() ? ageFor(timeNow("from_ms") ?? first) : undefined,
     least: time?.bucket ?? (hasDays ? "1d" : undefined),
     hasWindows: sizeMs > 0,
+    hasDays: isDates,
     covers: isNewest ? `newest ${windowsShown} windows` : undefined,
     completeUntil:
       hasWindows && s.firstOpen
@@ -150,6 +157,7 @@ function Loaded(props: Props & Awaited<ReturnType<typeof find>> & { changes: Pro
           now={timesNow() ?? range}
           set={setAge}
           narrow={narrow}
+          hasDays={isDates}
         />
       )}
       {combine && (hasWindows || !readsTime) && !asked("dashboard") && <AlertButton from={origin} />}
