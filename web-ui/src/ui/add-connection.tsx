@@ -28,6 +28,7 @@ const mailPorts = [
 const postgresModes = [
   ["", "if the server has it"],
   ["require", "required"],
+  ["verify-full", "required and verified"],
 ] as const;
 
 export const maySetConnections = () => me.value?.manages_keys ?? true;
