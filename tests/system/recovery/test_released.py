@@ -69,7 +69,7 @@ def takes_new_events(server):
 def continues_its_flows(server, release):
     if release in (RELEASED, WITH_CLUSTERS):
         return
-    for stream in "payments", "orders":
+    for stream in "payments", "orders", *["remarks"] * (release == LAST_RELEASE):
         with open(os.path.join(release, f"after.{stream}.ndjson")) as events:
             status, answer = server.post(stream, events.read())
         assert (status, answer["rejected"]) == (200, 0), answer
