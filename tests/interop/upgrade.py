@@ -134,7 +134,9 @@ SHARED_STATEMENTS = [
     "CREATE STREAM {}eleventh (n INTEGER CHECK (abs(n) > 0) SEMANTICS 11)",
 ]
 # Only the new program knows these. They must wait for the new format.
-NEW_STATEMENTS: list[str] = []
+NEW_STATEMENTS: list[str] = [
+    '''CREATE DASHBOARD {}sized AS '{"title": "a", "variables": [{"name": "größe"}], "tiles": []}' ''',
+]
 
 JSON_EVENTS = """\
 {"id":"a","n":1,"price":1.5,"ok":true,"note":"x","ts":"2024-05-01T10:00:00Z"}
@@ -199,7 +201,7 @@ def use_everything(server: Server, prefix: str) -> list[str]:
 
 def use_new_features(server: Server, prefix: str) -> Iterator[tuple[int, dict[str, str], bytes]]:
     for statement in NEW_STATEMENTS:
-        yield server.request("POST", "/v1/sql", statement.replace("{}", prefix))
+        yield server.request("POST", "/v1/sql", statement.replace("{}", prefix).encode())
 
 
 def new_features_wait(server: Server, prefix: str) -> None:
