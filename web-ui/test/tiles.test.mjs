@@ -254,3 +254,23 @@ test("a chart says whose days it shows, which series its legend has no room for,
   noFaults(browser);
   await browser.context().close();
 });
+
+test("an unsaved edit removes a filter, and keeps a tile that is added on another screen meanwhile", async () => {
+  await put("edited", { title: "Edited", range: "365d", variables, tiles: [{ title: "Orders", sql: kinds.number[0] }] });
+  const browser = await asOwner("/dashboards/edited", "UTC");
+  await click(browser, "Edit", "Settings");
+  await browser.getByLabel("Name of variable 1").fill("");
+  await click(browser, "Apply");
+  await visit(browser, `/sql?q=${encodeURIComponent("SELECT max(total) AS most FROM orders")}`);
+  await click(browser, "Add to dashboard");
+  await browser.getByLabel("Filter it by the dashboard's country").waitFor();
+  await click(browser, "Add");
+  await browser.getByRole("region", { name: "Most", exact: true }).waitFor();
+  await click(browser, "Save");
+  await browser.getByRole("button", { name: "Edit", exact: true }).waitFor();
+  const stored = await ask("/v1/dashboards/edited");
+  assert.deepEqual([stored.variables, ...stored.tiles.map(({ sql }) => page.namesIn(sql))], [undefined, ["from", "to"], []]);
+  await browser.locator(".big-value", { hasText: new RegExp(`^${orders.filter((e) => e.ts > now - 365 * day).length} `) }).waitFor();
+  noFaults(browser);
+  await browser.context().close();
+});
