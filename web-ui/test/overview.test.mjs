@@ -124,7 +124,7 @@ test("a follower shows the cluster's rate, and links to the other nodes when it 
   await page.context().close();
 });
 
-test("a source that fails and an alert that fires need attention, until they are paused and silenced", async () => {
+test("a source that fails and an alert that fires need attention, until they are dropped and silenced", async () => {
   const own = await Node.start({ env: { WEIR_CONNECTIONS: '{ lake = { url = "file:///nonexistent/weir-lake" } }' } });
   await own.send("orders", [{ a: 1 }]);
   await own.sql("CREATE SOURCE drops FROM lake('*.csv') INTO orders");
@@ -136,6 +136,8 @@ test("a source that fails and an alert that fires need attention, until they are
   await attention.getByText("any_order is firing: n=1").waitFor();
   await own.sql("PAUSE SOURCE drops");
   await own.sql("SILENCE ALERT any_order FOR 1h");
+  await page.getByText("A sink or source is paused: drops.").waitFor();
+  await own.sql("DROP SOURCE drops");
   await page.getByText("Everything is working.").waitFor();
   noFaults(page);
   await page.context().close();

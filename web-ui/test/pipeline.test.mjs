@@ -6,7 +6,7 @@ import { promisify } from "node:util";
 import { binary, looks, Node, noFaults, shot, tab, until } from "./harness.mjs";
 
 test("the pipeline has the edges of sys.lineage, and the view that withholds rows stands out", async () => {
-  const node = await Node.start();
+  const node = await Node.start({ env: { WEIR_ALERTS_EVERY: "200ms" } });
   const page = await tab(`${node.url}/pipeline`);
   await page.getByRole("heading", { name: "Nothing flows yet" }).waitFor();
   for (const name of ["even", "uneven"]) {
@@ -31,8 +31,11 @@ test("the overview links to the pipeline, where a sink that cannot write stands 
   await node.sql("CREATE SINK history FROM orders INTO lake('orders') EVERY 10ms");
   const page = await tab(`${node.url}/`);
   await page.getByRole("main").getByRole("link", { name: "Pipeline", exact: true }).click();
-  await page.locator(".slow > .flow-step", { hasText: /history.*sink · cannot write to lake/ }).waitFor();
-  await page.getByText("One sink lags.").waitFor();
+  await page.locator(".slow > .flow-step", { hasText: /history.*sink · into lake, retrying/ }).waitFor();
+  await page.getByText("A sink or source fails: history.").waitFor();
+  await node.sql("PAUSE SINK history");
+  await page.locator(".slow > .flow-step", { hasText: /history.*sink · into lake, paused/ }).waitFor();
+  await page.getByText("Sink history is paused").waitFor();
   await page.context().close();
 });
 
@@ -54,26 +57,26 @@ test("sources are drawn before their stream, and alerts after what they read, ea
   ]) await node.sql(statement);
   await node.send("orders", [{ n: 1 }]);
   const page = await tab(`${node.url}/pipeline`);
-  for (const text of [/drops\s*source · cannot read from lake/, /archive\s*source · from lake, paused/, /any_order\s*alert · is firing/, /rejected\s*alert · ok/]) await step(page, text).waitFor();
+  for (const text of [/drops\s*source · from lake, retrying/, /archive\s*source · from lake, paused/, /any_order\s*alert · firing/, /rejected\s*alert · ok/]) await step(page, text).waitFor();
   await step(page, /totals\s*view · 1 row/).waitFor();
-  await step(page, /imports\s*stream · .* · behind/).waitFor();
+  await step(page, /imports\s*stream · .* · is behind/).waitFor();
   const drawn = await page.locator(".flow a").evaluateAll((all) => all.map((a) => {
     const own = a.closest("li"), other = a.closest(".flow-sources") ? own : own.parentElement.closest("li");
     return `${a.title} ${other?.querySelector(":scope > .flow-step a").title ?? "-"} ${a.pathname}${a.closest(".slow > .flow-step") ? " !" : ""}`;
   }));
-  assert.deepEqual(drawn.sort(), ["any_order totals /alerts/any_order !", "archive imports /connectors", "drops imports /connectors !", "imports - /s/imports", "orders - /s/orders", "rejected orders /alerts/rejected", "totals orders /v/totals"]);
-  await page.getByText("2 steps need attention.").waitFor();
+  assert.deepEqual(drawn.sort(), ["any_order totals /alerts/any_order !", "archive imports /connectors !", "drops imports /connectors !", "imports - /s/imports !", "orders - /s/orders", "rejected orders /alerts/rejected", "totals orders /v/totals"]);
+  await page.getByText("3 things need attention.").waitFor();
   await looks(page, "pipeline-sources");
   await page.getByLabel("Filter by name").fill("drops");
   await step(page, "totals").waitFor({ state: "detached" });
   await step(page, "imports").waitFor();
   await looks(page, "pipeline-source-first");
   await page.getByLabel("Filter by name").fill("");
-  await node.sql("PAUSE SOURCE drops");
-  await page.getByText("One alert needs attention.").waitFor();
+  for (const source of ["drops", "archive"]) await node.sql(`DROP SOURCE ${source}`);
+  await page.getByText("The alert any_order is firing.").waitFor();
   await node.sql("SILENCE ALERT any_order FOR 1h");
   await step(page, /any_order\s*alert · silenced/).waitFor();
-  await page.getByText("Everything keeps up.").waitFor();
+  await page.getByText("Everything is working.").waitFor();
   noFaults(page);
   await page.context().close();
 });
@@ -109,13 +112,13 @@ test("the overview, the pipeline and weir status show a reader everything, and a
     seen[key] = await page.locator("main").innerText();
     await page.getByRole("main").getByRole("link", { name: "Pipeline", exact: true }).click();
     await page.getByRole("heading", { name: "Pipeline", level: 1 }).waitFor();
-    await step(page, /shop_any\s*alert · is firing/).waitFor();
+    await step(page, /shop_any\s*alert · firing/).waitFor();
     await whileSending(step(page, /^0 ev\/s.*shop_in/));
     seen[key] += (await page.locator("main").innerText()) + (await status(key)) + (await status(key, "-o", "json"));
     noFaults(page);
     await page.context().close();
   }
-  assert.match(seen.all, /source · cannot read from lake[^]*^source payroll_files is retrying: cannot open the folder/m);
+  assert.match(seen.all, /source · from lake, retrying[^]*^source payroll_files is retrying: cannot open the folder/m);
   assert.match(seen.shop, /^ingest 0 ev\/s.*\nalert shop_any is firing: n=1$/m);
   assert.doesNotMatch(seen.shop, /payroll|both_teams|lake|not allowed/);
 });

@@ -24,6 +24,7 @@ from support.harness import Server, Skip, becomes_true, children_of, wait_for
 from support.listeners import Chat
 from support.named_keys import keys, post
 from support.statements import DEAF
+from support.stored_sql import Keyed
 from support.tcp import port_of
 from support.three_nodes import Cluster
 
@@ -140,6 +141,52 @@ def test_conditions_a_slow_leader_hands_over_only_to_a_quick_disk() -> None:
             assert shows(third, "sys.disk_slow") == sorted([leader.name, second.name])
             assert "its disk is slow" in third.output()
         chat.resolves("sys.disk_slow", leader.name)
+
+
+LIST = "SELECT name, object, kind, link FROM sys.conditions WHERE name <> 'sys.disk_space' ORDER BY 1, 2"
+
+
+def test_conditions_name_pauses_and_tell_a_limited_key_only_that_its_rows_are_behind() -> None:
+    with Chat() as chat, Keyed(**chat.env(lake=f"file://{chat.folder}"), **keys(shop="reader:shop_*")) as server:
+        for statement in ("CREATE STREAM shop_in (n INTEGER)", "CREATE STREAM pay (n INTEGER)",
+                          "CREATE STREAM shop_copy AS SELECT n FROM shop_in",
+                          "CREATE SOURCE files FROM lake('*.csv') INTO shop_in",
+                          "CREATE SINK out FROM pay INTO lake('out')", "PAUSE SOURCE files", "PAUSE SINK out"):
+            server.sql(statement)
+        assert server.sql(LIST) == [["sys.paused", "files", "source", "/connectors"],
+                                    ["sys.paused", "out", "sink", "/connectors"]]
+        status = server.cli("status").stdout.decode()
+        assert "sink out is paused: " in status and "source files is paused: " in status, status
+        assert "sys.paused" not in server.request("GET", "/metrics")[2].decode()
+        seen = post(server, "shop", "/v1/sql", b"SHOW CONDITIONS", "text/plain")[2].decode()
+        assert [row[:3] + row[5:] for row in json.loads(seen)["rows"]] == [
+            ["sys.not_current", "shop_in", "behind", "/s/shop_in", "relation", "shop_in"]]
+        assert "files" not in seen
+        server.sql("RESUME SOURCE files")
+        server.sql("RESUME SINK out")
+        assert server.sql(LIST) == []
+
+
+@pytest.mark.costly
+def test_conditions_are_on_every_node_and_a_node_that_is_cut_off_says_so() -> None:
+    with Chat() as chat, Cluster(env=chat.env(lake=f"file://{chat.folder}")) as cluster:
+        cluster.start()
+        cluster.restart_behind_proxies()
+        leader, follower, other = cluster.roles()
+        for statement in "CREATE STREAM s (n INTEGER)", "CREATE SINK out FROM s INTO lake('out')", "PAUSE SINK out":
+            leader.sql(statement)
+        paused = ["sys.paused", "out", "sink", "/connectors"]
+
+        def lists(node: Server, *down: str) -> bool:
+            rows = [row for row in node.sql(LIST) if row[0] in ("sys.node_down", "sys.paused")]
+            return rows == [*(["sys.node_down", name, None, "/cluster"] for name in sorted(down)), paused]
+
+        wait_for(lambda: all(lists(node) for node in cluster.nodes), "each node lists the pause")
+        with cluster.cut(follower, leader, other):
+            wait_for(lambda: lists(leader, follower.name) and lists(other, follower.name), "the others miss it")
+            wait_for(lambda: lists(follower, leader.name, other.name), "it misses the others")
+            wait_for(lambda: not follower.is_ready(), "it is not ready")
+        wait_for(lambda: all(lists(node) for node in cluster.nodes), "it is back")
 
 
 def test_conditions_name_a_follower_that_lacks_a_connection() -> None:

@@ -1,83 +1,66 @@
-// What needs attention: a sentence and a button for each row of sys.conditions. The page has no thresholds of its own.
+// Whether all is well, in one sentence, and a line and a button for each condition. Overview and Pipeline show both.
 import { useSignal } from "@preact/signals";
-import { alertPath, withLocalTimes } from "../alerts/model.ts";
+import type { ComponentChildren } from "preact";
+import { withLocalTimes } from "../alerts/model.ts";
 import * as f from "../base/format.ts";
-import { Link, streamPath, viewPath } from "../base/router.tsx";
-import { rows } from "../server/api.ts";
+import { Link } from "../base/router.tsx";
+import { node, type Resource, useResource, whyNotReady } from "../server/api.ts";
+import type { Conditions, Fault } from "../server/conditions.ts";
+import { socketBlocked } from "../server/live.ts";
 import { Icon, type IconName } from "../ui/icons.tsx";
-
-// A user's alert has one for all its groups. A built-in alert has one for each object.
-export interface Fault {
-  name: string;
-  about: string | null; // of a built-in alert
-  object: string | null;
-  objects: number;
-  message: string | null;
-}
-
-export const loadFaults = (signal: AbortSignal) =>
-  rows<Fault>(
-    `SELECT name, about, min(object) AS object, count(object) AS objects, message
-FROM sys.conditions c GROUP BY name, iif(about IS NULL, '', c.object)`,
-    { signal },
-  ).then((all) =>
-    all.sort(
-      (a, b) =>
-        Number(a.about === null) - Number(b.about === null) ||
-        a.name.localeCompare(b.name) ||
-        String(a.object).localeCompare(String(b.object)),
-    ),
-  );
+import { Says, type Tone } from "../ui/values.tsx";
 
 const firesFor = ({ object, objects }: Fault) =>
   `is firing${objects > 1 ? ` for ${f.full(objects, "groups")}` : object === null ? "" : ` for ${object}`}`;
 
-export const faultInWords = (fault: Fault) =>
+const faultInWords = (fault: Fault) =>
   fault.about === null ? `The alert ${fault.name} ${firesFor(fault)}.` : `${fault.about}: ${fault.object}.`;
 
 // Cuts a long message, at the end of a word if one is near.
 const shortened = (message: string) => (message.length <= 240 ? message : `${message.slice(0, 240).replace(/\s\S{0,30}$/, "")}…`);
 
-function nextStep({ name, object }: Fault): [icon: IconName, button: string, to: string] {
-  const subject = object ?? "";
-  if (/^sys\.(connector|sink|source)_/.test(name)) return ["warn", "Show connectors", "/connectors"];
-  switch (name) {
-    case "sys.disk_space":
-    case "sys.disk_full":
-      return ["warn", "Show the largest streams", "/streams?sort=-bytes"];
-    case "sys.dead_letters":
-      return ["dead", "Show dead letters", `/dead-letters?stream=${encodeURIComponent(subject)}`];
-    case "sys.late_events":
-      return ["clock", "Show late rows", viewPath(subject, "late")];
-    case "sys.view_lag":
-      return ["clock", "Show the view", viewPath(subject, "windows")];
-    case "sys.view_stopped":
-    case "sys.view_limit":
-    case "sys.heavy_flow":
-      return ["warn", "Show the view", viewPath(subject)];
-    case "sys.disk_cuts":
-    case "sys.stream_silent":
-    case "sys.hot_partition":
-      return ["warn", "Show the stream", streamPath(subject)];
-    case "sys.node_down":
-    case "sys.no_majority":
-    case "sys.damaged_data":
-    case "sys.disk_hung":
-    case "sys.disk_slow":
-    case "sys.node_lag":
-    case "sys.node_problem":
-    case "sys.elections":
-      return ["warn", "Show the cluster", "/cluster"];
-    case "sys.grpc_sender":
-      return ["warn", "Show the settings", "/manual/telemetry#opentelemetry"];
-    default:
-      return ["bell", "Show the alert", alertPath(name)];
-  }
+const buttons: [link: RegExp, icon: IconName, label: string][] = [
+  [/^\/alerts/, "bell", "Show the alert"],
+  [/^\/cluster/, "warn", "Show the cluster"],
+  [/^\/connectors/, "warn", "Show connectors"],
+  [/^\/consumers/, "warn", "Show the group"],
+  [/^\/dead-letters/, "dead", "Show dead letters"],
+  [/^\/keys/, "warn", "Show the keys"],
+  [/^\/manual/, "warn", "Show the settings"],
+  [/^\/streams/, "warn", "Show the largest streams"],
+  [/^\/s\//, "warn", "Show the stream"],
+  [/^\/v\/.+\/late$/, "clock", "Show late rows"],
+  [/^\/v\//, "warn", "Show the view"],
+];
+
+// It says that all is well only while the server's newest responses do.
+function verdictOf(conditions: Conditions, notReady: Resource<string>): [Tone, string] {
+  const { faults, doubt } = conditions.data.value ?? {};
+  const failure = conditions.error.value ?? notReady.error.value;
+  if (node.value.state === "down" || failure?.status === 0) return ["warn", "The server is not responding."];
+  if (notReady.data.value) return ["err", `The server is not ready: ${notReady.data.value}.`];
+  if (failure) return ["warn", `The server's health is unknown: ${failure.detail}.`];
+  if (faults?.[0]) return ["warn", faults.length === 1 ? faultInWords(faults[0]) : `${f.full(faults.length)} things need attention.`];
+  if (doubt) return ["warn", `The server's health is not fully known: ${doubt}.`];
+  if (socketBlocked.value) return ["warn", "The server works, but this page gets no live updates."];
+  return faults && notReady.data.value === "" ? ["ok", "Everything is working."] : ["off", ""];
+}
+
+export function Verdict({ of, children }: { of: Conditions; children?: ComponentChildren }) {
+  const [tone, head] = verdictOf(of, useResource(whyNotReady, 5_000));
+  return (
+    <>
+      <Says tone={tone} head={head}>
+        {children}
+      </Says>
+      <Attention faults={of.data.value?.faults ?? []} />
+    </>
+  );
 }
 
 const shownMax = 5;
 
-export function Attention({ faults }: { faults: Fault[] }) {
+function Attention({ faults }: { faults: Fault[] }) {
   const showsAll = useSignal(false);
   if (faults.length === 0) return null;
   return (
@@ -94,7 +77,7 @@ export function Attention({ faults }: { faults: Fault[] }) {
       </div>
       <ul>
         {faults.slice(0, showsAll.value ? undefined : shownMax).map((fault) => {
-          const [icon, button, to] = nextStep(fault);
+          const [, icon = "warn", button = "Show"] = buttons.find(([link]) => link.test(fault.link)) ?? [];
           const message = shortened(withLocalTimes(fault.message ?? ""));
           return (
             <li key={`${fault.name} ${fault.object}`}>
@@ -109,7 +92,7 @@ export function Attention({ faults }: { faults: Fault[] }) {
                   <b>{fault.about}.</b> {message}
                 </span>
               )}
-              <Link to={to} class="button small">
+              <Link to={fault.link} class="button small">
                 {button}
               </Link>
             </li>

@@ -2,12 +2,12 @@
 import { useRef } from "preact/hooks";
 import * as f from "../base/format.ts";
 import { Link, streamPath } from "../base/router.tsx";
-import { Attention, type Fault, faultInWords, loadFaults } from "../overview/attention.tsx";
-import { get, node, rows, useResource, whyNotReady } from "../server/api.ts";
+import { Verdict } from "../overview/attention.tsx";
+import { get, rows, useResource } from "../server/api.ts";
 import { cluster } from "../server/cluster.ts";
+import { type Fault, useConditions } from "../server/conditions.ts";
 import { type History, historyPath, loadHistory, now, spans, usePresent } from "../server/history.ts";
 import { type Lagging, loadLags } from "../server/lag.ts";
-import { socketBlocked } from "../server/live.ts";
 import { busiestFirst, everyMs, isSilent, lastEvent, loadStreams, rateOf, type StreamRow } from "../server/streams.ts";
 import { useFirstRun } from "../stream/first-run.tsx";
 import { cliOf, CopyAs, curlOf } from "../ui/copy.tsx";
@@ -15,7 +15,7 @@ import { SpanChoice, spanNow } from "../ui/span.tsx";
 import { Spark } from "../ui/spark.tsx";
 import { Shown } from "../ui/states.tsx";
 import { useSteady } from "../ui/steady.ts";
-import { Count, DeadLetters, Head, Meter, Name, right, Says, type Tone } from "../ui/values.tsx";
+import { Count, DeadLetters, Head, Meter, Name, right } from "../ui/values.tsx";
 
 const counted =
   "SELECT sum(received) AS received, sum(stored) AS stored, sum(duplicate) AS duplicate, sum(dead_lettered) AS dead_lettered, sum(refused) AS refused FROM sys.counters";
@@ -64,18 +64,16 @@ function Body({ list }: { list: StreamRow[] }) {
     () => spans[spanNow()].everyMs,
   );
   const views = useResource(loadLags, 4_000).data.value;
-  const conditions = useResource(loadFaults, 5_000);
-  const faults = conditions.data.value;
+  const conditions = useConditions();
   const history = past.data.value;
   // A key for some streams cannot read the server's metrics. It sees what the counters of its streams tell.
   const isLimited = past.error.value?.status === 403;
   return (
     <>
-      <Health list={list} faults={conditions.error.value ? undefined : faults} history={history} isLimited={isLimited} />
-      <Attention faults={faults ?? []} />
+      <Verdict of={conditions}>{trafficOf(list, history, isLimited)}</Verdict>
       <Path list={list} history={history} views={views} isLimited={isLimited} />
       <TopStreams list={list} since={isLimited ? 0 : history && (history.times[0] ?? Date.now())} />
-      {history && <Machine list={list} history={history} faults={faults ?? []} />}
+      {history && <Machine list={list} history={history} faults={conditions.data.value?.faults ?? []} />}
       <p class="onward dim">
         <Link to="/pipeline">Pipeline</Link> shows where the events go, and <Link to="/alerts">Alerts</Link> shows what is being watched.
         {!isLimited && (
@@ -93,19 +91,7 @@ const valuesOf = (history: History | undefined, name: string) => history?.series
 const sum = (values: (number | null)[]) => values.reduce<number>((a, b) => a + (b ?? 0), 0);
 const measuredRate = (list: StreamRow[]) => (list.some((s) => rateOf(s.name) !== null) ? sum(list.map((s) => rateOf(s.name))) : null);
 
-// Sums up the server's conditions, unless the page cannot reach it or it is not ready. `faults` is undefined while they are unknown.
-function Health({
-  list,
-  faults,
-  history,
-  isLimited,
-}: {
-  list: StreamRow[];
-  faults: Fault[] | undefined;
-  history: History | undefined;
-  isLimited: boolean;
-}) {
-  const ready = useResource(whyNotReady, 5_000);
+function trafficOf(list: StreamRow[], history: History | undefined, isLimited: boolean): string {
   // Of the last minute, or of the last point where points are further apart.
   const stepS = (history?.stepMs ?? 1000) / 1000;
   const recent = (name: string) =>
@@ -116,37 +102,14 @@ function Health({
   const knownS = recent("events_stored").length * stepS; // less than a minute behind a start
   const time = stepS > 60 ? `${stepS / 60} minutes` : knownS > 1 && knownS < 55 ? `${Math.round(knownS)} seconds` : "minute";
   const received = sum(outcomes.map(events));
-  let tone: Tone = "ok";
-  let head = "Everything is working.";
-  if (ready.error.value || node.value.state === "down") {
-    tone = "warn";
-    head = "The server is not responding.";
-  } else if (ready.data.value) {
-    tone = "err";
-    head = `The server is not ready: ${ready.data.value}.`;
-  } else if (faults?.[0]) {
-    tone = "warn";
-    head = faults.length === 1 ? faultInWords(faults[0]) : `${f.full(faults.length)} things need attention.`;
-  } else if (socketBlocked.value) {
-    tone = "warn";
-    head = "The server works, but this page gets no live updates.";
-  } else if (ready.data.value === undefined || !faults) {
-    tone = "off";
-    head = "";
-  }
   const streams = list.length === 1 ? "one stream" : `${f.count(list.length)} streams`;
-  const flow = isLimited
+  return isLimited
     ? `This key can see ${streams}.`
     : received > 0
       ? `In the last ${time}, ${streams} received ${received < knownS ? "less than 1 event" : `${f.count(received / knownS)} events`}/s.`
       : list.every(isSilent)
         ? `No events in the last 5 minutes. There ${list.length === 1 ? "is" : "are"} ${streams}.`
         : `There ${list.length === 1 ? "is" : "are"} ${streams}.`;
-  return (
-    <Says tone={tone} head={head}>
-      {flow}
-    </Says>
-  );
 }
 
 const Stage = ({ name, value, note, values, to }: { name: string; value: string; note: string; values: (number | null)[]; to: string }) => {

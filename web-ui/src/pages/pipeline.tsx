@@ -2,8 +2,10 @@
 import { useRef } from "preact/hooks";
 import * as f from "../base/format.ts";
 import { Link, query } from "../base/router.tsx";
-import { type Edge, edgesFrom, inOrder, loadEdges, statement, Tree, trouble, useGraph } from "../pipeline/tree.tsx";
+import { Verdict } from "../overview/attention.tsx";
+import { type Edge, edgesFrom, inOrder, loadEdges, statement, Tree, useGraph } from "../pipeline/tree.tsx";
 import { useResource } from "../server/api.ts";
+import { useConditions } from "../server/conditions.ts";
 import { usePresent } from "../server/history.ts";
 import { type Lagging, loadLags } from "../server/lag.ts";
 import { may } from "../server/me.ts";
@@ -14,7 +16,6 @@ import { CopyAs, formsOf } from "../ui/copy.tsx";
 import { Opener } from "../ui/form.tsx";
 import { Empty, Shown } from "../ui/states.tsx";
 import { useSteady } from "../ui/steady.ts";
-import { Says } from "../ui/values.tsx";
 
 const rootsMax = 100;
 
@@ -50,7 +51,8 @@ export default function Pipeline() {
 }
 
 function Picture({ edges, streams, views }: { edges: Edge[]; streams: StreamRow[]; views: Lagging[] }) {
-  const g = useGraph(edges, streams, views);
+  const conditions = useConditions();
+  const g = useGraph(edges, streams, views, conditions.data.value?.faults);
   const box = useRef<HTMLDivElement>(null);
   const all = useSteady(
     box,
@@ -70,23 +72,9 @@ function Picture({ edges, streams, views }: { edges: Edge[]; streams: StreamRow[
     );
   const wanted = (query.value.get("q") ?? "").toLowerCase();
   const roots = all.filter((root) => edgesFrom(g, root).some((e) => e.target.toLowerCase().includes(wanted)));
-  const slow = [...new Map(edges.filter((e) => trouble(g, e)).map((e) => [`${e.kind} ${e.target}`, e])).values()];
   return (
     <>
-      {slow[0] ? (
-        <Says
-          tone="warn"
-          head={
-            slow.length === 1
-              ? `One ${slow[0].kind} ${slow[0].kind === "alert" ? "needs attention" : "lags"}.`
-              : `${f.full(slow.length)} steps need attention.`
-          }
-        >
-          {slow[0].target} {trouble(g, slow[0])}.
-        </Says>
-      ) : (
-        <Says tone="ok" head="Everything keeps up." />
-      )}
+      <Verdict of={conditions} />
       {roots.length === 0 ? (
         <p class="dim pad">Nothing in the pipeline has such a name.</p>
       ) : (

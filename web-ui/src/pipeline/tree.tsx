@@ -5,9 +5,11 @@ import { alertPath } from "../alerts/model.ts";
 import * as f from "../base/format.ts";
 import { Link, streamPath, viewPath } from "../base/router.tsx";
 import { rows } from "../server/api.ts";
+import type { Fault } from "../server/conditions.ts";
 import { now } from "../server/history.ts";
-import { applyShare, type Lagging, slowness } from "../server/lag.ts";
+import { applyShare, type Lagging } from "../server/lag.ts";
 import { busiestFirst, isSilent, rateOf, type StreamRow } from "../server/streams.ts";
+import { standing } from "../server/views.ts";
 import { type Health, healthWord } from "../ui/health.tsx";
 import { Icon, type IconName } from "../ui/icons.tsx";
 
@@ -40,6 +42,7 @@ export interface Graph {
   edges: Map<string | null, Edge[]>; // by source
   streams: Map<string, StreamRow>;
   views: Map<string, Lagging>;
+  faults: Map<string, Fault>; // by their subject's kind and name
   viewRates: Map<string, number>;
   leafRates: Map<string, number>; // by keyOf()
 }
@@ -60,7 +63,7 @@ function useRates<T>(list: T[], counter: (item: T) => [key: string, count: f.Num
   }, [list]);
 }
 
-export function useGraph(all: Edge[], streams: StreamRow[], views: Lagging[]): Graph {
+export function useGraph(all: Edge[], streams: StreamRow[], views: Lagging[], faults: Fault[] = []): Graph {
   const viewRates = useRates(views, (v) => [v.name, v.seen]);
   const leafRates = useRates(all, (e) => [keyOf(e), e.count]);
   return useMemo(() => {
@@ -74,23 +77,27 @@ export function useGraph(all: Edge[], streams: StreamRow[], views: Lagging[]): G
       edges,
       streams: new Map(streams.map((s) => [s.name, s])),
       views: new Map(views.map((v) => [v.name, v])),
+      faults: new Map(faults.map((fault) => [`${fault.subject_kind} ${fault.subject}`, fault])),
       viewRates,
       leafRates,
     };
-  }, [all, streams, views]);
+  }, [all, streams, views, faults]);
 }
 
-// Why a box needs attention; nothing if it does not. Rows that are only behind need none: their source says why.
-export function trouble(g: Graph, e: Edge): string | undefined {
-  if (e.state === "retrying") return `cannot ${e.kind === "sink" ? "write to" : "read from"} ${e.place}`;
-  if (e.state === "stopped") return "has stopped";
-  if (e.state === "firing") return "is firing";
-  const view = isLeaf(e) ? undefined : g.views.get(e.target);
-  const own = view && slowness(view);
-  const isInherited = e.cause !== null && e.cause !== e.target;
-  if (!e.health || e.health === "behind" || (own !== undefined && !isInherited)) return own;
-  if (e.kind === "sink") return `reads rows that are ${healthWord(e.health)}`;
-  return `is ${healthWord(e.health)}${isInherited ? ` because of ${e.cause}` : ""}`;
+const subjectKinds: Record<string, Fault["subject_kind"]> = {
+  sink: "connector",
+  source: "connector",
+  "consumer group": "group",
+  alert: "alert",
+};
+
+// What the server finds wrong with a box: undefined if nothing, and "" if the box's state says it already.
+function trouble(g: Graph, e: Edge): string | undefined {
+  const fault = isStoredSql(e) ? undefined : g.faults.get(`${subjectKinds[e.kind] ?? "relation"} ${e.target}`);
+  if (e.health && e.cause !== null && e.cause !== e.target) return `is ${healthWord(e.health)} because of ${e.cause}`;
+  if (e.health && e.kind !== "sink") return `is ${healthWord(e.health)}`;
+  if (fault) return fault.about === null || /^(paused|retrying|stopped)$/.test(e.state ?? "") ? "" : fault.about;
+  return e.health ? `reads rows that are ${healthWord(e.health)}` : undefined;
 }
 
 // An arrow and all that follow it. `above` ends a cycle.
@@ -99,7 +106,7 @@ export const edgesFrom = (g: Graph, e: Edge, above: Edge[] = []): Edge[] =>
 
 // Those with trouble first, then the busiest.
 export function inOrder(g: Graph, roots: Edge[]): Edge[] {
-  const troubled = new Set(roots.filter((root) => edgesFrom(g, root).some((e) => trouble(g, e))));
+  const troubled = new Set(roots.filter((root) => edgesFrom(g, root).some((e) => trouble(g, e) !== undefined)));
   const byLoad = (a?: StreamRow, b?: StreamRow) => (a && b ? busiestFirst(a, b) : Number(!a) - Number(!b));
   return [...roots].sort(
     (a, b) => Number(troubled.has(b)) - Number(troubled.has(a)) || byLoad(g.streams.get(a.target), g.streams.get(b.target)),
@@ -151,13 +158,13 @@ function boxOf(g: Graph, e: Edge): Box {
   }
   if (isLeaf(e)) {
     const flow = { kind: e.kind, rate: g.leafRates.get(keyOf(e)) ?? null, lagS: e.lag_ms === null ? null : Number(e.lag_ms) / 1000 };
-    const paused = e.state === "paused" || e.state === "held";
-    if (e.kind === "sink") return { ...flow, icon: "send", facts: `into ${e.place}${paused ? `, ${e.state}` : ""}`, to: "/connectors" };
+    const rests = e.state !== "running" && e.state !== "copying";
+    if (e.kind === "sink") return { ...flow, icon: "send", facts: `into ${e.place}${rests ? `, ${e.state}` : ""}`, to: "/connectors" };
     if (e.kind === "source")
       return {
         ...flow,
         icon: "send",
-        facts: `from ${e.place}, ${paused || e.count === null ? e.state : f.withUnit(flow.rate, "events/s")}`,
+        facts: `from ${e.place}, ${rests || e.count === null ? e.state : f.withUnit(flow.rate, "events/s")}`,
         to: "/connectors",
       };
     if (e.kind === "alert")
@@ -180,16 +187,22 @@ function boxOf(g: Graph, e: Edge): Box {
       facts: `${f.withUnit(stream.events, "events")}${isSilent(stream) ? ", silent" : ""}`,
       to: streamPath(e.target),
     };
-  return { ...flow, icon: "views", facts: view && f.withUnit(view.rows, "rows"), to: view && viewPath(e.target) };
+  return {
+    ...flow,
+    icon: "views",
+    facts: view && (view.state === "building" ? standing(view).word : f.withUnit(view.rows, "rows")),
+    to: view && viewPath(e.target),
+  };
 }
 
 function Card({ e, box: { icon, kind, facts, share, to }, why }: { e: Edge; box: Box; why: string | undefined }) {
   const inner = (
     <>
       <b>
-        <Icon name={why ? "warn" : icon} /> <span>{e.target.split(/(?<=_)/).flatMap((part, i) => [part, <wbr key={i} />])}</span>
+        <Icon name={why === undefined ? icon : "warn"} />{" "}
+        <span>{e.target.split(/(?<=_)/).flatMap((part, i) => [part, <wbr key={i} />])}</span>
       </b>
-      <small>{[kind, why ?? facts, !why && share, !why && e.health].filter(Boolean).join(" · ")}</small>
+      <small>{[kind, facts, share, why].filter(Boolean).join(" · ")}</small>
     </>
   );
   return to ? (
@@ -205,7 +218,7 @@ function Source({ g, e }: { g: Graph; e: Edge }) {
   const box = boxOf(g, e),
     why = trouble(g, e);
   return (
-    <div class={why ? "slow" : box.rate ? "flowing" : ""}>
+    <div class={why !== undefined ? "slow" : box.rate ? "flowing" : ""}>
       <div class="flow-step">
         <Card e={e} box={box} why={why} />
       </div>
@@ -231,7 +244,7 @@ function Branches({ g, edges, above }: { g: Graph; edges: Edge[]; above: Edge[] 
           const sources = around.filter((n) => n.kind === "source"),
             next = around.filter((n) => n.kind !== "source");
           return (
-            <li key={keyOf(e)} class={why ? "slow" : rate && !passesRows ? "flowing" : ""}>
+            <li key={keyOf(e)} class={why !== undefined ? "slow" : rate && !passesRows ? "flowing" : ""}>
               {sources.length > 0 && (
                 <div class="flow-sources">
                   {sources.map((s) => (

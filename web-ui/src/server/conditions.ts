@@ -1,0 +1,27 @@
+// What is not well, as sys.conditions lists it. The page has no thresholds of its own.
+import { recordsOf, sql, useResource } from "./api.ts";
+
+// A user's alert has one for all its groups. Any other condition has one for each object.
+export interface Fault {
+  name: string;
+  about: string | null; // null: it is a user's alert
+  object: string | null;
+  objects: number;
+  message: string | null;
+  link: string;
+  subject_kind: "relation" | "connector" | "group" | "alert" | null; // null: it is about the server as a whole
+  subject: string | null;
+}
+
+const statement = `SELECT name, about, link, subject_kind, subject, min(object) AS object, count(object) AS objects,
+  arg_min(message, coalesce(object, '')) AS message
+FROM sys.conditions c GROUP BY 1, 2, 3, 4, 5, iif(about IS NULL, '', c.object) ORDER BY about IS NULL, 1, 6`;
+
+// `doubt` says why the list may lack some, such as those of a shard that does not answer.
+async function loadFaults(signal: AbortSignal) {
+  const answer = await sql(statement, { signal });
+  return { faults: recordsOf<Fault>(answer), doubt: answer.warnings?.[0] };
+}
+
+export const useConditions = () => useResource(loadFaults, 5_000);
+export type Conditions = ReturnType<typeof useConditions>;
