@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import http from "node:http";
 import test from "node:test";
-import { looks, narrow, Node, noFaults, tab, until } from "./harness.mjs";
+import { looks, narrow, Node, noFaults, shot, tab, until } from "./harness.mjs";
 import { modules } from "./modules.mjs";
 
 const minuteMs = 60_000;
@@ -74,11 +74,12 @@ test("an alert is made from a sentence and its history; it fires, is silenced an
   await page.getByRole("button", { name: "More 2 firing" }).waitFor();
   const drop = await page.getByRole("button", { name: "Drop high" }).boundingBox();
   assert.ok(drop.x + drop.width <= narrow.width, "a phone shows the actions");
-  await page.getByLabel("Silence high").selectOption("1h");
+  await page.getByLabel("Silence high").click();
+  await page.getByRole("dialog").getByRole("button", { name: "Silence" }).click();
   await row.getByText("silenced until").waitFor();
   await page.getByRole("button", { name: "More 1 firing" }).waitFor();
   await page.getByRole("button", { name: "End silence of high" }).click();
-  await page.getByLabel("Silence high").waitFor();
+  await page.getByRole("button", { name: "Silence high", exact: true }).waitFor();
   await page.getByRole("button", { name: "Drop high" }).click();
   await page.getByLabel("Type high to confirm").fill("high");
   await page.getByRole("button", { name: "Drop", exact: true }).click();
@@ -122,7 +123,8 @@ test("a view and a stream get an alert for each group, and a group is silenced b
     await fires(name, hosts);
   }
   await page.getByRole("row", { name: "high for c" }).getByText("Now: no data").waitFor();
-  await page.getByLabel("Silence high c").selectOption("1h");
+  await page.getByLabel("Silence high c").click();
+  await page.getByRole("dialog").getByRole("button", { name: "Silence" }).click();
   await page.getByRole("row", { name: "high for c" }).getByText("silenced until").waitFor();
   await page.getByLabel("Silence high a").waitFor();
 
@@ -133,10 +135,37 @@ test("a view and a stream get an alert for each group, and a group is silenced b
     await dialog.getByLabel("Condition").selectOption({ label: is });
     await dialog.getByLabel("Limit", { exact: true }).fill("800");
     await dialog.getByLabel("Name", { exact: true }).fill(name);
-    await dialog.getByText(is === "is above" ? /would have fired once/ : /silent for about 1 day is no longer watched. A new group counts after its first full window/).waitFor();
+    await dialog.getByText(is === "is above" ? /would have fired once/ : /watched until you retire it.* A new group counts after its first full window/).waitFor();
     await dialog.getByRole("button", { name: "Create the alert" }).click();
     await fires(name, hosts);
   }
+  noFaults(page);
+  await page.context().close();
+});
+
+test("a group whose events are gone fires until it is retired", async () => {
+  const node = await Node.start();
+  await node.sql("CREATE STREAM beats (host TEXT)");
+  await node.send("beats", [{ host: "alive" }, { host: "dead" }]);
+  const page = await tab(`${node.url}/alerts`);
+  const create = async (name) => {
+    await watch(page, "stream beats");
+    await page.getByLabel("One alert for each").selectOption("host");
+    await page.getByLabel("Condition").selectOption("is absent");
+    await page.getByLabel("Name", { exact: true }).fill(name);
+    await shot(page, "alerts-absent");
+    await page.getByRole("button", { name: "Create the alert" }).click();
+    await page.getByRole("dialog").waitFor({ state: "detached" });
+  };
+  await create("first");
+  await until(async () => (await node.sql("SELECT state FROM sys.views")).rows.join() === "live", "the view of the groups is built");
+  await node.sql("DROP ALERT first");
+  await node.sql("DELETE FROM beats WHERE host = 'dead'"); // as RETAIN would
+  await create("silent");
+  await page.getByRole("button", { name: "Retire dead" }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Retire" }).click();
+  await page.getByText("none firing").waitFor();
+  assert.deepEqual((await node.sql("SELECT rows FROM sys.views")).rows, [[1]], "both alerts have used one view");
   noFaults(page);
   await page.context().close();
 });

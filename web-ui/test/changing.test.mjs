@@ -144,7 +144,8 @@ test("a chat message links to its alert, which leads to the events and gets a hi
   await until(() => messages.at(-1).state === "resolved", "it resolves");
   await page.getByText("still firing").waitFor({ state: "detached" });
   assert.equal(await page.getByRole("region", { name: "When it fired" }).getByRole("link").count(), 1);
-  await field("Silence http_share c").selectOption("1h");
+  await field("Silence http_share c").click();
+  await page.getByRole("dialog").getByRole("button", { name: "Silence" }).click();
   await page.getByText("It is silenced until").waitFor();
   noFaults(page);
 });

@@ -25,9 +25,9 @@ const eventsOf = (all) => all.flatMap(({ name, i, isHigh, ts }) =>
   Array.from({ length: isHigh ? 12 : 1 }, (_, n) => ({ name, ts, status: isHigh ? 500 : 200, ms: isHigh ? 100 + n + (i % 2) : 1 })));
 
 // Whether the alert must fire, by the words of the manual. `holds`: it has a normal silence of two hours.
-function fires(name, { test: condition, stops, isZero, holds, each }) {
+function fires(name, { test: condition, stops, isZero, holds, forgets }) {
   const isEmpty = /^(stopped|forgotten)/.test(name) || (name.startsWith("paused") && !holds);
-  if (name === "never" || (name === "forgotten" && each)) return false;
+  if (name === "never" || (name === "forgotten" && forgets)) return false;
   if (name === "young" && (isZero || condition !== "above")) return false;
   if (isEmpty) return isZero ? condition !== "above" : stops === "alert";
   return condition === (senders[name][0] === "high" ? "above" : "below");
@@ -47,6 +47,12 @@ async function ruleOf(make) {
   return make(probed.get(probe));
 }
 
+async function createGroupsView({ groupsView, silence }) {
+  if (!groupsView) return;
+  await node.sql(groupsView.statement);
+  await until(async () => (await node.ask("/v1/sql", { body: `SELECT 1 FROM ${silence.groupsView}` })).status === 200, "the view of the groups is built");
+}
+
 let alerts = 0;
 // With groups, a real alert judges all senders. Without groups, the query runs for each sender alone.
 async function check(cases, make, { each = "name", unsure = [] } = {}) {
@@ -54,7 +60,7 @@ async function check(cases, make, { each = "name", unsure = [] } = {}) {
   for (const one of cases)
     for (const [condition, stops] of [["above", "ignore"], ["below", "alert"], ...(one.isZero ? [] : [["above", "alert"], ["below", "ignore"]])]) {
       const choices = { test: condition, stops, silence_ms: String(2 * hour), window: "1h", ...one }, about = JSON.stringify(choices);
-      const how = { ...choices, holds: one.holds?.(condition) ?? !one.isZero };
+      const how = { ...choices, forgets: false, holds: one.holds?.(condition) ?? !one.isZero };
       for (const name of names) {
         const rule = await ruleOf((seen) => make(choices, name, seen));
         assert.equal(rule.lack, undefined, about);
@@ -63,14 +69,15 @@ async function check(cases, make, { each = "name", unsure = [] } = {}) {
       }
       const rule = await ruleOf((seen) => make({ ...choices, each }, undefined, seen)), query = byTime(rule.query), form = page.formFor(query, rule.stored);
       assert.ok(page.watchedBy({ query, each: [rule.each], form }), `its screen has a chart: ${about}`);
+      await createGroupsView(rule);
       await node.sql(`CREATE ALERT a${++alerts} AS ${query} EACH (${rule.each}) EVERY 1h FORM ${page.quote(JSON.stringify(form))}`);
-      expected.set(`a${alerts}`, { about, stops: rule.silence.stops, names: names.filter((name) => fires(name, { ...how, each })).sort() });
+      expected.set(`a${alerts}`, { about, stops: rule.silence.stops, names: names.filter((name) => fires(name, { ...how, forgets: !rule.groupsView })).sort() });
     }
   for (const [alert, { about, stops, names: wanted }] of expected) {
     let firing;
     await until(async () => (firing = await run(`SELECT object, message FROM sys.alerts WHERE name = '${alert}' AND state = 'firing' ORDER BY 1`)).length > 0, about);
     assert.deepEqual(firing.map(([name]) => name).filter((name) => !unsure.includes(name)), wanted, about);
-    for (const [name, message] of firing) assert.equal(message.endsWith(", no data"), stops === "alert" && name.startsWith("stopped"), message);
+    for (const [name, message] of firing) assert.equal(message.endsWith(", no data"), stops === "alert" && /^(stopped|forgotten)/.test(name), message);
   }
 }
 
@@ -88,7 +95,37 @@ test("a stream's alerts do what their form says when events stop", async () => {
     { measure: "share", limit: "50" },
   ], make);
   await check([{ measure: "distinct", of: "ms", limit: "3", isZero: true }], make, { unsure: ["young"] });
-  await check([{ measure: "events", test: "absent", isZero: true }], make);
+  await check([{ measure: "events", test: "absent", isZero: true }, { measure: "events", test: "absent", isZero: true, forgets: "yes" }], make);
+});
+
+test("a silent group fires until its data returns or it is retired", async () => {
+  await node.sql("CREATE STREAM pumps (ts TIMESTAMP, name TEXT, ms INTEGER) RETAIN 30d");
+  await node.send("pumps", [{ name: "dead", ts: now - 100 * hour, ms: 1 }, { name: "retired", ts: now - 3 * hour, ms: 1 }, { name: "back", ts: now - 100 * hour, ms: 1 }]);
+  const pumps = await page.loadStream("pumps", "");
+  const rules = [{ test: "absent" }, { test: "below", limit: "1" }].map((choices) => page.streamRule(pumps, { ...choices, each: "name", window: "1h", for: "1m" }, nothing, nothing));
+  const firing = async () => Promise.all(rules.map(async ({ query }) => (await run(query)).map(([name]) => name).sort().join()));
+  for (const rule of rules) await createGroupsView(rule);
+  assert.deepEqual(await firing(), ["back,dead,retired", "back,dead,retired"]);
+  await node.send("pumps", [{ name: "back", ts: Date.now(), ms: 1 }]);
+  await node.sql(`DELETE FROM ${rules[0].stored.groups_view} WHERE name = 'retired'`);
+  assert.deepEqual(await firing(), ["dead", "dead"]);
+});
+
+test("a silence that is longer than the window fires, wherever the checks fall", async () => {
+  // Each sender sends every 5 seconds, and is silent once. The silences end at different times between two checks.
+  const gaps = [59, 61, 105].flatMap((seconds) => [0, 1, 15, 29, 30].map((endedS) => ({ name: `${seconds} ${endedS}`, seconds, endedS })));
+  await node.sql("CREATE STREAM beats (ts TIMESTAMP, name TEXT)");
+  await node.send("beats", gaps.flatMap(({ name, seconds, endedS }) =>
+    [...Array.from({ length: Math.floor(endedS / 5) + 1 }, (_, i) => endedS - 5 * i), endedS + seconds, endedS + seconds + 5].map((back) => ({ name, ts: now - back * 1000 }))));
+  const beats = await page.loadStream("beats", "");
+  const checkedNow = (query) => run(query.replace(/ago\('(\d+)([sm])'\)/g, (_, n, unit) => `'${new Date(now - n * (unit === "m" ? minute : 1000)).toISOString()}'`));
+  for (const forgets of ["yes", ""]) {
+    const rule = page.streamRule(beats, { test: "absent", window: "1m", each: "name", forgets }, nothing, nothing);
+    await createGroupsView(rule);
+    assert.equal(rule.every, "30s");
+    assert.deepEqual((await checkedNow(rule.query)).map(([name]) => name).sort(), gaps.filter(({ seconds }) => seconds > 60).map(({ name }) => name).sort());
+  }
+  assert.equal((await checkedNow(page.streamRule(beats, { test: "absent", window: "1m" }, only("105 15"), nothing).query)).length, 1);
 });
 
 test("a metric's alerts do what their form says when points stop", async () => {
@@ -171,7 +208,7 @@ test("the form proposes a normal silence from the data, and its preview counts a
   const backs = Array.from({ length: 130 }, (_, i) => (7 + 10 * i) * minute);
   await node.send("tanks", ["a", "b"].flatMap((name) => backs.filter((back) => name === "a" || back < 5 * hour || back > 8 * hour).map((back) => ({ name, ts: now - back, ms: name === "a" && back < 10 * minute ? 1 : 100 }))));
   const tanks = await page.loadStream("tanks", "");
-  const rule = await ruleOf((seen) => page.streamRule(tanks, { measure: "mean", of: "ms", test: "below", limit: "50", each: "name" }, nothing, nothing, seen));
+  const rule = await ruleOf((seen) => page.streamRule(tanks, { measure: "mean", of: "ms", test: "below", limit: "50", each: "name", forgets: "yes" }, nothing, nothing, seen));
   assert.equal(rule.stored.if_stops, "If data stops for about 1 hour, the alert fires. A group that has been silent for about 1 day is no longer watched.");
   assert.deepEqual(await run(rule.query), [["a", 1]], "the last value stands, although the window of 5 minutes is empty");
   const count = await ruleOf((seen) => page.streamRule(tanks, { test: "below", each: "name", window: "5m" }, nothing, only("a"), seen));
@@ -183,7 +220,7 @@ test("the form proposes a normal silence from the data, and its preview counts a
 
 test("a share keeps firing while its window runs empty", async () => {
   // This window has only the last few events, which are too few for a share.
-  const choices = { measure: "share", test: "below", limit: "50", window: "100m", silence_ms: "1", each: "name" };
+  const choices = { measure: "share", test: "below", limit: "50", window: "100m", silence_ms: "1", each: "name", forgets: "yes" };
   const rule = await ruleOf((seen) => page.streamRule(web, choices, { text: "status:500", isSql: false }, only("paused_low"), seen));
   assert.deepEqual((await run(rule.query)).map(([name, percent]) => [name, percent]), [["paused_low", 0]]);
 });

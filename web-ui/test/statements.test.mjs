@@ -101,7 +101,7 @@ test("for generated filters, splits and zones, the list, the charts, the tile an
 
     // The alert checks all groups.
     const test = any(["above", "below"]), limit = Math.floor(percentile([...groups.values()].map(valueOf), 0.5)) + 0.123;
-    const rule = page.streamRule(web, { measure: how.split(":")[0], of: how.split(":")[1], each: name, test, limit: String(limit), window: "1h" }, filter, nothing);
+    const rule = page.streamRule(web, { measure: how.split(":")[0], of: how.split(":")[1], each: name, test, limit: String(limit), window: "1h", forgets: "yes" }, filter, nothing);
     const query = rule.query.replace(/min\(_at\) <= ago\('\w+'\)/, "true"); // all groups have only just begun
     const candidates = test === "below" && /^(events|sum|distinct)/.test(how) ? [...new Set(events.map((e) => e[name]))] : [...groups.keys()];
     const firing = candidates.filter((key) => (groups.has(key) ? valueOf(groups.get(key)) : 0) > limit === (test === "above"));
@@ -159,7 +159,7 @@ test("absence goes by each group's last event, and RETAIN must cover the window"
   const [[between]] = await rowsOf("SELECT now()");
   await node.send("jobs", [{ host: "a", job: "backup" }, { host: "b", job: "other" }]);
   const later = (rule) => rowsOf(rule.query.replace("ago('6h')", `'${between}'`)); // as if six hours had passed between the requests
-  assert.deepEqual((await later(ruleOf({ window: "6h", each: "host" }))).map(([host]) => host), ["b"]);
+  assert.deepEqual((await later(ruleOf({ window: "6h", each: "host", forgets: "yes" }))).map(([host]) => host), ["b"]);
   assert.deepEqual(await later(ruleOf({ window: "6h" })), []);
   assert.deepEqual(await rowsOf(page.streamRule(jobs, { test: "absent" }, { text: "job:never", isSql: false }, nothing).query), [[null]]);
   for (const [choices, every, isRefused] of [[{ window: "5m" }, "1m", false], [{ window: "1d" }, "15m", false], [{ window: "1d", each: "host" }, "15m", true], [{ window: "7d" }, "1h", true]])

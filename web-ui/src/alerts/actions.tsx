@@ -7,18 +7,27 @@ import { ident, quote, sql } from "../server/api.ts";
 import { may } from "../server/me.ts";
 import { Onward } from "../ui/action.ts";
 import { Danger } from "../ui/danger.tsx";
-import { Opener } from "../ui/form.tsx";
+import { Check, Opener, Select, SqlDialog, useFields } from "../ui/form.tsx";
 import { Status } from "../ui/values.tsx";
 import { AlertDialog } from "./editor.tsx";
 import { type Alert, alertPath, formOf, titleOf } from "./model.ts";
 import { missesSilence } from "./old-form.ts";
 
-const silences = (prefix: string) =>
-  ["1h", "1d", "7d", "365d"].map((span) => (
-    <option key={span} value={prefix + span}>
-      for {f.period(f.durationMs(span)!)}
-    </option>
-  ));
+const silences = ["1h", "1d", "7d", "365d"].map((span) => [span, f.period(f.durationMs(span)!)] as const);
+const silenceSql = (name: string, object: string | null, span: string) =>
+  `SILENCE ALERT ${ident(name)}${object === null ? "" : ` ON ${quote(object)}`} FOR ${span}`;
+
+function SilenceDialog({ of: a, ...rest }: { of: Alert; done: () => void; close: () => void }) {
+  const field = useFields();
+  const write = () => [silenceSql(a.name, field("whole") ? null : a.object, field("span"))];
+  return (
+    <SqlDialog title={`Silence ${titleOf(a)}`} verb="Silence" fields={field} write={write} {...rest}>
+      <Select label="For" name="span" of={silences} />
+      {a.object !== null && <Check label="The whole alert" name="whole" />}
+      <p class="dim">It is still checked and shown, but sends no message.</p>
+    </SqlDialog>
+  );
+}
 
 export const OldQuery = ({ of: a }: { of: Alert }) =>
   missesSilence(formOf(a) ?? {}) ? (
@@ -37,30 +46,41 @@ export function AlertActions({ of: a, isMain, reload }: { of: Alert; isMain?: bo
     say(`${statement}: done`);
     reload();
   };
-  // `choice` is a duration, with "all " before it for the whole alert.
-  const silence = (choice: string) => {
-    const span = choice.replace("all ", "");
+  const endSilence = () => {
     refusal.value = "";
-    run(`SILENCE ALERT ${ident(a.name)}${a.object === null || span !== choice ? "" : ` ON ${quote(a.object)}`} FOR ${span}`).catch(
-      (e: Error) => (refusal.value = e.message),
-    );
+    run(silenceSql(a.name, a.object, "0")).catch((e: Error) => (refusal.value = e.message));
   };
   const form = formOf(a)?.["test"] !== "unusual" && formOf(a); // the form no longer has version 0.7's comparison with last week
+  const groups = form ? form["groups_view"] : "";
+  const retirement =
+    groups && a.object !== null && `DELETE FROM ${ident(groups)} WHERE CAST(${ident(a.clauses!.each[0]!)} AS TEXT) = ${quote(a.object)}`;
+  const retire = async (statement: string) => {
+    const { rows } = await sql(statement, { timeoutMs: 60_000 });
+    if (Number(rows[0]?.[2]) === 0)
+      throw new Error(`The view ${groups} has no group of this name. Find the group in that view, and delete it there.`);
+    say(`Retired ${a.object}`);
+    reload();
+  };
   const drop = `DROP ALERT ${ident(a.name)}`;
   return (
     <div class="row alert-actions">
       {a.silenced_until !== null ? (
-        <button type="button" class="button small" aria-label={`End silence of ${titleOf(a)}`} onClick={() => silence("0")}>
+        <button type="button" class="button small" aria-label={`End silence of ${titleOf(a)}`} onClick={endSilence}>
           End silence
         </button>
       ) : (
-        <select aria-label={`Silence ${titleOf(a)}`} value="" onChange={(e) => silence(e.currentTarget.value)}>
-          <option value="" disabled>
-            Silence
-          </option>
-          {silences("")}
-          {a.object !== null && <optgroup label="The whole alert">{silences("all ")}</optgroup>}
-        </select>
+        <Opener label="Silence" name={`Silence ${titleOf(a)}`}>
+          {(close) => <SilenceDialog of={a} done={reload} close={close} />}
+        </Opener>
+      )}
+      {retirement && (
+        <Opener label="Retire" name={`Retire ${a.object}`}>
+          {(close) => (
+            <Danger title={`Retire ${a.object}`} text={retirement} verb="Retire" close={close} run={() => retire(retirement)}>
+              <p>The alert stops waiting for this group. Its next event brings it back.</p>
+            </Danger>
+          )}
+        </Opener>
       )}
       {a.statement !== null && (
         <>
@@ -84,7 +104,10 @@ export function AlertActions({ of: a, isMain, reload }: { of: Alert; isMain?: bo
                 close={close}
                 run={() => run(drop).then(() => new Onward("/alerts", true))}
               >
-                <p>If it is firing, its webhook is told that it has resolved.</p>
+                <p>
+                  If it is firing, its webhook is told that it has resolved.
+                  {groups && ` The view ${groups} stays, because other alerts may read it.`}
+                </p>
               </Danger>
             )}
           </Opener>

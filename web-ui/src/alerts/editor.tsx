@@ -10,7 +10,7 @@ import { SearchBox, useSettled } from "../events/search-box.tsx";
 import { failuresOf, type Filter } from "../events/search.ts";
 import { ident, quote, type Resource, rows, sql, useResource } from "../server/api.ts";
 import { hasFormat } from "../server/cluster.ts";
-import { may } from "../server/me.ts";
+import { may, me } from "../server/me.ts";
 import { type Form, formFor } from "../sql/form.ts";
 import { Onward, staysOpen } from "../ui/action.ts";
 import { AddConnection, AddConnectionButton, maySetConnections } from "../ui/add-connection.tsx";
@@ -34,6 +34,7 @@ const waits = [
 ];
 const seasons = ["day", "week"].map((season) => [season, `earlier ${season}s`] as const);
 const onMissing = [["alert", "Alert"] as const, ["ignore", "Ignore"] as const];
+const onSilentGroup = [["", "fires until it is retired"] as const, ["yes", "is forgotten"] as const];
 const periods = (all: number[] = []) => all.map((ms) => [String(ms), f.period(ms)] as const);
 const nothing: Filter = { text: "", isSql: false };
 
@@ -147,7 +148,7 @@ export function AlertDialog({ from, edited, done, close }: { from?: Origin; edit
   const among = draft.value.among ?? nothing;
   const ruleFor = (seen?: Seen) =>
     stream
-      ? streamRule(stream, choices, match ?? nothing, among, seen)
+      ? streamRule(stream, { ...choices, for: field("for") }, match ?? nothing, among, seen)
       : subject?.rows && rowsRule(subject.rows, source.value!.label, choices, seen);
   const probe = ruleFor()?.probe ?? "";
   const seen = useSettled(probe, async (signal) => (probe ? (await rows<Seen>(probe, { signal }))[0] : undefined));
@@ -175,13 +176,16 @@ export function AlertDialog({ from, edited, done, close }: { from?: Origin; edit
     need(edited ?? field("name"), "Enter a name.");
     const { query: text, each, where, condition, stored } = rule;
     // An alert keeps its EVERY if somebody has typed that, or if its window, its test and its rule for silence stay.
+    // The query for absent data depends on its EVERY.
     const isEveryTyped = clauses && clauses.every !== saved?.["every"];
-    const every = ["window", "test", "caveat_after_ms"].every((key) => (saved?.[key] ?? "") === (stored[key] ?? ""))
-      ? (saved?.["every"] ?? rule.every)
-      : rule.every;
+    const every =
+      test !== "absent" && ["window", "test", "caveat_after_ms", "groups_view"].every((key) => (saved?.[key] ?? "") === (stored[key] ?? ""))
+        ? (saved?.["every"] ?? rule.every)
+        : rule.every;
     const timing = `${each && `EACH (${each}) `}EVERY ${isEveryTyped ? clauses.every : every}${field("for") && ` FOR ${field("for")}`}`;
     const form = formFor(text, { source: source.value.label, ...stored, title: rule.title, every, sentence: `${where}, ${condition}.` });
     return [
+      ...(rule.groupsView ? [rule.groupsView.statement] : []),
       `CREATE ${edited ? "OR REPLACE " : ""}ALERT ${ident(edited?.name ?? field("name"))} AS\n${text}\n${timing}${field("to") && ` TO ${ident(field("to"))}`}${hasFormat(7) ? `\nFORM ${quote(JSON.stringify(form))}` : ""}`,
     ];
   };
@@ -245,7 +249,7 @@ export function AlertDialog({ from, edited, done, close }: { from?: Origin; edit
       isReady={!hasView && (!probe || seen.isCurrent) && [connections, alerts].every((list) => list.data.value ?? list.error.value)} // the recipient and the name come from these lists
       more={[
         ["Send a test", sendTest],
-        ["Open as SQL", () => new Onward(sqlPath(write()[0]!))],
+        ["Open as SQL", () => new Onward(sqlPath(write().join(";\n")))],
       ]}
       folded={{
         note: [
@@ -326,9 +330,11 @@ export function AlertDialog({ from, edited, done, close }: { from?: Origin; edit
           {silences.length > 0 && (
             <span>A silence under {pick("Normal silence", "silence_ms", silences, {}, String(silence.ms))} is normal.</span>
           )}
+          {rule.canRemember && <span>A silent group {pick("A silent group", "forgets", onSilentGroup, {}, rule.stored["forgets"])}</span>}
           {delays.length > 0 && <span>Wait {pick("Delay", "delay_ms", delays, {}, rule.stored["delay_ms"])} for late events.</span>}
           <p class="dim">
             {rule.stored["if_stops"]}
+            {rule.groupsView && " A view remembers the groups, starting with all that the stream still has."}
             {silence.waitsUntil &&
               ` It waits for its first data, until ${f.shortTime(silence.waitsUntil - (silence.waitsUntil % 1000))} at most.`}
             {silence.memoryMs && test !== "absent" && silence.stops === "zero" && " A new group counts after its first full window."}
@@ -342,17 +348,22 @@ export function AlertDialog({ from, edited, done, close }: { from?: Origin; edit
         </Row>
       )}
       <Row label="Notify">
-        <Select
-          key={added.value}
-          isBare
-          label="Notify"
-          name="to"
-          value={added.value || (edited ? (edited.connection ?? "") : targets?.[0])}
-          of={[...(targets ?? []), ["", "only this page"]]}
-        />
+        {/* A key for some streams can use any connection, but cannot list them. */}
+        {me.value?.streams ? (
+          <Field isBare label="Notify" name="to" value={edited?.connection ?? ""} placeholder="name of a webhook or mail server" />
+        ) : (
+          <Select
+            key={added.value}
+            isBare
+            label="Notify"
+            name="to"
+            value={added.value || (edited ? (edited.connection ?? "") : targets?.[0])}
+            of={[...(targets ?? []), ["", "only this page"]]}
+          />
+        )}
         <Select isBare label="Fire" name="for" value={clauses?.for ?? (source.value?.from ? "1m" : "")} of={waits} />
         <AddConnectionButton kinds={["webhook", "smtp"]} done={(name) => (added.value = name)} />
-        {targets?.length === 0 && !maySetConnections() && <AddConnection name="chat" about="your chat's webhook" />}
+        {targets?.length === 0 && !me.value?.streams && !maySetConnections() && <AddConnection name="chat" about="your chat's webhook" />}
       </Row>
       {rule && !view && (
         <p class="alert-summary">

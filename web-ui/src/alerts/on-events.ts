@@ -20,13 +20,15 @@ export interface OnEvents {
   example?: string; // the message of a log
   test: "above" | "below" | "absent";
   limit: number;
+  waits: boolean; // the alert has FOR
 }
 
 export const windows = ["1m", "5m", "15m", "1h", "6h", "1d", "7d"];
 
-// A longer window costs more and changes more slowly. Remembering older events also costs more.
-export const everyOf = (window: string, remembers: boolean) =>
-  ({ "1h": "1m", "6h": "5m", "1d": "15m", "7d": "1h" })[window] ?? (remembers ? "1m" : "10s");
+// A longer window costs more and changes more slowly. Remembering older events also costs more. absentSql() needs
+// more than one check in each window.
+export const everyOf = (window: string, remembers: boolean, isAbsent = false) =>
+  isAbsent && window === "1m" ? "30s" : ({ "1h": "1m", "6h": "5m", "1d": "15m", "7d": "1h" }[window] ?? (remembers ? "1m" : "10s"));
 
 // If too few events match, a group that has only other events is watched too.
 const countsAll = (o: OnEvents) => o.share !== undefined || (o.isZero && o.test === "below" && !o.value.startsWith("counter_"));
@@ -41,6 +43,25 @@ export const feedOf = (o: OnEvents): Feed => ({
   ].filter(Boolean),
   group: o.each?.sql,
 });
+
+// A silence can begin and end between two checks. So it also fires if the first event since the last check has ended one.
+// With FOR, that would make a silence look longer than it was.
+function absentSql(o: OnEvents, s: Silence, from: (range: string) => string): string {
+  const { time, window, each } = o;
+  const windowMs = durationMs(window)!,
+    lastCheck = ago(1.5 * durationMs(everyOf(window, true, true))!);
+  const at = (end: "min" | "max", side: string) => `epoch_ms(${end}(${time}) FILTER (WHERE ${time} ${side} ${lastCheck}))`;
+  const isSilent = `count(*) FILTER (WHERE ${time} >= ago('${window}')) < 1`,
+    begun = begunSql(feedOf(o), s);
+  const fires = o.waits ? isSilent : `(${isSilent} OR ${at("min", ">=")} - ${at("max", "<")} > ${windowMs})`;
+  const select = (more = "") =>
+    `SELECT ${each ? `${namedSql(each.sql, each.name)}, ` : ""}max(${time}) AS last_event${more}\n${from(`${time} >= ${ago(memoryOf(windowMs))}`)}${each ? "\nGROUP BY 1" : ""}`;
+  if (!each || !s.groupsView) return `${select()}\nHAVING ${fires}${begun && ` AND ${begun}`}`;
+  return `SELECT ${ident(each.name)}, max(last_event) AS last_event FROM (
+${select(`, coalesce(${fires}, false) AS _fires`)}
+UNION ALL SELECT *, NULL, NULL FROM ${ident(s.groupsView)}
+) GROUP BY 1 HAVING count(*) > count(_fires) AND coalesce(max(_fires), true)`;
+}
 
 // `plain` is the query without the rule for silence, from which the alert's screen draws its chart.
 export function eventsRule(o: OnEvents, s: Silence): { query: string; plain: string; watched: Watched } {
@@ -67,8 +88,7 @@ export function eventsRule(o: OnEvents, s: Silence): { query: string; plain: str
   const least = share && share.least > 1 ? share.least : 0;
   const plain = select(recent, `${judged} ${sign} ${limit}${least ? ` AND count(*) >= ${least}` : ""}`);
 
-  const feed = feedOf(o),
-    begun = begunSql(feed, s);
+  const feed = feedOf(o);
   // The limit is compared with the rounded value, so a tiny limit rules rounding out.
   const part = (at: string, range: string, keys: string[], having = "") => {
     const all = [...(each ? [each.sql] : []), ...keys];
@@ -91,7 +111,7 @@ export function eventsRule(o: OnEvents, s: Silence): { query: string; plain: str
     );
   const query =
     test === "absent"
-      ? select(`${time} >= ${ago(memoryOf(windowMs))}`, `count(*) FILTER (WHERE ${recent}) < 1${begun && ` AND ${begun}`}`)
+      ? absentSql(o, s, from)
       : s.fires || s.ms > windowMs
         ? `SELECT * FROM (\n  ${newest()}\n) WHERE ${o.name} ${sign} ${limit}${least ? ` AND events >= ${least}` : ""}${s.stops === "alert" ? ` OR ${o.name} IS NULL` : ""}`
         : plain;

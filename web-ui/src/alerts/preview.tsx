@@ -38,7 +38,8 @@ const nameOf = (token: string) => (token === "null" ? "NULL" : plain(token) || t
 
 // Runs the alert's own query, which checks all groups.
 function Now({ rule, warns }: { rule: Rule; warns: boolean }) {
-  const { data, failure, isCurrent } = useSettled(rule.query, async (signal) => answerIn(await answerTo(rule.query, { signal })));
+  const query = rule.groupsView?.preview ?? rule.query;
+  const { data, failure, isCurrent } = useSettled(query, async (signal) => answerIn(await answerTo(query, { signal })));
   if (!isCurrent) return <p class="dim">Checking the condition …</p>;
   if (!data) return <Status tone="err">Its query fails, so it would fire: {failure}</Status>;
   const names = rule.each ? data.rows.slice(0, namedMost).map((row) => nameOf(cells(row)[0]!)) : [];

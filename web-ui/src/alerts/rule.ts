@@ -14,7 +14,7 @@ import type { Options } from "../ui/choice.tsx";
 import { isNumber } from "./old-form.ts";
 import { eventsRule, everyOf, feedOf, type OnEvents, windows as spans } from "./on-events.ts";
 import { type OnRows, valuesSql } from "./on-rows.ts";
-import { lengthsFrom, memoryOf, probeSql, type Seen, type Silence, silenceForm, silenceOf } from "./silence.ts";
+import { groupsViewOf, lengthsFrom, memoryOf, probeSql, type Seen, type Silence, silenceForm, silenceOf } from "./silence.ts";
 import type { RowsSubject, StreamSubject } from "./subject.ts";
 import { fitsSeason, periodsLeast, seasonMs, unusualGroup, unusualSql, widths } from "./unusual.ts";
 import { type Watched, watchedInRows, withSilence } from "./watched.ts";
@@ -33,6 +33,8 @@ export interface Rule {
   watched?: Watched;
   keptMs?: number; // how far back its source has events
   view?: { name: string; statement: string; choices: Form }; // the view that it needs first
+  canRemember?: boolean; // a view can keep its silent groups
+  groupsView?: { statement: string; preview: string }; // that view, and the query to try before it exists
   query: string;
   each: string; // a column as SQL, or ""
   every: string;
@@ -108,11 +110,12 @@ export function streamRule(subject: StreamSubject, c: Form, match: Filter, among
     example: isCount ? fields.find((field) => field.isMessage)?.sql : undefined,
     test: isUnusual(test) ? "above" : (test as OnEvents["test"]),
     limit,
+    waits: Boolean(c["for"]),
   };
   const [windowMs, retainMs] = [durationMs(window)!, durationMs(String(info.settings["retain"])) ?? Infinity];
   const zeroFires = isAbsent || (test === "below" ? !(limit <= 0) : limit < 0);
   // A metric has a point at each interval. Events may be rare by nature, so they keep an alert firing only if the user asks.
-  const silence = silenceOf(
+  const forgetful = silenceOf(
     {
       isZero,
       zeroFires,
@@ -127,6 +130,13 @@ export function streamRule(subject: StreamSubject, c: Form, match: Filter, among
     c,
     seen,
   );
+  const canRemember =
+    forgetful.memoryMs !== undefined &&
+    !isUnusual(test) &&
+    !info.settings.table &&
+    [by, measure.of].every((field) => !field || isForFlows(field));
+  const groupsView = canRemember && c["forgets"] !== "yes" ? groupsViewOf(feedOf(on), info.name, on.each!.name) : undefined;
+  const silence = { ...forgetful, groupsView: groupsView?.name };
   const { query, plain, watched } = eventsRule(on, silence);
   const unit = isAbsent ? "" : (unitOf({ metric, measures: [measure] }) ?? "");
   const things = metric ? `${metric.name}${quantile ? `, quantile ${quantile},` : ""}` : "events";
@@ -183,9 +193,11 @@ GROUP BY 1${by ? ", 2" : ""} KEEP 60d`,
     ),
     watched: isUnusual(test) ? undefined : withSilence(watched, rule),
     view: isUnusual(test) && isForView ? view : undefined,
+    canRemember,
+    groupsView: groupsView && { statement: groupsView.statement, preview: eventsRule(on, forgetful).query },
     query,
     each: on.each ? ident(on.each.name) : "",
-    every: everyOf(window, isAbsent || silence.memoryMs !== undefined),
+    every: everyOf(window, isAbsent || silence.memoryMs !== undefined, isAbsent),
     where,
     condition: isAbsent
       ? `there have been no ${metric ? "points of " : ""}${things}${which} for ${period(windowMs)}`
@@ -197,6 +209,7 @@ GROUP BY 1${by ? ", 2" : ""} KEEP 60d`,
     stored: {
       ...rule,
       plain: plain === query ? "" : plain,
+      forgets: canRemember && !groupsView ? "yes" : "",
       ...(condition && { column: modeOf(match), as: modeOf(match), [match.isSql ? "condition" : "words"]: match.text.trim() }),
       zone: zoneOfFilter(match, fields) ?? "",
       measure: isCount ? "count" : isShare ? "percent" : measure.how,

@@ -3,8 +3,10 @@
 import { dayMs } from "../base/calendar.ts";
 import { durationMs, period } from "../base/format.ts";
 import { ident } from "../base/ident.ts";
+import { namedSql } from "../builder/statement.ts";
 import { timeLiteral, whereOf } from "../events/scope.ts";
-import type { Form } from "../sql/form.ts";
+import { columnName } from "../events/statements.ts";
+import { checksumOf, type Form } from "../sql/form.ts";
 
 // The rows in which an alert looks for data.
 export interface Feed {
@@ -27,7 +29,8 @@ export interface Silence {
   offered: number[]; // the lengths to choose from. None: the window is the only one
   shortOfMs?: number; // the usual gap in the data, if the alert would take that for a stop
   startMs: number; // the first data must be this old before too little of it counts
-  memoryMs?: number; // for how long a silent group is watched
+  memoryMs?: number; // for how long a silent group's own events keep it watched
+  groupsView?: string; // lists the groups, which are then watched until they are deleted from it
   waitsUntil?: number; // without groups: when it stops waiting for the first data
 }
 
@@ -78,6 +81,13 @@ export function silenceOf(o: Case, c: Form, seen: Seen | undefined): Silence {
 export const begunSql = (feed: Feed, { waitsUntil, startMs }: Silence) =>
   waitsUntil ? `(now() > ${timeLiteral(waitsUntil)} OR EXISTS (SELECT 1 ${rowsOf(feed, `${feed.time} <= ${ago(startMs)}`)}))` : "";
 
+// The view that remembers a feed's groups after their events have expired. Alerts on the same groups share it.
+export function groupsViewOf(feed: Feed, stream: string, column: string) {
+  const query = `SELECT ${namedSql(feed.group!, column)} FROM ${feed.source}${whereOf(feed.conditions)} GROUP BY 1`;
+  const name = `${columnName(`${stream}_${column}`).slice(0, 80)}_seen_${checksumOf(query)}`;
+  return { name, statement: `CREATE MATERIALIZED VIEW IF NOT EXISTS ${ident(name)} AS ${query}` };
+}
+
 // Returns a query with the newest value of each group. `parts` are SELECTs of _group (with groups), _at, and _0, _1, ...
 // for the columns `names`. The first of these is the value, which is NULL or zero if no part has one.
 export function newestSql(feed: Feed, s: Silence, parts: string[], names: string[], groupName: string): string {
@@ -90,8 +100,11 @@ export function newestSql(feed: Feed, s: Silence, parts: string[], names: string
         `SELECT ${feed.group}, min(${feed.time})${", NULL".repeat(names.length)} ${rowsOf(feed, `${feed.time} >= ${ago(s.memoryMs)}`)} GROUP BY 1`,
       ]
     : [];
+  // Only the rows of the view have no time.
+  if (s.groupsView) known.push(`SELECT *, NULL${", NULL".repeat(names.length)} FROM ${ident(s.groupsView)}`);
   // A sum is too small while its window begins before the data. Other values are right from the first event on.
-  const begun = s.memoryMs ? `min(_at) <= ${ago(s.startMs)}` : begunSql(feed, s);
+  const began = `min(_at) <= ${ago(s.startMs)}`;
+  const begun = s.groupsView ? `(count(*) > count(_at) AND coalesce(${began}, true))` : s.memoryMs ? began : begunSql(feed, s);
   return `SELECT ${feed.group ? `_group AS ${ident(groupName)}, ` : ""}${newest.join(", ")} FROM (
     ${[...parts, ...known].join("\n    UNION ALL ")}
   )${feed.group ? " GROUP BY 1" : ""}${begun && ` HAVING ${s.stops === "zero" ? "" : "count(_0) > 0 OR "}${begun}`}`;
@@ -100,12 +113,13 @@ export function newestSql(feed: Feed, s: Silence, parts: string[], names: string
 // What the form, the alert's screen and its messages say about the rule. `subject` is such as "the mean of ms".
 export function silenceForm(s: Silence, where: string, subject: string, delayMs = 0): Form {
   const when = s.offered.length > 0 ? `If data stops for ${roughly(s.ms + delayMs)}` : "If data stops";
-  const forgets = s.memoryMs && `has been silent for ${roughly(s.memoryMs)}`;
+  const forgets = s.memoryMs && !s.groupsView && `has been silent for ${roughly(s.memoryMs)}`;
   return {
     stops: s.stops,
     silence_ms: s.offered.length > 0 ? String(s.ms) : "",
     waits_until: String(s.waitsUntil ?? ""),
-    if_stops: `${when}, ${s.stops === "zero" ? "the value is zero, so " : ""}the alert ${s.fires ? "fires" : "resolves"}.${forgets ? ` A group that ${forgets} is no longer watched.` : ""}`,
+    if_stops: `${when}, ${s.stops === "zero" ? "the value is zero, so " : ""}the alert ${s.fires ? "fires" : "resolves"}.${forgets ? ` A group that ${forgets} is no longer watched.` : s.groupsView ? " A silent group is watched until you retire it." : ""}`,
+    groups_view: s.groupsView ?? "",
     no_data: s.stops === "alert" ? `${where}, ${subject} has had no data for ${period(s.ms)}.` : "",
     caveat:
       s.stops === "ignore"
@@ -113,6 +127,6 @@ export function silenceForm(s: Silence, where: string, subject: string, delayMs 
         : forgets
           ? `Either the value has recovered, or the group ${forgets} and is no longer watched.`
           : "",
-    caveat_after_ms: s.memoryMs ? String(Math.floor((s.memoryMs - s.ms) / 2)) : "",
+    caveat_after_ms: s.memoryMs && forgets ? String(Math.floor((s.memoryMs - s.ms) / 2)) : "",
   };
 }
