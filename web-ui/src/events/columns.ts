@@ -42,9 +42,11 @@ export const types = [
   ["TEXT", "Text"],
   ["INTEGER", "Whole number"],
   ["REAL", "Number"],
+  ["DECIMAL", "Exact number"],
   ["REAL FORMAT 'money'", "Money"],
   ["REAL FORMAT 'percent'", "Percentage"],
   ["TIMESTAMP", "Date and time"],
+  ["DATE", "Date"],
   ["TIMESTAMP FORMAT 'excel'", "Date as a serial number"],
   ["BOOLEAN", "True or false"],
   ["JSON", "JSON"],
@@ -52,8 +54,6 @@ export const types = [
 
 // These are only offered where all values fit.
 export const otherTypes: Record<string, string> = {
-  DECIMAL: "Exact number",
-  DATE: "Date",
   TIME: "Time of day",
   "REAL FORMAT 'spreadsheet'": "Number, errors left empty",
   "DECIMAL FORMAT 'spreadsheet'": "Exact number, errors left empty",
@@ -62,7 +62,7 @@ export const otherTypes: Record<string, string> = {
 // The name of a stream is in ASCII.
 export function streamNameOf(file: string): string {
   const plain = file
-    .replace(/\.\w+$/, "")
+    .replace(/\.\w+(\.gz)?$/i, "")
     .normalize("NFD")
     .replace(/\p{M}/gu, "")
     .toLowerCase();

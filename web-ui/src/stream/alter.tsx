@@ -1,8 +1,9 @@
 // Dialogs that write ALTER STREAM: the retention, and one column.
 import * as f from "../base/format.ts";
+import { Link } from "../base/router.tsx";
 import { types } from "../events/columns.ts";
-import { step } from "../events/fields.ts";
-import { ident, quote, sql, useResource } from "../server/api.ts";
+import { labelOf, step } from "../events/fields.ts";
+import { get, ident, quote, sql, useResource } from "../server/api.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
 import { Check, Field, type Fields, need, Select, SqlDialog, useFields } from "../ui/form.tsx";
 import { Status } from "../ui/values.tsx";
@@ -65,7 +66,7 @@ const typeOf = (c: Column) =>
   c.format && /^(money|percent|excel)$/.test(c.format) ? `${c.declared ?? c.type} FORMAT '${c.format}'` : (c.declared ?? c.type);
 const takesFormat = (type: string) => /^(TIMESTAMP(\(6\))?|DATE|TIME)$/.test(type);
 const formatOf = (c: Column) => (takesFormat(typeOf(c)) ? (c.format ?? "") : "");
-const typeSql = (type: string, format: string, zone: string) =>
+export const typeSql = (type: string, format: string, zone: string) =>
   `${type}${format && ` FORMAT ${quote(format)}`}${zone && ` ZONE ${quote(zone)}`}`;
 const pathOf = (member: string) => (member.startsWith("$") ? member : `$${member.split(".").map(step).join("")}`);
 // Commas separate them, except within a quoted name.
@@ -92,11 +93,21 @@ const defaultSql = (field: Fields) =>
     ? field("default")
     : quote(field("default"));
 
-function addition(field: Fields): string {
+// Letter case, accents and punctuation are what a column's name loses of a heading.
+const folded = (name: string) =>
+  name
+    .normalize("NFD")
+    .replace(/[^\p{L}\p{N}]/gu, "")
+    .toLowerCase();
+
+// `members`: the paths that stored events have, and no column reads. The column also reads those that its name stands for.
+function addition(field: Fields, members: string[]): string {
+  const own = `$${step(field("name"))}`;
+  const alike = members.filter((path) => path !== own && folded(labelOf(path)) === folded(field("name"))).slice(0, 7);
   const clauses = [
     field("default") && `DEFAULT ${defaultSql(field)}`,
     field("check") && `CHECK (${field("check")})`,
-    field("path") && fromSql([pathOf(field("path"))]),
+    field("path") ? fromSql([pathOf(field("path"))]) : alike.length > 0 && fromSql([own, ...alike]),
   ];
   return ["ADD COLUMN", ident(field("name")), typeSql(field("type"), field("format"), field("zone")), ...clauses.filter(Boolean)].join(" ");
 }
@@ -115,13 +126,32 @@ function changes(c: Column, field: Fields): string[] {
   return field("name") === c.name ? altered : [...altered, `RENAME COLUMN ${ident(c.name)} TO ${ident(field("name"))}`];
 }
 
+const roleOf = ({ settings }: StreamInfo, { name }: Column) =>
+  name === settings["event_time"] || name === settings["event_clock"]
+    ? "the event time"
+    : name === settings["partition_by"]
+      ? "the partition key"
+      : undefined;
+
 // Without `column`, it adds one.
 export function ColumnDialog({ info, column, ...rest }: Props & { column?: Column }) {
   const field = useFields();
   const isDropping = field("drop") !== "";
+  const members = useResource(async (signal) => {
+    if (column) return [];
+    const { fields } = await get<{ fields: { source: string; path: string }[] }>(`/v1/streams/${encodeURIComponent(info.name)}/fields`, {
+      signal,
+    });
+    return fields.filter((one) => one.source === "member").map((one) => one.path);
+  });
+  const role = column && roleOf(info, column);
   const write = () => {
     need(isDropping || field("name"), "Enter a name.");
-    const all = !column ? [addition(field)] : isDropping ? [`DROP COLUMN ${ident(column.name)}`] : changes(column, field);
+    const all = !column
+      ? [addition(field, members.data.value ?? [])]
+      : isDropping
+        ? [`DROP COLUMN ${ident(column.name)}`]
+        : changes(column, field);
     need(all.length > 0, "Nothing has been changed yet.");
     return all.map((change) => `ALTER STREAM ${ident(info.name)} ${change}`);
   };
@@ -131,14 +161,15 @@ export function ColumnDialog({ info, column, ...rest }: Props & { column?: Colum
       verb={isDropping ? "Drop the column" : "Save"}
       fields={field}
       write={write}
+      isReady={!members.loading.value}
       {...rest}
     >
       {!isDropping && (
         <>
           <div class="fields">
             <Field label="Name" name="name" value={column?.name} />
-            <Select label="Type" name="type" value={column && typeOf(column)} of={types} />
-            <Field label="Read from" name="path" value={column?.path} placeholder="the member of this name" />
+            <Select label="Type" name="type" value={column && typeOf(column)} of={role ? [] : types} />
+            <Field label="Read from" name="path" value={column?.path} placeholder="the member of this name" readOnly={Boolean(role)} />
           </div>
           {column && /^\$./.test(column.path) && (
             <Field
@@ -151,10 +182,16 @@ export function ColumnDialog({ info, column, ...rest }: Props & { column?: Colum
           {/^(TIME|DATE)/.test(field("type")) && (
             <div class="fields">
               {takesFormat(field("type")) && (
-                <Field label="Format" name="format" value={column && formatOf(column)} placeholder="any clear one, or %d/%m/%Y" />
+                <Field
+                  label="Format"
+                  name="format"
+                  value={column && formatOf(column)}
+                  placeholder="any clear one, or %d/%m/%Y"
+                  readOnly={Boolean(role)}
+                />
               )}
               {field("type").startsWith("TIMESTAMP") && (
-                <Field label="Time zone" name="zone" value={column?.zone} placeholder="UTC, or Europe/Berlin" />
+                <Field label="Time zone" name="zone" value={column?.zone} placeholder="UTC, or Europe/Berlin" readOnly={Boolean(role)} />
               )}
             </div>
           )}
@@ -162,6 +199,12 @@ export function ColumnDialog({ info, column, ...rest }: Props & { column?: Colum
             <Field label="Default" name="default" value={column && plainDefault(column)} placeholder="none" />
             <Field label="Check, in SQL" name="check" value={column?.check} placeholder="none, or total >= 0" />
           </div>
+          {role && (
+            <p class="dim">
+              This column is {role}, which decides how events are stored. So its type, format, time zone and path are fixed. To change them,{" "}
+              <Link to="/manual/correcting#by-or-the-event-time-is-wrong">copy the events to a new stream</Link>.
+            </p>
+          )}
           {column?.not_null && <Check label="Reject events without a value" name="required" isOn />}
         </>
       )}

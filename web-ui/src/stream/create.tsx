@@ -7,7 +7,7 @@ import { ident } from "../server/api.ts";
 import { defaultRetain } from "../server/cluster.ts";
 import { Onward } from "../ui/action.ts";
 import { Field, need, Select, SqlDialog, useFields } from "../ui/form.tsx";
-import { retentions } from "./alter.tsx";
+import { retentions, typeSql } from "./alter.tsx";
 
 const plainTypes = types.filter(([type]) => !type.includes(" "));
 
@@ -17,7 +17,7 @@ export function NewStream({ close }: { close: () => void }) {
   if (field(`name ${count.value - 1}`)) count.value++; // there is always an empty row
   const rows = Array.from({ length: count.value }, (_, i) => ({ name: field(`name ${i}`), type: field(`type ${i}`) }));
   const columns = rows.filter((c) => c.name);
-  const times = columns.filter((c) => c.type === "TIMESTAMP").map((c) => c.name);
+  const times = columns.filter((c) => c.type === "TIMESTAMP" || c.type === "DATE").map((c) => c.name);
   const write = () => {
     need(field("stream"), "Enter a name.");
     need(columns.length > 0, "Name at least one column.");
@@ -27,7 +27,7 @@ export function NewStream({ close }: { close: () => void }) {
       field("id") && `DEDUP KEY (${ident(field("id"))}) WITHIN ${within}`,
     ].filter(Boolean);
     return [
-      `CREATE STREAM ${ident(field("stream"))} (\n  ${[...columns.map((c) => `${ident(c.name)} ${c.type}`), ...clauses].join(",\n  ")}\n) RETAIN ${field("retain")}`,
+      `CREATE STREAM ${ident(field("stream"))} (\n  ${[...columns.map((c) => `${ident(c.name)} ${c.name === field("time") ? typeSql(c.type, field("format"), "") : c.type}`), ...clauses].join(",\n  ")}\n) RETAIN ${field("retain")}`,
     ];
   };
   return (
@@ -61,6 +61,7 @@ export function NewStream({ close }: { close: () => void }) {
       </div>
       <div class="fields">
         <Select label="Event time" name="time" value={times[0]} of={[["", "the time of arrival"], ...times]} />
+        {field("time") && <Field label="Its format" name="format" placeholder="any clear one, or %d/%m/%Y" />}
         <Select label="Drop duplicates by" name="id" of={[["", "nothing"], ...columns.map((c) => c.name)]} />
         <Select label="Keep events" name="retain" value={defaultRetain()} of={retentions} />
       </div>

@@ -20,9 +20,30 @@ export interface Source {
   notes: string[];
 }
 
-export async function sourceOf(file: File, sheet: string, encoding: string, signal: AbortSignal): Promise<Source> {
+// Returns what a gzip file holds, or any other file itself. It stops reading beyond the size that the page can send.
+async function withoutGzip(file: File): Promise<File> {
+  const [first, second] = new Uint8Array(await file.slice(0, 2).arrayBuffer());
+  if (first !== 0x1f || second !== 0x8b) return file;
+  const reader = file.stream().pipeThrough(new DecompressionStream("gzip")).getReader();
+  const pieces: BlobPart[] = [];
+  for (let size = 0; size <= bytesMost;) {
+    const { value } = await reader.read().catch(() => {
+      throw new Error("This gzip file is damaged, or has several parts. Unpack it first, or use weir produce.");
+    });
+    if (!value) break;
+    pieces.push(value);
+    size += value.length;
+  }
+  await reader.cancel();
+  return new File(pieces, file.name.replace(/\.gz$/i, ""));
+}
+
+export async function sourceOf(chosen: File, sheet: string, encoding: string, signal: AbortSignal): Promise<Source> {
+  const file = await withoutGzip(chosen);
   if (file.size > bytesMost)
-    throw new Error(`The page sends files of up to ${f.bytes(bytesMost)}. Use weir produce, which reads files of any size.`);
+    throw new Error(
+      `The page sends files of up to ${f.bytes(bytesMost)}${file === chosen ? "" : " after unpacking"}. Use weir produce, which reads files of any size.`,
+    );
   const head = await file.slice(0, 5).text();
   const isLog = /\.(log|out)([.-][\d-]+)?$/i.test(file.name) && !/^\s*(\{|\[\s*\{)/.test(head);
   if (!isLog && !["PAR1\x15", "PK\x03\x04"].some((mark) => head.startsWith(mark)) && !/\.(parquet|xlsx?)$/i.test(file.name))

@@ -199,7 +199,15 @@ export const Field = ({
   isBare,
   value = "",
   ...rest
-}: Labelled & { required?: boolean; maxLength?: number; pattern?: string; placeholder?: string; title?: string; autofocus?: boolean }) => (
+}: Labelled & {
+  required?: boolean;
+  maxLength?: number;
+  pattern?: string;
+  placeholder?: string;
+  title?: string;
+  autofocus?: boolean;
+  readOnly?: boolean;
+}) => (
   <Label label={label} isBare={isBare}>
     <input type="text" defaultValue={String(value)} autocomplete="off" spellcheck={false} {...rest} />
   </Label>
