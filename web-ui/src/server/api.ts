@@ -166,7 +166,7 @@ export const warnings = signal<string[]>([]);
 const warningsMost = 10;
 
 function noteWarnings(body: string) {
-  const said = parse(body) as { warning?: string; warnings?: (string | { message: string })[] };
+  const said = parse(body || "{}") as { warning?: string; warnings?: (string | { message: string })[] };
   const added = [said.warning ?? [], said.warnings ?? []].flat().map((one) => (typeof one === "string" ? one : one.message));
   if (added.length > 0) warnings.value = [...new Set([...warnings.peek(), ...added])].slice(-warningsMost);
 }
