@@ -39,7 +39,7 @@ test("why one customer's order is missing", async () => {
   await page.getByText("11 events contain v624. One is a dead letter.").waitFor();
   await page.getByText('$.cents: expected INTEGER, got "12 EUR"').waitFor();
   await page.getByRole("row", { name: /stored, but late.*requests_1m/ }).waitFor();
-  await page.getByText("Searched: orders 0 of 1 · requests 10 of 801 · dead letters 1 of 1 · late rows 1 of 1. All of the last 24 hours was read").waitFor();
+  await page.getByText(/Searched: orders 0 of 1 · requests 10 of 801 · dead letters 1 of 1 · late rows 1 of 1 · rows of tables and views 0 of \d+\. All of the last 24 hours was read/).waitFor();
   await looks(page, "find");
   await click("Fix and resend", "link");
   await page.locator(".letters").getByText('cents: "12 EUR"').waitFor();

@@ -78,6 +78,13 @@ const groupsOf = (stream: string, filter: Filter) =>
 export const refusingSql =
   "SELECT stream, received, dead_lettered, (SELECT count(*) FROM sys.resent AS r WHERE r.stream = c.stream) AS resent, shard FROM sys.counters AS c JOIN sys.streams AS s ON s.name = c.stream WHERE dead_lettered > 0 ORDER BY dead_lettered DESC";
 
+// Returns how many of a stream's dead letters are stored and not resent, up to `openMost`.
+export const openMost = 100_000;
+export async function openLetters(stream: string, signal: AbortSignal): Promise<number> {
+  const open = `SELECT 1 FROM ${ident(`${stream}_dead_letters`)} WHERE NOT ${isResentSql(stream)} LIMIT ${openMost}`;
+  return (await rows<{ n: number }>(`SELECT count(*) AS n FROM (${open})`, { signal }))[0]!.n;
+}
+
 export const streamsMost = 20; // a query joins no more with UNION
 export const groupsSql = (streams: string[], filter: Filter) =>
   `${streams
@@ -96,6 +103,11 @@ const where = (p: Picked, filter: Filter) => `${pickedSql(p)} AND ${filterSql(p.
 const valueSql = `CASE WHEN typeof(raw) <> 'text' THEN NULL WHEN message LIKE 'byte %' THEN CAST(substr(CAST(raw AS BLOB), max(CAST(substr(message, 6, instr(message, ':') - 6) AS INTEGER) - 40, 1), 60) AS TEXT) WHEN json_valid(raw) THEN substr(raw -> ${pathOf}, 1, 200) END`;
 export const lettersSql = (p: Picked, filter: Filter, most: number) =>
   `SELECT id, received_at, message, content_type, length(CAST(raw AS BLOB)) AS bytes, CASE WHEN typeof(raw) = 'text' THEN substr(raw, 1, 200) END AS start, ${valueSql} AS value FROM (SELECT * FROM ${ident(`${p.stream}_dead_letters`)} WHERE ${where(p, filter)} ORDER BY id DESC LIMIT ${most}) ORDER BY id DESC`;
+
+// Deletes the listed dead letters, and none that has come after `newest`.
+export const deleteListedSql = (p: Picked, filter: Filter, newest: f.Num) =>
+  `DELETE FROM ${ident(`${p.stream}_dead_letters`)} WHERE ${where(p, filter)} AND id <= ${String(newest)}`;
+export const deleteOneSql = (stream: string, id: string) => `DELETE FROM ${ident(`${stream}_dead_letters`)} WHERE id = ${Number(id)}`;
 
 export const letterPath = (stream: string, l: { id: number; reason: string; column: string | null; isResent: boolean }) =>
   `/dead-letters?${new URLSearchParams({ stream, range: "all", in: stream, reason: l.reason, ...(l.column && { column: l.column }), id: String(l.id), ...(l.isResent && { show: "resent" }) })}`;

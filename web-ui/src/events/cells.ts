@@ -3,7 +3,7 @@ import { dayMs, wallLabel } from "../base/calendar.ts";
 import { clock, day } from "../base/format.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
 import { excerpt, setMarked, setMarkedInView } from "../ui/marked.tsx";
-import { type Field, labelOf, membersOf, pathsOf, shortText, tokenOf, wholeText } from "./fields.ts";
+import { type Field, fitsAsSent, isConverted, labelOf, membersOf, pathsOf, sentIn, shortText, wholeText } from "./fields.ts";
 import { levelOf } from "./levels.ts";
 import type { ListEvent } from "./stored.ts";
 
@@ -37,7 +37,8 @@ export const layoutOf = (info: StreamInfo, all: Field[], shown: Field[], hits: R
   ),
   hidden: new Set([...shown, ...all.filter((f) => f.isIdentity)].flatMap(pathsOf)),
   constants: new Map(shown.some((f) => f.isMessage) ? all.map((f) => [f.path, f.constant]) : []),
-  computed: shown.length === 0 ? [] : all.filter((f) => f.isComputed && (f.isLevel || shown.includes(f))),
+  computed:
+    shown.length === 0 ? [] : all.filter((f) => (f.isComputed && f.isLevel) || (shown.includes(f) && (f.isComputed || isConverted(f)))),
 });
 
 // Leaves out the time and the level at the start of a text line, or of its pattern, because they have columns of their own.
@@ -117,9 +118,12 @@ export function fillCells(cells: HTMLElement[], layout: Layout, e: ListEvent) {
     return;
   }
   const members = membersOf(e.value);
-  const sent = (field: Field) => (field.furtherPaths ? undefined : members.get(field.path)) ?? tokenOf(e.value, field);
+  const sent = (field: Field) => sentIn(e.value, members, field);
   // A level that the server has no name for is shown as it was sent.
-  const tokenIn = (field: Field) => e.computed?.get(field.sql)?.replace(/^null$/, "") || sent(field);
+  const tokenIn = (field: Field) =>
+    isConverted(field) && (field.kind === "time" || fitsAsSent(field, sent(field)))
+      ? sent(field)
+      : e.computed?.get(field.sql)?.replace(/^null$/, "") || sent(field);
   const rest = [...members]
     .filter(([path, token]) => !hidden.has(path) && constants.get(path) !== token && !shown.some((f) => path.startsWith(`${f.path}.`)))
     .slice(0, 20);
@@ -130,8 +134,10 @@ export function fillCells(cells: HTMLElement[], layout: Layout, e: ListEvent) {
       excerpt(field.isMessage ? withoutPrefix(wholeText(token), layout) : wholeText(token), hits, lineChars)
         .replace(/\s*\n\s*/g, " ↵ ")
         .replace(/\s/g, " ");
-    const text =
-      token === "null"
+    const isMisfit = isConverted(field) && token !== "null" && e.computed?.get(field.sql) === "null";
+    const text = isMisfit
+      ? "NULL"
+      : token === "null"
         ? (field.fallback ?? "")
         : field.isLevel
           ? shortText(token).toUpperCase()
@@ -140,6 +146,11 @@ export function fillCells(cells: HTMLElement[], layout: Layout, e: ListEvent) {
             : shortText(token);
     const cell = cells[i + 1]!;
     (field.isMessage || field.kind === "number" ? setMarked : setMarkedInView)(cell, text, hits);
+    if (isConverted(field)) {
+      cell.classList.toggle("unfit", isMisfit);
+      cell.title = isMisfit ? `The event has ${shortText(token, 80)}, which does not fit this column.` : "";
+    }
+    if (isMisfit) rest.unshift([field.path, token]);
     // In a log, the other fields follow the message and get the room that it leaves.
     if (field.isMessage) restCell = cell.appendChild(Object.assign(document.createElement("span"), { className: "r" }));
     if (field.isMeasure) cell.classList.toggle("missing", text === "" || Number.isNaN(Number(text)));

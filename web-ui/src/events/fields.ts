@@ -23,6 +23,7 @@ export interface Field {
   chars: number; // a width that fits most of its values
   charsLeast: number; // a width that fits half of its values, or all if they are short
   high: number; // the value at which a cell's bar is full
+  hasOwnForm?: boolean; // the column has a FORMAT, or a type such as DATE or DECIMAL
   fallback?: string; // the column's DEFAULT
   furtherPaths?: string[]; // where the column reads if an event has nothing at `path`
 }
@@ -96,6 +97,22 @@ export function tokenOf(event: string, field: Field): string {
       .find((token) => token !== undefined && token !== "null") ?? "null"
   );
 }
+
+// The same, and quicker if `members` has the value.
+export const sentIn = (event: string, members: Map<string, string>, field: Field) =>
+  (field.furtherPaths ? undefined : members.get(field.path)) ?? tokenOf(event, field);
+
+// Whether SQL converts what was sent, and has NULL where it cannot.
+export const isConverted = (field: Field) =>
+  field.isDeclared && !field.isComputed && !field.isMessage && !field.isLevel && (field.hasOwnForm === true || field.type in plainTokens);
+const plainTokens: Record<string, RegExp> = {
+  INTEGER: /^-?\d{1,18}$/,
+  REAL: /^-?\d+(\.\d+)?$/,
+  BOOLEAN: /^(true|false)$/,
+  TIMESTAMP: /^(\d{10}|\d{13}|"\d{4}-\d\d-\d\dT\d\d:\d\d:[\d.]+(Z|[+-]\d\d:\d\d)")$/,
+};
+// Whether the column has this value as it is, so that a live event needs no query.
+export const fitsAsSent = (field: Field, token: string) => token === "null" || (!field.hasOwnForm && plainTokens[field.type]!.test(token));
 
 // A flow can read a key or a header only through a column.
 export const isForFlows = (field: Field) => field.isDeclared || (field.source !== "key" && field.source !== "header");

@@ -59,6 +59,7 @@ function fieldOf(info: StreamInfo, { name, source, path, type: sampledType, sql 
     isColumn: column !== undefined || (undeclared && source === "member" && /^\w+$/.test(name)),
     isMeasure: kind === "number" && !isCode(name) && !isIdentity,
     hasDays: column?.declared === "DATE",
+    hasOwnForm: column?.format !== undefined || /^(DATE|TIME$|DECIMAL)/.test(column?.declared ?? ""),
     fallback: column?.default?.replace(/^'(.*)'$/, "$1"),
     furtherPaths: path ? column?.further_paths?.map(canonical) : undefined,
     isUsual: false,

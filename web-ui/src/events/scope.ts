@@ -7,7 +7,7 @@ import { sql } from "../server/api.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
 import { serverNow } from "../server/views.ts";
 import { isAge, ranges } from "../ui/time-range.tsx";
-import type { Field } from "./fields.ts";
+import { type Field, labelOf, pathsOf } from "./fields.ts";
 import { levels } from "./levels.ts";
 import { storedFilter } from "./old-filter.ts";
 import { type Filter, filterSql, modeOf } from "./search.ts";
@@ -148,8 +148,14 @@ export const partsOf = (info: StreamInfo, conditions: string[], now?: number): P
   }));
 export const unionOf = (parts: Part[], select: (part: Part) => string) => parts.map(select).join(" UNION ALL ");
 
+// A saved address can have the old name of a renamed column, which still reads the member of that name.
+function named(fields: Field[], name: string): Field[] {
+  const own = fields.filter((f) => f.name === name);
+  return own.length > 0 ? own : fields.filter((f) => f.isDeclared && pathsOf(f).some((path) => labelOf(path) === name)).slice(0, 1);
+}
+
 export function shownOf(fields: Field[]): Field[] {
-  const chosen = query.value.getAll("column").flatMap((name) => fields.filter((f) => f.name === name));
+  const chosen = query.value.getAll("column").flatMap((name) => named(fields, name));
   return chosen.length > 0 ? chosen : fields.filter((f) => f.isUsual);
 }
 export function toggleColumn(fields: Field[], field: Field) {
@@ -169,9 +175,10 @@ export const setSort = (sort: string | undefined) => setQuery({ sort, from: unde
 export function sortOf(fields: Field[]): Sort | undefined {
   const asked = query.value.get("sort");
   if (asked === oldestFirst) return { name: "time", isDescending: false };
-  const field = fields.find((f) => asked === f.name || asked === `-${f.name}`);
+  const isDescending = asked?.startsWith("-") === true && named(fields, asked).length === 0;
+  const [field] = asked ? named(fields, asked.slice(isDescending ? 1 : 0)) : [];
   const sql = field?.isLevel
     ? `CASE ${field.sql} ${levels.map((level, i) => `WHEN '${level}' THEN ${levels.length - i}`).join(" ")} END`
     : field?.sql;
-  return field && { name: field.name, sql, isDescending: asked !== field.name };
+  return field && { name: field.name, sql, isDescending };
 }

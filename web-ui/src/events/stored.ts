@@ -2,7 +2,7 @@
 import { plain } from "../base/json.ts";
 import { ident, quote, tokens } from "../server/api.ts";
 import type { LiveEvent } from "../server/live.ts";
-import { charsMost, type Field } from "./fields.ts";
+import { charsMost, type Field, fitsAsSent, isConverted, membersOf, sentIn } from "./fields.ts";
 import { type Part, type Sort, unionOf } from "./scope.ts";
 
 export const pageEvents = 200;
@@ -15,6 +15,7 @@ export interface ListEvent extends Omit<LiveEvent, "cursor"> {
   exactTime?: string;
   isTombstone?: boolean;
   computed?: Map<string, string>; // JSON values, by the SQL of their field
+  fitting?: Field[]; // these need no query, because their values are as they were sent
 }
 
 export const idOf = (e: ListEvent) => `${e.partition}/${e.offset}`;
@@ -74,8 +75,14 @@ export async function loadStored(
 }
 
 // The socket writes both a tombstone and JSON's null as null.
-export const lacksValues = (e: ListEvent, fields: Field[]) =>
-  (e.value === "null" && e.isTombstone === undefined) || fields.some((f) => !e.computed?.has(f.sql));
+export function lacksValues(e: ListEvent, fields: Field[]): boolean {
+  if (e.value === "null" && e.isTombstone === undefined) return true;
+  const unknown = e.fitting === fields ? [] : fields.filter((f) => !e.computed?.has(f.sql));
+  if (unknown.length === 0) return false;
+  const members = membersOf(e.value);
+  if (unknown.every((f) => isConverted(f) && fitsAsSent(f, sentIn(e.value, members, f)))) e.fitting = fields;
+  return e.fitting !== fields;
+}
 
 // Sets `computed` and `isTombstone` of some events. One that is no longer stored gets nulls.
 export async function computeValues(relation: string, events: ListEvent[], fields: Field[], signal?: AbortSignal) {

@@ -1,12 +1,13 @@
-// Searches streams, dead letters and late rows for a value. A large stream is read in slices of time, newest first, so
-// that no query runs long and results appear as they are found.
+// Searches streams, dead letters, late rows, tables and views for a value. A large stream is read in slices of time,
+// newest first, so that no query runs long and results appear as they are found.
 import { millis } from "../base/format.ts";
 import { parse } from "../base/json.ts";
 import { isResentSql } from "../dead/letters.ts";
 import { phraseOf, plainPattern } from "../events/search.ts";
-import { get, ident, Problem, quote, rows } from "../server/api.ts";
+import { get, ident, Problem, quote, rows, tokens } from "../server/api.ts";
 
 export const listedMost = 200; // of each stream, and of its dead letters
+const rowsListedMost = 10; // of each table or view
 const sliceEvents = 200_000;
 const textMost = 4000; // of an event
 
@@ -21,7 +22,9 @@ export interface Hit {
 
 export interface Source {
   name: string;
-  kind: "stream" | "dead letters" | "late rows";
+  kind: "stream" | "dead letters" | "late rows" | "rows"; // rows: of a table or a view
+  sqlName: string; // a table's own name reads its rows, and not its changes
+  listed?: string[]; // the first rows that were found, as JSON
   found: number;
   resent?: number; // of the dead letters that were found
   read: number;
@@ -85,8 +88,8 @@ export async function find(search: Search, value: string, age: string, isWhole: 
     await read().catch((e: Problem) => !signal.aborted && (source.failure = e.detail ?? String(e)));
     told();
   };
-  const source = (name: string, kind: Source["kind"]) => {
-    const made: Source = { name, kind, found: 0, read: 0 };
+  const source = (name: string, kind: Source["kind"], sqlName = name) => {
+    const made: Source = { name, kind, sqlName, found: 0, read: 0 };
     search.sources.push(made);
     return made;
   };
@@ -101,7 +104,7 @@ export async function find(search: Search, value: string, age: string, isWhole: 
         .join(" AND ");
       try {
         const found = await rows<Enveloped<{ at: string; p: number; o: number; text: string; n: number }>>(
-          `SELECT _append_time AS at, _partition AS p, _offset AS o, coalesce(substr(_value, 1, ${textMost}), 'tombstone') AS text, ${envelopeSql}, count(*) OVER () AS n FROM ${ident(s.name)} WHERE ${where} ORDER BY 1 DESC, 3 DESC LIMIT ${listedMost}`,
+          `SELECT _append_time AS at, _partition AS p, _offset AS o, coalesce(substr(_value, 1, ${textMost}), 'tombstone') AS text, ${envelopeSql}, count(*) OVER () AS n FROM ${ident(s.sqlName)} WHERE ${where} ORDER BY 1 DESC, 3 DESC LIMIT ${listedMost}`,
           { signal },
         );
         for (const r of found.slice(0, Math.max(listedMost - s.found, 0)))
@@ -174,22 +177,40 @@ export async function find(search: Search, value: string, age: string, isWhole: 
     s.read = s.total;
   }
 
+  // Rows have no time of arrival, so the range does not apply to them.
+  async function inRows(s: Source, total: number) {
+    s.total = total;
+    const found = await tokens(
+      `SELECT count(*) OVER (), * FROM ${ident(s.name)} WHERE ${findSql(value, isWhole)} LIMIT ${rowsListedMost}`,
+      { signal },
+    );
+    s.listed = found.rows.map(
+      ([, ...row]) => `{${row.map((token, i) => `${JSON.stringify(found.columns[i + 1]!.name)}:${token}`).join()}}`,
+    );
+    s.found = Number(found.rows[0]?.[0] ?? 0);
+    s.read = total;
+  }
+
   const streams = (
     await get<{ streams: { name: string; events: number; dead_lettered: number }[] }>(
       "/v1/streams?limit=10000&sort=events&fields=name,events,dead_lettered",
       { signal },
     )
   ).streams;
-  const { views } = await get<{ views: { name: string; stream: string; late: number; kind: string }[] }>("/v1/views", { signal });
+  const { views } = await get<{ views: { name: string; stream: string; late: number; kind: string; rows: number }[] }>("/v1/views", {
+    signal,
+  });
   // Dead letters come first: they are few, and explain most events that are missing. Then the smallest streams.
   const steps = streams
     .filter((s) => s.dead_lettered > 0)
     .map((s): [Source, (of: Source) => Promise<void>] => [source(s.name, "dead letters"), inLetters]);
-  for (const s of streams.filter((one) => one.events > 0 && !views.some((v) => v.name === one.name && v.kind === "table"))) {
-    steps.push([source(s.name, "stream"), inStream]);
+  for (const s of streams.filter((one) => one.events > 0)) {
+    const isTable = views.some((v) => v.name === s.name && v.kind === "table");
+    steps.push([source(s.name, "stream", isTable ? `${s.name} (changes)` : s.name), inStream]);
     for (const v of views.filter((one) => one.stream === s.name && one.late > 0))
       steps.push([source(v.name, "late rows"), (of) => inLateRows(of, s.name)]);
   }
+  for (const v of views.filter((one) => one.kind !== "stream")) steps.push([source(v.name, "rows"), (of) => inRows(of, Number(v.rows))]);
   for (const [of, read] of steps) await step(of, () => read(of));
   search.state = signal.aborted ? "cancelled" : "done";
   search.ms = performance.now() - began;

@@ -7,6 +7,8 @@ import { Link, query, setQuery, streamPath } from "../base/router.tsx";
 import { say } from "../base/say.ts";
 import { Fix } from "../dead/fix.tsx";
 import {
+  deleteListedSql,
+  deleteOneSql,
   exportLetters,
   exportSql,
   type Filter,
@@ -26,12 +28,14 @@ import {
   streamsMost,
 } from "../dead/letters.ts";
 import { labelOf } from "../events/fields.ts";
-import { rows, useResource } from "../server/api.ts";
+import { rows, sql, useResource } from "../server/api.ts";
 import { may } from "../server/me.ts";
 import { moment } from "../server/views.ts";
 import { textOf } from "../ui/bytes.tsx";
 import { Choice } from "../ui/choice.tsx";
 import { cliOf, CopyAs, curlOf, shell } from "../ui/copy.tsx";
+import { Danger } from "../ui/danger.tsx";
+import { Opener } from "../ui/form.tsx";
 import { Icon } from "../ui/icons.tsx";
 import { Payload, preview } from "../ui/payload.tsx";
 import { save } from "../ui/save.ts";
@@ -44,7 +48,7 @@ const rangeNow = (): Range => {
   return asked !== null && asked in ranges ? (asked as Range) : "24h";
 };
 const filterNow = (): Filter => ({ range: rangeNow(), search: query.value.get("q") ?? "", isResent: query.value.get("show") === "resent" });
-const resends = signal(0); // counts them, so that lists are read again
+const changes = signal(0); // counts resends and deletions, so that lists are read again
 const pickedNow = (): Picked | undefined => {
   const q = query.value;
   const [stream, reason] = [q.get("in"), q.get("reason")];
@@ -63,15 +67,21 @@ async function groupsByShard(refusing: Refusing[], filter: Filter, abort: AbortS
   );
   return (await Promise.all(parts)).flat().sort((a, b) => Number(b.n) - Number(a.n));
 }
-// Scans of dead letters are made anew only when a counter has moved.
+// Scans of dead letters are made anew only when a counter has moved, or something was deleted.
 let known = { key: "", groups: [] as Group[] };
+let deletedAt = Infinity; // the time of the newest DELETE
 async function look(abort: AbortSignal): Promise<Looked> {
   const filter = filterNow();
-  resends.value;
+  const own = changes.value;
   const only = query.value.get("stream");
-  const all = await rows<Refusing>(refusingSql, { signal: abort });
+  const [all, [deletion]] = await Promise.all([
+    rows<Refusing>(refusingSql, { signal: abort }),
+    rows<{ at: number }>("SELECT coalesce(epoch_ms(max(time)), 0) AS at FROM sys.deletions", { signal: abort }).catch(() => []), // a shard may be down
+  ]);
   const refusing = only ? all.filter((r) => r.stream === only) : all;
-  const key = `${JSON.stringify(filter)} ${refusing.map((r) => `${r.stream} ${r.dead_lettered} ${r.resent}`).join()} ${filter.range === "all" ? "" : Math.floor(Date.now() / 60_000)}`;
+  const key = `${own} ${JSON.stringify(filter)} ${refusing.map((r) => `${r.stream} ${r.dead_lettered} ${r.resent}`).join()} ${filter.range === "all" ? "" : Math.floor(Date.now() / 60_000)}`;
+  if (deletion && deletion.at > deletedAt) changes.value++;
+  deletedAt = deletion?.at ?? deletedAt;
   if (key !== known.key) known = { key, groups: await groupsByShard(refusing.slice(0, streamsMost), filter, abort) };
   return { refusing, groups: known.groups };
 }
@@ -249,9 +259,26 @@ function Groups({ d, picked }: { d: Looked; picked: Picked | undefined }) {
 
 const lettersMost = 50;
 
+// The list goes on refreshing behind the dialog, which keeps the statement that it has opened with.
+function DeleteDialog({ close, ...now }: { title: string; statement: string; name?: string; close: () => void }) {
+  const { title, statement, name } = useRef(now).current;
+  const run = async () => {
+    const reached = (await sql(statement, { timeoutMs: 60_000 })).rows;
+    say(`Deleted ${f.full(reached[0]![2] as f.Num, "dead letters")}`);
+    changes.value++;
+  };
+  return (
+    <Danger title={title} text={statement} name={name} verb="Delete" close={close} run={run}>
+      <p>
+        Only <Link to="/manual/undo">weir archive undo</Link> can bring them back, and it needs the archive or a backup.
+      </p>
+    </Danger>
+  );
+}
+
 function One({ p, n }: { p: Picked; n: number }) {
   const list = useResource((abort) => {
-    resends.value;
+    changes.value;
     return rows<Letter>(lettersSql(p, filterNow(), lettersMost), { signal: abort });
   }, 15_000);
   const first = useRef<string | undefined>(undefined); // opened unasked; it stays when newer ones come: somebody reads or edits it
@@ -287,6 +314,18 @@ function One({ p, n }: { p: Picked; n: number }) {
                 <button type="button" class="button small" disabled={exported.value !== undefined} onClick={() => void exportAll()}>
                   <Icon name="save" /> {exported.value === undefined ? "Export NDJSON" : `${f.count(exported.value)} exported`}
                 </button>
+                {may("admin") && letters[0] && (
+                  <Opener label="Delete all">
+                    {(close) => (
+                      <DeleteDialog
+                        title={`Delete ${f.full(n, "dead letters")}`}
+                        statement={deleteListedSql(p, filterNow(), letters[0]!.id)}
+                        name={p.stream}
+                        close={close}
+                      />
+                    )}
+                  </Opener>
+                )}
               </div>
               {letters.length === 0 && <p class="dim pad">None in {ranges[rangeNow()]}</p>}
               <ul class="letters">
@@ -337,7 +376,7 @@ const here = (id: string) => {
 
 function LetterPanel({ p, id }: { p: Picked; id: string }) {
   const opened = useResource((abort) => {
-    resends.value;
+    changes.value;
     return openLetter(p.stream, id, preview, abort).then((l) => l ?? null);
   });
   const fix = useSignal<{ original: string; start: string } | undefined>(undefined);
@@ -346,18 +385,21 @@ function LetterPanel({ p, id }: { p: Picked; id: string }) {
       <div class="panel-head">
         <h2>Dead letter {f.full(Number(id))}</h2>
         <span class="dim">of {p.stream}</span>
+        <span class="spring" />
         {opened.data.value?.resent_at && (
-          <>
-            <span class="spring" />
-            <Status tone="ok">
-              resent at <Time at={opened.data.value.resent_at} short />
-            </Status>
-          </>
+          <Status tone="ok">
+            resent at <Time at={opened.data.value.resent_at} short />
+          </Status>
+        )}
+        {may("admin") && opened.data.value && (
+          <Opener label="Delete">
+            {(close) => <DeleteDialog title={`Delete dead letter ${id}`} statement={deleteOneSql(p.stream, id)} close={close} />}
+          </Opener>
         )}
       </div>
       <Shown of={opened} what="The dead letter">
         {(l) => {
-          if (!l) return <p class="dim pad">This dead letter has been deleted: RETAIN applies to dead letters as it does to events.</p>;
+          if (!l) return <p class="dim pad">This dead letter has been deleted, or has expired with the stream's RETAIN.</p>;
           const size = Number(l.bytes ?? 0);
           const whole = () => (size > l.data.length ? loadBytes(p.stream, id, size) : Promise.resolve(l.data));
           const begin = async () => {
@@ -383,7 +425,7 @@ function LetterPanel({ p, id }: { p: Picked; id: string }) {
                 <dd>{l.content_type}</dd>
               </dl>
               {fix.value ? (
-                <Fix p={p} id={Number(id)} {...fix.value} wrong={pathIn(l.message)} onSent={() => resends.value++} />
+                <Fix p={p} id={Number(id)} {...fix.value} wrong={pathIn(l.message)} onSent={() => changes.value++} />
               ) : l.bytes === null ? (
                 <p class="dim pad">This event is too large to show. The message says how large it is.</p>
               ) : (

@@ -3,7 +3,7 @@ import { useSignal } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
 import * as f from "../base/format.ts";
 import { useKeys } from "../base/keys.ts";
-import { Link, query, setQuery, streamPath, viewPath } from "../base/router.tsx";
+import { Link, query, setQuery, sqlPath, streamPath, viewPath } from "../base/router.tsx";
 import { letterPath, pathIn } from "../dead/letters.ts";
 import { labelOf, membersOf, shortText } from "../events/fields.ts";
 import { hitsOf } from "../events/search.ts";
@@ -72,7 +72,10 @@ export default function Find() {
         />
       ) : (
         <Empty title="Find a value anywhere" icon="search">
-          <p>See every event that contains it, and whether the event was stored, became a dead letter, or was late for a view.</p>
+          <p>
+            See every event that contains it, and whether the event was stored, became a dead letter, or was late for a view. Tables and
+            views are searched too.
+          </p>
         </Empty>
       )}
     </>
@@ -101,7 +104,7 @@ function Results({ value, range, isWhole, retry }: { value: string; range: Range
     const each = streams
       .filter((s) => s.found > 0)
       .slice(0, 20)
-      .map((s) => `SELECT _append_time, _value FROM ${ident(s.name)} WHERE ${since}${findSql(value, isWhole)}`);
+      .map((s) => `SELECT _append_time, _value FROM ${ident(s.sqlName)} WHERE ${since}${findSql(value, isWhole)}`);
     return formsOf(`${each.join(" UNION ALL ")} ORDER BY 1 DESC`);
   };
   return (
@@ -124,6 +127,7 @@ function Results({ value, range, isWhole, retry }: { value: string; range: Range
         )}
       </div>
       {hits.length > 0 && <Timeline hits={hits.slice(0, rowsMost)} value={value} />}
+      {search.sources.some((s) => s.listed?.length) && <FoundRows sources={search.sources} value={value} isWhole={isWhole} />}
       <div class="row searched-in">
         <Footer search={search} range={range} />
         {streams.some((s) => s.found > 0) && <CopyAs forms={forms} />}
@@ -136,7 +140,9 @@ const sum = (sources: Source[], of: (s: Source) => number) => sources.reduce((n,
 const isWholeSearch = (search: Search) => search.state === "done" && !search.sources.some((s) => s.failure);
 
 function Summary({ search, hits, value, range }: { search: Search; hits: Hit[]; value: string; range: Range }) {
-  const n = sum(search.sources, (s) => (s.kind === "late rows" ? 0 : s.found));
+  const n = sum(search.sources, (s) => (s.kind === "stream" || s.kind === "dead letters" ? s.found : 0));
+  const inRows = sum(search.sources, (s) => (s.kind === "rows" ? s.found : 0));
+  const rowsHave = inRows > 0 ? ` ${f.full(inRows, "rows")} of tables and views ${inRows === 1 ? "contains" : "contain"} it.` : "";
   const resent = sum(search.sources, (s) => s.resent ?? 0);
   const dead = sum(search.sources, (s) => (s.kind === "dead letters" ? s.found : 0)) - resent;
   const newest = hits.find((h) => h.letter && !h.letter.isResent);
@@ -144,7 +150,7 @@ function Summary({ search, hits, value, range }: { search: Search; hits: Hit[]; 
   const partly = isWholeSearch(search) ? "" : " The search is incomplete.";
   if (n === 0)
     return (
-      <Says tone="off" head={`No event contains ${value}.${partly}`}>
+      <Says tone={rowsHave ? "warn" : "off"} head={`No event contains ${value}.${rowsHave}${partly}`}>
         {partly === "" &&
           `${range === "all" ? "" : `This covers ${ranges[range]}. `}Duplicates are not stored, and neither are events that a stream with ON ERROR REJECT refused.`}
       </Says>
@@ -161,7 +167,7 @@ function Summary({ search, hits, value, range }: { search: Search; hits: Hit[]; 
   return (
     <Says
       tone={dead + late > 0 || partly ? "warn" : "ok"}
-      head={`${f.full(n, "events")} ${n === 1 ? "contains" : "contain"} ${value}. ${outcome}${partly}`}
+      head={`${f.full(n, "events")} ${n === 1 ? "contains" : "contain"} ${value}. ${outcome}${rowsHave}${partly}`}
     >
       {newest &&
         `${dead === 1 ? "It" : "The newest"} was rejected at ${f.shortTime(newest.at - (newest.at % 1000))}: ${newest.letter!.message}. `}
@@ -212,6 +218,35 @@ function Timeline({ hits, value }: { hits: Hit[]; value: string }) {
     </section>
   );
 }
+
+const FoundRows = ({ sources, value, isWhole }: { sources: Source[]; value: string; isWhole: boolean }) => (
+  <section class="panel" aria-label="Rows of tables and views">
+    <table class="table cards timeline">
+      <Head of={["Table or view", "Row", unseen("Action")]} />
+      <tbody>
+        {sources.flatMap(({ name, found, listed = [] }) =>
+          listed.map((row, i) => (
+            <tr key={`${name} ${i}`}>
+              <td>
+                <Link to={viewPath(name)} class="name">
+                  {name}
+                </Link>
+              </td>
+              <td class="whole found-event">
+                <Members text={row} value={value} wrong={undefined} />
+              </td>
+              <td class="right action">
+                {i === 0 && (
+                  <Link to={sqlPath(`SELECT * FROM ${ident(name)} WHERE ${findSql(value, isWhole)}`)}>Show {f.full(found, "rows")}</Link>
+                )}
+              </td>
+            </tr>
+          )),
+        )}
+      </tbody>
+    </table>
+  </section>
+);
 
 function Line({ hit: { at, stream, text, envelope, stored, letter }, value }: { hit: Hit; value: string }) {
   const path = letter && pathIn(letter.message);
@@ -327,10 +362,11 @@ function Footer({ search, range }: { search: Search; range: Range }) {
   const named = of("stream").length <= 6 ? of("stream") : of("stream").filter((s) => s.found > 0);
   const others = of("stream").filter((s) => !named.includes(s));
   const parts: [string, Source[]][] = [
-    ...named.map((s): [string, Source[]] => [s.name, [s]]),
+    ...named.map((s): [string, Source[]] => [s.sqlName, [s]]),
     [f.full(others.length, named.length > 0 ? "other streams" : "streams"), others],
     ["dead letters", of("dead letters")],
     ["late rows", of("late rows")],
+    ["rows of tables and views", of("rows")],
   ];
   const unread = sources
     .filter((s) => !s.failure && s.read !== s.total)

@@ -24,17 +24,20 @@ import {
   setTyped,
   shownOf,
   sortOf,
+  storedEvents,
   timeNow,
   typedFilter,
 } from "../events/scope.ts";
 import { SearchBox, useHits } from "../events/search-box.tsx";
 import type { Measure } from "../events/statements.ts";
 import type { ListEvent } from "../events/stored.ts";
+import { openLetters, openMost } from "../dead/letters.ts";
 import { get, ident, quote, usePart, useResource } from "../server/api.ts";
 import { may } from "../server/me.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
 import { faultsSql, Schema, Settings } from "../stream/about.tsx";
 import { Actions, listSql } from "../stream/actions.tsx";
+import { ownErasures, useErasures } from "../stream/erasures.ts";
 import { EventPanel } from "../stream/event.tsx";
 import { type Counts, Histogram } from "../stream/histogram.tsx";
 import { Later } from "../stream/later.tsx";
@@ -99,7 +102,10 @@ export default function StreamPage({ rest }: PageProps) {
         <Stream key={`${name} ${sent.value}`} name={name} rest={rest} chooser={chooser} />
       ) : (
         <Empty title="Upload a file" icon="send" first>
-          <p>Drop a CSV, Excel, JSON or Parquet file here. You see its first rows and a dry run before anything is stored.</p>
+          <p>
+            Drop a CSV, Excel, JSON or Parquet file here, also compressed with gzip. You see its first rows and a dry run before anything is
+            stored.
+          </p>
           {chooser}
         </Empty>
       )}
@@ -129,7 +135,8 @@ function Stream({ name, rest, chooser }: PageProps & { name: string; chooser: Co
   chosen.value = rest[1] === "p" && rest[3] === "o" ? `${rest[2]}/${rest[4]}` : undefined;
   const tab = chosen.value ? "" : (rest[1] ?? "");
   const path = `/v1/streams/${encodeURIComponent(name)}`;
-  const info = useResource((s) => get<StreamInfo>(path, { signal: s }), 5_000);
+  const info = useResource((signal) => (void ownErasures.value, get<StreamInfo>(path, { signal })), 5_000);
+  const erasures = useErasures(name, info.data.value);
   // Dropped and made anew, or another server's: of the stream that had this name before, no event stays.
   const made = info.data.value && `${info.data.value.id} ${info.data.value.created_at}`;
   const sampled = useSampled(info.data.value, tab === "" || tab === "chart" || tab === "schema");
@@ -180,7 +187,7 @@ function Stream({ name, rest, chooser }: PageProps & { name: string; chooser: Co
             ))}
         </nav>
         <span class="spring" />
-        {info.data.value && <Summary info={info.data.value} />}
+        {info.data.value && <Summary info={info.data.value} erasures={erasures} />}
         {tab !== "send" && <CopyAs forms={forms} />}
         {tab === "" && info.data.value && sample && <Actions info={info.data.value} fields={fields} counts={counts.value} />}
       </div>
@@ -205,11 +212,20 @@ function Stream({ name, rest, chooser }: PageProps & { name: string; chooser: Co
       {info.data.value?.settings.undeclared && <Notices key={made} info={info.data.value} />}
       {tab === "" &&
         (info.data.value && sample ? (
-          <Events key={made} info={info.data.value} fields={fields} counts={counts} declare={declare} chosen={chosen.value} />
+          <Events
+            key={made}
+            info={info.data.value}
+            fields={fields}
+            counts={counts}
+            erasures={erasures}
+            declare={declare}
+            chosen={chosen.value}
+          />
         ) : (
           waiting
         ))}
-      {tab === "chart" && (info.data.value && sample ? <ChartTab key={made} info={info.data.value} fields={fields} /> : waiting)}
+      {tab === "chart" &&
+        (info.data.value && sample ? <ChartTab key={`${made} ${erasures}`} info={info.data.value} fields={fields} /> : waiting)}
       {tab === "schema" && (
         <Shown of={info} what="The stream">
           {(i) => <Schema info={i} declare={declare} reload={info.reload} />}
@@ -261,31 +277,41 @@ const ChartTab = (props: { info: StreamInfo; fields: Field[] }) => (
   </>
 );
 
-const Summary = ({ info }: { info: StreamInfo }) => (
-  <span class="dim row below">
-    <span>
-      <Count of={info.counters.stored} /> stored,
+// The counters have all that ever came. This says what is there now.
+function Summary({ info, erasures }: { info: StreamInfo; erasures: number }) {
+  const { received, duplicate, dead_lettered: rejected } = info.counters;
+  const asked = useSignal("");
+  asked.value = rejected > 0 ? `${erasures} ${Math.min(rejected, openMost)}` : "";
+  const open = useResource(async (signal) => (asked.value ? openLetters(info.name, signal) : 0), 15_000).data.value;
+  return (
+    <span class="dim row below">
+      <span>
+        <Count of={storedEvents(info)} /> stored,
+      </span>
+      <span>{f.percent(duplicate, received)} duplicates,</span>
+      <Link
+        to={`/dead-letters?stream=${encodeURIComponent(info.name)}&range=all`}
+        class={open && isAlarming(open < openMost ? open : rejected, received) ? "warn-text" : "dim"}
+      >
+        {open === openMost && "at least "}
+        {open !== undefined && <Count of={open} />} {f.noun(open ?? 0, "dead letters")}
+      </Link>
     </span>
-    <span>{f.percent(info.counters.duplicate, info.counters.received)} duplicates,</span>
-    <Link
-      to={`/dead-letters?stream=${encodeURIComponent(info.name)}&range=all`}
-      class={isAlarming(info.counters.dead_lettered, info.counters.received) ? "warn-text" : "dim"}
-    >
-      <Count of={info.counters.dead_lettered} /> {f.noun(info.counters.dead_lettered, "dead letters")}
-    </Link>
-  </span>
-);
+  );
+}
 
 function Events({
   info,
   fields,
   counts,
+  erasures,
   declare,
   chosen,
 }: {
   info: StreamInfo;
   fields: Field[];
   counts: Signal<Counts | undefined>;
+  erasures: number; // whatever shows events starts again when it grows
   declare: ComponentChildren;
   chosen: string | undefined;
 }) {
@@ -307,6 +333,7 @@ function Events({
     closeHeading();
   };
   const opened = useSignal<ListEvent | undefined>(undefined);
+  useMemo(() => (opened.value = undefined), [erasures]);
   const at = (id: string | undefined) =>
     streamPath(name, id === undefined ? "" : `p/${id.replace("/", "/o/")}`) + (query.value.size ? `?${query.value}` : "");
   const close = () => go(at(undefined), { replace: true, keepsScroll: true });
@@ -333,13 +360,13 @@ function Events({
   return (
     <div class="events-tab">
       <Filter info={info} fields={fields} />
-      <div>
+      <div key={`above ${erasures}`}>
         <Histogram key={`${where} ${shownZone()} ${layout.level?.sql}`} info={info} fields={fields} counts={counts} />
         {query.value.has("compare") && (
           <Later>{({ Compare }) => <Compare key={`${names} ${where}`} info={info} fields={fields} shown={shown} />}</Later>
         )}
       </div>
-      <div class="events">
+      <div class="events" key={erasures}>
         {hasPatterns ? (
           <Later>{({ Patterns }) => <Patterns key={where} info={info} fields={fields} layout={layout} tools={tools} />}</Later>
         ) : (

@@ -7,6 +7,7 @@ import { staysOpen } from "../ui/action.ts";
 import { Check, Field, type Fields, FormDialog, Select, useFields } from "../ui/form.tsx";
 import { type Display, displayPath } from "./display.ts";
 import { namesIn } from "./parameters.ts";
+import { currentSearch } from "./saved-search.ts";
 import { parameterTypes, textOf, usualType, valueOf } from "./values.tsx";
 
 interface Declared {
@@ -37,7 +38,7 @@ export const defaultsOf = ({ sql, parameters }: Pick<SavedQuery, "sql" | "parame
 
 export function savedPath(saved: Pick<SavedQuery, "name" | "sql" | "display" | "parameters">) {
   const { name, sql, display } = saved;
-  if (display?.stream) return `${streamPath(display.stream)}?${new URLSearchParams(display.search)}`;
+  if (display?.stream) return `${streamPath(display.stream)}?${currentSearch(sql, display.search)}`;
   const values = defaultsOf(saved).flatMap(({ name, type, value }) => [
     ...(value === null ? [] : [[`p.${name}`, textOf(value)]]),
     ...(type === usualType(name) ? [] : [[`t.${name}`, type]]),

@@ -1,16 +1,19 @@
 // Deletes the events that match the filter: first what would go, then the statement, then what it could not reach.
 import { useSignal } from "@preact/signals";
+import { useMemo } from "preact/hooks";
 import * as f from "../base/format.ts";
 import { Link, setQuery } from "../base/router.tsx";
-import { charsMost, type Field as Column } from "../events/fields.ts";
+import { charsMost, type Field as Column, labelOf } from "../events/fields.ts";
 import { filterOf, rangeSql, whereOf } from "../events/scope.ts";
 import { useHits } from "../events/search-box.tsx";
-import { ident, type Problem, rows, sql, useResource } from "../server/api.ts";
+import { ident, notResponding, type Problem, quote, rows, sql, useResource } from "../server/api.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
 import { Dialog } from "../ui/dialog.tsx";
 import { Check, Field, FormDialog, useFields } from "../ui/form.tsx";
 import { excerpt, Marked } from "../ui/marked.tsx";
 import { Head, right, Status } from "../ui/values.tsx";
+import { ownErasures } from "./erasures.ts";
+import { listed } from "./tail.tsx";
 
 // A row of DELETE's answer. The first one is the stream.
 interface Reach {
@@ -22,6 +25,7 @@ interface Reach {
 
 const timeoutMs = 60_000; // the server waits up to 30 s for its nodes
 const samplesMost = 5;
+const valuesMost = 10;
 
 // Returns what the statement would delete, and the warnings about its condition.
 async function explain(asked: string, signal: AbortSignal) {
@@ -30,10 +34,44 @@ async function explain(asked: string, signal: AbortSignal) {
   return { asked, reach, warnings: answer.warnings ?? [] };
 }
 
+// A search for Anna Berg also finds Joanna Berg. The rarest values come first, because they are the likeliest mistakes.
+function MatchingValues({ from, hits }: { from: string; hits: RegExp }) {
+  const found = useResource((signal) =>
+    rows<{ path: string; value: string; n: f.Num; kinds: number }>(
+      `SELECT min(t.fullkey) AS path, substr(t.atom, 1, 4000) AS value, count(*) AS n, count(*) OVER () AS kinds
+FROM (SELECT iif(json_valid(_value), _value, json_quote(CAST(_value AS TEXT))) AS event ${from}) e, json_tree(e.event) t
+WHERE CAST(t.atom AS TEXT) REGEXP ${quote(`(?i)${hits.source}`)} GROUP BY 2 ORDER BY 3, 2 LIMIT ${valuesMost}`,
+      { signal, timeoutMs },
+    ),
+  );
+  if (found.error.value) return <Status tone="warn">The values that match could not be listed: {found.error.value.detail}</Status>;
+  const all = found.data.value;
+  if (!all) return <p class="dim">Reading the values that match …</p>;
+  const kinds = all[0]?.kinds ?? 0;
+  return kinds === 0 ? null : (
+    <section aria-label="Values that match">
+      <Status tone={kinds > 1 ? "warn" : "off"}>
+        The search matches {kinds > 1 ? `${f.full(kinds)} different values` : "one value"}
+        {kinds > all.length && `, of which these are the ${all.length} rarest`}:
+      </Status>
+      <ul class="samples mono">
+        {all.map(({ path, value, n }) => (
+          <li key={value}>
+            <span class="dim">{labelOf(path)}</span> <Marked text={excerpt(String(value), hits, 120)} hits={hits} />{" "}
+            <span class="dim">({f.full(n, "times")})</span>
+          </li>
+        ))}
+      </ul>
+    </section>
+  );
+}
+
 export function Erase({ info, fields, close }: { info: StreamInfo; fields: Column[]; close: () => void }) {
   const field = useFields();
   const answer = useSignal<Reach[] | undefined>(undefined);
-  const from = () => `FROM ${ident(info.name)}${whereOf([...filterOf(fields), ...(field("always") ? [] : rangeSql(info))])}`;
+  const offsets = useMemo(() => listed.sql?.(), []);
+  const range = () => [...rangeSql(info), ...(offsets ? [offsets] : [])];
+  const from = () => `FROM ${ident(info.name)}${whereOf([...filterOf(fields), ...(field("always") ? [] : range())])}`;
   const statement = () => `DELETE ${from()}${field("cascade") ? " CASCADE" : ""}`;
   const samples = useResource((signal) =>
     sql(`SELECT substr(_value, 1, ${charsMost}) ${from()} LIMIT ${samplesMost}`, { signal, timeoutMs }),
@@ -46,8 +84,10 @@ export function Erase({ info, fields, close }: { info: StreamInfo; fields: Colum
   const plan = !explained.error.value && explained.data.value?.asked === statement() ? explained.data.value.reach : undefined;
   const run = async () => {
     answer.value = await rows<Reach>(statement(), { timeoutMs }).catch((e: Problem) => {
-      throw e.status === 0 || e.status >= 500 ? new Error(`${e.detail}\nThe events may have been deleted. It is safe to try again.`) : e;
+      const why = e.status === 0 ? notResponding : e.detail;
+      throw e.status === 0 || e.status >= 500 ? new Error(`${why}\nThe events may have been deleted. It is safe to try again.`) : e;
     });
+    ownErasures.value++;
   };
   if (answer.value) {
     const leave = () => {
@@ -84,7 +124,9 @@ export function Erase({ info, fields, close }: { info: StreamInfo; fields: Colum
       submit={run}
       close={() => answer.value || close()}
     >
-      {rangeSql(info).length > 0 && <Check label="Also outside the chosen time range" name="always" />}
+      {range().length > 0 && (
+        <Check label={offsets ? "Also those that are not in the list" : "Also outside the chosen time range"} name="always" />
+      )}
       <Check label="Also in the views, tables and streams that are computed from it (CASCADE)" name="cascade" />
       {plan ? (
         <Reached all={plan} heading="To delete" />
@@ -93,6 +135,7 @@ export function Erase({ info, fields, close }: { info: StreamInfo; fields: Colum
           {explained.error.value ? <Status tone="err">{explained.error.value.detail}</Status> : <span class="dim">Counting …</span>}
         </div>
       )}
+      {hits && <MatchingValues key={`${from()} ${hits.source}`} from={from()} hits={hits} />}
       {plan && !samples.loading.value && !samples.error.value && !!samples.data.value?.rows.length && (
         <div>
           <p>{Number(plan[0]?.deleted) > samplesMost ? "Some of these events:" : "These events:"}</p>

@@ -39,6 +39,9 @@ interface Asked {
   from: string | undefined; // instead of the stored events, the log from here: end, beginning, a time of arrival, a cursor
 }
 
+// The offsets that the list has got, as a condition, while it reads the log from a place. SQL cannot name a cursor.
+export const listed: { sql?: () => string } = {};
+
 export interface TailProps {
   asked: Asked;
   isFiltered: boolean;
@@ -112,7 +115,9 @@ export function Tail({ asked, isFiltered, chosen, unfolded, layout, heading, too
     const e = new Engine(box.current!, space.current!, fold.current!, asked, layout, facts, paused, why, (event) => open.current(event));
     engine.current = e;
     e.choose(chosen);
+    listed.sql = asked.from === undefined ? undefined : () => e.offsetsSql();
     return () => {
+      listed.sql = undefined;
       e.close();
       engine.current = undefined;
     };
@@ -327,6 +332,7 @@ class Engine {
   private last = new Map<number, number>(); // a partition's last offset
   private lastBeforeAway = new Map<number, number>(); // other gaps in offsets come from DELETE and compaction
   private firstLive = new Map<number, number>(); // a partition's first offset that the socket brought
+  private lastLive = new Map<number, number>();
   private stored = new Set<string>(); // the events that SQL brought; the socket may bring them too
   private paged: { count: number; last?: ListEvent } = { count: 0 }; // where the next page of stored events begins
   private isAdvancing = false;
@@ -429,6 +435,12 @@ class Engine {
     this.scrollTo(this.yOf(last));
   }
 
+  offsetsSql() {
+    const range = (partition: number, first: number) =>
+      `(_partition = ${partition} AND _offset BETWEEN ${first} AND ${this.lastLive.get(partition)})`;
+    return [...this.firstLive].map(([partition, first]) => range(partition, first)).join(" OR ") || "false";
+  }
+
   // The rows above the unfolded event.
   private rowsAbove() {
     return this.unfolded >= this.ring.first && this.unfolded < this.total ? this.total - this.unfolded : 0;
@@ -497,6 +509,7 @@ class Engine {
       this.lastBeforeAway.delete(e.partition);
       if (this.ask.where === "" && before !== undefined && e.offset > before + 1) this.f.passed += e.offset - before - 1;
       this.last.set(e.partition, e.offset);
+      this.lastLive.set(e.partition, e.offset);
       if (this.stored.delete(idOf(e))) continue;
       // During an upgrade, another shard's node may not send timestamps yet.
       if (!this.ask.hasEventTime || e.timestamp_ms === undefined) e.timestamp_ms = Date.parse(e.append_time);
