@@ -113,6 +113,7 @@ test("a saved search follows the rename of its column", async () => {
     ["(_append_time >= ago('1h')) AND (ms > 1 AND who = 'ms') AND (ms < 9)", { range: "1h", q: "ms > 1 AND who = 'ms'", as: "sql", where: "ms < 9" }, { range: "1h", q: "took > 1 AND who = 'ms'", as: "sql", where: "took < 9" }],
     ["ms > 1 AND (ms < 9)", { where: "ms > 1 AND (ms < 9)" }, { where: "took > 1 AND (took < 9)" }],
     ["(ms > 1) AND (ms < 9)", { q: "(ms > 1) AND (ms < 9)", as: "sql" }, { q: "(took > 1) AND (took < 9)", as: "sql" }],
+    ["(_append_time > ago('1h')) AND (ms < 9)", { where: "(_append_time > ago('1h')) AND (ms < 9)" }, { where: "(_append_time > ago('1h')) AND (took < 9)" }],
     ["who = 'a'", { q: "who = 'a'", as: "sql" }, { q: "who = 'a'", as: "sql" }],
   ];
   for (const [i, [where, search]] of cases.entries()) {

@@ -13,7 +13,10 @@ export function currentSearch(sql: string, search = ""): URLSearchParams {
   if (!outline?.conditions.length || wanted === 0) return address;
   // A single condition has no parentheses of its own, so the outline has cut it at its ANDs.
   const { conditions } = outline;
-  const hasRange = address.has("from_ms") || address.has("to_ms") || /^\(.*\bago\('.*\)$/.test(conditions[0] ?? "");
+  // A large stream has a range even if the address names none.
+  const hasDefaultRange = /^\(.*\bago\('.*\)$/.test(conditions[0]!) && !/\bago\(/i.test(typed || chips[0]!);
+  const hasRange =
+    address.has("from_ms") || address.has("to_ms") || (address.has("range") ? address.get("range") !== "all" : hasDefaultRange);
   const isSingle = wanted === 1 && (!hasRange || conditions.length === 1);
   const all = isSingle ? [conditions.join(" AND ")] : conditions.map((condition) => condition.slice(1, -1));
   if (all.length < wanted || (!isSingle && conditions.some((condition) => !/^\([^]*\)$/.test(condition)))) return address;
