@@ -496,6 +496,8 @@ def test_a_start_without_any_room_waits_for_it_or_says_how_much():
 
     with small_disk("320m") as point, Waiting(data=point) as server:
         reserve = os.path.join(point, "d", "weir.reserve")
+        server.stop()      # until a checkpoint has the data format, a start opens its doors only after the replay
+        server.start()
         wait_for(lambda: server.post("t", '{"event_id":"a"}')[0] == 200, "the server to be ready")
         wait_for(lambda: is_allocated(reserve), "room kept for a start")
         assert server.post("t", '{"event_id":"b"}')[0] == 200

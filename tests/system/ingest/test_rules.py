@@ -22,6 +22,9 @@ class GatedServer(Server):
         gate = ApplyGate()
         self.fifo, self.close_gate, self.open_gate = gate.fifo, gate.close, gate.open
         super().__init__(env={**(env or {}), **gate.env})
+        # Until a checkpoint has the data format, a start opens its door only after the replay.
+        self.stop()
+        self.start()
 
     def is_up(self, log):
         """Behind a closed gate it is never ready; its door is open."""
