@@ -1,4 +1,4 @@
-import{s as _}from"./shared-7.js";var d=[3,5,8,12,20],[$,u]=[`WITH _points AS (
+import{s as _}from"./shared-8.js";var d=[3,5,8,12,20],[$,u]=[`WITH _points AS (
 `,`
 ), _ranks AS (`];function f(s,e,a,c,{count:E,order:S}){let n=_(a),[o]=c,i=S==="lowest",L=S==="busiest"?"sum(_events)":`${o.combine==="sum"?"sum":i?"min":"max"}(${o.name})`,R=`2 ${i?"ASC":"DESC"} NULLS LAST, 1`,h=c.map(({name:t,combine:r})=>r&&!(r==="sum"&&i)?`${r}(${t}) AS ${t}`:`max(${t}) FILTER (WHERE _is_chosen) AS ${t}`);return`${$}${s}${u}
 SELECT ${n}, ${e?`${L} AS _score FROM _points GROUP BY 1`:`${o.name} AS _score FROM _points`}
