@@ -14,9 +14,8 @@ backports_packages=(libraft-dev)
 run_packages=(curl jq)
 # For the plain `tests/run.sh`.
 basic_test_packages=(python3 python3-pytest python3-pytest-xdist python3-pytest-forked procps strace zsh git openssl kcat
-  python3-confluent-kafka python3-psycopg postgresql-client python3-avro python3-aiosmtpd)
-# The last release, which some tests build, needs cpp-httplib.
-test_packages=(libcpp-httplib-dev libhttp-parser-dev flake8 mypy shellcheck golang-go chromium-headless-shell)
+  python3-confluent-kafka python3-psycopg postgresql-client python3-avro python3-aiosmtpd libcpp-httplib-dev)
+test_packages=(libhttp-parser-dev flake8 mypy shellcheck golang-go chromium-headless-shell)
 # For `tests/run.sh --deep`. Its findings and its layout belong to this version of clang, which only Debian 12 has.
 clang_packages=(clang-14 lld-14 clang-format-14 clang-tidy-14 libclang-rt-14-dev)
 # Servers that some tests run next to Weirhouse. Debian also starts them as services, so they are only installed on request.

@@ -1,5 +1,9 @@
 # The programs that test: one for each group of src/, the simulation, and the fuzz targets.
 find_package(Catch2 3 REQUIRED)
+# The server against which the HTTP client is tested. The program itself does not link it.
+pkg_check_modules(CPP_HTTPLIB REQUIRED cpp-httplib)
+add_library(ext_httplib INTERFACE)
+target_link_libraries(ext_httplib INTERFACE ${CPP_HTTPLIB_LINK_LIBRARIES})
 
 # Where it is installed, gold links the test programs, because it takes half of the time of ld.
 find_program(GOLD ld.gold)
