@@ -176,14 +176,15 @@ def test_a_call_that_fails_too_often_is_a_dead_letter_and_can_be_made_again():
         has(server, ANSWERED, [0, 1, 3, 5, 6, 7, 8])
 
 
-def test_an_outage_of_the_service_makes_no_dead_letters_and_shows_in_health():
-    status = [503]
+@pytest.mark.parametrize("failure", [503, 407])
+def test_an_outage_of_the_service_makes_no_dead_letters_and_shows_in_health(failure):
+    status = [failure]
     with scoring(lambda request: (status[0], {}, {}), "ATTEMPTS 1") as (server, service):
         server.sql("CREATE MATERIALIZED VIEW total AS SELECT count(*) AS n FROM scored")
         server.post("payments", payments(range(300)))
         becomes(lambda: server.sql("SELECT health, cause FROM sys.health WHERE name = 'total'"),
                 [["behind", "scored"]], "the view")
-        assert "answered 503" in sink(server, "error")[0]
+        assert f"answered {failure}" in sink(server, "error")[0]
         assert len(service.requests) < 100
         status[0] = 200
         has(server, ANSWERED, range(300))

@@ -120,7 +120,8 @@ CallOutcome outcome_of_failure(const connection::HttpResponse& response, std::st
     if (status == 429 || response.retry_after_ms > 0)
         return {throttled, std::move(why), status, response.retry_after_ms};
     if (is_failure_of_event(status)) return {failed, std::move(why), status};
-    if (status == 401 || status == 403 || status >= 500 || status < 400) return {unavailable, std::move(why), status};
+    const bool is_denied = status == 401 || status == 403 || status == 407;  // 407 comes from a proxy
+    if (is_denied || status >= 500 || status < 400) return {unavailable, std::move(why), status};
     return {refused, concat(why, ". To store that as an answer, set delivered = [", status, "] in the connection"),
             status};
 }
