@@ -215,10 +215,11 @@ Status TextDecoder::begin(std::string_view& bytes) {
         is_marked_ = true;
         bytes.remove_prefix(is_utf16(encoding_) ? 2 : 3);
     }
-    // ASCII in UTF-16 is valid in all other encodings too, and would be stored with a zero byte beside each letter.
+    // ASCII in UTF-16 is valid in all other encodings too, and would be stored with a zero byte beside each letter. In
+    // the other byte order, it is one long line of Chinese characters.
     const auto is_zero = [bytes](std::size_t at) { return bytes[at] == '\0'; };
-    if (is_marked_ || is_utf16(encoding_) || bytes.size() < mark_bytes_max || is_zero(0) == is_zero(1) ||
-        is_zero(0) != is_zero(2) || is_zero(1) != is_zero(3))
+    if (is_marked_ || bytes.size() < mark_bytes_max || is_zero(0) == is_zero(1) || is_zero(0) != is_zero(2) ||
+        is_zero(1) != is_zero(3) || encoding_ == (is_zero(0) ? TextEncoding::utf16_be : TextEncoding::utf16_le))
         return {};
     bad_line_ = 1;
     Error error = fault();
