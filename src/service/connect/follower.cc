@@ -22,6 +22,8 @@ using adapters::StoredFile;
 constexpr std::string_view position_version = "follow 1";
 constexpr std::int64_t print_bytes = FileContent::look_back_bytes, print_digits = 12;
 constexpr std::int64_t piece_bytes = 256 << 10, table_head_bytes = 64 << 10;
+constexpr std::string_view utf8_mark = "\xef\xbb\xbf";
+constexpr std::int64_t utf8_mark_bytes = std::ssize(utf8_mark);
 constexpr std::size_t path_bytes_max = 512 << 10;  // of all files together: a position must fit into a log entry
 constexpr std::size_t open_files_max = 200;
 // A listing can miss a file that is renamed meanwhile, or a copy that is just being made.
@@ -451,9 +453,12 @@ struct Follower::State {
     Status read(Known& file, std::int64_t lines_max, const std::function<Status(const Appended&)>& take) {
         FileContent& content = *file.content;
         Appended piece{file.path, {}, file.lines, file.is_table, {}};
-        if (piece.is_table && std::ssize(file.table_head) < std::min(file.offset, table_head_bytes))
-            file.table_head = TRY(content.bytes(0, std::min(file.offset, table_head_bytes)));
-        piece.table_head = file.table_head.substr(0, whole_lines_bytes(file.table_head, true, table_head_bytes));
+        const std::int64_t head_bytes = std::min(file.offset, piece.is_table ? table_head_bytes : utf8_mark_bytes);
+        if (std::ssize(file.table_head) < head_bytes) file.table_head = TRY(content.bytes(0, head_bytes));
+        if (piece.is_table)
+            piece.table_head = file.table_head.substr(0, whole_lines_bytes(file.table_head, true, table_head_bytes));
+        else if (file.table_head == utf8_mark)  // of other files, only the byte order mark matters for later lines
+            piece.table_head = utf8_mark;
         std::string before = TRY(bytes_before(content, file.offset));
         piece.text = TRY(next_lines(file, piece.is_table, lines_max));
         if (piece.text.empty()) return {};

@@ -20,7 +20,7 @@ void add_json_lines(std::string_view text, EventLines& out) {
     }
 }
 
-// A piece has the beginning of its file only if it is the first one, or if it has the head of a table.
+// A piece has the beginning of its file only if it is the first one, or if it has a table's head or a mark.
 Result<std::string> text_of_piece(const connect::Appended& piece, const InputOptions& options,
                                   std::vector<std::string>& notes) {
     using record::TextEncoding;
@@ -30,9 +30,6 @@ Result<std::string> text_of_piece(const connect::Appended& piece, const InputOpt
     const TextEncoding encoding = has_beginning ? record::marked_encoding(bytes).value_or(named) : named;
     if (record::is_utf16(encoding))
         return Error{Errc::corrupt, "a file in UTF-16 cannot be followed. Have it written in UTF-8"};
-    if (encoding != named && !piece.is_table)
-        return make_error(Errc::corrupt, "the file's byte order mark says UTF-8, so it cannot be followed as ",
-                          record::encoding_name(named), ". Follow it without naming an encoding");
     record::TextDecoder decoder(named, record::TextDecoder::BadLines::pass, options.encoding_example);
     if (!has_beginning) decoder.begin_in_middle();
     std::string text;
