@@ -229,7 +229,7 @@ void add_source_errors(const apply::ObjectMap& objects, ConnectorStatus& status)
     std::string& warning = status.progress.warning;
     if (status.progress.unreadable > 0)
         append_all(warning, warning.empty() ? "" : "; ", people_count_of(status.progress.unreadable, "file"),
-                   " cannot be opened: see sys.source_errors");
+                   " cannot be opened or decoded: see sys.source_errors");
     if (status.errors > 0)
         append_all(warning, warning.empty() ? "" : "; ", "it has skipped data after ",
                    people_count_of(status.errors, "error"), ": see sys.source_errors, then run ALTER SOURCE ",
