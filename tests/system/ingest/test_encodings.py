@@ -51,6 +51,8 @@ def test_encodings_http_refuses_a_table_and_names_the_charset() -> None:
             assert "line 3 is not UTF-8" in answer["detail"] and "charset=windows-1252" in answer["detail"], answer
         status, answer = server.post("s", "town,n\nCluj,1\n".encode("utf-16-le"), "text/csv")
         assert status == 400 and "utf-16le" in answer["detail"], answer
+        status, answer = server.post("undeclared", TOWNS.encode("utf-16-be"), "text/csv; charset=utf-16")
+        assert status == 400 and "suggest utf-16be" in answer["detail"], answer
         assert towns(server) == [] and len(server.sql("SHOW STREAMS")) == 1
         assert server.post("s", TOWNS.encode("cp1250"), "text/csv; charset=windows-1250")[0] == 200
         for codec in "utf-16", "utf-8-sig":  # the mark wins
@@ -170,6 +172,7 @@ def test_encodings_a_stored_source_gets_one_without_reading_its_files_again() ->
         script = f"{STREAM}; {create} ENCODING 'windows-1250'"
         assert applies(server, script) == ["ALTER SOURCE drops ENCODING 'windows-1250'"]
         becomes(lambda: towns(server), ["Cluj", "Brăila", "Arad"], "the file that waited")
+        becomes(lambda: server.sql("SELECT error FROM sys.source_errors"), [], "the list without that file")
         assert applies(server, script) == [] and "ENCODING 'windows-1250'" in definitions(server)
         for clause, why in [("ENCODING 'utf-7'", b"windows-1250 to"), ("FORMAT PARQUET ENCODING 'gbk'", b"text files"),
                             ("FOLLOW ENCODING 'utf-16'", b"UTF-16"), ("FORMAT CSV EACH '$.a'", b"JSON files"),
@@ -189,6 +192,37 @@ def test_encodings_a_following_source_keeps_its_position() -> None:
         server.sql("RESUME SOURCE logs")
         append(files.path + "/a.json", BAD_LINE + b"\n")
         becomes(lambda: towns(server), ["Cluj", "Brăila"], "the new line")
+
+
+def test_encodings_the_mark_of_a_followed_file_wins_at_every_position() -> None:
+    with Folder() as files, Server(env=settings(None, drop=files.url)) as server:
+        server.sql(STREAM)
+        append(files.path + "/a.json", LINES.encode("utf-8-sig"))
+        server.sql("CREATE SOURCE logs FROM drop('*.json') INTO s FOLLOW")
+        becomes(lambda: towns(server), ["Cluj", "Brăila"], "the first lines")
+        server.sql("ALTER SOURCE logs ENCODING 'windows-1250'")
+        server.kill()
+        server.start()
+        append(files.path + "/a.json", '{"town":"Iaşi","n":3}\n'.encode())
+        append(files.path + "/b.json", '{"town":"Galaţi","n":4}\n'.encode("utf-8-sig"))
+        append(files.path + "/c.json", '{"town":"Piteşti","n":5}\n'.encode("cp1250"))
+        becomes(lambda: towns(server), ["Cluj", "Brăila", "Iaşi", "Galaţi", "Piteşti"], "the later lines")
+
+
+def test_encodings_dead_letters_are_resent_in_the_named_one() -> None:
+    with Server() as server:
+        server.sql(STREAM)
+        server.post("s", LINES.encode("cp1250"))
+        for options in ["utf-16"], ["utf-7"], ["cp1250", "--set", "n=1"]:
+            told = server.cli("dead-letters", "resend", "s", "--encoding", *options)
+            assert told.returncode != 0 and b"encoding" in told.stderr and towns(server) == ["Cluj"], told
+        for _ in range(2):
+            told = server.cli("dead-letters", "resend", "s", "--encoding", "windows-1250")
+            assert told.returncode == 0 and towns(server) == ["Cluj", "Brăila"], told
+        server.sql("CREATE STREAM log (message TEXT)")
+        server.cli("produce", "log", "--format", "raw", input="東京\n表n\n".encode("cp932"))  # 表 ends with 0x5C
+        told = server.cli("dead-letters", "resend", "log", "--encoding", "sjis")
+        assert told.returncode == 7 and server.sql("SELECT message FROM log") == [["東京"]], told
 
 
 def test_a_source_with_each_reads_the_records_of_gzipped_envelopes() -> None:

@@ -14,6 +14,7 @@ struct ResendOptions {
     std::string stream;
     std::string where;
     std::vector<std::string> edits;  // PATH=VALUE
+    std::string encoding;
     bool is_dry_run = false;
 };
 
@@ -32,7 +33,8 @@ Result<std::string> resend_members(const ResendOptions& options) {
             concat("{\"path\":", to_text(path), ",\"value\":", parse_json(value) ? value : to_text(value), "}"));
     }
     return concat("\"set\":[", join_with(set, ","), "],\"dry_run\":", options.is_dry_run ? "true" : "false",
-                  options.where.empty() ? "" : ",\"where\":" + to_text(options.where));
+                  options.where.empty() ? "" : ",\"where\":" + to_text(options.where),
+                  options.encoding.empty() ? "" : ",\"encoding\":" + to_text(options.encoding));
 }
 
 Exit run_resend(const Asking& ask, const ResendOptions& options) {
@@ -85,6 +87,7 @@ void declare_dead_letters(Command& weir) {
     };
     resend.option("--set", &options.edits, "PATH=VALUE", "set a member of each event; can be repeated").takes_one_word =
         true;
+    resend.option("--encoding", &options.encoding, "NAME", "of dead letters that are not UTF-8, such as windows-1252");
     resend.flag("--dry-run", &options.is_dry_run, "report the outcome without storing anything");
     resend.with_output().asks([&](const Asking& ask) { return run_resend(ask, options); });
 }

@@ -6,16 +6,20 @@
 #include "http/detail/json_object.h"
 #include "http/detail/read_wait.h"
 #include "intake/resend.h"
+#include "record/json.h"
 #include "record/path.h"
+#include "record/text_encoding.h"
 #include "statement/execute.h"
 #include "store/database.h"
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace weir::http {
@@ -31,6 +35,7 @@ struct Resend {
     std::vector<std::string> set_paths;
     std::optional<std::int64_t> id;
     std::optional<std::string> event;
+    std::optional<record::TextEncoding> encoding;  // of the letters that are not UTF-8
     std::int64_t after = -1;
     bool is_dry_run = false;
 };
@@ -66,6 +71,22 @@ Result<std::string> corrected_sql(const Json& set) {
     return "iif(typeof(raw) = 'text' AND json_valid(raw), json_set(raw" + edits + "), raw)";
 }
 
+Result<record::TextEncoding> parse_letter_encoding(const std::string& name) {
+    const std::optional<record::TextEncoding> encoding = record::parse_text_encoding(name);
+    if (!encoding) return bad_input(concat("encoding must be one of ", record::text_encodings_read));
+    if (record::is_utf16(*encoding)) return bad_input("encoding cannot be UTF-16; send the original file again");
+    return *encoding;
+}
+
+// A line of a log was escaped for JSON byte by byte, so a second byte that equals a backslash is there twice. Such a
+// letter stays invalid, because the extra backslash would change the character after it.
+void decode_letter(record::TextEncoding encoding, std::string& event) {
+    if (record::is_utf8(event)) return;
+    std::string text = record::decoded_lines(encoding, event);
+    const bool has_backslash_in_character = std::ranges::count(text, '\\') != std::ranges::count(event, '\\');
+    if (!has_backslash_in_character || event.find(R"(\\)") == std::string::npos) event = std::move(text);
+}
+
 Result<Resend> parse_resend(std::string_view body) {
     Resend resend;
     const Json json = TRY(read_json_object(body, R"(the body must be a JSON object, such as {"dry_run": true})"));
@@ -79,6 +100,8 @@ Result<Resend> parse_resend(std::string_view body) {
             resend.id = value.get<std::int64_t>();
         else if (name == "event" && value.is_string())
             resend.event = value.get<std::string>();
+        else if (name == "encoding" && value.is_string())
+            resend.encoding = TRY(parse_letter_encoding(value.get<std::string>()));
         else if (name == "after" && is_id)
             resend.after = value.get<std::int64_t>();
         else if (name == "dry_run" && value.is_boolean())
@@ -86,10 +109,12 @@ Result<Resend> parse_resend(std::string_view body) {
         else
             return bad_input(name.substr(0, 100) +
                              " is unknown or has the wrong type; use where (text), set (array), id (number), event "
-                             "(text), after (number) and dry_run (boolean)");
+                             "(text), encoding (text), after (number) and dry_run (boolean)");
     }
     if (resend.event && (!resend.id || json.contains("set")))
         return bad_input("event replaces one dead letter: give its id, and no set");
+    if (resend.encoding && resend.corrected != "raw")
+        return bad_input("set cannot change a dead letter that is not UTF-8; give either encoding or set");
     TRY(check_letter_condition(resend.where));
     if (json.contains("set"))
         for (const Json& edit : json["set"])
@@ -196,6 +221,9 @@ Result<Answer> handle_resend(const RouteContext& context, const Call& call, cons
     LetterPage page;
     TRY(read_letters(context, call, stream->name, resend, page));
     if (page.letters.size() > 1 || page.is_full) TRY(check_dedup_key_is_kept(stream->schema, resend));
+    if (resend.encoding)
+        for (intake::Letter& letter : page.letters)
+            decode_letter(*resend.encoding, letter.event);
     if (resend.event && !page.letters.empty()) page.letters.front().event = *resend.event;
     const intake::Parts parts{context.parts.catalog, context.parts.metrics, context.parts.clock};
     const LogIndex index = TRY(intake::resend(parts, stream, page.letters, resend.is_dry_run));
