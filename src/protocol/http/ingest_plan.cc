@@ -149,6 +149,11 @@ std::optional<Problem> plan_type(const RequestHead& head, intake::Plan& plan) {
     if (known == known_types.end() && !is_other_json) return unsupported_type(head.content_type);
     plan.shape = is_other_json ? record::BodyShape::json : known->shape;
     if (structured) return check_json_charset(type);
+    // HTTP's former default, which some libraries still add whatever the bytes are.
+    if (same_text(type.charset, "iso-8859-1"))
+        return unsupported_media(
+            "JSON must not have charset=iso-8859-1, because some libraries add that to UTF-8. Send charset=utf-8, or "
+            "charset=windows-1252 if the text is Latin-1");
     plan.json_encoding = encoding;
     return encoding ? std::nullopt : std::optional(unsupported_charset(type));
 }

@@ -52,7 +52,8 @@ TEST_CASE("What a head says about the body") {
     f("application/cloudeventsx", "", 415);
     f("application/cloudevents-other+json", "", 415);
     f("application/jsonx", "", 415);
-    f("application/json; charset=iso-8859-1", "", 200, json);
+    f("application/json; charset=windows-1252", "", 200, json);
+    f("application/json; charset=ISO-8859-1", "", 415);
     f("application/x-ndjson; charset=utf-7", "", 415);
     f("application/json", "gzip, zstd", 415);
     f("application/json", "gzip, gzip", 415);
