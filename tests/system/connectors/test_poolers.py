@@ -1,4 +1,5 @@
 """PostgreSQL behind PgBouncer. Each test ends with a comparison of the pool's sessions, which `PgBouncer` makes."""
+import contextlib
 import json
 
 import pytest
@@ -6,8 +7,9 @@ import pytest
 from support.databases import LogicalPostgres
 from support.harness import Server
 from support.mirrors import Case
-from support.poolers import PgBouncer, passing_replication
-from support.sinks import has_written, verify
+from support.poolers import POOL_SIZE, PgBouncer, passing_replication
+from support.postgres import driver
+from support.sinks import has_written, sink_says, verify
 from support.targets import REFUSED, STREAM, VIEW, PostgresTarget, becomes, events, settings, survives_faults
 
 TABLE = "CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1)"
@@ -70,3 +72,25 @@ def test_sinks_survive_faults_behind_a_pooler() -> None:
     with PostgresTarget() as postgres, PgBouncer(postgres.database) as pooler:
         postgres.url = pooler.url
         survives_faults({"pg": postgres})
+
+
+def test_a_sink_does_not_follow_the_search_path_that_another_client_has_left() -> None:
+    def set_in_all_sessions(statement: str) -> None:
+        with contextlib.ExitStack() as stack:
+            for client in [stack.enter_context(driver().connect(pooler.url)) for _ in range(POOL_SIZE)]:
+                client.execute(statement)
+
+    with PostgresTarget() as postgres, PgBouncer(postgres.database) as pooler, \
+            Server(env=settings(None, pg=pooler.url)) as server:
+        postgres.rows("CREATE SCHEMA tenant AUTHORIZATION weir")
+        for statement in [STREAM, "CREATE SINK a FROM s INTO pg('events')", "CREATE SINK b FROM s INTO pg('public.b')"]:
+            server.sql(statement)
+        server.post("s", events([0]))
+        has_written(server, "a", 1)
+        set_in_all_sessions("SET search_path = tenant")
+        server.post("s", events([1]))
+        sink_says(server, "error", '"events" would be in the schema "tenant" instead of "public"')
+        has_written(server, "b", 2)
+        set_in_all_sessions("RESET search_path")
+        becomes(postgres.numbers, [0, 1], "the events")
+        assert postgres.rows("SELECT tablename FROM pg_tables WHERE schemaname = 'tenant'") == []

@@ -425,6 +425,7 @@ class PostgresTarget final : public Target {
                           "application_name LIKE $1 AND application_name < $2 COLLATE \"C\"",
                           {"weir " + sink_.id + " %", application_}));
         TRY(begin_transaction());
+        TRY(check_search_path());
         TRY(database_.run("SELECT pg_advisory_xact_lock(hashtext('weir_sinks'))"));  // two sinks create one table
         if (TRY(fields_in(positions_)).empty()) TRY(create_positions());
         const Texts last_run = TRY(database_.run("SELECT run FROM " + positions_ + " WHERE id = $1", {sink_.id}));
@@ -463,6 +464,26 @@ class PostgresTarget final : public Target {
             names.push_back(column.name);
         known.remember(table_columns(), names);
         return {};
+    }
+
+    // A pooler hands on a session with the search_path of its last client. Neither that path nor the user's own is
+    // safe to take if they disagree, because the pooler itself may have been told to set it.
+    Status check_search_path() {
+        const char* const schemas =
+            "SELECT coalesce((SELECT nspname FROM pg_namespace n JOIN pg_class c ON n.oid = relnamespace WHERE c.oid = "
+            "to_regclass(name)), current_schema()) FROM unnest(ARRAY[$1, $2]::text[]) name";
+        if (sink_.target.find('.') != std::string::npos) return {};
+        const Texts found = TRY(database_.run(schemas, {table_, positions_}));
+        TRY(database_.execute("SET LOCAL search_path TO DEFAULT"));
+        const Texts own = TRY(database_.run(schemas, {table_, positions_}));
+        if (found == own) return {};
+        TRY(roll_back());
+        const std::size_t at = found.at(0) == own.at(0) ? 1 : 0;
+        return make_error(Errc::io, "a pooler or one of its clients has changed the session's search_path, so ",
+                          at == 0 ? table_ : positions_, " would be in the schema ", sql_name(found.at(at)),
+                          " instead of ", sql_name(own.at(at)),
+                          ". Give the sink a user of its own, with ALTER ROLE ... SET search_path, or a target that "
+                          "names its schema");
     }
 
     Status create_positions() {
