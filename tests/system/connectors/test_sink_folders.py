@@ -104,6 +104,8 @@ def test_folders_that_cannot_work_are_refused() -> None:
                               ("FORMAT RECORDS PARTITION BY (HOUR)", "only for FORMAT PARQUET or NDJSON"),
                               ("FORMAT ICEBERG PARTITION BY (HOUR)", "create the table with the partitions")]:
             assert words in refusal(server, "CREATE SINK a FROM s INTO out('a') " + clause), clause
+        server.sql("CREATE STREAM u (_tenant TEXT)")
+        assert "skip a folder" in refusal(server, "CREATE SINK a FROM u INTO out('a') PARTITION BY (_tenant)")
         server.sql("CREATE SOURCE back FROM out('a/shop=a/day=*/hour=07/*') INTO s")
         assert "source back" in warnings(server, "CREATE SINK a FROM s INTO out('a') PARTITION BY (shop, HOUR)")
 

@@ -26,6 +26,9 @@ inline Status bind_folder_column(const catalog::CatalogSnapshot& present, const 
     if (found == columns.end())
         return wrong_folder_level("names ", name, ", but ", relation_name, " has no such column");
     name = *found;
+    if (name.starts_with('_') || name.starts_with('.'))
+        return wrong_folder_level("names ", name, ", but readers such as PyArrow skip a folder whose name begins with ",
+                                  name.front(), ". Rename the column first");
     const record::StreamPtr stream = present.stream(relation_name);
     const int at = stream == nullptr ? -1 : stream->schema.column(name);
     if (at < 0) return {};
