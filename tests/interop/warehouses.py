@@ -300,13 +300,12 @@ def test_clickhouse_refuses_a_sharding_key_that_is_no_function_of_the_row():
         server.post("s", events([1]))
         sink_says(server, "state || error", "stoppedthe sharding key of `shop`.`spread` calls rand(), so")
         for key, why in [("n + rowNumberInBlock()", "calls rowNumberInBlock(), so"),
-                         ("toYYYYMMDD(day)", "calls now() through the default of `made at`"),
-                         ("sipHash64(id)", "calls rand() through the default of `id`")]:
+                         ("toYYYYMMDD(day)", "calls now() through the default of `made at`")]:
             shard_by(key)
             run(server, "RESUME SINK a")
             sink_says(server, "error", why)
         assert house.numbers() == [0]
-        shard_by("cityHash64(n)")
+        shard_by("sipHash64(id)")  # the events have an id, so its default is not used
         run(server, "RESUME SINK a")
         becomes(house.numbers, [0, 1], "the events")
 
@@ -315,6 +314,79 @@ def test_clickhouse_refuses_a_sharding_key_that_is_no_function_of_the_row():
         sink_says(server, "error", "a shard of the table refuses rows")
         house.sql("ALTER TABLE events DROP CONSTRAINT lucky")
         becomes(house.numbers, [0, 1, 2, REFUSED], "the refused batch")
+
+
+def test_clickhouse_retries_are_checked_for_each_table_that_a_view_fills():
+    def spread(key, item, table="spread"):
+        for statement in ["DROP VIEW IF EXISTS second",
+                          f"CREATE OR REPLACE TABLE {table} (n Int32, k UInt32 DEFAULT rand()) "
+                          f"ENGINE = Distributed(own, shop, local, {key})",
+                          f"CREATE MATERIALIZED VIEW second TO {table} AS SELECT {item} FROM `in between`"]:
+            house.sql(statement)
+
+    with ClickHouse() as house, serving(house) as server:
+        for statement in [EVENTS_TABLE, "CREATE TABLE `in between` (n Int32) ENGINE = Null", "CREATE DATABASE other",
+                          "CREATE TABLE local (n Int32, k UInt32) ENGINE = MergeTree ORDER BY n",
+                          "CREATE MATERIALIZED VIEW first TO `in between` AS SELECT n FROM events"]:
+            house.sql(statement)
+        run(server, STREAM + " PARTITIONS 1", "CREATE SINK a FROM s INTO out('events') EVERY 10ms")
+        server.post("s", events([0]))
+        has_written(server, "a", 1)
+
+        spread("rand()", "n")  # while the sink is running
+        server.post("s", events([1]))
+        sink_says(server, "state || error", "stoppedthe sharding key of `shop`.`spread`, which gets the rows of "
+                                            "`shop`.`events`, calls rand(), so")
+        for item, why in [("n", "calls rand() through the default of `k` in `shop`.`spread`"),
+                          ("n, toUInt32(now()) AS k", "calls now() through `k` in the view `shop`.`second`")]:
+            spread("k", item)
+            run(server, "RESUME SINK a")
+            sink_says(server, "error", why)
+        house.sql("CREATE MATERIALIZED VIEW hidden ENGINE = Distributed(own, shop, local, rand()) "
+                  "AS SELECT n FROM events")
+        spread("cityHash64(n)", "n, rand() AS k")
+        run(server, "RESUME SINK a")
+        sink_says(server, "error", "the sharding key of `shop`.`.inner_id.")
+        assert house.numbers() == [0]
+        house.sql("DROP VIEW hidden")
+        run(server, "RESUME SINK a")
+        becomes(lambda: house.sql("SELECT n FROM local"), [[1]], "the view's rows")
+
+        spread("rand()", "n", "other.spread")
+        run(server, "PAUSE SINK a", "RESUME SINK a")
+        sink_says(server, "warning", "cannot check whether a retry is safe for `other`.`spread`")
+        house.sql("GRANT SHOW ON other.* TO weir")
+        run(server, "PAUSE SINK a", "RESUME SINK a")
+        sink_says(server, "error", "the sharding key of `other`.`spread`")
+
+
+def test_clickhouse_refuses_a_partition_that_a_retry_could_change():
+    def partition_by(key, window=100):
+        house.sql("CREATE OR REPLACE TABLE events (n Int32, g Int32 DEFAULT toMinute(now()), ts DateTime DEFAULT now(),"
+                  " came DateTime DEFAULT now(), day Date MATERIALIZED dateTrunc('day', ts)) ENGINE = MergeTree "
+                  f"PARTITION BY {key} ORDER BY n SETTINGS non_replicated_deduplication_window = {window}")
+
+    with ClickHouse() as house, serving(house) as server:
+        partition_by("toYYYYMM(came)")
+        run(server, STREAM + " PARTITIONS 1", "CREATE SINK a FROM s INTO out('events') EVERY 10ms")
+        why = "the partition key of `shop`.`events` calls now() through the default of `came` in `shop`.`events`"
+        sink_says(server, "state || error", "stopped" + why)
+        house.sql("CREATE TABLE spread (n Int32) ENGINE = Distributed(own, shop, events, n)")
+        run(server, "CREATE SINK b FROM s INTO out('spread') EVERY 10ms")
+        sink_says(server, "error", "`events`, which gets the rows of `shop`.`spread`, calls now()", "b")
+
+        # The sink fills these columns, so only a NULL would get a default.
+        partition_by("(day, g)")
+        run(server, "DROP SINK b", "RESUME SINK a")
+        server.post("s", events([0]) + events([1], g=None) + events([2]))
+        becomes(house.numbers, [0, 2], "the events")
+        becomes(lambda: server.sql("SELECT offset, error LIKE '%g cannot be NULL, because the partition key%' "
+                                   "FROM sys.sink_dead_letters"), [[1, True]], "the dead letter")
+
+        partition_by("toYYYYMM(came)", window=0)  # it stores each retry anyway
+        server.post("s", events([3]))
+        becomes(house.numbers, [3], "the event")
+        sink_says(server, "warning", "a batch can arrive twice")
 
 
 def test_clickhouse_is_looked_at_by_idle_sinks():

@@ -1,6 +1,6 @@
 #include "adapters/clickhouse/table.h"
 
-#include "adapters/clickhouse/expressions.h"
+#include "adapters/clickhouse/retries.h"
 #include "adapters/column_names.h"
 #include "adapters/known_columns.h"
 #include "base/ascii.h"
@@ -10,7 +10,6 @@
 
 #include <algorithm>
 #include <array>
-#include <set>
 #include <span>
 #include <string_view>
 #include <utility>
@@ -50,10 +49,10 @@ class TableOpener {
           mark_("Written by the Weirhouse sink " + sink.id),
           choices_(name_choices(sink.relation)) {
         const std::size_t dot = sink.target.find('.');
-        const std::string database = dot == std::string::npos ? client.database() : sink.target.substr(0, dot);
-        table_.name = concat(clickhouse_name(database), '.', clickhouse_name(sink.target.substr(dot + 1)));
-        place_ = concat(" WHERE database = ", clickhouse_text(database),
-                        " AND table = ", clickhouse_text(sink.target.substr(dot + 1)));
+        database_ = dot == std::string::npos ? client.database() : sink.target.substr(0, dot);
+        bare_name_ = sink.target.substr(dot + 1);
+        table_.name = concat(clickhouse_name(database_), '.', clickhouse_name(bare_name_));
+        place_ = concat(" WHERE database = ", clickhouse_text(database_), " AND table = ", clickhouse_text(bare_name_));
         table_.definition_query = concat(
             "SELECT name, type, toString(default_kind), default_expression, toString(is_in_sorting_key OR "
             "is_in_partition_key), ifNull((SELECT toString(any(uuid)) FROM system.tables",
@@ -90,7 +89,7 @@ class TableOpener {
         TRY(check_pairs());
         if (is_keyed_) TRY(check_replacing(facts[1], facts[2]));
         if (!is_keyed_) check_deduplication(facts[1], facts[2]);
-        if (facts[1] == "Distributed") TRY(check_sharding(facts[2].substr(facts[1].size())));
+        if (!is_keyed_) TRY(check_clickhouse_retries(client_, database_, bare_name_, table_));
         TRY(ask_for_ranges_and_blanks());
         TRY(ask_for_defaults());
         known.remember(table_columns(), names_.names);
@@ -324,52 +323,13 @@ class TableOpener {
                           join_with(groups, ", "));
     }
 
-    // The server's default for the window is not read, because system.merge_tree_settings needs a grant of its own.
     void check_deduplication(const std::string& engine, const std::string& definition) {
-        const auto sets = [&definition](const char* setting) { return definition.find(setting) != std::string::npos; };
-        const bool is_merge_tree = engine.ends_with("MergeTree");
-        const bool has_window = engine.starts_with("Replicated") || engine.starts_with("Shared") ||
-                                sets("non_replicated_deduplication_window = ");
-        if (is_merge_tree && has_window && !sets("replicated_deduplication_window = 0")) return;
+        if (deduplicates_in_clickhouse(engine, definition)) return;
         table_.warnings.push_back(
-            is_merge_tree ? concat("a batch can arrive twice after a failure. To prevent that: ALTER TABLE ",
-                                   table_.name, " MODIFY SETTING ", dedup_setting)
-                          : concat("a batch can arrive twice after a failure, because the engine is ", engine));
-    }
-
-    // A retry must send each row to the same shard as before. A shard that already has the batch's token ignores all
-    // rows that it gets with that token, including those that went elsewhere the first time.
-    Status check_sharding(const std::string& engine_arguments) const {
-        // Each with the column whose default it is.
-        std::vector<std::pair<std::string, std::string>> expressions{{engine_arguments, ""}};
-        std::set<std::string> seen;
-        while (!expressions.empty()) {
-            const ClickHouseNames names = clickhouse_names_in(expressions.back().first);
-            const auto unknown = std::ranges::find_if_not(names.functions, is_deterministic_in_clickhouse);
-            if (unknown != names.functions.end()) return unstable_sharding(*unknown, expressions.back().second);
-            expressions.pop_back();
-            for (const std::string& name : names.columns) {
-                const auto column = std::ranges::find(present_, name, &PresentColumn::name);
-                if (column != present_.end() && may_get_default(name) && seen.insert(name).second)
-                    expressions.emplace_back(column->default_expression, name);
-            }
-        }
-        return {};
-    }
-
-    bool may_get_default(const std::string& column) const {
-        const auto field = std::ranges::find(table_.fields, column, &ClickHouseField::name);
-        return field == table_.fields.end() || (field->source == FieldSource::column && !field->type.is_nullable);
-    }
-
-    // `column`: the one whose default calls the function, or "".
-    Error unstable_sharding(const std::string& function, const std::string& column) const {
-        return make_error(Errc::unsupported, "the sharding key of ", table_.name, " calls ", function, "()",
-                          column.empty() ? "" : " through the default of " + clickhouse_name(column),
-                          ", so a retry could send rows to other shards, which would drop them as duplicates. ",
-                          column.empty() ? "" : "Remove that default, or ", column.empty() ? "Create" : "create",
-                          " the Distributed table again with a hash of columns that the sink fills as its key, such as "
-                          "cityHash64(id). Then use RESUME SINK");
+            engine.ends_with("MergeTree")
+                ? concat("a batch can arrive twice after a failure. To prevent that: ALTER TABLE ", table_.name,
+                         " MODIFY SETTING ", dedup_setting)
+                : concat("a batch can arrive twice after a failure, because the engine is ", engine));
     }
 
     // The text that stands for NULL in a converted column must be a value of its type.
@@ -438,6 +398,7 @@ class TableOpener {
     const bool is_keyed_;
     const std::span<const AddedColumn> added_;
     const std::string mark_;
+    std::string database_, bare_name_;
     std::string place_;  // a WHERE clause for ClickHouse's system tables
     std::vector<NameChoice> choices_;
     std::vector<FoundColumn> found_;
@@ -453,7 +414,9 @@ Result<ClickHouseTable> ClickHouseTable::open(const Sink& sink, ClickHouseClient
 }
 
 Status ClickHouseTable::check_unaltered(ClickHouseClient& client) const {
-    if (TRY(client.texts(definition_query)) == definition) return {};
+    if (TRY(client.texts(definition_query)) == definition &&
+        (dependents_query.empty() || TRY(client.texts(dependents_query)) == dependents))
+        return {};
     return Error{Errc::recovering, "the table was altered"};
 }
 

@@ -25,8 +25,9 @@ struct ClickHouseField {
     Source source = Source::column;
     std::size_t column = 0;  // of the relation
     bool has_default = false;
-    bool is_in_key = false;  // the table is sorted or partitioned by it
-    std::string blank = {};  // the bytes that stand under a NULL; for a collection, JSON
+    bool is_in_key = false;         // the table is sorted or partitioned by it
+    std::string blank = {};         // the bytes that stand under a NULL; for a collection, JSON
+    std::string null_refusal = {};  // why a row with NULL here is refused; "" if it is not
 };
 
 struct ClickHouseTable {
@@ -47,6 +48,9 @@ struct ClickHouseTable {
     std::vector<std::string> warnings;
     std::string definition_query;
     std::vector<std::string> definition;  // the answer to that query at the time of open()
+    // The same for the definitions of all tables and views that get a stream's rows.
+    std::string dependents_query;
+    std::vector<std::string> dependents;
 };
 
 }  // namespace weir::adapters

@@ -348,6 +348,8 @@ class ClickHouseTarget final : public Target {
         for (std::size_t r = 0; r < rows.size(); r++) {
             const store::Value value = value_of(field, rows[r]);
             if (value.type == store::ValueType::null && may_be_null) out[nulls_at + r] = 1;
+            if (value.type == store::ValueType::null && !field.null_refusal.empty())
+                return Error{Errc::invalid_argument, field.null_refusal};
             // Two keys would become one row.
             if (value.type == store::ValueType::null && is_keyed() && field.is_in_key && !field.type.is_nullable)
                 return make_error(Errc::invalid_argument, "the key column ", field.name, " cannot hold NULL");
