@@ -57,6 +57,11 @@ class FileCheck {
         TRY(list_files());
         check_names();
         TRY(read_files());
+        // A source of RECORDS skips repeated events, but a reader of Parquet does not.
+        if (repeated_ > 0 && !has_lines_)
+            out_.notes.push_back(concat("the files repeat ", people_count_of(repeated_, "event"),
+                                        ", as after RESUME SINK ... FROM. Read only one row for each _partition and "
+                                        "_offset"));
         for (std::int32_t p = 0; p < std::ssize(partitions_); p++)
             TRY(report_partition(p));
         out_.differences.resize(std::min(out_.differences.size(), differences_listed_max));
@@ -241,8 +246,9 @@ class FileCheck {
         text_.clear();
         TRY(has_lines_ ? adapters::append_record_line(text_, row) : adapters::append_parquet_record(text_, row));
         const bool is_equal = text_ == content;
-        (is_equal ? partition.are_equal : partition.are_different)[static_cast<std::size_t>(offset - partition.first)] =
-            true;
+        const auto at = static_cast<std::size_t>(offset - partition.first);
+        if (is_equal && partition.are_equal[at]) repeated_++;
+        (is_equal ? partition.are_equal : partition.are_different)[at] = true;
         if (!is_equal && differing_files_.size() < differing_places_max) differing_files_.emplace(place, path);
         return {};
     }
@@ -296,6 +302,7 @@ class FileCheck {
     std::vector<Partition> partitions_;
     std::int64_t expired_ = 0;       // expired offsets, summed over all partitions
     std::int64_t compared_ = 0;      // records of files whose offsets the stream has
+    std::int64_t repeated_ = 0;      // those of them that another file also has
     std::vector<ListedFile> files_;  // the newest first
     std::map<adapters::EventPlace, std::string> differing_files_;
     bool has_unread_files_ = false, has_older_files_ = false;
