@@ -88,10 +88,12 @@ export const zoomTo = (from?: number, to?: number) => setQuery({ from_ms: from?.
 
 const hasRange = (d: Dashboard) => d.tiles.some((tile) => usesRange(tile.sql));
 
+const dayZoneOf = (d: Dashboard) => zoneOf(d) ?? "UTC";
+
 // For a wall or a link, where nobody chooses.
 export const chosenText = (of: Dashboard, { range, variables }: Chosen) =>
   [
-    ...(hasRange(of) ? [typeof range === "string" ? rangeLabel(range) : timesLabel(range)] : []),
+    ...(hasRange(of) ? [typeof range === "string" ? rangeLabel(range) : timesLabel(range, dayZoneOf(of))] : []),
     ...variables.filter(([, value]) => value).map(([name, value]) => `${name}: ${[value].flat().join(", ")}`),
   ].join(" · ");
 
@@ -104,7 +106,16 @@ export function Choices({ of, chosen, list }: { of: Dashboard; chosen: Chosen; l
     setQuery({ range: age === usual ? undefined : age, from_ms: undefined, to_ms: undefined }, { replace: false });
   return (
     <div class="row board-choices" role="group" aria-label="Time range and variables">
-      {hasRange(of) && <TimeRange of={[...new Set([...ranges, usual])]} now={chosen.range} set={choose} narrow={zoomTo} needsBothEnds />}
+      {hasRange(of) && (
+        <TimeRange
+          of={[...new Set([...ranges, usual])]}
+          now={chosen.range}
+          set={choose}
+          narrow={zoomTo}
+          dayZone={dayZoneOf(of)}
+          needsBothEnds
+        />
+      )}
       {of.variables?.map((v, i) => (
         <VariableChoice
           key={`${identityOf(v)} ${zoneOf(of) ?? ""} ${keyOf(v.sql ?? "", chosen)}`}

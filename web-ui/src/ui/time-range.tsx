@@ -1,6 +1,6 @@
 // The time picker of all screens: an age such as the last hour, or two times that were typed or dragged.
 import { useSignal } from "@preact/signals";
-import { dayMs, shownZone, wallLabel, wallOf } from "../base/calendar.ts";
+import { dayMs, instantOf, shownZone, wallLabel, wallOf } from "../base/calendar.ts";
 import * as f from "../base/format.ts";
 import { useKeys } from "../base/keys.ts";
 import { say } from "../base/say.ts";
@@ -29,7 +29,19 @@ function datesLabel(times: Times) {
   return to ? `${from} to ${to}`.trim() : `from ${from}`;
 }
 
-export function timesLabel([from, last]: Times) {
+// Whether two times of a clock stand for days: one of them is a midnight, and they are at least a day apart.
+const spansDays = (from = NaN, to = NaN) => to - from >= dayMs && (from % dayMs === 0 || to % dayMs === 0);
+
+// A range of days on the clock of `dayZone`, if that is not the page's zone.
+function wallsOf([from, last]: Times, dayZone: string | undefined) {
+  if (!dayZone || dayZone === shownZone() || from === undefined || last === undefined) return undefined;
+  const walls = [from, last + 1].map((ms) => wallOf(ms, dayZone));
+  return spansDays(...walls) ? walls : undefined;
+}
+
+export function timesLabel([from, last]: Times, dayZone?: string) {
+  const walls = wallsOf([from, last], dayZone);
+  if (walls) return `${walls.map((wall) => wallLabel(wall, wall % dayMs === 0 ? "day" : "minute")).join(" to ")} ${dayZone}`;
   const to = endOf(last);
   const withMs = (to ?? Infinity) - (from ?? -Infinity) < 10_000;
   const show = (ms: number, other?: number) =>
@@ -46,13 +58,14 @@ interface Props {
   narrow?: (from?: number, to?: number) => void; // without it there are only ages. Without times, it returns to the age
   needsBothEnds?: boolean;
   hasDays?: boolean; // the data's times are dates
+  dayZone?: string; // in which the screen's queries read days and dates. A typed range of days is in that zone too
 }
 
-export function TimeRange({ now, set, of = ranges, names, narrow, needsBothEnds, hasDays }: Props) {
+export function TimeRange({ now, set, of = ranges, names, narrow, needsBothEnds, hasDays, dayZone }: Props) {
   const isTyping = useSignal(false);
   const times = typeof now === "string" ? undefined : now;
   const labelOf = (age: string) => names?.[age] ?? rangeLabel(age);
-  const label = typeof now === "string" ? labelOf(now) : hasDays ? datesLabel(now) : timesLabel(now);
+  const label = typeof now === "string" ? labelOf(now) : hasDays ? datesLabel(now) : timesLabel(now, dayZone);
   const at = of.findIndex((age) => labelOf(age) === label);
   const next = () => {
     const age = of[(at + 1) % of.length]!;
@@ -87,6 +100,7 @@ export function TimeRange({ now, set, of = ranges, names, narrow, needsBothEnds,
         <Between
           times={times ?? [present - (f.durationMs(String(now)) ?? (hasDays ? dayMs : 3_600_000)), needsBothEnds ? present : undefined]}
           hasDays={hasDays}
+          dayZone={dayZone}
           isRequired={needsBothEnds}
           narrow={narrow!}
           close={() => (isTyping.value = false)}
@@ -103,11 +117,18 @@ function ofField(text: string): number | undefined {
   return asUtc === undefined ? undefined : asUtc - f.minutesAhead(asUtc - f.minutesAhead(asUtc) * 60_000) * 60_000;
 }
 
-function Between(props: { times: Times; isRequired?: boolean; hasDays?: boolean; narrow: (...times: Times) => void; close: () => void }) {
-  const { times, hasDays } = props;
-  const [first = "", after = ""] = hasDays ? datesOf(times) : [toField(times[0]), toField(endOf(times[1]))];
+function Between(
+  props: Pick<Props, "hasDays" | "dayZone"> & { times: Times; isRequired?: boolean; narrow: (...times: Times) => void; close: () => void },
+) {
+  const { times, hasDays, dayZone } = props;
+  const [first = "", after = ""] = hasDays
+    ? datesOf(times)
+    : (wallsOf(times, dayZone)?.map((wall) => new Date(wall).toISOString().slice(0, 19)) ?? [toField(times[0]), toField(endOf(times[1]))]);
   const texts = { From: useSignal(first), To: useSignal(after) };
-  const [from, to] = [texts.From.value, texts.To.value].map((text) => (hasDays ? f.millis(text) : ofField(text)));
+  const typed = [texts.From.value, texts.To.value];
+  const walls = typed.map((text) => f.millis(text && `${text}Z`));
+  const otherZone = dayZone !== shownZone() && spansDays(...walls) ? dayZone : undefined;
+  const [from, to] = typed.map((text, i) => (hasDays ? f.millis(text) : otherZone ? instantOf(walls[i]!, otherZone) : ofField(text)));
   const isReversed = from !== undefined && to !== undefined && to <= from;
   const apply = (e: Event) => {
     e.preventDefault();
@@ -119,7 +140,7 @@ function Between(props: { times: Times; isRequired?: boolean; hasDays?: boolean;
       <form class="form" onSubmit={apply}>
         {Object.entries(texts).map(([name, text]) => (
           <label key={name}>
-            {name} ({hasDays ? "date" : f.zoneName()})
+            {name} ({hasDays ? "date" : (otherZone ?? f.zoneName())})
             <input
               type={hasDays ? "date" : "datetime-local"}
               step={1}
@@ -134,6 +155,7 @@ function Between(props: { times: Times; isRequired?: boolean; hasDays?: boolean;
           {isReversed
             ? "The end must be after the start."
             : `The end is not included.${props.isRequired ? "" : " Leave a field empty for a range without that end."}`}
+          {otherZone && ` Days are those of the dashboard, so these times are in ${otherZone}.`}
         </p>
         <div class="row">
           <button type="submit" class="button primary" disabled={isReversed}>
