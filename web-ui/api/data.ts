@@ -414,6 +414,7 @@ export const dataPaths: Paths = {
         dashboard,
         query("tile", "Returns this tile's result instead.", count(0)),
         query("choices", "Returns the choices of this variable instead."),
+        query("traits", "If it is true and the only parameter, each tile also has what a chart needs to know about its query."),
         tileRange,
         query("time_zone", "The viewer's zone, for a dashboard that follows it."),
         ifNoneMatch,

@@ -9,7 +9,7 @@ import { modules } from "./modules.mjs";
 const key = "ops";
 const node = await Node.start({ env: { WEIR_AUTH_KEYS: `ops:admin:${createHash("sha256").update(key).digest("hex")}` } });
 const page = await modules(node.url, [
-  "server/api.ts", "base/prefs.ts", "base/format.ts", "builder/statement.ts", "events/scope.ts", "sql/parameters.ts", "sql/export.ts", "ui/time-range.tsx",
+  "server/api.ts", "base/prefs.ts", "base/format.ts", "builder/statement.ts", "events/scope.ts", "sql/parameters.ts", "sql/export.ts", "sql/traits.ts", "sql/drawing.ts", "ui/time-range.tsx",
   "dashboard/buckets.ts", "dashboard/choices.tsx", "dashboard/draft.ts", "dashboard/filters.ts", "dashboard/tile.tsx",
 ]);
 page.apiKey.value = key;
@@ -108,6 +108,32 @@ test("each kind of tile has the same right rows for its owner, a link and an emb
   }
 });
 
+test("an embed, which has no SQL, draws what the owner sees", async () => {
+  const ranged = "WHERE ts BETWEEN :from AND :to", daily = (items, tail = "") => `SELECT bucket(ts, '1d') AS time, ${items} FROM orders ${ranged} GROUP BY 1 ${tail}`;
+  const tiles = [
+    ...Object.values(kinds).map(([sql]) => sql),
+    built({ measures: [{ how: "events" }], by: { name: "kind", sql: "total % 11", type: "INTEGER" }, ranking: { count: 12, order: "highest" } }),
+    daily('count(*) AS n, round(sum(total) / 60.0, 2) AS "Per minute", count(DISTINCT country) AS c, sum(total) / count(*) AS mean, count(*) FILTER (WHERE paid), max(total) AS events'),
+    daily("count(*) AS events", "HAVING count(*) > 1"),
+    daily("count(*) AS events", "ORDER BY 1 LIMIT 3"),
+    "SELECT bucket(t, '1d') AS time, sum(x) AS n FROM (SELECT ts AS t, total AS x FROM orders) GROUP BY 1",
+    "SELECT bucket(o.ts, '1d') AS time, count(*) AS events FROM orders o JOIN sales s ON s.total = o.total GROUP BY 1",
+  ].map((sql, i) => ({ title: `${i}`, sql }));
+  await put("drawn", { title: "Drawn", range: "30d", variables, tiles });
+  const embedded = async (query, key) => (await node.ask(`/v1/dashboards/drawn/embedded?${query}`, { key })).text, token = await tokenFor("drawn");
+  const layout = await embedded("traits=true", token), drawn = [];
+  assert.doesNotMatch(layout, /orders|SELECT/);
+  for (const [i, { traits }] of JSON.parse(layout).tiles.entries()) {
+    assert.deepEqual(traits, page.traitsOf(tiles[i].sql), tiles[i].sql);
+    const { columns, rows } = page.answerIn(await embedded(`tile=${i}`, token));
+    drawn.push({ traits, ...page.draw(columns, rows, page.rolesOf(columns, rows, {}), {}, 8, { traits }) });
+  }
+  const [series, counted] = drawn.slice(Object.keys(kinds).length);
+  assert.equal(series.lines.length, 11);
+  assert.deepEqual(counted.lines.map(({ values }) => values.includes(0)), [true, true, true, false, true, false]);
+  assert.equal(drawn[Object.keys(kinds).indexOf("view")].traits.counts_whole_windows, true);
+});
+
 test("the builder offers the bucket that the server chooses", async () => {
   for (const least of [undefined, "1m", "2h", "1d", "1mo"])
     for (const range of ["1s", "90s", "91s", ...page.ranges, "3650d"]) {
@@ -166,6 +192,14 @@ test("a filter keeps names apart, shows a BOOLEAN in words, and leaves its tiles
   assert.throws(() => page.withOtherVariables(byHand, [], new Map([["paid", ""]])), /The tile "Own" needs :paid/);
 });
 
+test("a stored variable in ASCII still filters by its accented field", async () => {
+  await page.sql('CREATE STREAM cups ("café" TEXT, "thé" TEXT, "thè" TEXT)');
+  const plain = "SELECT count(*) FROM cups", found = await page.filterableIn(plain);
+  assert.match(page.withVariables(plain, found, [{ name: "cafe" }]), /"café" = :cafe/);
+  assert.match(page.withVariables(plain, found, [{ name: "the", sql: 'SELECT DISTINCT "thè" FROM cups' }]), /"thè" = :the/);
+  assert.equal(page.withVariables(plain, found, [{ name: "the" }]), plain);
+});
+
 test("a draft takes in a tile that was added elsewhere, and no other change", () => {
   const [a, b, c] = ["a", "b", "c"].map((title) => ({ title, sql: "SELECT 1" })), versions = [{ title: "Old", tiles: [a, b] }, { title: "New", tiles: [b] }];
   assert.deepEqual(page.withAdditions(versions, { title: "Old", tiles: [a, b, c] }).at(-1), { title: "New", tiles: [b, c], variables: [] });
@@ -203,6 +237,7 @@ test("in a browser, a link has the owner's range and country, and an embed has i
   await guest.getByText("Last 7 days · country: DE").waitFor();
   await guest.goto(`${node.url}/embed/shop?token=${await tokenFor("shop")}&range=7d&v.country=DE`);
   await shows(guest);
+  await guest.getByRole("region", { name: "view", exact: true }).getByText("Counts whole windows").waitFor();
   noFaults(guest);
   await guest.context().close();
 });
@@ -222,6 +257,17 @@ test("in New York, March is March, a chart keeps its two times as a tile, and a 
   await click(browser, "Add");
   await browser.locator(".board .big-value", { hasText: /^3 / }).waitFor();
   await browser.getByText("days in America/New_York").waitFor();
+
+  await put("spring", { title: "Spring", tiles: [{ title: "Days", sql: "SELECT min(day) AS first, max(day) AS last FROM spring WHERE CAST(day AS TIMESTAMP) BETWEEN :from AND :to" }] });
+  await visit(browser, "/dashboards/spring"); // it runs in UTC
+  await browser.getByText("days in UTC").waitFor();
+  await browser.getByLabel("Time range", { exact: true }).selectOption("Between two times…");
+  await browser.getByLabel(/^From \(/).fill("2025-03-01T00:00");
+  await browser.getByLabel(/^To \(/).fill("2025-04-01T00:00");
+  await browser.getByLabel("From (UTC)").waitFor();
+  await click(browser, "Apply");
+  await browser.getByRole("row", { name: "2025-03-01 2025-03-31" }).waitFor();
+  await browser.getByRole("button", { name: "Remove the time range 2025-03-01 to 2025-04-01 UTC" }).waitFor();
 
   await visit(browser, "/s/sales?range=7d");
   await browser.locator("[data-fact=matching]", { hasText: /^3 events/ }).waitFor();

@@ -1,6 +1,7 @@
 // Writes a dashboard's variables into the SQL of tiles whose source has a field of that name.
 import { millis } from "../base/format.ts";
 import { loadFields } from "../events/load-fields.ts";
+import { columnName } from "../events/statements.ts";
 import { get, ident, type Parameter, type Problem, sql } from "../server/api.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
 import { outlineOf, rangedTime, withCondition, withoutFilter } from "../sql/outline.ts";
@@ -44,6 +45,14 @@ export async function filterableIn(statement: string): Promise<Filterable> {
 
 const asWords = (flag: string) => `CASE WHEN ${flag} THEN 'true' WHEN NOT ${flag} THEN 'false' END`;
 
+// A stored variable can have its field's name in ASCII, such as cafe for café. Its choices then tell similar fields apart.
+function namedField({ name, sql: choices = "" }: Variable, fields: Filterable) {
+  const similar = [...fields].filter(([own]) => columnName(own) === name).map(([, field]) => field);
+  const isListed = (field: string) => choices.startsWith(`SELECT DISTINCT ${field} FROM`);
+  // A name without any ASCII has become "c", which says nothing about its field.
+  return similar.find(isListed) ?? fields.get(name) ?? (similar.length === 1 && name !== "c" ? similar[0] : undefined);
+}
+
 // A tile must read a BOOLEAN as the variable's choices do, and a stored variable can list it as 0 and 1.
 function fieldFor(variable: Variable, field: string) {
   const listed = /^SELECT DISTINCT (CAST\((.*?) AS TEXT\)) FROM/.exec(variable.sql ?? "");
@@ -51,7 +60,7 @@ function fieldFor(variable: Variable, field: string) {
 }
 
 export const lackedBy = (statement: string, fields: Filterable, variables: Variable[]) =>
-  variables.map((v) => v.name).filter((name) => fields.has(name) && !namesIn(statement).includes(name));
+  variables.filter((v) => namedField(v, fields) && !namesIn(statement).includes(v.name)).map((v) => v.name);
 
 export const conditionFor = ({ name, multiple }: Variable, field: string) =>
   `(:${name} IS NULL OR ${field} ${multiple ? `IN (:${name})` : `= :${name}`})`;
@@ -59,7 +68,7 @@ export const conditionFor = ({ name, multiple }: Variable, field: string) =>
 export const withVariables = (statement: string, fields: Filterable, variables: Variable[]) =>
   variables
     .filter((v) => lackedBy(statement, fields, [v]).length > 0)
-    .reduce((text, v) => withCondition(text, conditionFor(v, fieldFor(v, fields.get(v.name)!))), statement);
+    .reduce((text, v) => withCondition(text, conditionFor(v, fieldFor(v, namedField(v, fields)!))), statement);
 
 // `fields`: of each tile. A new variable lists the values of the first tile that has the field.
 export function withFilter(board: Dashboard, fields: Filterable[], name: string, multiple: boolean): Dashboard {

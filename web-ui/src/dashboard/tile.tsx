@@ -11,10 +11,10 @@ import { node, type Resource, useResource } from "../server/api.ts";
 import { listen, socketBlocked, type Subscription } from "../server/live.ts";
 import { serverNow } from "../server/views.ts";
 import { AnswerReader, apart, cells, isNumber } from "../sql/answer.ts";
-import { draw, isAtLimit, type Picked, quietAfterMs, rolesOf } from "../sql/drawing.ts";
+import { draw, type Picked, quietAfterMs, rolesOf } from "../sql/drawing.ts";
 import { Figure, type History } from "../sql/figure.tsx";
-import { usesWindows } from "../sql/parameters.ts";
 import { calendarsOf } from "../sql/shape.ts";
+import { isAtLimit, type Traits, traitsOf } from "../sql/traits.ts";
 import { Icon } from "../ui/icons.tsx";
 import { Time } from "../ui/values.tsx";
 import { fillGrid } from "./grid.ts";
@@ -113,6 +113,7 @@ export function Board({ columns, isEditing, children }: { columns: number; isEdi
 // tell of their changes. `now` ticks, so that a tile turns stale by itself.
 export function TileBox({
   tile,
+  traits: given,
   run,
   views,
   polls,
@@ -125,6 +126,7 @@ export function TileBox({
   tools,
 }: {
   tile: Tile;
+  traits?: Traits; // of a tile whose SQL is hidden
   run: (abort: AbortSignal) => Promise<string>;
   views: string[];
   polls: boolean;
@@ -137,6 +139,7 @@ export function TileBox({
   tools?: ComponentChildren; // of edit mode
 }) {
   const display = tile.display ?? {};
+  const traits = useMemo(() => given ?? traitsOf(tile.sql), [given, tile.sql]);
   const refreshMs = f.durationMs(display.refresh ?? "10s") ?? 10_000;
   const emptySince = useRef<number | undefined>(undefined);
   const result = useResource<Answer>(
@@ -157,7 +160,7 @@ export function TileBox({
     if (!answer || display.chart === "table") return [];
     const roles = rolesOf(answer.columns, answer.rows, display);
     const passed = span?.().map((ms, i) => Math.min(ms + i, serverNow())) as [number, number] | undefined; // `to` is inclusive
-    const asked = { sql: tile.sql, truncated: answer.truncated, span: answer.unhealthy ? undefined : passed };
+    const asked = { traits, truncated: answer.truncated, span: answer.unhealthy ? undefined : passed };
     return roles.y.length === 0
       ? []
       : ([draw(answer.columns, answer.rows, roles, display, (exploring.pick ? 7 : 8) * (tile.height ?? 1), asked), roles.y[0]] as const);
@@ -197,7 +200,7 @@ export function TileBox({
         : (answer?.rows.length ?? 0) - tableRowsMax;
   // The size of an automatic bucket changes with the range, and so does what a column counts.
   const bucket =
-    drawn?.kind === "series" && drawn.addsUp && (span || tile.sql.includes("/* auto")) && drawn.stepMs < 28 * 86_400_000 && drawn.stepMs;
+    drawn?.kind === "series" && drawn.addsUp && (span || traits.has_auto_bucket) && drawn.stepMs < 28 * 86_400_000 && drawn.stepMs;
   const box = useRef<HTMLElement>(null);
   useLayoutEffect(() => fillGrid(box.current!.parentElement!), [isCompact, state === "failed"]); // both change its size
   return (
@@ -215,7 +218,7 @@ export function TileBox({
         ) : (
           left > 0 && (
             <span class="dim">
-              {isAtLimit(tile.sql, answer?.rows.length ?? 0) && "at least "}
+              {isAtLimit(traits, answer?.rows.length ?? 0) && "at least "}
               {f.full(left)} more
             </span>
           )
@@ -243,7 +246,7 @@ export function TileBox({
           <Table answer={answer} name={tile.title} />
         )}
       </div>
-      {usesWindows(tile.sql) && <p class="board-ignores">Counts whole windows</p>}
+      {traits.counts_whole_windows && <p class="board-ignores">Counts whole windows</p>}
       {ignored.length > 0 && <p class="board-ignores">Ignores {ignored.join(" and ")}</p>}
       {note && (
         <p class="board-note" title={note}>

@@ -6,17 +6,19 @@ import { columnsOf, type Dashboard, dashboardApi, type Tile, type Variable, zone
 import { Board, TileBox, useNow } from "../dashboard/tile.tsx";
 import { apiKey, get, text, useResource } from "../server/api.ts";
 import { namesIn, usesRange } from "../sql/parameters.ts";
+import type { Traits } from "../sql/traits.ts";
 import type { PageProps } from "../ui/pages.ts";
 import { Empty, Loading } from "../ui/states.tsx";
 
 type Hidden<T> = Omit<T, "sql"> & { parameters?: string[] };
-type Layout = Omit<Dashboard, "tiles" | "variables"> & { tiles: Hidden<Tile>[]; variables: Hidden<Variable>[] };
+type Described = Tile & { traits: Traits };
+type Layout = Omit<Dashboard, "tiles" | "variables"> & { tiles: Hidden<Described>[]; variables: Hidden<Variable>[] };
 
 apiKey.value = query.peek().get("token") ?? ""; // setApiKey() would store it
 
-// Tiles and choices look into SQL only for its parameters, so their names stand in for it.
+// Apart from its traits, tiles and choices look into SQL only for its parameters, so their names stand in for it.
 const sqlOf = (parameters: string[]) => ["SELECT", ...parameters.map((name) => `:${name}`)].join(" ");
-const dashboardOf = (layout: Layout): Dashboard => ({
+const dashboardOf = (layout: Layout): Omit<Dashboard, "tiles"> & { tiles: Described[] } => ({
   ...layout,
   tiles: layout.tiles.map((tile) => ({ ...tile, sql: sqlOf(tile.parameters ?? []) })),
   variables: layout.variables.map((variable) => ({ ...variable, sql: variable.parameters && sqlOf(variable.parameters) })),
@@ -24,7 +26,7 @@ const dashboardOf = (layout: Layout): Dashboard => ({
 
 export default function Embed({ rest: [name] }: PageProps) {
   const api = `${dashboardApi(name!)}/embedded`;
-  const board = useResource((signal) => get<Layout>(api, { signal }).then(dashboardOf), 10_000);
+  const board = useResource((signal) => get<Layout>(`${api}?traits=true`, { signal }).then(dashboardOf), 10_000);
   const now = useNow();
   const error = board.error.value;
   const hasEnded = error?.status === 401;
@@ -57,6 +59,7 @@ export default function Embed({ rest: [name] }: PageProps) {
           <TileBox
             key={`${i} ${JSON.stringify(tile)} ${keyOf(tile.sql, chosen)} ${zone}`}
             tile={tile}
+            traits={tile.traits}
             views={[]}
             polls
             columns={columns}

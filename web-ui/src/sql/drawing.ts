@@ -9,9 +9,10 @@ import { largestEight, linesOf, type Point, timesOf, withGuessedTimes, withMissi
 import { cells } from "./answer.ts";
 import { byLabel, colorsOf } from "./colors.ts";
 import type { Display } from "./display.ts";
-import { clauseOf, expressionOf, isCountOrSum, outlineOf } from "./outline.ts";
-import { othersIn, pointsIn, seriesCounts } from "./series.ts";
+import { isCountOrSum } from "./outline.ts";
+import { othersIn, seriesCounts } from "./series.ts";
 import { calendarsOf, type Shape, shapeOf } from "./shape.ts";
+import { isAtLimit, type Traits, traitsOf } from "./traits.ts";
 
 const rowsMax = 20_000;
 
@@ -89,25 +90,22 @@ export type Drawn =
 // What is known about a result beyond its rows.
 export interface Asked {
   sql?: string;
+  traits?: Traits; // in place of `sql`
   span?: [from: number, to: number]; // the times that it covers, up to the present
   truncated?: boolean;
 }
 
-// Whether a column is zero in a bucket without a row. Without the SQL, only the names that the builder gives say so.
-function isZeroWithoutRows(column: string, { sql = "", truncated }: Asked, rowCount: number): boolean {
-  if (truncated || rowCount > rowsMax || clauseOf(sql, "having") || isAtLimit(sql, rowCount)) return false;
-  const outline = outlineOf(sql);
-  return outline
-    ? isCountOrSum(expressionOf(outline, column))
-    : isCountOrSum(column) || /^(events|increase|(sum|distinct)_\w+)$/.test(column);
+// Whether a column is zero in a bucket without a row. Without an outline, only the names that the builder gives say so.
+function isZeroWithoutRows(column: string, traits: Traits, rowCount: number): boolean {
+  if (rowCount > rowsMax || traits.has_having || isAtLimit(traits, rowCount)) return false;
+  return (
+    traits.totals?.some(({ name }) => name === column) ?? (isCountOrSum(column) || /^(events|increase|(sum|distinct)_\w+)$/.test(column))
+  );
 }
 
-function addsUpOverTime(column: string, { sql = "" }: Asked): boolean {
-  const outline = outlineOf(sql),
-    expression = outline ? expressionOf(outline, column) : column;
-  return (isCountOrSum(expression) && !/distinct/i.test(expression)) || /^(events|increase|sum_\w+)$/.test(column);
-}
-export const isAtLimit = (sql: string, rowCount: number) => parseInt(clauseOf(sql, "limit")) <= rowCount;
+const addsUpOverTime = (column: string, { totals }: Traits) =>
+  (totals?.some((total) => total.name === column && total.adds_up) ?? (isCountOrSum(column) && !/distinct/i.test(column))) ||
+  /^(events|increase|sum_\w+)$/.test(column);
 
 // The newest rows may be on their way. Only after this time does their absence mean that there are none.
 export const quietAfterMs = (stepMs: number) => Math.max(3 * stepMs, 60_000);
@@ -197,6 +195,7 @@ export function draw(
       left: read.slice(bars.length).reduce((sum, r) => sum + (othersOf(r) || 1), rows.length - read.length),
     };
   }
+  const traits = asked.traits ?? traitsOf(asked.sql ?? "");
   const points: Point[] = [];
   const labelOf = labelsOf(read, split);
   const tokens = new Map(split < 0 ? [] : read.map((r) => [labelOf(r[split]!), r[split]!]));
@@ -214,9 +213,9 @@ export function draw(
   const isCut =
     asked.truncated === true ||
     rows.length > rowsMax ||
-    (isAtLimit(asked.sql ?? "", rows.length) && points.length > 0 && points[0]!.at <= points.at(-1)!.at);
+    (isAtLimit(traits, rows.length) && points.length > 0 && points[0]!.at <= points.at(-1)!.at);
   const axis = axisOf(timesOf(points), columns[x]!, calendar, isCut ? undefined : asked.span);
-  const zeros = y.map((c) => columns[c]!.name).filter((name) => isZeroWithoutRows(name, asked, rows.length));
+  const zeros = y.map((c) => columns[c]!.name).filter((name) => !asked.truncated && isZeroWithoutRows(name, traits, rows.length));
   const { lines, twice } = linesOf(points, axis.times, (label) => zeros.includes(split >= 0 ? columns[first]!.name : label));
   if (twice) return { kind: "none", why: "Several rows have the same time. Group by time, or split by a column that distinguishes them." };
   // Nothing says whether the series can be added up: means and percentiles cannot.
@@ -226,9 +225,9 @@ export function draw(
   const column = columns[split]?.name ?? "";
   // Maxima and means are ranked by their peak and minima by their trough, because a sum would favour series with more points.
   const measured = columns[first]!.name;
-  const rankedBy = addsUpOverTime(measured, asked) ? "sum" : /^min(_|\(|$)/i.test(measured) ? "trough" : "peak";
+  const rankedBy = addsUpOverTime(measured, traits) ? "sum" : /^min(_|\(|$)/i.test(measured) ? "trough" : "peak";
   const others = Math.max(0, ...[...tokens.keys()].map(othersIn));
-  const isChosen = (others > 0 || pointsIn(asked.sql ?? "") !== undefined) && lines.length <= seriesCounts.at(-1)! + 1;
+  const isChosen = (others > 0 || traits.chooses_series === true) && lines.length <= seriesCounts.at(-1)! + 1;
   const single = lines.filter((line) => !othersIn(line.label));
   const kept: Line[] = isChosen
     ? [...single, ...lines.filter((line) => othersIn(line.label)).map((line) => ({ ...line, label: othersLabel(others), color: 0 }))]
