@@ -256,6 +256,9 @@ export async function holdResponses(page, matches) {
   return { held, release };
 }
 
+// The verdict of a well node. A busy machine can fill its disk fast enough for the condition, which a test can only silence.
+export const allIsWell = /Everything is working\.|A disk will be full: .* It is silenced\./;
+
 export const noFaults = (page) => assert.deepEqual(page.faults, []);
 
 // The text of a file that `click` makes the page save, and its name.

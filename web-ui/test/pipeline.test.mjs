@@ -76,6 +76,8 @@ test("sources are drawn before their stream, and alerts after what they read, ea
   await page.getByText("The alert any_order is firing.").waitFor();
   await node.sql("SILENCE ALERT any_order FOR 1h");
   await step(page, /any_order\s*alert · silenced/).waitFor();
+  await page.getByText("The alert any_order is firing. It is silenced.").waitFor();
+  await node.sql("DROP ALERT any_order");
   await page.getByText("Everything is working.").waitFor();
   noFaults(page);
   await page.context().close();

@@ -180,7 +180,9 @@ std::vector<Condition> alerted_conditions(const Parts& parts, const Watcher& wat
     return all;
 }
 
-query::OwnedRows condition_rows(const Parts& parts, const Watcher& watcher, const sql::StreamScope& scope) {
+// Scripts that act on sys.conditions rely on a silence to empty it, so the silenced conditions have their own table.
+query::OwnedRows condition_rows(const Parts& parts, const Watcher& watcher, const sql::StreamScope& scope,
+                                bool are_silenced) {
     const Health health = current_health(parts, scope);
     const catalog::HealthReport::Ptr report = parts.statements.catalog.health();
     const auto visible = catalog::within(report->definitions(), scope);
@@ -189,7 +191,7 @@ query::OwnedRows condition_rows(const Parts& parts, const Watcher& watcher, cons
         all.push_back(std::move(one));
     query::OwnedRows rows;
     for (const Condition& one : all) {
-        if (one.is_silenced) continue;
+        if (one.is_silenced != are_silenced) continue;
         const Place place = place_of(one, *visible);
         rows.push_back({text_or_null(one.name), text_or_null(one.finding.object), text_or_null(one.finding.kind),
                         text_or_null(one.finding.text),
@@ -268,23 +270,26 @@ std::vector<query::ServerTable> Alerts::tables(const std::function<const Alerts&
     const auto firings = [alerts](const sql::StreamScope& scope) {
         return firing_rows(alerts().parts_, *alerts().watcher_, scope);
     };
-    const auto conditions = [alerts](const sql::StreamScope& scope) {
-        return condition_rows(alerts().parts_, *alerts().watcher_, scope);
+    const auto conditions = [&alerts](const char* name, bool are_silenced) -> query::ServerTable {
+        const auto rows = [alerts, are_silenced](const sql::StreamScope& scope) {
+            return condition_rows(alerts().parts_, *alerts().watcher_, scope, are_silenced);
+        };
+        return {name, query::RowsFrom::every_shard,
+                query::typed_columns("name TEXT, object TEXT, kind TEXT, message TEXT, about TEXT, link TEXT, "
+                                     "subject_kind TEXT, subject TEXT"),
+                [rows] { return rows({}); }, rows};
     };
-    return {
-        {"sys.alerts", query::RowsFrom::every_shard,
-         query::typed_columns(
-             "name TEXT, object TEXT, state TEXT, since TIMESTAMP, message TEXT, connection TEXT, silenced_until "
-             "TIMESTAMP, undelivered INTEGER, delivery_error TEXT, about TEXT, key TEXT, statement TEXT, reads "
-             "JSON, clauses JSON, warnings TEXT"),
-         [within] { return within({}); }, within},
-        {"sys.alert_firings", query::RowsFrom::every_shard,
-         query::typed_columns("name TEXT, object TEXT, since TIMESTAMP, resolved_at TIMESTAMP"),
-         [firings] { return firings({}); }, firings},
-        {"sys.conditions", query::RowsFrom::every_shard,
-         query::typed_columns(
-             "name TEXT, object TEXT, kind TEXT, message TEXT, about TEXT, link TEXT, subject_kind TEXT, subject TEXT"),
-         [conditions] { return conditions({}); }, conditions}};
+    return {{"sys.alerts", query::RowsFrom::every_shard,
+             query::typed_columns(
+                 "name TEXT, object TEXT, state TEXT, since TIMESTAMP, message TEXT, connection TEXT, silenced_until "
+                 "TIMESTAMP, undelivered INTEGER, delivery_error TEXT, about TEXT, key TEXT, statement TEXT, reads "
+                 "JSON, clauses JSON, warnings TEXT"),
+             [within] { return within({}); }, within},
+            {"sys.alert_firings", query::RowsFrom::every_shard,
+             query::typed_columns("name TEXT, object TEXT, since TIMESTAMP, resolved_at TIMESTAMP"),
+             [firings] { return firings({}); }, firings},
+            conditions("sys.conditions", false),
+            conditions("sys.silenced_conditions", true)};
 }
 
 }  // namespace weir::alert

@@ -167,6 +167,18 @@ def test_conditions_name_pauses_and_tell_a_limited_key_only_that_its_rows_are_be
         assert server.sql(LIST) == []
 
 
+def test_conditions_that_are_silenced_have_their_own_table() -> None:
+    with Keyed(**keys(shop="reader:shop_*")) as server:
+        server.sql("CREATE STREAM pay (n INTEGER)")
+        server.sql("CREATE ALERT few AS SELECT count(*) AS n FROM pay EVERY 100ms")
+        firing, silenced = [["few", None, None, "/alerts/few"]], LIST.replace("sys.cond", "sys.silenced_cond")
+        wait_for(lambda: server.sql(LIST) == firing, "the alert fires")
+        assert server.sql(silenced) == []
+        server.sql("SILENCE ALERT few FOR 1h")
+        assert (server.sql(LIST), server.sql(silenced)) == ([], firing)
+        assert json.loads(post(server, "shop", "/v1/sql", silenced.encode(), "text/plain")[2])["rows"] == []
+
+
 @pytest.mark.costly
 def test_conditions_are_on_every_node_and_a_node_that_is_cut_off_says_so() -> None:
     with Chat() as chat, Cluster(env=chat.env(lake=f"file://{chat.folder}")) as cluster:

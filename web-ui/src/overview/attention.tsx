@@ -40,7 +40,8 @@ function verdictOf(conditions: Conditions, notReady: Resource<string>): [Tone, s
   if (node.value.state === "down" || failure?.status === 0) return ["warn", "The server is not responding."];
   if (notReady.data.value) return ["err", `The server is not ready: ${notReady.data.value}.`];
   if (failure) return ["warn", `The server's health is unknown: ${failure.detail}.`];
-  if (faults?.[0]) return ["warn", faults.length === 1 ? faultInWords(faults[0]) : `${f.full(faults.length)} things need attention.`];
+  if (faults?.[1]) return ["warn", `${f.full(faults.length)} things need attention.`];
+  if (faults?.[0]) return ["warn", `${faultInWords(faults[0])}${faults[0].silenced ? " It is silenced." : ""}`];
   if (doubt) return ["warn", `The server's health is not fully known: ${doubt}.`];
   if (socketBlocked.value) return ["warn", "The server works, but this page gets no live updates."];
   return faults && notReady.data.value === "" ? ["ok", "Everything is working."] : ["off", ""];
@@ -79,17 +80,18 @@ function Attention({ faults }: { faults: Fault[] }) {
         {faults.slice(0, showsAll.value ? undefined : shownMax).map((fault) => {
           const [, icon = "warn", button = "Show"] = buttons.find(([link]) => link.test(fault.link)) ?? [];
           const message = shortened(withLocalTimes(fault.message ?? ""));
+          const silence = fault.silenced > 0 && <span class="dim">(silenced)</span>;
           return (
-            <li key={`${fault.name} ${fault.object}`}>
+            <li key={`${fault.name} ${fault.object} ${fault.silenced}`}>
               <Icon name={icon} />
               {fault.about === null ? (
                 <span>
                   <b>{fault.name}</b> {firesFor(fault)}
-                  {fault.objects > 1 ? ", such as" : ":"} {message}
+                  {fault.objects > 1 ? ", such as" : ":"} {message} {silence}
                 </span>
               ) : (
                 <span>
-                  <b>{fault.about}.</b> {message}
+                  <b>{fault.about}.</b> {message} {silence}
                 </span>
               )}
               <Link to={fault.link} class="button small">

@@ -1,4 +1,4 @@
-// What is not well, as sys.conditions lists it. The page has no thresholds of its own.
+// What is not well, as sys.conditions and sys.silenced_conditions list it. The page has no thresholds of its own.
 import { recordsOf, sql, useResource } from "./api.ts";
 
 // A user's alert has one for all its groups. Any other condition has one for each object.
@@ -11,14 +11,16 @@ export interface Fault {
   link: string;
   subject_kind: "relation" | "connector" | "group" | "alert" | null; // null: it is about the server as a whole
   subject: string | null;
+  silenced: number; // 1: it sends no message, but is still not well
 }
 
-const statement = `SELECT name, about, link, subject_kind, subject, min(object) AS object, count(object) AS objects,
+const statement = `SELECT name, about, link, subject_kind, subject, silenced, min(object) AS object, count(object) AS objects,
   arg_min(message, coalesce(object, '')) AS message
-FROM sys.conditions c GROUP BY 1, 2, 3, 4, 5, iif(about IS NULL, '', c.object) ORDER BY about IS NULL, 1, 6`;
+FROM (SELECT *, 0 AS silenced FROM sys.conditions UNION ALL SELECT *, 1 FROM sys.silenced_conditions) c
+GROUP BY 1, 2, 3, 4, 5, 6, iif(about IS NULL, '', c.object) ORDER BY silenced, about IS NULL, 1, 7`;
 
 // `doubt` says why the list may lack some, such as those of a shard that does not answer.
-async function loadFaults(signal: AbortSignal) {
+export async function loadFaults(signal: AbortSignal) {
   const answer = await sql(statement, { signal });
   return { faults: recordsOf<Fault>(answer), doubt: answer.warnings?.[0] };
 }

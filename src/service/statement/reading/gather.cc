@@ -136,7 +136,8 @@ class Gatherer {
                             "tables with SHARD OF"};
         // Who looks for what is wrong needs these most when a shard is down.
         const bool may_lack = is_system && where.size() > 1 &&
-                              (run_.shows || name == "sys.alerts" || name == "sys.health" || name == "sys.conditions");
+                              (run_.shows || name == "sys.alerts" || name == "sys.health" || name == "sys.conditions" ||
+                               name == "sys.silenced_conditions");
         auto results = run_in(where, std::move(all), is_system, may_lack ? name : "");
         if (!results) return results.error().code == Errc::too_large ? too_large : std::move(results).error();
         query_.tables.push_back({name, {}, {}});
