@@ -91,7 +91,7 @@ test("three nodes; then the leader is killed; then another one", async () => {
   await page.locator(".headline.warn").waitFor();
   await visit(page, "/streams");
   await page.getByRole("heading", { name: "Data", exact: true }).waitFor();
-  await page.locator(".banner.warn").getByText(`${leader} is away.`).waitFor();
+  await page.locator(".banner.warn").getByText(`A node is down: ${leader}.`).waitFor();
   await accessible(page);
   await shot(page, "cluster-banner");
   await page.getByRole("link", { name: "Show the cluster" }).click();

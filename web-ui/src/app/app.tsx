@@ -9,7 +9,8 @@ import { theme, zone } from "../base/prefs.ts";
 import { base, go, Link, path } from "../base/router.tsx";
 import { said } from "../base/say.ts";
 import { node, nodeName, rows, usePart, useResource, warnings } from "../server/api.ts";
-import { cluster, loadCluster, trouble } from "../server/cluster.ts";
+import { cluster, loadCluster } from "../server/cluster.ts";
+import { loadFaults } from "../server/conditions.ts";
 import { socketBlocked } from "../server/live.ts";
 import { hasMetricStreams, loadMetricStreams } from "../server/metric-streams.ts";
 import { Account } from "../ui/account.tsx";
@@ -94,7 +95,7 @@ export function App() {
           )}
         </main>
       </div>
-      {paletteOpen.value && <Palette />}
+      {paletteOpen.value && <Palette loadSavedPath={() => import("../sql/saved.tsx").then((part) => part.savedPath)} />}
       {helpOpen.value && <Help />}
       <div class="toast" role="status" data-shown={said.value.isShown}>
         {said.value.text}
@@ -296,6 +297,25 @@ function OtherNodes() {
   );
 }
 
+// A node without a majority may not answer a query, so the state of the shards also counts.
+function ClusterBanner() {
+  const conditions = useResource(loadFaults, 5_000);
+  const faults = (!conditions.error.value && conditions.data.value?.faults.filter((fault) => fault.link === "/cluster")) || [];
+  const stopped = cluster.value?.shards.find((shard) => shard.state !== "ready");
+  const [first] = faults;
+  if (!first && !stopped) return null;
+  const objects = faults.filter((fault) => fault.name === first?.name).map((fault) => fault.object);
+  return (
+    <div class={`banner ${stopped?.state === "unavailable" ? "err" : "warn"}`} role="status">
+      <Icon name="warn" />{" "}
+      <span>
+        {first ? `${first.about}: ${objects.join(", ")}.` : `Shard ${stopped!.shard} is ${stopped!.state}.`} {cluster.value?.outlook}{" "}
+        <Link to="/cluster">Show the cluster</Link>
+      </span>
+    </div>
+  );
+}
+
 // `saysItself`: the view below has a headline about the cluster.
 function NodeBanner({ saysItself }: { saysItself: boolean }) {
   const n = node.value;
@@ -310,17 +330,9 @@ function NodeBanner({ saysItself }: { saysItself: boolean }) {
       </div>
     );
   if (n.state !== "up") return null;
-  const wrong = saysItself ? undefined : trouble(cluster.value);
   return (
     <>
-      {wrong && (
-        <div class={`banner ${wrong.tone}`} role="status">
-          <Icon name="warn" />{" "}
-          <span>
-            {wrong.head} {cluster.value?.outlook} <Link to="/cluster">Show the cluster</Link>
-          </span>
-        </div>
-      )}
+      {!saysItself && (cluster.value?.nodes.length ?? 1) > 1 && <ClusterBanner />}
       {socketBlocked.value && (
         <div class="banner warn" role="status">
           <Icon name="warn" />

@@ -5,6 +5,7 @@ import * as f from "../base/format.ts";
 import { Link, streamPath } from "../base/router.tsx";
 import { say } from "../base/say.ts";
 import { get, quote, rows, text, useResource } from "../server/api.ts";
+import { type Conditions, useConditions } from "../server/conditions.ts";
 import { may } from "../server/me.ts";
 import { Onward } from "../ui/action.ts";
 import { Choice } from "../ui/choice.tsx";
@@ -42,7 +43,6 @@ interface Transaction {
 }
 
 const everyMs = 3_000;
-const oldMs = 15 * 60_000; // as the alert sys.transaction_open
 const transactionsSql =
   "SELECT transactional_id AS id, min(state) AS state, max(age_ms) AS age_ms, sum(records) AS records, " +
   "sum(bytes) AS bytes FROM sys.transactions GROUP BY 1 ORDER BY 3 DESC LIMIT 100";
@@ -60,15 +60,18 @@ export default function Consumers({ rest }: PageProps) {
   return rest[0] === undefined ? <Groups /> : <OneGroup key={rest[0]} name={rest[0]} />;
 }
 
-function State({ of }: { of: Group }) {
-  if (of.missed > 0) return <Status tone="warn">has missed events</Status>;
-  if (of.state === "Reconciling") return <Status tone="warn">rebalancing</Status>;
-  if (of.members > 0) return <Status tone="ok">reading</Status>;
-  return of.lag ? <Status tone="warn">stopped, behind</Status> : <Status tone="off">stopped</Status>;
+// Only the server's conditions make it a warning, and it is green only while they are known.
+function State({ of, conditions }: { of: Group; conditions: Conditions }) {
+  const faults = conditions.error.value ? undefined : conditions.data.value?.faults;
+  const fault = faults?.find((one) => one.subject_kind === "group" && one.subject === of.name);
+  const state = of.state === "Reconciling" ? "rebalancing" : of.members > 0 ? "reading" : of.lag ? "stopped, behind" : "stopped";
+  if (fault) return <Status tone="warn">{`${state}: ${fault.about!.replace(/^A consumer group /, "")}`}</Status>;
+  return <Status tone={faults && state === "reading" ? "ok" : "off"}>{state}</Status>;
 }
 
 function Groups() {
   const list = useResource((signal) => get<{ groups: Group[] }>("/v1/groups", { signal }), everyMs);
+  const conditions = useConditions();
   return (
     <>
       <div class="page-head">
@@ -79,7 +82,7 @@ function Groups() {
       <Shown of={list} what="The list of groups">
         {({ groups }) =>
           groups.length > 0 ? (
-            <GroupTable groups={groups} />
+            <GroupTable groups={groups} conditions={conditions} />
           ) : (
             <UnlessLimited what="the groups that read other streams">
               <NoGroup />
@@ -87,7 +90,7 @@ function Groups() {
           )
         }
       </Shown>
-      <Transactions />
+      <Transactions conditions={conditions} />
     </>
   );
 }
@@ -125,7 +128,8 @@ function NoGroup() {
   );
 }
 
-function Transactions() {
+function Transactions({ conditions }: { conditions: Conditions }) {
+  const isOld = (id: string) => conditions.data.value?.faults.some((fault) => fault.name === "sys.transaction_open" && fault.object === id);
   const open = useResource((signal) => rows<Transaction>(transactionsSql, { signal }), everyMs).data.value;
   return !open?.length ? null : (
     <section class="panel">
@@ -141,7 +145,7 @@ function Transactions() {
               <tr key={t.id}>
                 <td class="whole">{t.id}</td>
                 <td>
-                  <Status tone={t.age_ms < oldMs ? "ok" : "warn"}>{t.state}</Status>
+                  <Status tone={isOld(t.id) ? "warn" : "off"}>{t.state}</Status>
                 </td>
                 <td class="right num" data-name="age">
                   {f.seconds(t.age_ms / 1000)}
@@ -161,7 +165,7 @@ function Transactions() {
   );
 }
 
-function GroupTable({ groups }: { groups: Group[] }) {
+function GroupTable({ groups, conditions }: { groups: Group[]; conditions: Conditions }) {
   return (
     <section class="panel">
       <Wide name="Consumer groups">
@@ -176,7 +180,7 @@ function GroupTable({ groups }: { groups: Group[] }) {
                   </Link>
                 </td>
                 <td>
-                  <State of={g} />
+                  <State of={g} conditions={conditions} />
                 </td>
                 <td data-name="protocol">{g.type}</td>
                 <td class="right num" data-name="members">
@@ -254,6 +258,7 @@ function OneGroup({ name }: { name: string }) {
 }
 
 function GroupDetails({ group }: { group: Details }) {
+  const conditions = useConditions();
   const members = new Map(group.consumers.map((c) => [c.member, `${c.instance_id ?? c.client_id} (${c.host})`]));
   const losses = (["missed", "skipped"] as const).filter((name) => group[name] > 0);
   return (
@@ -272,7 +277,7 @@ function GroupDetails({ group }: { group: Details }) {
       <section class="panel">
         <div class="panel-head">
           <h2>Partitions</h2>
-          <State of={group} />
+          <State of={group} conditions={conditions} />
         </div>
         {group.offsets.length === 0 ? (
           <p class="dim pad">The group has no offsets and no partitions.</p>

@@ -1,4 +1,4 @@
-// What /v1/cluster says about the nodes, and the sentence for it that the banner and the cluster view share.
+// What /v1/cluster says about the nodes, and the sentence for their roles on the cluster's screen.
 import { signal } from "@preact/signals";
 import { get } from "./api.ts";
 

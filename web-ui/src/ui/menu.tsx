@@ -4,7 +4,7 @@ import { computed, signal, useSignal } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
 import { bindings } from "../base/keys.ts";
 import { letterKeys } from "../base/prefs.ts";
-import { go, Link, sqlPath, streamPath, viewPath } from "../base/router.tsx";
+import { go, Link, streamPath, viewPath } from "../base/router.tsx";
 import { get } from "../server/api.ts";
 import { may } from "../server/me.ts";
 import { Dialog } from "./dialog.tsx";
@@ -24,7 +24,10 @@ interface Entry {
 
 const upload: Entry = { label: "Upload a file", about: "send CSV, Excel, JSON or Parquet to a stream", to: "/s/" };
 
-export function Palette() {
+type Saved = { name: string; sql: string };
+
+// `loadSavedPath` gives the function for the address of a saved query, which the first screen does not load.
+export function Palette({ loadSavedPath }: { loadSavedPath: () => Promise<(saved: Saved) => string> }) {
   const text = useSignal("");
   const at = useSignal(0);
   const names = useSignal<Entry[]>([]);
@@ -41,8 +44,8 @@ export function Palette() {
     const views = get<{ views: { name: string; kind: string }[] }>("/v1/views").then((a) => {
       for (const v of a.views) if (v.kind !== "stream") found.push({ label: v.name, about: v.kind, to: viewPath(v.name) });
     });
-    const queries = get<{ queries: { name: string; sql: string }[] }>("/v1/queries").then((a) => {
-      for (const q of a.queries) found.push({ label: q.name, about: "saved query", to: sqlPath(q.sql) });
+    const queries = Promise.all([get<{ queries: Saved[] }>("/v1/queries"), loadSavedPath()]).then(([a, savedPath]) => {
+      for (const q of a.queries) found.push({ label: q.name, about: "saved query", to: savedPath(q) });
     });
     void Promise.allSettled([streams, views, queries]).then(() => (names.value = found));
   }, []);
