@@ -26,6 +26,10 @@ test("an erasure elsewhere empties the open event, the list and the counts", asy
   await page.locator(".page-head", { hasText: /2 stored.*1 dead letter/ }).waitFor();
   await listed(2);
   assert.doesNotMatch(await page.locator("main").innerText(), /\bann\b/);
+  await visit(page, "/");
+  await page.locator('.top-streams [data-name="dead letters"]', { hasText: /^\s*1$/ }).waitFor();
+  await visit(page, "/streams");
+  await page.getByRole("row", { name: /^people .* 1$/ }).waitFor();
 });
 
 test("dead letters are deleted in their screen", async () => {
@@ -50,7 +54,20 @@ test("Delete shows the values that a search matches, and after Read from here of
   await button("Delete 7 events").waitFor();
   await page.getByRole("region", { name: "Values that match" }).filter({ hasText: /2 different values.*Joanna Berg \(1 time\).*Anna Berg \(6 times\)/ }).waitFor();
   await shot(page, "matching-values");
-  await click("Cancel");
+  await click("Cancel", "More actions", "Download");
+  await page.getByRole("button", { name: /^NDJSON/ }).click();
+  await page.getByText("Saved 2 events in names.ndjson.").waitFor();
+  await click("Done");
+});
+
+test("the palette opens a saved query with the defaults of its parameters", async () => {
+  const body = JSON.stringify({ sql: "SELECT :least + 1 AS n", parameters: [{ name: "least", type: "INTEGER", default: 41 }] });
+  await node.ask("/v1/queries/successor", { method: "PUT", body, headers: { "Content-Type": "application/json" } });
+  await page.getByRole("navigation", { name: "Views" }).waitFor();
+  await page.keyboard.press("Control+k");
+  await page.getByRole("dialog").getByRole("combobox").fill("successor");
+  await page.getByRole("dialog").getByText("saved query").click();
+  await page.waitForURL(/\/sql\?.*p\.least=41&t\.least=INTEGER&saved=successor/);
 });
 
 test("Find searches tables, their changes and views", async () => {

@@ -80,10 +80,11 @@ export const refusingSql =
 
 // Returns how many of a stream's dead letters are stored and not resent, up to `openMost`.
 export const openMost = 100_000;
-export async function openLetters(stream: string, signal: AbortSignal): Promise<number> {
-  const open = `SELECT 1 FROM ${ident(`${stream}_dead_letters`)} WHERE NOT ${isResentSql(stream)} LIMIT ${openMost}`;
-  return (await rows<{ n: number }>(`SELECT count(*) AS n FROM (${open})`, { signal }))[0]!.n;
-}
+const openSql = (stream: string) =>
+  `SELECT ${quote(stream)} AS stream, count(*) AS n FROM (SELECT 1 FROM ${ident(`${stream}_dead_letters`)} WHERE NOT ${isResentSql(stream)} LIMIT ${openMost})`;
+export const countOpenLetters = (streams: string[], signal: AbortSignal) =>
+  rows<{ stream: string; n: number }>(streams.map(openSql).join(" UNION ALL "), { signal });
+export const openLetters = async (stream: string, signal: AbortSignal) => (await countOpenLetters([stream], signal))[0]!.n;
 
 export const streamsMost = 20; // a query joins no more with UNION
 export const groupsSql = (streams: string[], filter: Filter) =>

@@ -2,6 +2,7 @@
 import { useRef } from "preact/hooks";
 import * as f from "../base/format.ts";
 import { Link, streamPath } from "../base/router.tsx";
+import { OpenLetters, useOpenLetters } from "../dead/open.tsx";
 import { Verdict } from "../overview/attention.tsx";
 import { get, rows, useResource } from "../server/api.ts";
 import { cluster } from "../server/cluster.ts";
@@ -15,7 +16,7 @@ import { SpanChoice, spanNow } from "../ui/span.tsx";
 import { Spark } from "../ui/spark.tsx";
 import { Shown } from "../ui/states.tsx";
 import { useSteady } from "../ui/steady.ts";
-import { Count, DeadLetters, Head, Meter, Name, right } from "../ui/values.tsx";
+import { Count, Head, Meter, Name, right } from "../ui/values.tsx";
 
 const counted =
   "SELECT sum(received) AS received, sum(stored) AS stored, sum(duplicate) AS duplicate, sum(dead_lettered) AS dead_lettered, sum(refused) AS refused FROM sys.counters";
@@ -215,6 +216,7 @@ function TopStreams({ list, since }: { list: StreamRow[]; since: number | undefi
     "",
     (all) => [...all].sort(busiestFirst),
   ).slice(0, 8);
+  useOpenLetters(busiest);
   return (
     <section class="panel" ref={box}>
       <div class="panel-head">
@@ -243,7 +245,7 @@ function TopStreams({ list, since }: { list: StreamRow[]; since: number | undefi
                 {lastEvent(s)}
               </td>
               <td class="right" data-name="dead letters">
-                <DeadLetters of={s} />
+                <OpenLetters of={s} />
               </td>
               <td class="right" data-name="kept">
                 <Count of={s.events} />

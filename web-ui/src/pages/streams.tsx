@@ -3,6 +3,7 @@ import { useComputed } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import * as f from "../base/format.ts";
 import { Link, query, setQuery, streamPath, viewPath } from "../base/router.tsx";
+import { OpenLetters, openLettersOf, useOpenLetters } from "../dead/open.tsx";
 import { quote, useResource } from "../server/api.ts";
 import { loadData, type Relation } from "../server/data.ts";
 import { may } from "../server/me.ts";
@@ -15,7 +16,7 @@ import { cliOf, CopyAs, curlOf, formsOf } from "../ui/copy.tsx";
 import { Opener } from "../ui/form.tsx";
 import { type Column, Rows } from "../ui/rows.tsx";
 import { Empty, Shown } from "../ui/states.tsx";
-import { Bytes, Count, DeadLetters, Name, Status } from "../ui/values.tsx";
+import { Bytes, Count, Name, Status } from "../ui/values.tsx";
 
 // A column of the numbers that only some kinds have. `more`: its classes.
 function column<T>(
@@ -108,8 +109,8 @@ const usualColumns: Column<Relation>[] = [
   column(
     ["dead", "Dead letters", "", "Dead"],
     stream,
-    (s) => s.dead_lettered,
-    (s) => <DeadLetters of={s} />,
+    (s) => openLettersOf(s) ?? s.dead_lettered,
+    (s) => <OpenLetters of={s} />,
   ),
 ];
 const markOf = (r: Relation) => f.millis(r.windows?.watermark);
@@ -154,7 +155,7 @@ const kinds = [
 ] as const;
 const filters = [
   ["silent", "Silent for 5 minutes", isSilent],
-  ["dead", "With dead letters", (s: StreamRow) => s.dead_lettered > 0],
+  ["dead", "With dead letters", (s: StreamRow) => openLettersOf(s) !== 0],
 ] as const;
 const streamsIn = (all: Relation[] | undefined) => all?.flatMap((r) => r.stream ?? []);
 
@@ -165,6 +166,7 @@ export default function Data() {
     (all) => everyMs(streamsIn(all)),
   );
   looks.value;
+  useOpenLetters(streamsIn(data.data.value));
   const begin = useFirstRun(streamsIn(data.data.value));
   if (begin) return begin;
   const wanted = query.value.get("q") ?? "";

@@ -15,6 +15,7 @@ import { csvLine } from "../sql/export.ts";
 import { Dialog } from "../ui/dialog.tsx";
 import { save } from "../ui/save.ts";
 import { Status } from "../ui/values.tsx";
+import { listed } from "./tail.tsx";
 
 type Format = "csv" | "ndjson";
 const rowsMost = 10_000; // of a page; only admins may ask for more
@@ -22,8 +23,8 @@ const pageChars = 16 << 20;
 const bytesMost = 1 << 30;
 
 // Yields each page as rows of JSON values: the time, the partition, the offset, and then `items`.
-async function* pagesOf(info: StreamInfo, fields: Field[], items: string[], warnings: Set<string>, signal: AbortSignal) {
-  const parts = partsOf(info, filterOf(fields), serverNow());
+async function* pagesOf(info: StreamInfo, conditions: string[], items: string[], warnings: Set<string>, signal: AbortSignal) {
+  const parts = partsOf(info, conditions, serverNow());
   let last: Place | undefined;
   for (let limit = rowsMost; ;) {
     const rows: string[] = [];
@@ -50,7 +51,7 @@ async function* pagesOf(info: StreamInfo, fields: Field[], items: string[], warn
 export function Download({
   info,
   fields,
-  matching,
+  matching: counted,
   close,
 }: {
   info: StreamInfo;
@@ -58,6 +59,8 @@ export function Download({
   matching: number | undefined;
   close: () => void;
 }) {
+  const offsets = useMemo(() => listed.sql?.(), []);
+  const matching = offsets ? undefined : counted; // the count is that of the whole range
   const abort = useMemo(() => new AbortController(), []);
   useEffect(() => () => abort.abort(), []);
   const state = useSignal<{ events: number; saved?: string; failure?: string; savePart?: () => void; warnings?: string[] } | undefined>(
@@ -80,7 +83,7 @@ export function Download({
     try {
       for await (const page of pagesOf(
         info,
-        fields,
+        [...filterOf(fields), ...(offsets ? [offsets] : [])],
         ["CAST(_value AS TEXT)", format === "csv" ? "0" : "json_valid(_value)", ...columns.map((c) => c.sql)],
         warnings,
         abort.signal,
@@ -102,7 +105,10 @@ export function Download({
   return (
     <Dialog title="Download" onClose={close}>
       <div class="form">
-        <p>{matching === undefined ? "All matching events" : <b>{f.full(matching, "events")}</b>} of this time range, newest first.</p>
+        <p>
+          {matching === undefined ? "All matching events" : <b>{f.full(matching, "events")}</b>}{" "}
+          {offsets ? "that the list has read" : "of this time range"}, newest first.
+        </p>
         <div class="formats">
           {(
             [

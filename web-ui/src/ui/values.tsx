@@ -72,14 +72,6 @@ export const Status = ({ tone, children }: { tone: Tone; children: ComponentChil
 
 // One in twenty: below that a few bad events raise no alarm, anywhere on the page.
 export const isAlarming = (dead: number, received: number) => dead > received / 20;
-export const DeadLetters = ({ of }: { of: { dead_lettered: number; received: number } }) =>
-  isAlarming(of.dead_lettered, of.received) ? (
-    <Status tone="warn">
-      <Count of={of.dead_lettered} />
-    </Status>
-  ) : (
-    <Count of={of.dead_lettered} />
-  );
 
 // `of`: how full it is, 0 to 1.
 export function Meter({
