@@ -126,6 +126,11 @@ test("a silence that is longer than the window fires, wherever the checks fall",
     assert.deepEqual((await checkedNow(rule.query)).map(([name]) => name).sort(), gaps.filter(({ seconds }) => seconds > 60).map(({ name }) => name).sort());
   }
   assert.equal((await checkedNow(page.streamRule(beats, { test: "absent", window: "1m" }, only("105 15"), nothing).query)).length, 1);
+  // A wait makes the silence that fires longer.
+  for (const [wait, expected] of [["44s", 5], ["46s", 0]]) {
+    const rule = page.streamRule(beats, { test: "absent", window: "1m", each: "name", forgets: "yes", for: wait }, nothing, nothing);
+    assert.deepEqual([rule.stored.for, (await checkedNow(rule.query)).length], [wait, expected]);
+  }
 });
 
 test("a metric's alerts do what their form says when points stop", async () => {
@@ -166,6 +171,32 @@ test("a view's alerts do what their form says when rows stop", async () => {
   assert.equal(make({ of: "n", test: "below" }).silence.stops, "alert", "with HAVING, a missing row is not zero");
 });
 
+test("a silent group of a view fires until it is retired, also after the view has removed its rows", async () => {
+  await node.sql("CREATE STREAM tills (ts TIMESTAMP, name TEXT, ms INTEGER, EVENT TIME ts) PARTITIONS 1 RETAIN 30d");
+  await node.send("tills", [["dead", 100 * hour], ["retired", 99 * hour], ["test", 99 * hour], ["young", 0]].map(([name, age]) => ({ name, ts: Date.now() - age, ms: 1 })));
+  for (const [view, clauses] of [["tills_now", "KEEP 1d"], ["tills_final", "KEEP 1d EMIT FINAL"]]) {
+    await node.sql(`CREATE MATERIALIZED VIEW ${view} AS SELECT window_start, upper(name) AS till, count(*) AS n FROM TUMBLE(tills, 1h) WHERE name <> 'test' GROUP BY 1, 2 ${clauses}`);
+    await until(async () => (await node.ask("/v1/sql", { body: `SELECT 1 FROM ${view}` })).status === 200, "the view is built");
+    const subject = await page.loadRows((await page.loadSources()).find(({ label }) => label === `view ${view}`), false);
+    const choices = { of: "n", test: "below", limit: "1", each: "till" }, rule = page.rowsRule(subject, view, choices);
+    const firing = async ({ query }) => (await run(query)).map(([name]) => name).sort();
+    await createGroupsView(rule);
+    assert.deepEqual(await firing(rule), ["DEAD", "RETIRED"], rule.query);
+    await node.sql(`DELETE FROM ${rule.stored.groups_view} WHERE ${rule.each} = 'RETIRED'`);
+    assert.deepEqual([await firing(rule), await firing(page.rowsRule(subject, view, { ...choices, forgets: "yes" }))], [["DEAD"], []]);
+  }
+});
+
+test("a view remembers the groups of a header", async () => {
+  await node.sql("CREATE STREAM records (ts TIMESTAMP)");
+  const subject = await page.loadStream("records", "");
+  const header = { name: "header.till", source: "header", path: "", sql: "header_value(_headers, 'till')", type: "TEXT", kind: "text" };
+  await node.send("records", [{ ts: now - 100 * hour }]);
+  const rule = page.streamRule({ ...subject, fields: [...subject.fields, header] }, { test: "absent", window: "1h", each: header.name }, nothing, nothing);
+  await createGroupsView(rule);
+  assert.deepEqual(await run(rule.query), [[null, null]]);
+});
+
 test("rows that are not due yet are not missing", async () => {
   // Each sender is high. The events of the first stream are 25 minutes late, and the second has none for the last 3 minutes.
   for (const [stream, delay, lateMs, clauses] of [["late", "DELAY 30m", 25 * minute, ""], ["final", "DELAY 15m", 3 * minute, "EMIT FINAL"]]) {
@@ -174,6 +205,7 @@ test("rows that are not due yet are not missing", async () => {
     const make = await viewOf(`${stream}_10m`, stream, clauses);
     for (const column of columns) {
       const rule = await ruleOf((seen) => make({ ...column, test: "below", each: "name" }, undefined, seen));
+      await createGroupsView(rule);
       assert.deepEqual((await run(rule.query)).map(([name]) => name), ["stopped_high"], rule.query);
       assert.deepEqual(await run((await ruleOf((seen) => make({ ...column, test: "below" }, "high", seen))).query), []);
     }
@@ -197,7 +229,8 @@ test("an alert on unusual values notices missing rows too", async () => {
   for (const [condition, stops, expected] of [["low", "", 2], ["either", "", 2], ["high", "", 0], ["high", "alert", 2], ["low", "ignore", 0]]) {
     const choices = { of: "mean", test: condition, stops, silence_ms: String(2 * hour) };
     const rule = await ruleOf((seen) => make({ ...choices, each: "name" }, undefined, seen));
-    assert.deepEqual((await run(rule.query)).map(([name, value]) => [name, value]).sort(), [["stopped_high", null], ["stopped_low", null]].slice(0, expected));
+    await createGroupsView(rule);
+    assert.deepEqual((await run(rule.query)).map(([name, value]) => [name, value]).sort(), expected ? [["forgotten", null], ["stopped_high", null], ["stopped_low", null]] : []);
     assert.equal((await run((await ruleOf((seen) => make(choices, "forgotten", seen))).query)).length, expected / 2);
   }
 });

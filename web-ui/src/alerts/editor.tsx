@@ -182,7 +182,7 @@ export function AlertDialog({ from, edited, done, close }: { from?: Origin; edit
       test !== "absent" && ["window", "test", "caveat_after_ms", "groups_view"].every((key) => (saved?.[key] ?? "") === (stored[key] ?? ""))
         ? (saved?.["every"] ?? rule.every)
         : rule.every;
-    const timing = `${each && `EACH (${each}) `}EVERY ${isEveryTyped ? clauses.every : every}${field("for") && ` FOR ${field("for")}`}`;
+    const timing = `${each && `EACH (${each}) `}EVERY ${isEveryTyped ? clauses.every : every}${field("for") && !stored["for"] ? ` FOR ${field("for")}` : ""}`;
     const form = formFor(text, { source: source.value.label, ...stored, title: rule.title, every, sentence: `${where}, ${condition}.` });
     return [
       ...(rule.groupsView ? [rule.groupsView.statement] : []),
@@ -361,7 +361,7 @@ export function AlertDialog({ from, edited, done, close }: { from?: Origin; edit
             of={[...(targets ?? []), ["", "only this page"]]}
           />
         )}
-        <Select isBare label="Fire" name="for" value={clauses?.for ?? (source.value?.from ? "1m" : "")} of={waits} />
+        <Select isBare label="Fire" name="for" value={clauses?.for ?? saved?.["for"] ?? (source.value?.from ? "1m" : "")} of={waits} />
         <AddConnectionButton kinds={["webhook", "smtp"]} done={(name) => (added.value = name)} />
         {targets?.length === 0 && !me.value?.streams && !maySetConnections() && <AddConnection name="chat" about="your chat's webhook" />}
       </Row>

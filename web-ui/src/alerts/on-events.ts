@@ -20,7 +20,7 @@ export interface OnEvents {
   example?: string; // the message of a log
   test: "above" | "below" | "absent";
   limit: number;
-  waits: boolean; // the alert has FOR
+  waitMs: number; // how much longer than the window an absence must last
 }
 
 export const windows = ["1m", "5m", "15m", "1h", "6h", "1d", "7d"];
@@ -45,15 +45,16 @@ export const feedOf = (o: OnEvents): Feed => ({
 });
 
 // A silence can begin and end between two checks. So it also fires if the first event since the last check has ended one.
-// With FOR, that would make a silence look longer than it was.
+// The query also does the waiting, because FOR could not measure such a silence.
 function absentSql(o: OnEvents, s: Silence, from: (range: string) => string): string {
   const { time, window, each } = o;
   const windowMs = durationMs(window)!,
+    silentMs = windowMs + o.waitMs,
     lastCheck = ago(1.5 * durationMs(everyOf(window, true, true))!);
   const at = (end: "min" | "max", side: string) => `epoch_ms(${end}(${time}) FILTER (WHERE ${time} ${side} ${lastCheck}))`;
-  const isSilent = `count(*) FILTER (WHERE ${time} >= ago('${window}')) < 1`,
+  const isSilent = `count(*) FILTER (WHERE ${time} >= ${o.waitMs > 0 ? ago(silentMs) : `ago('${window}')`}) < 1`,
     begun = begunSql(feedOf(o), s);
-  const fires = o.waits ? isSilent : `(${isSilent} OR ${at("min", ">=")} - ${at("max", "<")} > ${windowMs})`;
+  const fires = `(${isSilent} OR ${at("min", ">=")} - ${at("max", "<")} > ${silentMs})`;
   const select = (more = "") =>
     `SELECT ${each ? `${namedSql(each.sql, each.name)}, ` : ""}max(${time}) AS last_event${more}\n${from(`${time} >= ${ago(memoryOf(windowMs))}`)}${each ? "\nGROUP BY 1" : ""}`;
   if (!each || !s.groupsView) return `${select()}\nHAVING ${fires}${begun && ` AND ${begun}`}`;

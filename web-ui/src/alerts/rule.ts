@@ -110,7 +110,7 @@ export function streamRule(subject: StreamSubject, c: Form, match: Filter, among
     example: isCount ? fields.find((field) => field.isMessage)?.sql : undefined,
     test: isUnusual(test) ? "above" : (test as OnEvents["test"]),
     limit,
-    waits: Boolean(c["for"]),
+    waitMs: isAbsent ? (durationMs(c["for"] ?? "") ?? 0) : 0,
   };
   const [windowMs, retainMs] = [durationMs(window)!, durationMs(String(info.settings["retain"])) ?? Infinity];
   const zeroFires = isAbsent || (test === "below" ? !(limit <= 0) : limit < 0);
@@ -181,7 +181,7 @@ GROUP BY 1${by ? ", 2" : ""} KEEP 60d`,
       [isUnusual(test) && !isForView, "Unusual values need a view, and a view cannot compute this measure. Choose a limit instead."],
       [isUnusual(test), "Create the view first."],
       [
-        silence.memoryMs ? windowMs >= retainMs : windowMs > retainMs,
+        silence.memoryMs ? windowMs + on.waitMs >= retainMs : windowMs + on.waitMs > retainMs,
         `${info.name} keeps its events for only ${info.settings["retain"]}. Choose a shorter time, or raise its RETAIN.`,
       ],
       [!isAbsent && Number.isNaN(limit), "Enter the limit as a number."],
@@ -208,6 +208,7 @@ GROUP BY 1${by ? ", 2" : ""} KEEP 60d`,
     // The names are those of version 0.7, which choicesIn() reads.
     stored: {
       ...rule,
+      for: isAbsent ? (c["for"] ?? "") : "", // the query has it, in place of FOR
       plain: plain === query ? "" : plain,
       forgets: canRemember && !groupsView ? "yes" : "",
       ...(condition && { column: modeOf(match), as: modeOf(match), [match.isSql ? "condition" : "words"]: match.text.trim() }),
@@ -238,7 +239,7 @@ const combines = [
 ] as const;
 
 export function rowsRule(subject: RowsSubject, label: string, c: Form, seen?: Seen): Rule {
-  const { from, time, numbers, keys, windows, keptMs } = subject;
+  const { from, time, numbers, keys, windows, keptMs, origin } = subject;
   const delays = subject.delayMs > 0 ? lengthsFrom(subject.delayMs) : [];
   const delayMs = delays.find((ms) => ms >= (Number(c["delay_ms"]) || subject.delayMs + subject.lagMs)) ?? subject.delayMs;
   const tests = [...limitTests, ...(windows && fitsSeason(windows.stepMs, "week") ? unusualTests : [])];
@@ -272,7 +273,7 @@ export function rowsRule(subject: RowsSubject, label: string, c: Form, seen?: Se
   const slackMs = !windows || stepMs < dayMs ? 0 : stepMs % (31 * dayMs) === 0 ? (stepMs / 31) * 3 : 3_600_000;
   const dueMs = sizeMs + delayMs + Math.min(slackMs, 3_600_000);
   const gapMs = Math.max(seen?.gap ?? 0, stepMs);
-  const silence = silenceOf(
+  const forgetful = silenceOf(
     {
       isZero,
       zeroFires: !isUnusual(test) && (test === "below" ? !(limit <= 0) : limit < 0),
@@ -294,6 +295,15 @@ export function rowsRule(subject: RowsSubject, label: string, c: Form, seen?: Se
     c,
     seen,
   );
+  // The view's own rows can expire, and retiring a group must not delete them. So another view remembers the groups.
+  const group = origin?.keys.get(each);
+  const canRemember = forgetful.memoryMs !== undefined && group !== undefined;
+  const hasFirstTimes = Boolean(origin?.time);
+  const groupsView =
+    canRemember && c["forgets"] !== "yes"
+      ? groupsViewOf({ ...origin!, source: ident(origin!.stream), group }, origin!.stream, unusualGroup(each), hasFirstTimes)
+      : undefined;
+  const silence = { ...forgetful, groupsView: groupsView?.name, hasFirstTimes };
   const what = `${combines.find(([id]) => id === combine)![1]} of ${column}`;
   const [where, measured] = [`In the ${label}`, `the ${what.replace(/^./, (first) => first.toLowerCase())}`];
   const stored: Form = {
@@ -302,6 +312,7 @@ export function rowsRule(subject: RowsSubject, label: string, c: Form, seen?: Se
       if_stops: `The alert reads all rows together, so it cannot see that data stops. Without any rows, it ${silence.fires ? "fires" : "resolves"}.`,
       no_data: silence.fires ? `${where}, ${measured} has no data.` : "",
     }),
+    forgets: canRemember && !groupsView ? "yes" : "",
     from,
     time,
     column,
@@ -340,8 +351,13 @@ export function rowsRule(subject: RowsSubject, label: string, c: Form, seen?: Se
     newestMs: test === "below" && !windows?.isFinal ? dueMs : sizeMs,
     dueMs: dueMs + slackMs,
   };
-  const rowsWhere = (condition: string, items = "*") => `SELECT ${items} FROM (\n  ${valuesSql(on, silence)}\n) WHERE ${condition}`;
   const alerts = silence.stops === "alert";
+  const queryWith = (s: Silence) => {
+    const rowsWhere = (condition: string, items = "*") => `SELECT ${items} FROM (\n  ${valuesSql(on, s)}\n) WHERE ${condition}`;
+    return unusual
+      ? `${unusualSql(unusual)}${alerts ? `\nUNION ALL ${rowsWhere("value IS NULL", "*, NULL, NULL, NULL")}` : ""}`
+      : rowsWhere(`value ${test === "above" ? ">" : "<"} ${limit}${alerts ? " OR value IS NULL" : ""}`);
+  };
   const neededMs = periodsLeast * seasonMs[unusual?.season ?? "day"];
   return {
     chosen,
@@ -366,9 +382,9 @@ export function rowsRule(subject: RowsSubject, label: string, c: Form, seen?: Se
       [!unusual && Number.isNaN(limit), "Enter the limit as a number."],
     ),
     watched: column ? watched : undefined,
-    query: unusual
-      ? `${unusualSql(unusual)}${alerts ? `\nUNION ALL ${rowsWhere("value IS NULL", "*, NULL, NULL, NULL")}` : ""}`
-      : rowsWhere(`value ${test === "above" ? ">" : "<"} ${limit}${alerts ? " OR value IS NULL" : ""}`),
+    canRemember,
+    groupsView: groupsView && { statement: groupsView.statement, preview: queryWith(forgetful) },
+    query: queryWith(silence),
     each: each && ident(on.each),
     every: unusual ? "1m" : "10s",
     where,

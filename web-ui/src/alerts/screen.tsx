@@ -75,6 +75,7 @@ export function AlertScreen({ name }: { name: string }) {
 
 function Details({ alert: a, firings }: { alert: Alert; firings: Firing[] }) {
   const form = formOf(a),
+    wait = a.clauses?.for ?? form?.["for"],
     watched = a.clauses ? watchedBy(a.clauses) : undefined;
   const firing = firings.find((one) => String(one.from) === query.value.get("fired")) ?? firings[0];
   const leastMs = Math.max(6 * (watched?.windowMs ?? 0), firing ? 1.5 * (serverNow() - firing.from) : 3_600_000);
@@ -107,7 +108,7 @@ function Details({ alert: a, firings }: { alert: Alert; firings: Firing[] }) {
         <OldQuery of={a} />
         <p class="dim">
           {form?.["if_stops"]} {a.connection ? `It notifies ${a.connection}` : "It shows only on this page"}
-          {a.clauses?.for && ` once this has lasted for ${f.period(f.durationMs(a.clauses.for) ?? 0)}`}.
+          {wait && ` once this has lasted for ${f.period(f.durationMs(wait) ?? 0)}`}.
           {a.silenced_until !== null && (
             <>
               {" "}

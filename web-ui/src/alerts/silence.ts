@@ -31,6 +31,7 @@ export interface Silence {
   startMs: number; // the first data must be this old before too little of it counts
   memoryMs?: number; // for how long a silent group's own events keep it watched
   groupsView?: string; // lists the groups, which are then watched until they are deleted from it
+  hasFirstTimes?: boolean; // that view also has the time of each group's first event, as _first
   waitsUntil?: number; // without groups: when it stops waiting for the first data
 }
 
@@ -82,8 +83,8 @@ export const begunSql = (feed: Feed, { waitsUntil, startMs }: Silence) =>
   waitsUntil ? `(now() > ${timeLiteral(waitsUntil)} OR EXISTS (SELECT 1 ${rowsOf(feed, `${feed.time} <= ${ago(startMs)}`)}))` : "";
 
 // The view that remembers a feed's groups after their events have expired. Alerts on the same groups share it.
-export function groupsViewOf(feed: Feed, stream: string, column: string) {
-  const query = `SELECT ${namedSql(feed.group!, column)} FROM ${feed.source}${whereOf(feed.conditions)} GROUP BY 1`;
+export function groupsViewOf(feed: Feed, stream: string, column: string, hasFirstTimes = false) {
+  const query = `SELECT ${namedSql(feed.group!, column)}${hasFirstTimes ? `, min(${feed.time}) AS _first` : ""} FROM ${feed.source}${whereOf(feed.conditions)} GROUP BY 1`;
   const name = `${columnName(`${stream}_${column}`).slice(0, 80)}_seen_${checksumOf(query)}`;
   return { name, statement: `CREATE MATERIALIZED VIEW IF NOT EXISTS ${ident(name)} AS ${query}` };
 }
@@ -101,7 +102,10 @@ export function newestSql(feed: Feed, s: Silence, parts: string[], names: string
       ]
     : [];
   // Only the rows of the view have no time.
-  if (s.groupsView) known.push(`SELECT *, NULL${", NULL".repeat(names.length)} FROM ${ident(s.groupsView)}`);
+  if (s.groupsView)
+    known.push(
+      `SELECT ${ident(groupName)}, NULL${", NULL".repeat(names.length)} FROM ${ident(s.groupsView)}${s.hasFirstTimes ? ` WHERE coalesce(_first <= ${ago(s.startMs)}, true)` : ""}`,
+    );
   // A sum is too small while its window begins before the data. Other values are right from the first event on.
   const began = `min(_at) <= ${ago(s.startMs)}`;
   const begun = s.groupsView ? `(count(*) > count(_at) AND coalesce(${began}, true))` : s.memoryMs ? began : begunSql(feed, s);

@@ -7,7 +7,8 @@ import { loadFields } from "../events/load-fields.ts";
 import { declaredTimeSql } from "../events/scope.ts";
 import { get, ident, rows, sql } from "../server/api.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
-import { type Definition, loadViews, readDefinition, type ViewInfo } from "../server/views.ts";
+import { type Definition, isKey, loadViews, readDefinition, type ViewInfo } from "../server/views.ts";
+import { outlineOf } from "../sql/outline.ts";
 import { stepOf } from "./on-rows.ts";
 import { probeSql, type Seen } from "./silence.ts";
 
@@ -24,6 +25,13 @@ export interface StreamSubject {
   metrics: string[];
   metric?: Described;
 }
+// The events behind the groups of a view.
+interface Origin {
+  stream: string;
+  conditions: string[];
+  keys: Map<string, string>; // the expression of each of the view's keys
+  time: string; // their event time, if the view has a group's first row only some time after its first event; or ""
+}
 export interface RowsSubject {
   from: string;
   time: string; // "": it has no time column
@@ -33,6 +41,7 @@ export interface RowsSubject {
   delayMs: number; // from the end of a window until its rows are complete, by the definitions
   lagMs: number; // how much later than that the senders' events arrive
   keptMs: number;
+  origin?: Origin;
   windows?: { stepMs: number; sizeMs: number; phaseMs: number; historyMs: number; isFinal: boolean; sums: string[]; counts: string[] };
 }
 
@@ -87,6 +96,29 @@ async function loadDelay({ stream }: ViewInfo, { statement, withholds }: Definit
   };
 }
 
+// Returns nothing unless each event that passes the view's WHERE gives its group a row.
+async function loadOrigin({ stream }: ViewInfo, definition: Definition, signal: AbortSignal): Promise<Origin | undefined> {
+  const query = definition.statement
+    .slice(definition.statement.search(/\bSELECT\b/))
+    .replace(/\bFROM\s+(?:TUMBLE|HOP)\(("(?:""|[^"])*"|\w+),[^)]*\)(?:\s+(?:(?:ZONE|VERSION) '[^']*'|OFFSET \S+))*/, "FROM $1");
+  const outline = outlineOf(query),
+    usesWindow = (text: string) => /\bwindow_(start|end)\b/.test(text);
+  const mayDropRows = /\b(HAVING|QUALIFY|LIMIT|REFRESH|ago|now|current_date|current_timestamp)\b|.\bSELECT\b/i.test(
+    query.replace(/'[^']*'|"[^"]*"/g, ""),
+  );
+  if (outline?.source !== stream || mayDropRows || outline.conditions.some(usesWindow)) return undefined;
+  const info = await get<StreamInfo>(`/v1/streams/${encodeURIComponent(stream)}`, { signal }).catch(() => undefined);
+  const isDelayed = definition.withholds || clauseMs(query, "CHANGES EVERY") > 0;
+  if (!info || info.settings.table || (isDelayed && !info.settings["event_time"])) return undefined;
+  const keys = outline.items.filter((item) => isKey(definition, item.name) && !usesWindow(item.sql));
+  return {
+    stream,
+    conditions: outline.conditions,
+    keys: new Map(keys.map((item) => [item.name, item.sql])),
+    time: isDelayed ? declaredTimeSql(info) : "",
+  };
+}
+
 async function loadWindows(view: string, definition: Definition, integers: string[], signal: AbortSignal): Promise<RowsSubject["windows"]> {
   const ends = await sql(`SELECT epoch_ms(min(window_start)), epoch_ms(max(window_start)) FROM ${ident(view)}`, { signal });
   const { size, statement, measures, withholds: isFinal } = definition;
@@ -129,6 +161,7 @@ export async function loadRows({ from = "", view }: Source, isTimeless: boolean,
     stepMs: windows?.sizeMs ?? stepOf(seen),
     ...(definition ? await loadDelay(view!, definition, signal) : { delayMs: 0, lagMs: 0 }),
     keptMs: clauseMs(definition?.statement ?? "", "KEEP") || Infinity,
+    origin: definition && (await loadOrigin(view!, definition, signal)),
     windows,
   };
 }

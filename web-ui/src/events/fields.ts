@@ -114,8 +114,8 @@ const plainTokens: Record<string, RegExp> = {
 // Whether the column has this value as it is, so that a live event needs no query.
 export const fitsAsSent = (field: Field, token: string) => token === "null" || (!field.hasOwnForm && plainTokens[field.type]!.test(token));
 
-// A flow can read a key or a header only through a column.
-export const isForFlows = (field: Field) => field.isDeclared || (field.source !== "key" && field.source !== "header");
+// A flow can read the key only through a column.
+export const isForFlows = (field: Field) => field.isDeclared || field.source !== "key";
 
 // Measures, those that look like a duration first.
 export function measuresOf(fields: Field[]): Field[] {
