@@ -175,6 +175,8 @@ interop_tests() {
   npm install --prefix build/interop --ignore-scripts --no-audit --no-fund --loglevel=error \
     sequelize typeorm pg drizzle-kit drizzle-orm prisma@6 @prisma/client@6 @prisma/adapter-pg@6 ||
     { fail "npm cannot install the clients"; return; }
+  [ -d web-ui/node_modules ] || (cd web-ui && npm ci --ignore-scripts --no-audit --no-fund --loglevel=error) ||
+    { fail "npm cannot install the page's tools"; return; }
   if ! command -v micromamba >/dev/null; then
     echo "micromamba is not installed, so MongoDB, SeaweedFS, MinIO and Kubernetes must be in PATH, and MYSQLD must name MySQL 8.4"
   elif [ ! -x build/servers/bin/minio ]; then
@@ -197,7 +199,7 @@ interop_tests() {
   fi
   script "interop: Kafka's clients" tests/interop/run.sh build/release/weir
   for name in upgrade same_everywhere tpch tpcds postgres_clients orms groups connectors warehouses existing_tables archive \
-    least_rights altered_tables dbt_sources debezium mysql_mirrors tuned_databases moving bucket postfix collector schema_pairs containers; do
+    least_rights altered_tables dbt_sources debezium mysql_mirrors tuned_databases moving bucket postfix collector otel_metrics schema_pairs containers; do
     script "interop: $name" "$python" "tests/interop/$name.py" build/release/weir
   done
 }

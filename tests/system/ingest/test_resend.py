@@ -97,3 +97,30 @@ def test_resend_on_three_nodes_at_once_stores_nothing_twice():
         assert sorted(stored) == list(range(100))
         for node in cluster.nodes:
             assert node.sql("SELECT count(*), (SELECT count(*) FROM sys.resent) FROM shop_log") == [[100, 100]]
+
+
+def test_resend_and_erase_on_three_nodes_reach_only_the_streams_of_a_limited_key():
+    with Cluster(env=keys_variable(), headers={"Authorization": "Bearer ops"}) as cluster:
+        cluster.start()
+        leader, follower, other = cluster.roles()
+        for stream in ("shop_log", "secret"):
+            leader.sql(CREATE.replace("shop_log", stream))
+            leader.post(stream, wrong(4) + '{"n":1,"status":200}')
+        body = json.dumps({**FIX, "where": "id < 2"})
+        for node in cluster.nodes:
+            shop, reader = Client(node, "shop_admin"), Client(node, "shop_reader")
+            assert shop.ask("POST", PATH.replace("shop_log", "secret"), body)[0] == 404
+            assert shop.attempt("DELETE FROM secret WHERE n = 1")[0] == 404
+            assert shop.attempt("DELETE FROM secret_dead_letters WHERE id = 1")[0] == 404
+            assert reader.ask("POST", PATH, body)[0] == reader.attempt("DELETE FROM shop_log WHERE n = 1")[0] == 403
+        assert Client(follower, "shop_admin").ask("POST", PATH, body)[0] == 200
+        assert Client(other, "shop_admin").sql("SELECT n FROM shop_log ORDER BY n") == [[0], [1], [1]]
+        Client(other, "shop_admin").sql("DELETE FROM shop_log WHERE n = 1")
+        Client(follower, "shop_admin").sql("DELETE FROM shop_log_dead_letters WHERE id = 3")
+        # Neither the erased event nor the erased dead letter comes back with the rest.
+        assert Client(leader, "shop_admin").ask("POST", PATH, json.dumps(FIX))[0] == 200
+        for node in cluster.nodes:
+            shop = Client(node, "shop_admin")
+            assert shop.sql("SELECT n FROM shop_log ORDER BY n") == [[0], [2]]
+            assert shop.sql("SELECT id FROM shop_log_dead_letters ORDER BY id") == [[0], [2]]
+            assert node.sql("SELECT count(*), (SELECT count(*) FROM secret_dead_letters) FROM secret") == [[1, 4]]

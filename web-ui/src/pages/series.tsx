@@ -34,7 +34,7 @@ interface Listed {
 const rangeNow = () => [query.value.get("range")].find(isAge) ?? "1h";
 const recent = (info: StreamInfo, range: string) => [`${declaredTimeSql(info)} >= ago('${range}')`];
 
-async function listOf({ stream, isInflux }: MetricStream, range: string, signal: AbortSignal): Promise<Listed[]> {
+export async function listOf({ stream, isInflux }: MetricStream, range: string, signal: AbortSignal): Promise<Listed[]> {
   const info = await streamInfo(stream);
   if (!isInflux) return (await metricNames(info, recent(info, range), signal)).map((metric) => ({ info, metric, name: metric }));
   const { rows } = await sql(
@@ -66,7 +66,7 @@ function inTurn<T>(load: () => Promise<T>): Promise<T> {
 }
 
 // It shows the measure that the builder starts with.
-async function smallChart({ info, metric: name, field }: Listed, range: string, signal: AbortSignal) {
+export async function smallChart({ info, metric: name, field }: Listed, range: string, signal: AbortSignal) {
   const described = await describe(info, name, recent(info, range), false, signal);
   const metric = { ...described, quantile: quantileOf(described, []) };
   const { offered, measureOf, ways } = offersOf(info, [], metric);
