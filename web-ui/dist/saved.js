@@ -1,0 +1,1 @@
+import{a,b,c,d}from"./shared-51.js";import"./shared-45.js";import"./shared-53.js";import"./shared-50.js";import"./shared-52.js";import"./shared-49.js";import"./shared-58.js";import"./shared-65.js";import"./shared-36.js";import"./shared-9.js";import"./shared-8.js";import"./shared-1.js";import"./shared-2.js";export{d as SaveDialog,a as defaultsOf,c as loadSaved,b as savedPath};
