@@ -37,7 +37,7 @@ struct Appended {
     std::string text;
     std::int64_t lines_before = 0;  // in the file
     bool is_table = false;
-    std::string table_head;  // the first rows before `text`, which have the header and show the layout
+    std::string table_head;  // a table's first rows before `text`, with its header; else only a byte order mark
 };
 
 // What a reader of formats makes of them.

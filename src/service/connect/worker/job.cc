@@ -157,16 +157,17 @@ Status Job::refuse(Refusal refusal, bool is_new) {
     return list(std::move(refusal), is_new);
 }
 
-// A refusal without an error only removes what put_off() has listed for its key.
+Status Job::end_put_off(const std::string& key) {
+    const std::string listed_key = printable(cut_utf8(key, refusal_text_bytes_max));
+    const auto is_put_off = [&listed_key](const Refusal& one) {
+        return one.key == listed_key && one.number == 0 && !one.error.starts_with(warning_prefix);
+    };
+    return std::erase_if(refusals_, is_put_off) == 0 ? Status() : save(errors_part, encode_refusals(refusals_));
+}
+
 Status Job::list(Refusal refusal, bool is_new) {
     refusal.time_ms = clock.wall_ms();
     refusal.key = printable(cut_utf8(refusal.key, refusal_text_bytes_max));
-    if (refusal.error.empty() && refusal.number == 0) {
-        const auto is_put_off = [&refusal](const Refusal& old) {
-            return old.key == refusal.key && old.number == 0 && !old.error.starts_with(warning_prefix);
-        };
-        return std::erase_if(refusals_, is_put_off) == 0 ? Status() : save(errors_part, encode_refusals(refusals_));
-    }
     refusal.error = printable(cut_utf8(connection.without_secrets(refusal.error), refusal_text_bytes_max));
     const auto same = std::ranges::find_if(refusals_, [&refusal](const Refusal& old) {  // a batch may be sent again
         return old.partition == refusal.partition && old.offset == refusal.offset && old.key == refusal.key &&

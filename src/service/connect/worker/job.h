@@ -76,6 +76,7 @@ class Job {
     // These two list a problem that loses no data. When the list is full, their entries are removed first.
     Status put_off(const std::string& key, const std::string& why) { return list({0, -1, 0, key, why}); }
     Status warn(const std::string& key, const std::string& why);
+    Status end_put_off(const std::string& key);  // removes what put_off() has listed for it
 
     // Calls `read` inside one snapshot of the shard's tables.
     template <class Read>

@@ -369,7 +369,7 @@ class FileSource {
             return Error{Errc::unsupported, done.error().detail};
         if (!done)
             problems += (progress_.position.passed > 0 ? "the rest cannot be read: " : "") + done.error().detail + "; ";
-        TRY(job_.put_off(file.path, ""));  // it no longer waits
+        TRY(job_.end_put_off(file.path));
         for (const std::string& note : notes)
             TRY(job_.warn(file.path, note));
         if (!problems.empty()) TRY(report(file.path, problems.substr(0, problems.size() - 2)));
