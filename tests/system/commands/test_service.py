@@ -21,7 +21,8 @@ def test_a_service_manager_hears_when_the_server_is_ready_alive_and_stopping():
         manager.settimeout(30)
         manager.bind(f"{folder}/notify")
         with Server(env={"NOTIFY_SOCKET": f"{folder}/notify", "WATCHDOG_USEC": "400000"}) as server:
-            assert heard(manager, "READY=1")[0].startswith("STATUS=recovering")
+            statuses = [message for message in heard(manager, "READY=1") if message != "WATCHDOG=1"]
+            assert statuses[0].startswith("STATUS=recovering")
             assert server.request("GET", "/readyz")[0] == 200
             heard(manager, "WATCHDOG=1")
             heard(manager, "WATCHDOG=1")
