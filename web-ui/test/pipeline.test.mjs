@@ -25,6 +25,19 @@ test("the pipeline has the edges of sys.lineage, and the view that withholds row
   await page.context().close();
 });
 
+test("a quiet partition is no lag for a view without windows", async () => {
+  const node = await Node.start();
+  await node.sql("CREATE STREAM beats (k INTEGER, ts TIMESTAMP, EVENT TIME ts DELAY 5s) PARTITIONS 2 BY k");
+  await node.sql("CREATE MATERIALIZED VIEW totals AS SELECT k, count(*) AS n FROM beats GROUP BY 1");
+  await node.sql("CREATE MATERIALIZED VIEW minutes AS SELECT window_start, count(*) AS n FROM TUMBLE(beats, 1m) GROUP BY 1");
+  await node.send("beats", Array.from({ length: 20 }, (_, k) => ({ k, ts: "2025-01-01T10:00:00Z" })));
+  await node.send("beats", [{ k: 1, ts: "2025-01-01T10:10:00Z" }]);
+  const page = await tab(`${node.url}/pipeline`);
+  await page.locator(".flow-step", { hasText: /lag 10 m 05 s.*minutes/ }).waitFor();
+  assert.doesNotMatch(await page.locator(".flow-step", { hasText: "totals" }).textContent(), /lag 10 m/);
+  await page.context().close();
+});
+
 test("the overview links to the pipeline, where a sink that cannot write stands out", async () => {
   const node = await Node.start({ env: { WEIR_CONNECTIONS: '{ lake = { url = "file:///nonexistent/weir-lake" } }' } });
   await node.send("orders", [{ a: 1 }]);

@@ -4,7 +4,7 @@ import { rows } from "./api.ts";
 import { loadViews, type ViewInfo } from "./views.ts";
 
 export interface Lagging extends ViewInfo {
-  lagS: number | null; // from the newest event time back to the watermark; null: the view has none
+  lagS: number | null; // from the newest event time back to the watermark; null: the view has no windows, or no watermark
   delayS: number; // the part of it that the stream's DELAY asks for
 }
 
@@ -18,7 +18,9 @@ export async function loadLags(signal: AbortSignal): Promise<Lagging[]> {
   const [views, marks] = await Promise.all([
     loadViews(signal),
     rows<Mark>(
-      "SELECT view, watermark, max_event_time FROM sys.watermarks WHERE watermark IS NOT NULL AND view IN (SELECT name FROM sys.views WHERE kind = 'view')",
+      // A view without windows also has watermarks, but its rows do not wait for them.
+      `SELECT view, watermark, max_event_time FROM sys.watermarks
+WHERE watermark IS NOT NULL AND view IN (SELECT name FROM sys.views WHERE kind = 'view' AND windows IS NOT NULL)`,
       { signal },
     ),
   ]);
