@@ -336,3 +336,27 @@ test("a query's parameters have fields, are saved with their types and defaults,
   noFaults(page);
   await page.context().close();
 });
+
+test("a new tile opens with the query's :from and :to in the query's zone, also if it reads only one of them", async () => {
+  const own = await Node.start();
+  await own.sql("CREATE STREAM hours (at TIMESTAMP, n INTEGER, EVENT TIME at)");
+  await own.send("hours", Array.from({ length: 96 }, (_, n) => ({ at: new Date(Date.UTC(2025, 0, 1, n, 30)).toISOString(), n })));
+  const page = await tab(`${own.url}/sql`);
+  // The hours that each query selects: Auckland is 13 hours ahead in January, and Los Angeles is 8 behind.
+  for (const [zone, where, values, hours] of [
+    ["Pacific/Auckland", "at BETWEEN :from AND :to", { "p.from": "2025-01-02", "p.to": "2025-01-03 06:00" }, "11 to 40"],
+    ["America/Los_Angeles", "at >= :from", { "p.from": "2025-01-03" }, "56 to 95"],
+    ["America/Los_Angeles", "at <= :to", { "p.to": "2025-01-02T00:00:00Z" }, "0 to 23"],
+    ["Pacific/Auckland", "at >= :from", { "p.from": "2025-01-04", "t.from": "DATE" }, "59 to 95"],
+  ]) {
+    await page.goto(`${own.url}/sql?${new URLSearchParams({ q: `SELECT min(n) || ' to ' || max(n) AS hours FROM hours WHERE ${where}`, zone, ...values })}`);
+    await page.getByRole("cell", { name: hours, exact: true }).waitFor();
+    await page.getByRole("button", { name: "Add to dashboard" }).click();
+    await page.getByRole("combobox", { name: "Dashboard" }).selectOption("");
+    await page.getByRole("button", { name: "Add", exact: true }).click();
+    await page.waitForURL(/dashboards/);
+    await page.getByRole("cell", { name: hours, exact: true }).waitFor();
+  }
+  noFaults(page);
+  await page.context().close();
+});

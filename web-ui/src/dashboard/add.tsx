@@ -78,7 +78,7 @@ export function AddDialog({ tile, aged, zone, parameters = [], close }: Added & 
     const columns = added.width && 4;
     const saved =
       target || (await create(withTile({ title: name, columns, range: follows?.span, time_zone: newZone(zone), tiles: [] }), all));
-    return new Onward(dashboardPath(saved) + addressOf(parameters));
+    return new Onward(dashboardPath(saved) + addressOf(parameters, zone));
   };
   return (
     <FormDialog title="Add to dashboard" verb="Add" isReady={list.data.value !== undefined} submit={add} close={close}>

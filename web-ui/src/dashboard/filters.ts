@@ -1,9 +1,11 @@
 // Writes a dashboard's variables into the SQL of tiles whose source has a field of that name.
+import { dayMs, instantOf } from "../base/calendar.ts";
 import { millis } from "../base/format.ts";
 import { loadFields } from "../events/load-fields.ts";
 import { columnName } from "../events/statements.ts";
 import { get, ident, type Parameter, type Problem, sql } from "../server/api.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
+import { serverNow } from "../server/views.ts";
 import { outlineOf, rangedTime, withCondition, withoutFilter } from "../sql/outline.ts";
 import { eachName, namesIn } from "../sql/parameters.ts";
 import { type Dashboard, type Variable, withSql } from "./model.ts";
@@ -126,12 +128,28 @@ export function asVariables(statement: string, parameters: Required<Parameter>[]
   return { sql, variables };
 }
 
-// The choices with which a dashboard shows what the query showed.
-export function addressOf(parameters: Parameter[]): string {
-  const chosen = parameters.flatMap(({ name, value }) =>
-    isRange(name)
-      ? [[`${variableName(name)}_ms`, String(millis(String(value).replace(/^\S+[T ][\d:.]+$/, "$&Z")) ?? "")]]
-      : [value ?? ""].flat().map((one) => [`v.${variableName(name)}`, one]),
+// A time without an offset is in the query's zone.
+function instantIn(zone: string, text: string) {
+  const [, date, clock = "00:00"] = /^(\d{4}-\d\d-\d\d)(?:[T ]([\d:.]+))?$/.exec(text.trim()) ?? [];
+  const wall = date ? millis(`${date}T${clock}Z`) : undefined;
+  return wall === undefined ? millis(text) : instantOf(wall, zone);
+}
+
+// A dashboard's range needs both ends, also if the query reads only one.
+function rangeOf(parameters: Parameter[], zone: string): string[][] {
+  const [from, to] = ["from", "to"].map((end) =>
+    instantIn(zone, String(parameters.find(({ name }) => variableName(name) === end)?.value ?? "")),
   );
+  const first = from ?? (to === undefined ? undefined : to - dayMs);
+  if (first === undefined) return [];
+  return Object.entries({ from_ms: first.toFixed(), to_ms: (to ?? Math.max(serverNow(), first + dayMs)).toFixed() });
+}
+
+// The choices with which a dashboard shows what the query showed in `zone`.
+export function addressOf(parameters: Parameter[], zone = "UTC"): string {
+  const chosen = [
+    ...rangeOf(parameters, zone),
+    ...parameters.flatMap(({ name, value }) => (isRange(name) ? [] : [value ?? ""].flat().map((one) => [`v.${variableName(name)}`, one]))),
+  ];
   return chosen.length > 0 ? `?${new URLSearchParams(chosen)}` : "";
 }
