@@ -127,6 +127,17 @@ test("Ctrl+K goes anywhere by name, with the keyboard alone", async () => {
   await page.context().close();
 });
 
+test("what is typed right after Ctrl+K is in the palette, also before the browser has drawn a frame", async () => {
+  const page = await tab(`${node.url}/streams`);
+  await page.getByRole("heading", { name: "Data", exact: true }).waitFor();
+  await page.clock.install();
+  await page.clock.pauseAt(Date.now() + 3_600_000);
+  await page.keyboard.press("Control+k");
+  await page.keyboard.type("customer 42");
+  assert.equal(await page.locator(".palette-input").inputValue(), "customer 42");
+  await page.context().close();
+});
+
 test("the menu has three groups and at most 12 entries; views that share an entry are its tabs", async () => {
   const page = await tab(`${node.url}/boards`);
   const rail = page.getByRole("navigation", { name: "Views", exact: true });

@@ -1,6 +1,6 @@
 // A modal dialog: the browser's own, which keeps the focus inside and gives it back.
 import type { ComponentChildren } from "preact";
-import { useEffect, useRef } from "preact/hooks";
+import { useLayoutEffect, useRef } from "preact/hooks";
 import { captured } from "../base/keys.ts";
 import { Icon } from "./icons.tsx";
 
@@ -18,7 +18,8 @@ export function Dialog({
   const dialog = useRef<HTMLDialogElement>(null);
   // A drag from inside the dialog to its backdrop is a click on the backdrop too, and so is one the other way round.
   const isOnBackdrop = useRef(false);
-  useEffect(() => {
+  // It opens before the next frame. Until it is open, typed letters are lost, or run the screen's shortcuts.
+  useLayoutEffect(() => {
     const before = document.activeElement;
     const shown = dialog.current!;
     captured.value++;
