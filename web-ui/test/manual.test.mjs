@@ -63,6 +63,13 @@ test("a numbered list keeps its numbers after a block of code", async () => {
   await page.context().close();
 });
 
+test("a table's first column stays readable on a telephone", async () => {
+  const page = await tab(`${node.url}/manual/monitoring`, { size: narrow });
+  const name = page.getByRole("cell", { name: "/readyz", exact: true }).locator("code");
+  assert.equal(await name.evaluate((code) => code.getClientRects().length), 1);
+  await page.context().close();
+});
+
 test("every page is accessible, and fits a telephone", async () => {
   const page = await tab(`${node.url}/manual`);
   for (const { id, title } of pages) {
