@@ -135,10 +135,11 @@ void register_machine(obs::Metrics& metrics, os::Disk& disk, const std::string& 
 }
 
 void register_spill_metrics(obs::Metrics& metrics, const std::shared_ptr<const query::SpillBudget>& budget) {
-    add_number(metrics, "weir_query_spill_bytes", "Disk space that running queries use for sorts, groups and joins.",
-               false, [budget] { return budget->bytes.load(); });
+    add_number(metrics, "weir_query_spill_bytes",
+               "Disk space that running queries use for sorts, groups, joins and unread results.", false,
+               [budget] { return budget->bytes.load(); });
     add_number(metrics, "weir_query_spilled_bytes_total",
-               "Disk space that queries were given for sorts, groups and joins.", true,
+               "Disk space that queries were given for sorts, groups, joins and unread results.", true,
                [budget] { return budget->bytes_total.load(); });
     add_number(metrics, "weir_query_spill_refused_total", "Times that a query was refused more disk space.", true,
                [budget] { return budget->refusals.load(); });

@@ -652,7 +652,7 @@ constexpr std::array records{
     size_record<memory_min, &Settings::query_memory_bytes>(
         "limits", "query_memory", "512MiB", "memory of each query's process", "a size such as 512MiB, at least 64MiB"),
     SettingRecord{"limits", "query_spill", SettingType::size, "", "", "16GiB",
-                  "disk space for the sorts, groups and joins of all running queries",
+                  "disk space for the sorts, groups and joins of queries, and for unread HTTP results",
                   "off, or a size such as 16GiB, at least 16MiB", apply_query_spill,
                   [](const Settings& s) { return s.query_spill_bytes == 0 ? "off" : size_text(s.query_spill_bytes); }},
     SettingRecord{"limits", "query_threads", SettingType::integer, "", "", "0",

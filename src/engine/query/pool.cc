@@ -85,6 +85,7 @@ class WorkerPool final : public Pool {
     }
 
     std::span<const ServerTable> server_tables() const override { return options_.server_tables; }
+    std::shared_ptr<SpillBudget> spill_budget() const override { return options_.spill; }
 
     void stop() override {
         {
@@ -320,8 +321,10 @@ class WorkerPool final : public Pool {
         std::vector<store::Value> values;
         PartsReader parts;
         std::int64_t rows = 0;
-        bool only_scanned = false;
+        bool only_scanned = false, may_extend = request.extends_timeout;
         while (true) {
+            if (rows > limits::sql_first_rows && std::exchange(may_extend, false))
+                kill_us += limits::sql_long_result_ms * 1000;
             const std::optional<Frame> frame = TRY(worker.frames.next());
             if (!frame) {
                 const Wait came = receive(worker, kill_us, sink);

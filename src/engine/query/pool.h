@@ -6,6 +6,7 @@
 #pragma once
 
 #include "base/ids.h"
+#include "base/limits.h"
 #include "base/result.h"
 #include "base/warning.h"
 #include "binder/time_bucket.h"
@@ -30,7 +31,7 @@ struct QueryRequest {
     std::string sql;                     // one SELECT; names and times as users write them
     std::vector<OwnedValue> parameters;  // a REAL may have all digits that were sent as its text
     std::int64_t timeout_ms = 10'000;
-    std::int64_t rows_max = 10'000;
+    std::int64_t rows_max = limits::sql_rows_all;
     std::int64_t now_ms = 0;           // what now() means
     std::int64_t append_ms = 0;        // the append clock's time, by which partitions are idle
     std::vector<TableRows> tables;     // that the caller brings; the pool adds the server tables that `sql` names
@@ -52,6 +53,8 @@ struct QueryRequest {
     std::uint64_t amount_parameters = 0;
     bool searches_added_digits = false;  // only version 0.9 sends this flag, and it is ignored
     bool wants_near_misses = false;      // of its searches (near_misses.cc)
+    // After limits::sql_first_rows, the timeout grows by limits::sql_long_result_ms.
+    bool extends_timeout = false;
 };
 
 struct QueryColumn {
@@ -129,6 +132,7 @@ class Pool {
     // a snapshot open.
     virtual std::uint32_t running() const { return 0; }
     virtual std::span<const ServerTable> server_tables() const { return {}; }
+    virtual std::shared_ptr<SpillBudget> spill_budget() const { return nullptr; }
     // Filled by the caller of run(), which knows whose query it is and which queries are its own.
     QueryLog& log() { return log_; }
 

@@ -101,7 +101,10 @@ Result<QueryRequest> decode_query(std::string_view bytes) {
 Result<std::string> run_to_bytes(Pool& pool, const QueryRequest& request) {
     BytesSink sink;
     const Result<QuerySummary> summary = pool.run(request, sink);
-    if (sink.is_too_large()) return Error{Errc::too_large, "more than 64 MiB of rows would travel between shards"};
+    if (sink.is_too_large())
+        return Error{
+            Errc::too_large,
+            "more than 64 MiB of rows would travel between shards; ask for fewer rows, or send the query to /v1/sql"};
     return sink.finish(TRY(Result<QuerySummary>(summary)));
 }
 

@@ -105,13 +105,13 @@ void identity_fields(auto& wire, auto& identities) {
 
 bool has_binding_fields(const QueryRequest& request) {
     return !request.bindings.empty() || request.has_exact_parameters || request.wants_identities ||
-           request.searches_added_digits || request.wants_near_misses;
+           request.searches_added_digits || request.wants_near_misses || request.extends_timeout;
 }
 
 void binding_fields(auto& wire, auto& request) {
     wire.list(request.bindings, [&](auto& one) { wire(one.view, one.encoded); });
     wire.flags(request.has_exact_parameters, request.wants_identities, request.searches_added_digits,
-               request.wants_near_misses);
+               request.wants_near_misses, request.extends_timeout);
     for (auto& table : request.tables)
         identity_fields(wire, table.identities);
 }

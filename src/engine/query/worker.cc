@@ -401,7 +401,8 @@ class QueryWorker {
 
     Result<Done> run(const QueryRequest& request) {
         const std::int64_t deadline_us = clock_.monotonic_us() + request.timeout_ms * 1000;
-        TRY(os::allow_cpu_seconds(static_cast<std::uint64_t>(request.timeout_ms / 1000 + cpu_slack_s) *
+        const std::int64_t longest_ms = request.timeout_ms + (request.extends_timeout ? limits::sql_long_result_ms : 0);
+        TRY(os::allow_cpu_seconds(static_cast<std::uint64_t>(longest_ms / 1000 + cpu_slack_s) *
                                   (1 + scan_threads_->count())));
         query_clock_.now_ms = request.now_ms;
         query_clock_.append_ms = request.append_ms;
@@ -609,6 +610,7 @@ class QueryWorker {
             lines.value().insert(lines.value().end(), slower.begin(), slower.end());
             return answer_lines(lines.value());
         }
+        if (request.extends_timeout) read_limits.long_result_us = limits::sql_long_result_ms * 1000;
         store::ReadLimits first_limits = read_limits;
         if (pushed) first_limits.prepare = prepare;
         auto ran = reader_->run(first_sql, first_parameters, first_limits, sink);

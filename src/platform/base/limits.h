@@ -51,7 +51,9 @@ static_assert(inbox_bytes_max > body_bytes_max);
 
 // Queries
 constexpr std::int64_t sql_timeout_ms_default = 10'000;
-constexpr std::int64_t sql_rows_default = 10'000;
+constexpr std::int64_t sql_rows_all = INT64_MAX;     // as a row limit: there is none
+constexpr std::int64_t sql_first_rows = 10'000;      // what a screen shows, and the most that a token gets
+constexpr std::int64_t sql_long_result_ms = 50'000;  // added to the default timeout after the first rows
 
 // Connections
 constexpr std::size_t connections_max = 12'000;     // above: accept and close

@@ -1,5 +1,5 @@
 room(http LEVEL 12
-  SOURCES metering.cc bearer.cc browser.cc call.cc cloud_event.cc routes/cluster_route.cc routes/config_route.cc routes/dashboards_route.cc connection.cc server_metrics.cc ingest_answer.cc ingest_plan.cc json_object.cc loop.cc
+  SOURCES answer_spool.cc metering.cc bearer.cc browser.cc call.cc cloud_event.cc routes/cluster_route.cc routes/config_route.cc routes/dashboards_route.cc connection.cc server_metrics.cc ingest_answer.cc ingest_plan.cc json_object.cc loop.cc
           mailbox.cc open_ingest.cc media_type.cc parquet_result.cc parser.cc problem.cc routes/objects_route.cc read_wait.cc routes/page_route.cc
           result_writer.cc routes.cc server.cc short_sql.cc starting_server.cc sql_request.cc routes/plan_route.cc routes/proposal_route.cc routes/undo_route.cc routes/unpack_route.cc routes/resend_route.cc routes/sql_route.cc routes/streams_route.cc workers.cc
           live/ws_frame.cc live/ws_handshake.cc routes/events_route.cc live/filter_thread.cc routes/groups_route.cc routes/history_route.cc live/live_server.cc live/live_request.cc

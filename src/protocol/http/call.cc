@@ -18,6 +18,10 @@ namespace {
 
 constexpr std::chrono::milliseconds deadline_look{100};  // while a client takes nothing
 constexpr std::int64_t file_deadline_us = 60'000'000;
+constexpr std::int64_t spool_after_us = 1'000'000;  // so that a fast client costs no disk writes
+// The loop closes a client that reads nothing. These two end one that reads next to nothing.
+constexpr std::int64_t spool_grace_us = 60'000'000;
+constexpr std::uint64_t spool_bytes_per_second_min = 16 * limits::kib;
 
 // Of a request that succeeded, and whose method is not GET.
 bool changes_nothing(const Call& call, const Parameters& parameters, const Answer& answer) {
@@ -109,8 +113,8 @@ void classify(Call& call) {
     }
 }
 
-bool Reply::post(std::string&& bytes, Part part) {
-    if (gone_) return false;
+void Reply::deliver(std::string&& bytes, Part part) {
+    if (gone_) return;
     unsent_ += static_cast<std::int64_t>(bytes.size());
     mailbox_.post(ReplyPart{.connection = call_.connection,
                             .bytes = std::move(bytes),
@@ -118,22 +122,69 @@ bool Reply::post(std::string&& bytes, Part part) {
                             .last = part == Part::last || part == Part::last_and_close,
                             .close = part == Part::last_and_close,
                             .cut = part == Part::cut});
-    if (part != Part::more) return true;
+}
+
+bool Reply::take_credits() {
     std::vector<std::int64_t> credits;
-    while (true) {
-        credits.clear();
-        call_.flow->credits.drain(credits);
-        for (const std::int64_t credit : credits) {
-            if (credit == Flow::gone) {
-                gone_ = true;
-                return false;
-            }
+    call_.flow->credits.drain(credits);
+    for (const std::int64_t credit : credits) {
+        if (credit == Flow::gone)
+            gone_ = true;
+        else
             unsent_ -= credit;
-        }
-        if (unsent_ <= unsent_max) return true;
-        if (clock_.monotonic_us() >= deadline_us_) return false;
-        call_.flow->credits.wait_for(deadline_look);
     }
+    return !gone_;
+}
+
+bool Reply::wait_for_client() {
+    const std::int64_t now_us = clock_.monotonic_us();
+    if (now_us >= deadline_us_) return false;
+    call_.flow->credits.wait_for(deadline_look);
+    waited_us_ += clock_.monotonic_us() - now_us;
+    return take_credits();
+}
+
+bool Reply::send_spooled() {
+    while (take_credits() && spool_->size() > 0 && std::cmp_less_equal(unsent_, spool_piece_bytes)) {
+        Result<std::string> bytes = spool_->take();
+        if (!bytes) return false;
+        deliver(std::move(bytes).value(), Part::more);
+    }
+    return !gone_;
+}
+
+bool Reply::empty_spool() {
+    while (send_spooled()) {
+        if (spool_->size() == 0) return true;
+        if (!wait_for_client()) break;
+    }
+    return false;
+}
+
+bool Reply::post(std::string&& bytes) {
+    if (spool_ != nullptr) {
+        if (spool_->add(bytes)) return send_spooled();
+        if (!empty_spool()) return false;
+        spool_.reset();
+    }
+    deliver(std::move(bytes), Part::more);
+    for (bool is_there = take_credits(); is_there; is_there = wait_for_client()) {
+        if (unsent_ <= unsent_max) return true;
+        if (!may_spool_ || waited_us_ < spool_after_us) continue;
+        waited_us_ = 0;
+        spool_ = AnswerSpool::open(space_);
+        if (spool_ != nullptr) return true;
+    }
+    return false;
+}
+
+void Reply::send_rest() {
+    CHECK(has_rest());
+    const auto seconds = static_cast<std::int64_t>(spool_->size() / spool_bytes_per_second_min);
+    deadline_us_ = clock_.monotonic_us() + spool_grace_us + seconds * 1'000'000;
+    if (!empty_spool()) return cut();
+    spool_.reset();
+    deliver(std::move(last_bytes_).value_or(""), call_.http10 ? Part::last_and_close : Part::last);
 }
 
 void Reply::send(Answer&& answer) {
@@ -144,16 +195,23 @@ void Reply::send(Answer&& answer) {
     status_ = answer.status;
     const std::string date = http_date(clock_.wall_ms());
     const std::string lines = concat(interface_lines, call_.headers);
-    post(whole_answer(std::move(answer),
-                      {.keep_alive = call_.keep_alive, .http10 = call_.http10, .date = date, .headers = lines},
-                      call_.method == "HEAD"),
-         Part::last);
+    deliver(whole_answer(std::move(answer),
+                         {.keep_alive = call_.keep_alive, .http10 = call_.http10, .date = date, .headers = lines},
+                         call_.method == "HEAD"),
+            Part::last);
 }
 
 void Reply::pass_to(ShardId shard, bool is_read) {
     CHECK(!began_);
     began_ = true;
     mailbox_.post(StatementElsewhere{call_.connection, shard, is_read, call_.body});
+}
+
+void Reply::unshare() {
+    CHECK(!began_);
+    CHECK(!call_.run.empty());
+    began_ = true;
+    mailbox_.post(RunEnded{call_.run, nullptr});
 }
 
 bool Reply::begin(std::string_view content_type, std::string_view trailers, std::string_view more_fields) {
@@ -163,11 +221,11 @@ bool Reply::begin(std::string_view content_type, std::string_view trailers, std:
     std::string fields = concat(call_.headers, interface_lines, more_fields);
     if (!trailers.empty() && !call_.http10) fields.append("Trailer: ").append(trailers).append("\r\n");
     const Head way{.keep_alive = call_.keep_alive, .http10 = call_.http10, .date = date, .headers = fields};
-    return post(streamed_head(content_type, way), Part::more);
+    return post(streamed_head(content_type, way));
 }
 
 bool Reply::piece(std::string& bytes) {
-    if (bytes.empty()) return !gone_;
+    if (bytes.empty() || gone_) return !gone_;
     std::string out;
     if (call_.http10) {
         out = std::move(bytes);
@@ -176,18 +234,23 @@ bool Reply::piece(std::string& bytes) {
         append_chunk(out, bytes);
     }
     bytes.clear();
-    return post(std::move(out), Part::more);
+    if (post(std::move(out))) return true;
+    cut();  // these bytes may be lost, so nothing may follow them
+    return false;
 }
 
 void Reply::end(std::string_view trailers) {
-    if (call_.http10)
-        post({}, Part::last_and_close);
+    std::string bytes = call_.http10 ? "" : concat("0\r\n", trailers, "\r\n");
+    if (spool_ != nullptr)
+        last_bytes_ = std::move(bytes);
     else
-        post(concat("0\r\n", trailers, "\r\n"), Part::last);
+        deliver(std::move(bytes), call_.http10 ? Part::last_and_close : Part::last);
 }
 
 void Reply::cut() {
-    post({}, Part::cut);
+    deliver({}, Part::cut);
+    gone_ = true;
+    spool_.reset();
 }
 
 void handle_call(const RouteContext& context, const Call& call, Reply& reply) {
@@ -208,7 +271,8 @@ void handle_call(const RouteContext& context, const Call& call, Reply& reply) {
     answer.headers += staleness;
     // Browsers take a 408 on a connection that they use again for its end, and send the request once more: a query at
     // its deadline would run anew, several times, and its page would hear nothing of it.
-    if (answer.status == 408 && (call.is_browser || !call.run.empty())) change_status(answer, 504);
+    if (answer.status == 408 && (call.is_browser || !call.run.empty() || call.route->id == RouteId::query_rows))
+        change_status(answer, 504);
     reply.send(std::move(answer));
 }
 

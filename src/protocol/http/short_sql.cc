@@ -70,9 +70,8 @@ Result<Answer> ShortSql::read(const Call& call) {
         !request.customers.empty() || request.named)
         return for_a_worker();
     // A key that asks for more than it may is refused where other statements are.
-    const bool asks_for_more =
-        request.rows_max > limits::sql_rows_default || request.timeout_ms > limits::sql_timeout_ms_default;
-    if (asks_for_more && call.caller.role != auth::Role::admin) return for_a_worker();
+    if (request.timeout_ms > limits::sql_timeout_ms_default && call.caller.role != auth::Role::admin)
+        return for_a_worker();
     const ResultFormat format = request.format;
     TextSink sink(format);
     const query::QuerySummary summary = TRY(read_page(call, std::move(request), sink));
@@ -91,6 +90,7 @@ Result<Answer> ShortSql::read(const Call& call, const BoundQuery& query) {
     request.statement = query.endpoint->sql;
     request.parameters = query.values;
     request.binding = query.endpoint->binding;
+    request.rows_max = limits::sql_first_rows;  // a worker knows who may have more
     TextSink sink(query.format);
     if (TRY(read_page(call, std::move(request), sink)).truncated) return for_a_worker();
     return rows_answer(query.format, std::move(sink.text), {});

@@ -116,6 +116,7 @@ Status read_json(std::string_view body, SqlRequest& out) {
             out.min_index = TRY(parse_min_index(value.get_ref<const std::string&>()));
         } else if (name == "timeout_ms") {
             out.timeout_ms = TRY(positive(value, name, timeout_ms_max));
+            out.has_timeout = true;
         } else if (name == "max_rows") {
             out.rows_max = TRY(positive(value, name, INT64_MAX));
         } else if (name == "require_current") {
@@ -192,6 +193,7 @@ Result<SqlRequest> read_sql_request(std::string_view content_type, std::string_v
             out.min_index = TRY(parse_min_index(value));
         } else if (name == "timeout_ms" && !is_json) {
             out.timeout_ms = TRY(positive(std::string_view(value), name, timeout_ms_max));
+            out.has_timeout = true;
         } else if (name == "max_rows" && !is_json) {
             out.rows_max = TRY(positive(std::string_view(value), name, INT64_MAX));
         } else {

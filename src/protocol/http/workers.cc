@@ -34,6 +34,7 @@ void inflate_body(Call& call) {
 Workers::Workers(const RouteContext& context, std::shared_ptr<Mailbox> mailbox, std::size_t threads,
                  std::size_t waiting_max)
     : context_(context), mailbox_(std::move(mailbox)), waiting_max_(waiting_max) {
+    spools_.budget = context.parts.queries.spill_budget();
     const std::size_t n = std::max<std::size_t>(threads, 1) * 2;
     for (std::size_t i = 0; i < n; ++i)
         workers_.push_back(std::make_unique<Worker>());
@@ -82,8 +83,7 @@ void Workers::start_writes() {
         if (!write_turns_.may_begin(*call->write)) return false;
         write_turns_.begin(*call->write);
         writers_.post([this, call] {
-            Reply reply(*mailbox_, *call, context_.parts.clock);
-            handle_call(context_, *call, reply);
+            handle(call);
             mailbox_->post(WriteEnded{call});
         });
         return true;
@@ -205,6 +205,12 @@ Workers::~Workers() {
         if (worker->thread.joinable()) worker->thread.join();
 }
 
+void Workers::handle(const std::shared_ptr<Call>& call) {
+    const auto reply = std::make_shared<Reply>(*mailbox_, *call, context_.parts.clock, spools_);
+    handle_call(context_, *call, *reply);
+    if (reply->has_rest()) senders_.post([call, reply] { reply->send_rest(); });  // the reply refers to the call
+}
+
 void Workers::run(std::size_t index) {
     std::vector<Job> jobs;
     os::Inbox<Job>& inbox = workers_[index]->inbox;
@@ -228,8 +234,7 @@ void Workers::run(std::size_t index) {
                 if (is_unclassified && (call->is_query() || call->write)) {
                     mailbox_->post(QueryFound{std::move(call)});
                 } else {
-                    Reply reply(*mailbox_, *call, context_.parts.clock);
-                    handle_call(context_, *call, reply);
+                    handle(call);
                 }
             }
             mailbox_->post(WorkerFree{index});

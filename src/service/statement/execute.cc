@@ -101,8 +101,6 @@ std::optional<Outcome> check_role(const Run& run, const sql::Statement& statemen
     if (query::mentions_table(run.request.text, "sys.keys"))
         if (auto refused = refusal(keys.check_manages_keys(run.caller, "sys.keys"), Cause::access)) return refused;
     if (run.request.has_own_limits) return std::nullopt;
-    if (run.request.rows_max > limits::sql_rows_default)
-        return as_admin(concat("max_rows above ", limits::sql_rows_default));
     if (run.request.timeout_ms > limits::sql_timeout_ms_default)
         return as_admin(concat("timeout_ms above ", limits::sql_timeout_ms_default));
     return std::nullopt;
@@ -226,6 +224,8 @@ Outcome execute(const Context& context, const auth::Caller& caller, const Reques
         own.emplace(request).needs_only_definitions = true;
         use_known_stream(context, *own, std::get<sql::Insert>(parsed).name);
     }
+    if (request.rows_max != limits::sql_rows_all && !sql::is_read(parsed))  // it would cut what a change looks up
+        (own ? *own : own.emplace(request)).rows_max = limits::sql_rows_all;
     const Run run{
         .context = context, .caller = caller, .request = own ? *own : request, .sink = sink, .table = request.table};
     if (auto refused = check_role(run, parsed)) return std::move(*refused);

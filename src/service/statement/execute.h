@@ -49,7 +49,8 @@ struct Request {
     std::vector<query::OwnedValue> parameters = {};
     std::vector<ShardIndex> min_index = {};  // empty: wait briefly for `committed`
     std::int64_t timeout_ms = limits::sql_timeout_ms_default;
-    std::int64_t rows_max = limits::sql_rows_default;
+    bool extends_timeout = false;                  // as in query::QueryRequest
+    std::int64_t rows_max = limits::sql_rows_all;  // cuts the result of a read
     // Of gap filling and generate_series(); 0: no limit.
     std::int64_t series_rows_max = 0;
     bool has_exact_parameters = false;  // both as in query::QueryRequest
@@ -69,7 +70,7 @@ struct Request {
     bool was_passed = false;      // another node has chosen this shard
     bool stays_here = false;      // a query reads only this shard, also its part of sys tables
     std::string owner = {};       // of a topic that a Kafka client creates through another shard: auth::Caller::owner()
-    bool has_own_limits = false;  // the protocol limits time and rows itself, so high limits need no admin
+    bool has_own_limits = false;  // the protocol limits the time itself, so a long timeout needs no admin
     std::string logged_text = {};  // for the query log, if `text` is a translation of what the user wrote
     bool has_no_rows = false;      // the protocol has no place for the rows of a DELETE: they become warnings
     // In INSERT and UPDATE, a TIMESTAMP column without FORMAT and ZONE reads a time without an offset in this zone.

@@ -336,12 +336,12 @@ class SqliteReader final : public Reader {
                                RowSink& sink) {
         auto kept = limits.will_come_again ? users_statements_.extract(sql) : Statements::node_type();
         Prepared statement = kept ? std::move(kept.mapped()) : TRY(prepare_user(sql));
-        const bool is_cut = TRY(run_compiled(statement, parameters, limits.rows_max, sink));
+        const bool is_cut = TRY(run_compiled(statement, parameters, limits, sink));
         if (limits.will_come_again) keep_statement(users_statements_, sql, std::move(statement));
         return is_cut;
     }
 
-    Result<bool> run_compiled(const Prepared& statement, const std::vector<Value>& parameters, std::int64_t rows_max,
+    Result<bool> run_compiled(const Prepared& statement, const std::vector<Value>& parameters, const ReadLimits& bounds,
                               RowSink& sink) {
         const int wanted = sqlite3_bind_parameter_count(statement.get());
         if (static_cast<std::size_t>(wanted) != parameters.size()) {
@@ -365,7 +365,8 @@ class SqliteReader final : public Reader {
             const int code = sqlite3_step(statement.get());
             if (code == SQLITE_DONE) return false;
             if (code != SQLITE_ROW) return user_error(code);
-            if (rows >= rows_max) return true;
+            if (rows >= bounds.rows_max) return true;
+            if (rows == limits::sql_first_rows && deadline_us_ != 0) deadline_us_ += bounds.long_result_us;
             read_row(statement.get(), values);
             std::vector<std::string> shown;
             if (is_plan) show_names(values, shown);

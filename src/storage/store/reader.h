@@ -32,6 +32,7 @@ struct ReadLimits {
     // Runs before the statement is compiled, within its deadline. Sources may learn their sizes here.
     std::function<Status()> prepare = {};
     std::int64_t series_rows_max = 0;  // of one generate_series(); then too_large. 0: none
+    std::int64_t long_result_us = 0;   // the deadline moves by this after limits::sql_first_rows
 };
 
 struct ResultColumn {

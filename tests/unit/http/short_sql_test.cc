@@ -56,12 +56,12 @@ TEST_CASE("The loop answers a page itself, with the fields of other answers") {
     REQUIRE(rows);
     CHECK(rows->status == 200);
     CHECK(rows->body ==
-          "{\"columns\":[{\"name\":\"n\",\"type\":\"INTEGER\"}],\"rows\":[[10000]],\"truncated\":false,"
+          "{\"columns\":[{\"name\":\"n\",\"type\":\"INTEGER\"}],\"rows\":[[9223372036854775807]],\"truncated\":false,"
           "\"applied_index\":\"0:7\",\"elapsed_ms\":0.100}\n");
     CHECK(rows->headers == "Cache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\n");
     const auto csv = world.ask(first_page, "format=csv");
     REQUIRE(csv);
-    CHECK(csv->body == "n\n10000\n");
+    CHECK(csv->body == "n\n9223372036854775807\n");
     CHECK(has(csv->headers, "X-Applied-Index: 0:7\r\nX-Truncated: false\r\n"));
 }
 
@@ -72,8 +72,9 @@ TEST_CASE("What has to wait, is refused or is no page goes to the workers") {
     CHECK_FALSE(world.ask(first_page, "format=none"));
     CHECK_FALSE(world.ask(first_page, "min_index=0:8"));
     CHECK_FALSE(world.ask(first_page, "min_index=1:1"));
-    CHECK_FALSE(world.ask(first_page, "max_rows=10001"));  // a reader may not
-    CHECK(world.ask(first_page, "max_rows=10001", auth::Role::admin));
+    CHECK_FALSE(world.ask(first_page, "timeout_ms=10001"));  // a reader may not
+    CHECK(world.ask(first_page, "timeout_ms=10001", auth::Role::admin));
+    CHECK(world.ask(first_page, "max_rows=10001"));
     CHECK_FALSE(world.ask(first_page + std::string(5000, ' ')));
     world.catalog.shard.visible_index = 6;  // committed, and not applied yet
     CHECK_FALSE(world.ask(first_page));

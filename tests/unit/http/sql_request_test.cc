@@ -84,5 +84,5 @@ TEST_CASE("Parameters keep their types and integers their digits") {
     CHECK(p[4].type == store::ValueType::integer);
     CHECK(p[5].type == store::ValueType::null);
     CHECK(read.value().timeout_ms == 10'000);
-    CHECK(read.value().rows_max == 10'000);
+    CHECK(read.value().rows_max == limits::sql_rows_all);
 }

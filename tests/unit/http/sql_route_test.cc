@@ -38,7 +38,8 @@ TEST_CASE("A SELECT in every format") {
       "\"applied_index\":\"0:17\",\"statistics\":{\"elapsed\":0.000}}\n");
     CHECK(door.pool.last().sql == "SELECT n, t FROM clicks");
     CHECK(door.pool.last().timeout_ms == 10'000);
-    CHECK(door.pool.last().rows_max == 10'000);
+    CHECK(door.pool.last().rows_max == limits::sql_rows_all);
+    CHECK(door.pool.last().extends_timeout);
 }
 
 TEST_CASE("A result that lacks acknowledged events says so, in every format") {
@@ -66,6 +67,7 @@ TEST_CASE("The statement as JSON") {
     CHECK(door.pool.last().parameters[0].text == "a");
     CHECK(door.pool.last().timeout_ms == 500);
     CHECK(door.pool.last().rows_max == 3);
+    CHECK_FALSE(door.pool.last().extends_timeout);
     CHECK(door.ask(request("POST", "/v1/sql", "Content-Type: application/json\r\n", R"({"query":"SELECT 1","x":1})"))
               .status == 400);
     CHECK(door.ask(request("POST", "/v1/sql", "Content-Type: text/html\r\n", "SELECT 1")).status == 415);

@@ -318,6 +318,24 @@ TEST_CASE("pool: a slow reader holds the worker back until the deadline") {
     CHECK(sink.count > 0);
 }
 
+TEST_CASE("pool: a timeout is extended only after the first rows") {
+    PoolShard s;
+    auto pool = Pool::make(options_for(s.shard.dir()));
+    CHECK(run(*pool, "SELECT 1") == "1");
+    QueryRequest request = request_for(endless, 200);
+    request.extends_timeout = true;
+    os::RealClock clock;
+    const std::int64_t began_us = clock.monotonic_us();
+    CHECK(run(*pool, request) == "deadline");
+    CHECK(clock.monotonic_us() - began_us < limits::sql_long_result_ms * 1000);
+    request.sql = endless_rows;
+    request.timeout_ms = 1500;
+    const std::int64_t until_us = clock.monotonic_us() + 2'500'000;
+    Sink sink;
+    sink.on_row = [&] { return clock.monotonic_us() < until_us; };
+    CHECK(pool->run(request, sink).error().code == Errc::cancelled);
+}
+
 TEST_CASE("pool: at its limits") {
     PoolShard s;
     PoolOptions options = options_for(s.shard.dir());

@@ -117,7 +117,7 @@ TEST_CASE("a statement needs a role, whatever protocol brought it") {
     w.caller.role = Role::writer;
     CHECK(w.say("SELECT 1") == "17");
     CHECK(w.run({.text = "DROP STREAM clicks"}).cause == Cause::role);
-    CHECK(w.run({.text = "SELECT 1", .rows_max = limits::sql_rows_default + 1}).cause == Cause::role);
+    CHECK(w.run({.text = "SELECT 1", .timeout_ms = limits::sql_timeout_ms_default + 1}).cause == Cause::role);
     w.caller.role = Role::admin;
     w.caller.only_reads = true;
     CHECK(w.run({.text = "DROP STREAM clicks"}).cause == Cause::access);

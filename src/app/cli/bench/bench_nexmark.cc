@@ -85,7 +85,6 @@ class NexmarkBench {
 
     void compare(const NexmarkQuery& query, const RowSet& answer, NexmarkRows want) {
         std::ranges::sort(want);
-        if (answer.truncated) figures_.differences.push_back(concat(query.name, ": the result was truncated"));
         const NexmarkRows got = nexmark_rows(answer);
         if (got != want) figures_.differences.push_back(difference_of(query.name, got, want));
     }

@@ -33,7 +33,7 @@ std::int64_t core_count() {
 }
 
 Result<std::string> bench_query(Client& client, const std::string& statement, const std::string& min_index) {
-    const SqlOptions options{.min_index = min_index, .timeout_ms = bench_deadline_ms, .rows_max = 1'000'000};
+    const SqlOptions options{.min_index = min_index, .timeout_ms = bench_deadline_ms};
     const Client::Outcome outcome = client.post("/v1/sql", "application/json", sql_request(statement, options));
     if (outcome.ok()) return outcome.answer.body;
     if (outcome.problem.exit == Exit::unauthorised) return Error{Errc::forbidden, outcome.problem.detail};

@@ -215,9 +215,10 @@ Client::Outcome Client::exchange(const std::string& request, std::string_view wa
     out.answer = head;  // with its trailers
     out.answer.body = std::move(body);
     if (!taken) {
-        return lost(taken.error(), is_streamed ? "the result is incomplete: the query failed or timed out while it "
-                                                 "was being sent, or the connection was lost"
-                                               : answer_lost);
+        return lost(taken.error(), is_streamed
+                                       ? "the result is incomplete: the query failed or timed out while it "
+                                         "was being sent, or the connection was lost; sys.queries has the query's error"
+                                       : answer_lost);
     }
     if (is_good && !is_streamed && !taken.value()) {
         out.problem = problem_of(make_error(Errc::too_large, choice_.address.text(), ": the answer exceeds 1 GiB"));
@@ -266,6 +267,10 @@ Client::Outcome Client::post_streamed(const std::string& path, const std::string
     return on_any_server([&] {
         return exchange(request_head(choice_, path, "application/json", body.size()) + body, wanted_type, &take, true);
     });
+}
+
+Client::Outcome Client::get_streamed(const std::string& path, std::string_view wanted_type, const Take& take) {
+    return on_any_server([&] { return exchange(request_head(choice_, path, "", 0, "GET"), wanted_type, &take, true); });
 }
 
 void Client::turn_to_next_server() {

@@ -117,6 +117,7 @@ class Client {
     using Take = std::function<bool(std::string_view piece)>;
     Outcome post_streamed(const std::string& path, const std::string& body, std::string_view wanted_type,
                           const Take& take);
+    Outcome get_streamed(const std::string& path, std::string_view wanted_type, const Take& take);
 
     // Longest silence of the server, default 60 s: a query with a longer deadline needs more.
     void set_read_timeout_ms(std::int64_t ms) { read_timeout_ms_ = ms; }

@@ -1,5 +1,6 @@
 #include "cli/client/query_command.h"
 
+#include "auth/token.h"
 #include "base/encodings.h"
 #include "base/utf8.h"
 #include "binder/tokens.h"
@@ -60,7 +61,10 @@ Exit run_with_arguments(const Console& console, Client& client, const std::strin
     };
     if (options.requires_current) add("require_current", "true");
     if (options.timeout_ms > 0) add("weir.timeout_ms", std::to_string(options.timeout_ms));
-    if (options.rows_max > 0) add("weir.max_rows", std::to_string(options.rows_max));
+    // A token has a row limit of its own, and takes no other.
+    const bool is_token = client.choice().api_key.starts_with(auth::token_prefix);
+    const std::int64_t rows_max = is_token ? options.rows_max : rows_to_print(console, options);
+    if (rows_max > 0) add("weir.max_rows", std::to_string(rows_max));
     if (!options.time_zone.empty()) add("weir.time_zone", options.time_zone);
     for (const std::string& argument : arguments) {
         const std::size_t equals = argument.find('='), start = argument.starts_with(':') ? 1 : 0;
@@ -69,16 +73,10 @@ Exit run_with_arguments(const Console& console, Client& client, const std::strin
         add(argument.substr(start, equals - start), argument.substr(equals + 1));
     }
     client.set_read_timeout_ms(silence_max_ms(options));
-    Client::Outcome outcome = client.get(path);
-    if (!outcome.ok()) return report(console, outcome.problem);
-    const Result<RowSet> rows = parse_sql_answer(outcome.answer.body);
-    if (!rows) return console.fail(Exit::failed, rows.error().detail);
-    if (options.format == OutputFormat::json)
-        print_lines(console, outcome.answer.body);
-    else
-        print_rows(console, rows.value(), options.format);
-    outcome.answer.warnings = warnings_of(outcome.answer.body);
-    outcome.answer.truncated = rows.value().truncated;
+    bool is_torn = false;
+    const Client::Outcome outcome = print_saved_answer(console, client, path, options.format, is_torn);
+    if (!outcome.ok() && !is_torn) return report(console, outcome.problem);
+    if (options.format == OutputFormat::json) console.write("\n");
     return say_outcome(console, outcome, "", 1);
 }
 

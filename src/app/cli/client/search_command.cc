@@ -26,8 +26,8 @@ namespace weir::cli {
 namespace {
 
 constexpr int search_poll_ms = 300;
-// One query of --follow reads at most this much, so that its result stays within the row limit.
-constexpr std::int64_t followed_partitions_max = 4, followed_events_max = limits::sql_rows_default / 4;
+// One query of --follow reads at most this much, because its result is held in memory.
+constexpr std::int64_t followed_partitions_max = 4, followed_events_max = limits::sql_first_rows / 4;
 
 struct SearchOptions {
     std::string stream, from, to, timeout = "60s";
@@ -130,7 +130,6 @@ class SearchRun {
         Result<RowSet> parsed = parse_sql_answer(body);
         if (!parsed) return problem_of(parsed.error());
         rows = std::move(parsed).value();
-        if (rows.truncated) console_.say("warning: the result was too large, so some matches are missing");
         const Json answer = has_printed_ ? Json() : parse_or_null(body);
         for (const Json& warning : member(answer, "warnings"))
             console_.say("warning: ", printable(string_of(warning)));
@@ -271,7 +270,7 @@ void declare_search(Command& weir) {
     search.option("--from", &options.from, "TIME", "the earliest event time, or an age such as 15m");
     search.option("--to", &options.to, "TIME", "only events before this time or age");
     search.option("-n", &options.count, "N", "number of matches (default 100, at most 10000)")
-        .between(0, limits::sql_rows_default);
+        .between(0, limits::sql_first_rows);
     search.flag("-f,--follow", &options.follows, "keep printing new matches until Ctrl-C");
     search.option("--timeout", &options.timeout, "DURATION", "the time limit of the search (default 60s)");
     search.with_output("log (default), raw, json, ndjson, csv");

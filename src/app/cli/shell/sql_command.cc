@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <functional>
 #include <unistd.h>
 #include <utility>
 
@@ -19,7 +20,8 @@ namespace {
 
 constexpr std::size_t script_bytes_max = 16 * limits::mib;
 constexpr std::size_t change_answer_bytes_max = 64 << 10;
-constexpr std::int64_t default_deadline_ms = 10'000;  // the server's; the socket waits longer than the deadline
+// The server's, for a long result. The socket waits longer than the deadline.
+constexpr std::int64_t default_deadline_ms = limits::sql_timeout_ms_default + limits::sql_long_result_ms;
 constexpr std::int64_t deadline_slack_ms = 20'000;
 
 // Returns the member `notice` of the answer to a change, or nothing.
@@ -29,11 +31,14 @@ std::string notice_of(std::string_view document) {
 }
 
 constexpr int terminal_cell_width_max = 80;  // lest one long cell tears the columns beside it apart
-// A table is printed in sections of so much: as many rows as an answer has that nobody asked to be longer.
-constexpr std::size_t section_rows_max = limits::sql_rows_default;
+// A table is printed in sections of this size, so what a terminal gets by default is one section.
+constexpr std::size_t section_rows_max = limits::sql_first_rows;
 constexpr std::size_t section_bytes_max = 32 * limits::mib;
 
-Client::Outcome print_table(const Console& console, Client& client, const std::string& request) {
+// Asks for a result in one of the server's formats, or in its default one if `format` is empty.
+using FetchRows = std::function<Client::Outcome(std::string_view format, std::string_view type, const Client::Take&)>;
+
+Client::Outcome print_table(const Console& console, const FetchRows& fetch, bool says_time) {
     AnswerSections sections(section_rows_max, section_bytes_max);
     TableLayout layout;
     layout.line_width_max = console.line_width_max();
@@ -49,14 +54,15 @@ Client::Outcome print_table(const Console& console, Client& client, const std::s
         return console.write(format_table(rows.value(), cell_width_max, layout));
     };
     const auto take = [&](std::string_view piece) { return sections.feed(piece, print); };
-    Client::Outcome outcome = client.post_streamed("/v1/sql", request, "application/json", take);
+    Client::Outcome outcome = fetch("", "application/json", take);
     if (!outcome.ok()) return outcome;
     const std::string last(sections.last());
     if (rows && console.write_error == 0 && print(last)) {
         outcome.answer.warnings = warnings_of(last);
         console.flush();
-        console.say((rows.value().names.empty() ? "ok" : people_count_of(count, "row")) + " in " +
-                    people_duration_ms(rows.value().elapsed_ms));
+        if (says_time)
+            console.say((rows.value().names.empty() ? "ok" : people_count_of(count, "row")) + " in " +
+                        people_duration_ms(rows.value().elapsed_ms));
         if (const std::string notice = last.size() <= change_answer_bytes_max ? notice_of(last) : ""; !notice.empty())
             console.say(notice);
         outcome.answer.truncated = rows.value().truncated;
@@ -74,21 +80,19 @@ bool print_now(const Console& console, std::string_view text) {
 }
 
 // The server's own rows, printed as they come: a result may be larger than the memory.
-Client::Outcome print_streamed(const Console& console, Client& client, const std::string& request,
-                               OutputFormat format) {
+Client::Outcome print_streamed(const Console& console, const FetchRows& fetch, OutputFormat format) {
     const bool is_csv = format != OutputFormat::ndjson;
     const char* const name = format == OutputFormat::excel ? "excel" : is_csv ? "csv" : "ndjson";
     TerminalText terminal;
     const auto take = [&](std::string_view piece) {
         return print_now(console, console.out_is_terminal ? terminal.shown(piece) : piece);
     };
-    return client.post_streamed(concat("/v1/sql?format=", name), request, is_csv ? "text/csv" : "application/x-ndjson",
-                                take);
+    return fetch(name, is_csv ? "text/csv" : "application/x-ndjson", take);
 }
 
 // -o json: the server's own document, printed as it comes. What stands from the last ']' on waits for more, or for the
 // end of the answer: one that breaks off is not closed. `is_torn`: that happened.
-Client::Outcome print_document(const Console& console, Client& client, const std::string& request, bool& is_torn) {
+Client::Outcome print_document(const Console& console, const FetchRows& fetch, bool& is_torn) {
     std::string held, beginning;  // the answer of a change is short, so `beginning` has all of it
     bool has_begun = false;
     const auto take = [&](std::string_view piece) {
@@ -101,7 +105,7 @@ Client::Outcome print_document(const Console& console, Client& client, const std
         held = piece.substr(end);
         return is_printed;
     };
-    Client::Outcome outcome = client.post_streamed("/v1/sql", request, "application/json", take);
+    Client::Outcome outcome = fetch("", "application/json", take);
     is_torn = has_begun && !outcome.ok();
     if (outcome.ok()) {
         outcome.answer.truncated = held.find("\"truncated\":true") != std::string::npos;  // behind the rows
@@ -112,6 +116,22 @@ Client::Outcome print_document(const Console& console, Client& client, const std
         }
     }
     return outcome;
+}
+
+Client::Outcome print_fetched(const Console& console, const FetchRows& fetch, OutputFormat format, bool says_time,
+                              bool& is_torn) {
+    is_torn = false;
+    if (format == OutputFormat::table) return print_table(console, fetch, says_time);
+    if (format == OutputFormat::json) return print_document(console, fetch, is_torn);
+    if (format == OutputFormat::parquet)
+        return fetch("parquet", "application/vnd.apache.parquet",
+                     [&console](std::string_view piece) { return print_now(console, piece); });
+    return print_streamed(console, fetch, format);
+}
+
+std::string with_format_parameter(const std::string& path, std::string_view format) {
+    if (format.empty()) return path;
+    return concat(path, path.find('?') == std::string::npos ? '?' : '&', "format=", format);
 }
 
 }  // namespace
@@ -132,14 +152,25 @@ std::string warnings_of(std::string_view document) {
 
 Client::Outcome print_answer(const Console& console, Client& client, const std::string& statement,
                              const SqlOptions& options, bool& is_torn) {
-    const std::string request = sql_request(statement, options);
-    is_torn = false;
-    if (options.format == OutputFormat::table) return print_table(console, client, request);
-    if (options.format == OutputFormat::json) return print_document(console, client, request, is_torn);
-    if (options.format == OutputFormat::parquet)
-        return client.post_streamed("/v1/sql?format=parquet", request, "application/vnd.apache.parquet",
-                                    [&console](std::string_view piece) { return print_now(console, piece); });
-    return print_streamed(console, client, request, options.format);
+    SqlOptions limited = options;
+    limited.rows_max = rows_to_print(console, options);
+    const std::string request = sql_request(statement, limited);
+    const auto fetch = [&](std::string_view format, std::string_view type, const Client::Take& take) {
+        return client.post_streamed(with_format_parameter("/v1/sql", format), request, type, take);
+    };
+    return print_fetched(console, fetch, options.format, true, is_torn);
+}
+
+Client::Outcome print_saved_answer(const Console& console, Client& client, const std::string& path, OutputFormat format,
+                                   bool& is_torn) {
+    const auto fetch = [&](std::string_view name, std::string_view type, const Client::Take& take) {
+        return client.get_streamed(with_format_parameter(path, name), type, take);
+    };
+    return print_fetched(console, fetch, format, false, is_torn);
+}
+
+std::int64_t rows_to_print(const Console& console, const SqlOptions& options) {
+    return options.rows_max == 0 && console.out_is_terminal ? limits::sql_first_rows : options.rows_max;
 }
 
 Exit say_outcome(const Console& console, const Client::Outcome& outcome, const std::string& statement,
@@ -163,7 +194,8 @@ Exit say_outcome(const Console& console, const Client::Outcome& outcome, const s
     if (!outcome.answer.truncated && !outcome.answer.behind) return Exit::ok;
     console.flush();
     if (outcome.answer.truncated)
-        console.say("the result has more rows than were returned; --max-rows N raises the limit");
+        console.say("the result has more rows than were returned; --max-rows N raises the limit",
+                    console.out_is_terminal ? ", and without it a file or a pipe gets all rows" : "");
     return Exit::partial;
 }
 
@@ -268,8 +300,9 @@ std::optional<RowSet> try_select(Client& client, const char* statement) {
 }
 
 void add_query_limits(Command& command, SqlOptions& options, std::string& timeout) {
-    command.option("--timeout", &timeout, "TIME", "time limit, such as 30s; default 10s");
-    command.option("--max-rows", &options.rows_max, "N", "maximum number of rows; default 10000").between(1, 0x1p40);
+    command.option("--timeout", &timeout, "TIME", "time limit, such as 30s; default 10s, or 1m for a long result");
+    command.option("--max-rows", &options.rows_max, "N", "maximum number of rows; default all, or 10000 on a terminal")
+        .between(1, 0x1p40);
     command.flag("--require-current", &options.requires_current, "fail instead of warning if the rows are not current");
     command.option("--time-zone", &options.time_zone, "ZONE", "for days and hours, such as Europe/Berlin; default UTC");
 }

@@ -19,7 +19,7 @@ struct SqlOptions {
     OutputFormat format = OutputFormat::table;
     std::string min_index{};      // "shard:index", "" none
     std::int64_t timeout_ms = 0;  // 0: the server's default
-    std::int64_t rows_max = 0;    // 0: the server's default
+    std::int64_t rows_max = 0;    // 0: all rows, except where rows_to_print() says otherwise
     bool requires_current = false;
     bool is_careful = false;
     std::string time_zone{};  // "": UTC
@@ -58,6 +58,11 @@ Exit run_sql_shell(const Console& console, const ServerChoice& server, const Sql
 // came.
 Client::Outcome print_answer(const Console& console, Client& client, const std::string& statement,
                              const SqlOptions& options, bool& is_torn);
+// The same for a saved query's address, which may have parameters.
+Client::Outcome print_saved_answer(const Console& console, Client& client, const std::string& path, OutputFormat format,
+                                   bool& is_torn);
+// The row limit to ask for, or 0 for none. Without --max-rows, only a terminal has one.
+std::int64_t rows_to_print(const Console& console, const SqlOptions& options);
 // The member `warnings` of a result, one a line. They may quote events, so control characters are replaced.
 std::string warnings_of(std::string_view document);
 // Says why it failed, and where (`line` is that of its first byte in what the user wrote), or that rows are missing.

@@ -102,8 +102,10 @@ Client::Outcome Shell::ask(const std::string& statement, std::int64_t silence_ms
         body += piece;
         return body.size() <= catalog_bytes_max;
     };
+    SqlOptions options = options_;
+    options.rows_max = limits::sql_first_rows;
     Client::Outcome outcome =
-        client_.post_streamed("/v1/sql", sql_request(statement, options_), "application/json", take);
+        client_.post_streamed("/v1/sql", sql_request(statement, options), "application/json", take);
     if (outcome.ok()) outcome.answer.body = std::move(body);
     return outcome;
 }

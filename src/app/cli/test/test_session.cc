@@ -168,8 +168,9 @@ Result<StepOutcome> TestSession::perform(const TestStep& step, const std::filesy
 }
 
 Result<StepOutcome> TestSession::send(const std::string& statement) {
-    const std::string request =
-        sql_request(statement, {.timeout_ms = test_query_timeout_ms, .is_careful = is_careful_});
+    const std::string request = sql_request(
+        statement,
+        {.timeout_ms = test_query_timeout_ms, .rows_max = limits::sql_first_rows, .is_careful = is_careful_});
     return step_outcome_of(client_.post("/v1/sql", "application/json", request), orders_its_rows(statement));
 }
 

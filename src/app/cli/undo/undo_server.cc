@@ -82,7 +82,7 @@ Status UndoServer::send(ShardId shard, const apply::UndoStep& step) {
 }
 
 Status UndoServer::select(const std::string& query, const std::function<Status(const std::vector<Cell>&)>& on_row) {
-    const SqlOptions options{.timeout_ms = undo_query_ms, .rows_max = INT64_MAX, .requires_current = true};
+    const SqlOptions options{.timeout_ms = undo_query_ms, .requires_current = true};
     Status taken;
     const auto take = [&](std::string_view section) {
         const Result<RowSet> rows = parse_sql_answer(section);

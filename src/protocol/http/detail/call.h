@@ -4,6 +4,7 @@
 #include "auth/authenticator.h"
 #include "auth/token.h"
 #include "base/ids.h"
+#include "http/detail/answer_spool.h"
 #include "http/detail/mailbox.h"
 #include "http/detail/media_type.h"
 #include "http/detail/problem.h"
@@ -68,19 +69,26 @@ struct RouteContext {
 };
 
 // Writes one answer from a worker thread, blocking while more than `unsent_max` bytes wait for the client.
-// Owner: the worker that handles the call.
+// Owner: the worker that handles the call, and after it the thread that calls send_rest().
 class Reply {
   public:
     static constexpr std::int64_t unsent_max = 1 << 20;
 
-    Reply(Mailbox& mailbox, const Call& call, Clock& clock) : mailbox_(mailbox), call_(call), clock_(clock) {}
+    Reply(Mailbox& mailbox, const Call& call, Clock& clock, SpoolSpace& space)
+        : mailbox_(mailbox), call_(call), clock_(clock), space_(space) {}
 
     // From then on nothing waits for the client any more: a query's worker is not held longer than the query may run,
     // however slowly its rows are read. Monotonic.
     void wait_until(std::int64_t deadline_us) { deadline_us_ = deadline_us; }
+    // Once the client has kept the worker waiting for a second, further pieces go into a spool, if there is room.
+    void allow_spool() { may_spool_ = true; }
+    // Whether the handler has ended the answer while its spool had bytes. Then send_rest() must follow, which blocks.
+    bool has_rest() const { return spool_ != nullptr && last_bytes_.has_value(); }
+    void send_rest();
 
     void send(Answer&& answer);                 // a whole one
     void pass_to(ShardId shard, bool is_read);  // none: the loop sends the request there
+    void unshare();  // none: the result is too large for SharedRuns, so each request must run on its own
     // A streamed one: begin, any number of pieces, end (or cut). The bools are false once the client is gone, or is not
     // waited for any longer. `trailers`: names of the fields that end() may bring ("A, B"), and then the fields, each
     // line ended by CRLF. Some clients fail on them, and HTTP/1.0 has none. `more_fields`: further ones of the head.
@@ -95,15 +103,24 @@ class Reply {
 
   private:
     enum class Part : std::uint8_t { more, last, last_and_close, cut };
-    bool post(std::string&& bytes, Part part);
+    void deliver(std::string&& bytes, Part part);  // to the loop
+    // These return false if the client is gone, or is not waited for any longer.
+    bool post(std::string&& bytes);  // a part that is not the last
+    bool take_credits();
+    bool wait_for_client();
+    bool send_spooled();  // as much as the client has room for
+    bool empty_spool();
 
     Mailbox& mailbox_;
     const Call& call_;
     Clock& clock_;
-    std::int64_t unsent_ = 0;
+    SpoolSpace& space_;
+    std::unique_ptr<AnswerSpool> spool_;
+    std::optional<std::string> last_bytes_;  // that follow those of the spool
+    std::int64_t unsent_ = 0, waited_us_ = 0;
     std::int64_t deadline_us_ = INT64_MAX;
     int status_ = 200;
-    bool began_ = false, gone_ = false;
+    bool began_ = false, gone_ = false, may_spool_ = false;
 };
 
 // Sets `query_deadline_us` if the call is a query of a user, which may compute until then, and `write` if it is one.

@@ -233,6 +233,7 @@ class Loop final : private net::Protocol {
     bool may_run_queries(Connection& c);  // of a request for /openapi.json
     Answer embed_page(const Connection& c);
     void start_run(Connection& c);
+    void run_unshared(Connection& c, const Call& equal);
     void send_rows(Connection& c, const TaggedAnswer& rows, std::int64_t age_s = 0);
 
     // Connections that stay (live/web_socket.cc)

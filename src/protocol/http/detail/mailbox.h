@@ -41,7 +41,7 @@ struct QueryFound {  // from a worker: a query or a write, which belongs to the 
 struct TaggedAnswer;
 struct RunEnded {  // from a worker: the answer for all that wait for this run (serving/shared_runs.h)
     std::string run;
-    std::shared_ptr<const TaggedAnswer> answer;
+    std::shared_ptr<const TaggedAnswer> answer;  // null: see Reply::unshare()
 };
 struct WorkerFree {
     std::size_t worker = 0;

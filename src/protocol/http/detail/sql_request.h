@@ -8,6 +8,7 @@
 #include "http/detail/read_wait.h"
 #include "http/detail/result_writer.h"
 #include "query/pool.h"
+#include "statement/execute.h"
 
 #include <cstdint>
 #include <optional>
@@ -22,7 +23,8 @@ struct SqlRequest {
     std::vector<query::OwnedValue> parameters;
     std::vector<ShardIndex> min_index;  // empty: not asked for
     std::int64_t timeout_ms = limits::sql_timeout_ms_default;
-    std::int64_t rows_max = limits::sql_rows_default;
+    bool has_timeout = false;  // the client has chosen it
+    std::int64_t rows_max = limits::sql_rows_all;
     ResultFormat format = ResultFormat::rows;
     bool requires_current = false;
     std::optional<bool> careful;         // as in auth::Caller
@@ -48,5 +50,9 @@ Result<SqlRequest> read_sql_request(std::string_view content_type, std::string_v
 // Runs `asked`, with the text and the values of `bound` if that is not null. Blocks.
 Result<Answer> answer_sql(const RouteContext& context, const Call& call, SqlRequest asked, const BoundQuery* bound,
                           Reply& reply);
+// Runs a query that is ready to run, and sends its rows as they come. Blocks.
+// Errors: those of statement::execute(), if nothing was sent yet. A later one breaks the connection.
+Result<Answer> stream_query(const RouteContext& context, const auth::Caller& caller, statement::Request request,
+                            ResultFormat format, Reply& reply);
 
 }  // namespace weir::http

@@ -76,6 +76,7 @@ class Workers {
     bool submit_write(std::shared_ptr<Call>&& call);
     void start_writes();
     void run(std::size_t index);
+    void handle(const std::shared_ptr<Call>& call);  // on a thread of the pool
 
     const RouteContext& context_;
     std::shared_ptr<Mailbox> mailbox_;
@@ -87,6 +88,8 @@ class Workers {
     RecentTime<std::string> taken_;               // by queries, of each caller
     std::vector<std::shared_ptr<Call>> writes_;   // those that wait, in the order in which they came
     statement::WriteTurns write_turns_;
+    SpoolSpace spools_;
+    os::TaskPool senders_{"weir-http-send", {.threads = answer_spools_max, .starts_on_demand = true}};
     os::TaskPool writers_{"weir-http-write", {.threads = statement::WriteTurns::threads, .starts_on_demand = true}};
 };
 

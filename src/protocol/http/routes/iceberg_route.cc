@@ -101,8 +101,7 @@ class IcebergCall {
                                          .committed = call_.committed,
                                          .pool = &context_.own_queries()};
         TextsWithNumbers result;
-        if (TRY(statement::execute(context_.statements, call_.caller, request, result).summary).truncated)
-            return Error{Errc::too_large, "the catalog cannot list more than 10,000 sinks"};
+        TRY(statement::execute(context_.statements, call_.caller, request, result).summary);
         return result;
     }
 

@@ -53,6 +53,7 @@ class AnswerSink : public query::ResultSink {
             warnings_in_head_ = std::ssize(freshness.warnings);
         }
         reply_.wait_until(deadline_us);
+        reply_.allow_spool();
     }
     bool columns(const std::vector<query::QueryColumn>& columns) override {
         writer_.columns(columns, text_);
@@ -101,8 +102,7 @@ class AnswerSink : public query::ResultSink {
             return answer;
         }
         writer_.end(end, text_);
-        reply_.piece(text_);
-        reply_.end(end.truncated || !end.warnings.empty() ? end_fields(format_, end) : "");
+        if (reply_.piece(text_)) reply_.end(end.truncated || !end.warnings.empty() ? end_fields(format_, end) : "");
         return Answer();
     }
 
@@ -137,6 +137,15 @@ class AnswerSink : public query::ResultSink {
     std::int64_t sent_us_;
     std::string text_;
 };
+
+ResultEnd end_of_result(const RouteContext& context, const statement::Outcome& outcome, std::int64_t arrived_us) {
+    const query::QuerySummary& summary = outcome.summary.value();
+    return {.truncated = summary.truncated,
+            .applied_index = index_text(context.parts.catalog.home().id(), summary.applied_index),
+            .elapsed_ms = static_cast<double>(context.parts.clock.monotonic_us() - arrived_us) / 1000,
+            .warnings = summary.warnings,
+            .notice = outcome.notice};
+}
 
 bool is_definition(std::string_view statement) {
     const std::string_view first = sql::first_word(statement);
@@ -232,7 +241,8 @@ Result<Answer> answer_sql(const RouteContext& context, const Call& call, SqlRequ
         .parameters = std::move(asked.parameters),
         .min_index = std::move(asked.min_index),
         .timeout_ms = asked.timeout_ms,
-        .rows_max = asked.rows_max,
+        .extends_timeout = !asked.has_timeout && call.is_query(),
+        .rows_max = is_tile && asked.rows_max == limits::sql_rows_all ? limits::sql_first_rows : asked.rows_max,
         // A change's timeout starts now. It may have waited for its thread behind delayed INSERTs, and backpressure
         // must not make it fail.
         .arrived_us = call.is_query() ? call.arrived_us : context.parts.clock.monotonic_us(),
@@ -276,12 +286,20 @@ Result<Answer> answer_sql(const RouteContext& context, const Call& call, SqlRequ
             error.position = is_tile ? -1 : position_as_sent(error.position, request.text, asked.statement);
         return answer_of(statement_problem({std::move(error), outcome.cause}, asked.statement));
     }
-    const query::QuerySummary& summary = outcome.summary.value();
-    return sink.finish({.truncated = summary.truncated,
-                        .applied_index = index_text(context.parts.catalog.home().id(), summary.applied_index),
-                        .elapsed_ms = static_cast<double>(context.parts.clock.monotonic_us() - call.arrived_us) / 1000,
-                        .warnings = summary.warnings,
-                        .notice = outcome.notice});
+    return sink.finish(end_of_result(context, outcome, call.arrived_us));
+}
+
+Result<Answer> stream_query(const RouteContext& context, const auth::Caller& caller, statement::Request request,
+                            ResultFormat format, Reply& reply) {
+    AnswerSink sink(context, format, reply);
+    request.on_read = [&sink](const statement::Freshness& read, std::int64_t until_us) {
+        sink.begin_read(read, until_us);
+    };
+    const statement::Outcome outcome = statement::execute(context.statements, caller, request, sink);
+    if (outcome.summary) return sink.finish(end_of_result(context, outcome, request.arrived_us));
+    if (!reply.began()) return outcome.summary.error();
+    reply.cut();
+    return Answer();
 }
 
 }  // namespace weir::http

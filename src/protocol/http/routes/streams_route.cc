@@ -416,7 +416,6 @@ Result<Answer> handle_views(const RouteContext& context, const Call& call, const
     TRY(statement::check_ready(context.statements));
     query::QueryRequest request;
     request.sql = "SELECT * FROM sys.views ORDER BY name";
-    request.rows_max = page_max;
     request.scope = call.caller.streams;
     request.now_ms = context.parts.clock.wall_ms();
     TextSink sink(ResultFormat::json_objects);

@@ -166,7 +166,7 @@ Result<std::vector<HoldersQuery>> dashboard_queries(const auth::Grant& grant, co
 }
 
 Result<Answer> handle_embedded_dashboard(const RouteContext& context, const Call& call, const Parameters& parameters,
-                                         Reply&) {
+                                         Reply& reply) {
     if (call.grant == nullptr) return Error{Errc::forbidden, "this address takes only a token: see POST /v1/tokens"};
     const auth::Grant& grant = *call.grant;
     (void)catch_up_with_leader(context);
@@ -182,7 +182,7 @@ Result<Answer> handle_embedded_dashboard(const RouteContext& context, const Call
     const std::string text = TRY(asked_sql(grant, *dashboard, parameters));
     const BoundQuery query =
         TRY(bind_stored_tile(*dashboard, text, choices, &grant, parameter(parameters, "time_zone").value_or("")));
-    return run_bound(context, call, query);
+    return run_bound(context, call, query, reply);
 }
 
 }  // namespace weir::http

@@ -120,6 +120,7 @@ Result<Endpoint> Endpoint::of_saved(const apply::CatalogObject& query) {
     endpoint.checks_sql = TRY(query_of_checks(endpoint.parameters));
     endpoint.timeout_ms =
         record::parse_duration_ms(query.body[apply::QueryMember::timeout]).value_or(endpoint.timeout_ms);
+    endpoint.has_timeout = !query.body[apply::QueryMember::timeout].empty();
     // A CHECK needs a worker.
     if (const auto page = query::parse_page_statement(endpoint.sql); page && endpoint.checks_sql.empty())
         endpoint.page_table = page->table;

@@ -28,6 +28,7 @@ struct Endpoint {
     std::int64_t max_age_ms = 0, timeout_ms = limits::sql_timeout_ms_default;
     os::Digest digest{};       // that the tokens of a saved query carry
     std::string binding = {};  // as in a statement::Request
+    bool has_timeout = false;  // its definition has TIMEOUT
 
     bool uses(std::string_view name) const;
     // Errors of both: invalid_argument, if the SQL has a parameter without a name, or one that the URL needs itself.
@@ -43,7 +44,7 @@ struct BoundQuery {
     bool is_tile = false;  // see tiles.h. The page shows that its result was cut, and needs its columns' time buckets
     bool requires_current = false;
     std::int64_t timeout_ms = 0;  // instead of the endpoint's; 0: the caller has not asked
-    std::int64_t rows_max = 0;    // the result is cut there; 0: a long result fails
+    std::int64_t rows_max = 0;    // the result is cut there; 0: it is whole, or it fails
     // The customers whose rows an API key previews. A token's customers are in its caller's scope instead.
     std::vector<std::string> customers = {};
 };
@@ -72,7 +73,8 @@ Error target_changed();  // unauthorised
 Result<std::shared_ptr<const apply::CatalogObject>> find_saved(const RouteContext& context, const Call& call,
                                                                bool is_dashboard, const std::string& name);
 // Blocks. An error is an answer too. A token's holder gets only sentences that do not depend on the SQL.
-Answer run_bound(const RouteContext& context, const Call& call, const BoundQuery& query);
+// Only a call outside of SharedRuns has its rows streamed to `reply`.
+Answer run_bound(const RouteContext& context, const Call& call, const BoundQuery& query, Reply& reply);
 
 using TextRows = std::vector<std::vector<std::string>>;
 // Blocks. Runs a small statement for the call, without waiting for earlier writes. Returns the text of its values.

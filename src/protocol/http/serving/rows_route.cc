@@ -1,4 +1,5 @@
 // GET /v1/queries/{query}/rows, and how a bound query runs on a pool thread.
+#include "base/check.h"
 #include "base/reason.h"
 #include "base/text.h"
 #include "binder/tokens.h"
@@ -162,7 +163,7 @@ Result<std::shared_ptr<const apply::CatalogObject>> find_saved(const RouteContex
     return apply::no_object(kind, name);
 }
 
-Answer run_bound(const RouteContext& context, const Call& call, const BoundQuery& query) {
+Answer run_bound(const RouteContext& context, const Call& call, const BoundQuery& query, Reply& reply) {
     const bool is_holder = call.grant != nullptr;
     // The query's own TIMEOUT does not count the wait for a thread.
     const std::int64_t waited_ms = (context.parts.clock.monotonic_us() - call.arrived_us) / 1000;
@@ -194,7 +195,10 @@ Answer run_bound(const RouteContext& context, const Call& call, const BoundQuery
         .text = query.endpoint->sql,
         .parameters = query.values,
         .timeout_ms = timeout_ms,
-        .rows_max = query.rows_max > 0 ? query.rows_max : limits::sql_rows_default,
+        .extends_timeout = query.timeout_ms == 0 && !query.endpoint->has_timeout,
+        .rows_max = query.rows_max > 0 ? query.rows_max
+                    : is_holder        ? limits::sql_first_rows
+                                       : limits::sql_rows_all,
         .series_rows_max = is_holder ? holder_buckets_max : 0,
         .has_exact_parameters = true,
         .amount_parameters = amount_parameters(query, call.grant.get()),
@@ -207,6 +211,12 @@ Answer run_bound(const RouteContext& context, const Call& call, const BoundQuery
         .query_zone = query.time_zone,
         .wants_buckets = query.is_tile,
         .binding = query.endpoint->binding};
+    if (call.run.empty()) {
+        CHECK(!is_holder);
+        if (call.method == "HEAD") return Answer{.content_type = content_type_of(query.format)};
+        Result<Answer> streamed = stream_query(context, caller, request, query.format, reply);
+        return streamed ? std::move(streamed).value() : answer_of_failed_run(streamed.error(), false, request.text);
+    }
     std::optional<ServedRows> served(std::in_place, query.format, call);
     const auto run = [&] {
         return query.is_tile ? execute_tile(context, caller, request, *served)
@@ -219,10 +229,15 @@ Answer run_bound(const RouteContext& context, const Call& call, const BoundQuery
         outcome = run();
     }
     ServedRows& rows = *served;
+    if (!rows.fits() && !is_holder) {
+        reply.unshare();
+        return {};
+    }
     const bool may_cut = query.is_tile || query.rows_max > 0;
     if (!rows.fits() || (outcome.summary && outcome.summary.value().truncated && !may_cut))
-        return refused(make_error(Errc::too_large, "the result has more than ", request.rows_max, " rows or ",
-                                  served_bytes_max / limits::mib, " MiB; ask for less"));
+        return refused(make_error(Errc::too_large, "the result has more than ", limits::sql_first_rows, " rows or ",
+                                  served_bytes_max / limits::mib,
+                                  " MiB, which is the limit for a token; ask for less"));
     if (!outcome.summary && !is_holder && outcome.cause == statement::Cause::role)
         return answer_of(role_problem(outcome.summary.error(), auth::Role::admin));
     if (!outcome.summary) return answer_of_failed_run(outcome.summary.error(), is_holder, request.text);
@@ -240,7 +255,8 @@ Answer run_bound(const RouteContext& context, const Call& call, const BoundQuery
     return answer;
 }
 
-Result<Answer> handle_query_rows(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
+Result<Answer> handle_query_rows(const RouteContext& context, const Call& call, const Parameters& parameters,
+                                 Reply& reply) {
     // The loop binds what it can. The rest is wrong, or names a query that this node does not have yet.
     if (call.bound == nullptr) (void)catch_up_with_leader(context);
     const auto bind_anew = [&]() -> Result<BoundQuery> {
@@ -250,12 +266,12 @@ Result<Answer> handle_query_rows(const RouteContext& context, const Call& call, 
     };
     const bool is_bound = call.bound != nullptr && (call.grant != nullptr || !call.caller.streams.is_limited());
     const BoundQuery query = is_bound ? *call.bound : TRY(bind_anew());
-    Answer answer = run_bound(context, call, query);
+    Answer answer = run_bound(context, call, query, reply);
     if (answer.status != 400) return answer;
     // A rename may have restated the query while it waited.
     const Result<BoundQuery> again = bind_anew();
     if (!again || again.value().endpoint->sql == query.endpoint->sql) return answer;
-    return run_bound(context, call, again.value());
+    return run_bound(context, call, again.value(), reply);
 }
 
 }  // namespace weir::http

@@ -156,13 +156,15 @@ std::vector<SharedRuns::Delivery> SharedRuns::end(const RunEnded& ended, Workers
     auto entry = runs_.extract(ended.run);
     CHECK(!entry.empty());
     Run& run = entry.mapped();
-    ran_.add();
-    joined_.add(static_cast<double>(run.waiters.size() - 1));
-    keep(*run.call, ended.answer);
+    const bool is_shared = ended.answer != nullptr;
+    const auto count = static_cast<double>(run.waiters.size());
+    ran_.add(is_shared ? 1 : count);
+    joined_.add(is_shared ? count - 1 : 0);
+    if (is_shared) keep(*run.call, ended.answer);
     std::vector<Delivery> deliveries;
     deliveries.reserve(run.waiters.size());
     for (const Waiter& waiter : run.waiters)
-        deliveries.push_back({waiter.connection, ended.answer});
+        deliveries.push_back({waiter.connection, ended.answer, is_shared ? nullptr : run.call});
     if (run.next_call == nullptr) return deliveries;
     run.next_call->arrived_us = parts_.clock.monotonic_us();  // it gets its whole time
     if (start(std::move(run.next_call), run.next_waiters, workers)) return deliveries;

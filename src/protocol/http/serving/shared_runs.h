@@ -4,6 +4,8 @@
 // token. A request joins a run only if that shows everything that was acknowledged before the request came, or if
 // `max_age` allows it. Otherwise it waits for the next run, which begins when this one ends.
 //
+// A shared result is in memory. If it is too large for that, each request runs on its own and is streamed.
+//
 // Owner: the loop.
 #pragma once
 
@@ -36,6 +38,7 @@ class SharedRuns {
     struct Delivery {
         ConnectionId connection;
         AnswerPtr answer;
+        std::shared_ptr<const Call> unshared = {};  // instead of the answer: an equal call, to be copied and run
     };
 
     SharedRuns(ServerParts parts, const cluster::Shards* shards, ShortSql& short_sql);

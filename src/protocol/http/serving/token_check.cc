@@ -134,11 +134,30 @@ void Loop::start_run(Connection& c) {
     if (known.answer != nullptr) send_rows(c, *known.answer, known.age_s);
 }
 
+void Loop::run_unshared(Connection& c, const Call& equal) {
+    const auto call = std::make_shared<Call>(equal);
+    call->run.clear();
+    call->connection = c.id;
+    call->flow = c.flow;
+    call->caller = c.caller;
+    call->who = c.who();
+    call->method = c.head_only ? "HEAD" : "GET";
+    call->headers = c.cors;
+    call->keep_alive = c.keep_alive;
+    call->http10 = c.http10;
+    call->arrived_us = parts_.clock.monotonic_us();  // it gets its whole time
+    call->query_deadline_us += call->arrived_us - equal.arrived_us;
+    if (!workers_->submit(call)) turn_call_away(c);
+}
+
 void Loop::on(RunEnded&& mail) {
     for (const SharedRuns::Delivery& one : runs_.end(mail, *workers_)) {
         Connection* c = find(one.connection);
         if (c == nullptr) continue;
-        send_rows(*c, *one.answer);
+        if (one.unshared != nullptr)
+            run_unshared(*c, *one.unshared);
+        else
+            send_rows(*c, *one.answer);
         resume(*c);
     }
 }

@@ -84,6 +84,7 @@ class Gatherer {
         MessageWriter out(call);
         const bool wants_faults = run_.request.worst_health && !is_system;
         asked.wants_identities = !is_system;
+        asked.extends_timeout = false;  // the result comes whole, and this node waits only until the deadline
         rows_call_fields(out, is_system, wants_faults, run_.request.min_index);
         out.raw(query::encode_query(asked));
         std::vector<std::pair<ShardId, std::string>> calls;

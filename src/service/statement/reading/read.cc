@@ -87,6 +87,7 @@ Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::st
     query.parameters = run.request.parameters;
     query.timeout_ms = std::max<std::int64_t>(1, left_ms - (clock.monotonic_us() - began_us) / 1000);
     query.rows_max = run.request.rows_max;
+    query.extends_timeout = run.request.extends_timeout;
     query.series_rows_max = run.request.series_rows_max;
     query.has_exact_parameters = run.request.has_exact_parameters;
     if (query.has_exact_parameters) query.amount_parameters = run.request.amount_parameters;
@@ -118,10 +119,11 @@ Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::st
     TRY(check_health(run, query, freshness));
     if (!freshness.is_current() && (run.request.worst_health || run.shows))
         freshness.warnings.emplace_back(WarningCode::behind, behind_text(run, freshness));
-    if (run.request.on_read) run.request.on_read(freshness, deadline_us);
+    const std::int64_t last_us = deadline_us + (query.extends_timeout ? limits::sql_long_result_ms * 1000 : 0);
+    if (run.request.on_read) run.request.on_read(freshness, last_us);
     auto summary = result ? query::replay_rows(*result, sink) : pool.run(query, sink);
     // To the pool, a client that is not waited for any longer looks like one that has gone.
-    if (!summary && summary.error().code == Errc::cancelled && clock.monotonic_us() >= deadline_us)
+    if (!summary && summary.error().code == Errc::cancelled && clock.monotonic_us() >= last_us)
         return Error{Errc::deadline, "the query ran out of time while its client read the result"};
     if (!summary && expanded) return expanded->in_own_text(std::move(summary).error());
     if (!summary) return summary;
