@@ -33,7 +33,7 @@ namespace {
 constexpr std::int64_t compactor_pause_us = 2'000'000;
 constexpr std::int64_t revisit_after_us = 60'000'000;  // a stream that has not changed, or that met an error
 constexpr int compactor_nice = 10;                     // a tenth of a core that others want too
-constexpr std::size_t files_per_visit = 6;             // of a partition; about the events of a segment
+constexpr std::size_t files_per_visit = 6;             // of a lane; about the events of a segment
 // A burst of ingest gets the whole disk, until the work has been behind for burst_us_max. Then it goes on beside it.
 constexpr std::uint64_t burst_bytes_per_us = 32;
 constexpr std::int64_t burst_us_max = 30'000'000, burst_measured_us = 250'000;
@@ -178,9 +178,18 @@ class ShardCompactor final : public Compactor {
         std::string bounds;  // of its partitions, when it was measured
         std::int64_t bytes = 0;
     };
-    // One task of a visit, and what it finds: it writes a partition's column files, or compresses one of its segments.
+    // A partition's files are dealt out to its lanes in turn, so that a single partition keeps all threads busy.
+    struct Lane {
+        std::size_t number = 0, count = 1;
+        bool has(std::size_t place) const { return place % count == number; }
+        bool has_offset(std::int64_t offset) const {
+            return has(static_cast<std::size_t>(offset / column_file_events));
+        }
+    };
+    // One task of a visit, and what it finds: it writes a lane's column files, or compresses one of its segments.
     struct Task {
         const Stream& stream;
+        Lane lane;
         std::function<Status(Task&)> work;
         std::string scratch = {};
         std::set<std::pair<PartitionNo, std::int64_t>> damaged = stream.damaged;
@@ -314,21 +323,25 @@ class ShardCompactor final : public Compactor {
         }
         find_busy_partitions(stream, parts, now_us);
         std::vector<Task> tasks;
+        const std::size_t lanes = (options_.threads - 1) / std::max<std::size_t>(parts.partitions.size(), 1) + 1;
+        const auto add_tasks = [&](const std::function<Status(Task&)>& work) {
+            for (std::size_t lane = 0; lane < lanes; ++lane)
+                tasks.push_back({stream, {lane, lanes}, work});
+        };
         const std::string columns = columns_dir(options_.shard_dir) + "/" + id.file_text();
         if (parts.is_mostly_gaps()) {
             TRY(disk_.remove_tree(columns));
         } else if (stream.scanned_us || !is_rarely_scanned(*parts.stream) || TRY(disk_.exists(columns))) {
             if (stream.sizes.empty() && was_searched(parts)) stream.is_searched = true;
             for (const PartitionBound& of : parts.partitions)
-                tasks.push_back({stream, [&](Task& task) { return update_column_files(task, parts, of); }});
+                add_tasks([&](Task& task) { return update_column_files(task, parts, of); });
         }
         // These come last, because column files are sooner made from a segment that is not compressed yet.
         for (const auto& bound : bounds) {
-            tasks.push_back({stream, [&, durable = stream.durable.find(bound.first)](Task& task) {
-                                 const std::string dir = apply::partition_dir(options_.shard_dir, id, bound.first);
-                                 return visit_segments(task, dir, bound.second,
-                                                       durable == stream.durable.end() ? 0 : durable->second);
-                             }});
+            add_tasks([&, durable = stream.durable.find(bound.first)](Task& task) {
+                const std::string dir = apply::partition_dir(options_.shard_dir, id, bound.first);
+                return visit_segments(task, dir, bound.second, durable == stream.durable.end() ? 0 : durable->second);
+            });
         }
         TRY(run_all(tasks, stream));
         stream.plain_bytes = plain_bytes;
@@ -382,6 +395,7 @@ class ShardCompactor final : public Compactor {
     Status update_column_files(Task& task, const StreamTableParts& parts, const PartitionBound& of) {
         const std::string dir = columns_dir(options_.shard_dir, parts.stream->id, of.partition);
         std::vector<ColumnFileName> files = list_column_files(disk_, dir);
+        std::erase_if(files, [&task](const ColumnFileName& file) { return !task.lane.has_offset(file.from); });
         std::vector<log::SegmentName> rewritten;
         if (!files.empty() && of.bound.start_offset < of.bound.end_offset)
             rewritten = TRY(list_rewritten(parts, of.partition));
@@ -407,6 +421,10 @@ class ShardCompactor final : public Compactor {
         std::int64_t at = of.bound.start_offset;
         while (at < end) {
             const std::int64_t boundary = (at / column_file_events + 1) * column_file_events;
+            if (!task.lane.has_offset(at)) {
+                at = boundary;
+                continue;
+            }
             const bool is_tail = boundary > end;
             next = std::find_if(next, files.end(), [at](const ColumnFileName& file) { return file.from >= at; });
             const bool serves = next != files.end() && next->from == at && next->to <= end &&
@@ -499,7 +517,7 @@ class ShardCompactor final : public Compactor {
         return disk_.rename(scratch, path);
     }
 
-    // Notes the sizes of a partition's segments, and compresses at most one of those below the offset `durable`.
+    // Notes the sizes of a lane's segments, and compresses at most one of those below the offset `durable`.
     Status visit_segments(Task& task, const std::string& dir, const log::ReadBound& bound, std::int64_t durable) {
         task.sizes[dir] = static_cast<std::int64_t>(bound.last_bytes);  // of the open segment
         if (bound.last_segment <= bound.start_offset) return {};
@@ -507,6 +525,7 @@ class ShardCompactor final : public Compactor {
         bool has_compressed = false;
         for (std::size_t i = 0; i < names.size() && names[i].base_offset < bound.last_segment; ++i) {
             if ((i + 1 < names.size() ? names[i + 1].base_offset : names[i].end_offset) <= bound.start_offset) continue;
+            if (!task.lane.has(i)) continue;
             const std::string path = log::segment_path(dir, names[i]);
             const std::string compressed = concat(path, log::compressed_suffix);
             bool is_plain = task.stream.left_plain.contains(path) ||
