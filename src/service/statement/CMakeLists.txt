@@ -11,7 +11,6 @@ room(statement LEVEL 11 SOURCES
   defining/id_changes.cc defining/path_changes.cc
   defining/protection.cc defining/replacing.cc defining/schema_steps.cc defining/view_renames.cc
   refreshing/refresh_run.cc refreshing/refreshed_views.cc
-  warnings/customer_clocks.cc
   warnings/column_warnings.cc warnings/definition_doubts.cc warnings/keyless_records.cc warnings/name_doubts.cc
   warnings/outdated_views.cc warnings/stored_members.cc warnings/untyped_columns.cc warnings/wait_warning.cc
   tokens/token_conditions.cc tokens/token_readers.cc

@@ -10,7 +10,6 @@
 #include "sql/customer_clause.h"
 #include "statement/detail/run.h"
 #include "statement/visible.h"
-#include "statement/warnings/customer_clocks.h"
 
 #include <algorithm>
 #include <map>
@@ -221,9 +220,8 @@ bool uses_allow_mixing(const apply::Definitions& present, const sql::Statement& 
 
 Warnings customer_warnings(const Context& context, const apply::Definitions& before, const apply::Definitions& after,
                            const apply::Definitions& visible, const sql::StreamScope& scope) {
-    Warnings warnings = customer_clock_warnings(before, visible);
-    if (before.objects == after.objects) return warnings;
-    add_all(warnings, new_clause_warnings(context, before, after, visible, scope));
+    if (before.objects == after.objects) return {};
+    Warnings warnings = new_clause_warnings(context, before, after, visible, scope);
     for (const auto& stream : visible.streams) {
         const auto now =
             stream.value->is_derived ? std::nullopt : CustomerAccess::find(*after.objects, stream.value->id);

@@ -3,7 +3,6 @@
 #include "auth/origins.h"
 #include "base/json_text.h"
 #include "base/text.h"
-#include "catalog/clocks.h"
 #include "http/detail/call.h"
 #include "http/detail/json_object.h"
 #include "http/detail/read_wait.h"
@@ -64,14 +63,6 @@ Result<auth::PublicKey> public_key_of(auth::ApiKey key, const Parameters& parame
             static_cast<std::uint64_t>(parse_unsigned(*rate, auth::PublicKey::per_address_max).value_or(0));
     if (made.per_address == 0) return bad_input("per_address must be a whole number from 1 to 1,000,000");
     return made;
-}
-
-std::string public_key_warning(const apply::Definitions& present, const auth::ApiKey& key) {
-    std::vector<std::string> warnings;
-    for (const std::string& name : login::comma_list(key.streams.text(",")))
-        warnings.push_back(catalog::trusted_clocks_warning(present, name));
-    std::erase(warnings, "");
-    return join_with(warnings, ". Also, ");
 }
 
 Result<std::string> first_key_token_file(const RouteContext& context) {
@@ -153,7 +144,6 @@ Result<Answer> handle_add_key(const RouteContext& context, const Call& call, con
     if (is_public) {
         auth::PublicKey wanted = TRY(public_key_of(key, parameters));
         secret = TRY(keyring.add_public_key(call.caller, std::move(wanted), expires_at_ms));
-        warning = public_key_warning(*context.parts.catalog.snapshot(), key);
     } else {
         secret = TRY(keyring.add_key(call.caller, key, expires_at_ms));
         // Its backend may never create a token, which would give these warnings.

@@ -3,7 +3,6 @@
 #include "alert/detail/model.h"
 #include "base/limits.h"
 #include "base/text.h"
-#include "catalog/clocks.h"
 #include "catalog/growing_views.h"
 #include "cluster/shards.h"
 #include "cluster/token_secrets.h"
@@ -350,12 +349,9 @@ std::map<std::string, std::string> exposed_streams(const apply::Definitions& pre
             std::ranges::find_if(public_keys, [&](const auth::ApiKey& each) { return each.streams.has(stream.name); });
         const apply::ViewPtr flow = present.flow(stream.name);
         if (key == public_keys.end() || (flow != nullptr && !stream.is_table())) continue;
-        std::vector<std::string> risks{catalog::trusted_clocks_warning(present, stream.name),
-                                       catalog::growing_views_warning(present, stream)};
-        std::erase(risks, "");
-        if (!risks.empty())
-            exposed[stream.name] = concat("Anybody can write to ", stream.name, " with the public key ", key->name,
-                                          ", and ", join_with(risks, ". Also, "), '.');
+        if (const std::string risk = catalog::growing_views_warning(present, stream); !risk.empty())
+            exposed[stream.name] =
+                concat("Anybody can write to ", stream.name, " with the public key ", key->name, ", and ", risk, '.');
     }
     return exposed;
 }

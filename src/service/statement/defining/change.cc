@@ -3,7 +3,6 @@
 #include "base/text.h"
 #include "binder/rewrite.h"
 #include "binder/tokens.h"
-#include "catalog/clocks.h"
 #include "catalog/flow_faults.h"
 #include "catalog/pasts.h"
 #include "catalog/unwritten_events.h"
@@ -559,12 +558,6 @@ Outcome perform(const Run& run, const sql::AlterStream& as_written) {
     }
     Outcome outcome = changed(run, run.context.catalog.alter(alter));
     if (outcome.has_changed && alter.dedup_key && before != nullptr) finish_new_key(run, *before, warnings);
-    if (outcome.has_changed && alter.trusts_clocks && alter.trusts_clocks->value == 0) {
-        const auto visible = catalog::within(run.context.catalog.snapshot(), run.caller.streams);
-        if (const std::string rest = catalog::trusted_clocks_warning(*visible, alter.name); !rest.empty())
-            warnings.emplace_back(WarningCode::flow_behavior,
-                                  "existing derived streams keep their own setting, so " + rest);
-    }
     if (outcome.summary) outcome.summary.value().warnings = std::move(warnings);
     if (outcome.has_changed) warn_of_checks(run, as_written, outcome);
     if (!alter.new_name.empty() && !alter.is_swap) {
