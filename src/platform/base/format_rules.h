@@ -11,6 +11,7 @@ namespace weir::since {
 // Format 11: sources and sinks.
 constexpr Format sink_folders = Format::v11;              // a sink's PARTITION BY
 constexpr Format source_encoding_and_each = Format::v11;  // these two clauses of a source of files
+constexpr Format sinks_follow_tombstones = Format::v11;   // with KEY. Before, only with DELETE ON TOMBSTONE
 
 // Format 11: dashboards and alerts.
 constexpr Format link_with_choices = Format::v11;       // an older node would show the defaults, and so other rows

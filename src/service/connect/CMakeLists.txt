@@ -5,7 +5,7 @@ room(connect LEVEL 12
           detail/circles.cc detail/kinds.cc detail/mirrors.cc detail/model.cc
           detail/mqtt_filter.cc detail/mqtt_notes.cc detail/mqtt_statements.cc
           detail/renamed_columns.cc detail/restored.cc detail/runner.cc detail/runner_tables.cc detail/runner_topics.cc
-          detail/source_lists.cc detail/source_readers.cc detail/statements.cc detail/status.cc detail/topic_mirrors.cc
+          detail/sink_keys.cc detail/source_lists.cc detail/source_readers.cc detail/statements.cc detail/status.cc detail/topic_mirrors.cc
           follow/file_content.cc follow/file_names.cc
           worker/archive_job.cc worker/job.cc
           worker/calls/call.cc worker/calls/call_queue.cc worker/calls/call_sink.cc worker/calls/webhook_batches.cc

@@ -138,6 +138,10 @@ struct Definition {
     bool has_session() const { return !client_id.empty(); }
     // Whether this is a PostgreSQL source that version 0.3 can run. Such a source stores no state for its table.
     bool has_only_slot_state() const { return has_slot() && !shares_slot; }
+    // Whether a null value deletes the row of its key.
+    bool follows_tombstones() const {
+        return said.deletes_on_tombstone || (!said.key.empty() && created_in >= since::sinks_follow_tombstones);
+    }
     bool holds_events() const { return said.is_lossless && !is_detached; }
     std::string noun() const { return said.is_source ? "source" : "sink"; }
     bool makes_calls() const { return !said.call.stream.empty(); }

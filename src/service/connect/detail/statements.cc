@@ -17,6 +17,7 @@
 #include "connect/detail/renamed_columns.h"
 #include "connect/detail/restored.h"
 #include "connect/detail/runner.h"
+#include "connect/detail/sink_keys.h"
 #include "connect/detail/source_lists.h"
 #include "connect/detail/topic_mirrors.h"
 #include "connect/follow/file_names.h"
@@ -171,17 +172,6 @@ Status bind_sink_clauses(Kind kind, const std::vector<std::string>& columns, Def
     return {};
 }
 
-// A tombstone has no value, so the columns that name its row must come from the rest of the record.
-Status check_tombstone_key(const Change& said, const record::Schema& schema) {
-    for (const std::string& name : said.key) {
-        const int column = schema.column(name);
-        if (column >= 0 && schema.columns[static_cast<std::size_t>(column)].needs_value())
-            return invalid_connector(concat("DELETE ON TOMBSTONE: a tombstone has no value, so its ", name,
-                                            " would be NULL. Use a KEY whose columns are FROM KEY or FROM HEADER"));
-    }
-    return {};
-}
-
 // For a sink that writes changing rows to files.
 Status bind_replaced_files(Definition& definition) {
     if (definition.said.from == Change::From::now || definition.said.from == Change::From::time)
@@ -299,7 +289,6 @@ Status bind_relation(const Parts& parts, const AskWorker& ask, Kind kind, Defini
         if (definition.is_keyed && said.format == "records")
             return invalid_connector("FORMAT RECORDS is for streams, and " + stream->name + " is a table");
         if (definition.is_keyed && is_iceberg) TRY(bind_replaced_files(definition));
-        if (said.deletes_on_tombstone && !definition.is_keyed) TRY(check_tombstone_key(said, stream->value->schema));
         for (const record::Column& column : stream->value->schema.columns) {
             columns.push_back(column.name);
             numbers.push_back(column.number);
@@ -325,6 +314,7 @@ Status bind_relation(const Parts& parts, const AskWorker& ask, Kind kind, Defini
     // The KEY of a sink that goes on with its stream has the names that the columns had at first.
     if (definition.relation_id != relation_before) {
         TRY(bind_sink_clauses(kind, columns, definition));
+        TRY(check_sink_key(*present, definition));
         TRY(bind_folder_levels(*present, kind, columns, definition));
     }
     if (definition.columns.empty()) {
@@ -388,11 +378,11 @@ Result<Definition> new_definition(const Parts& parts, const AskWorker& ask, cons
 std::vector<std::string> warnings_of_tombstones(const Parts& parts, const Change& said) {
     const record::StreamPtr stream = parts.catalog.snapshot()->stream(said.relation);
     const Result<Kind> kind = kind_of_endpoint(parts, said);
-    if (said.is_source || said.deletes_on_tombstone || stream == nullptr || !stream->schema.needs_keys() || !kind ||
+    if (said.is_source || !said.key.empty() || stream == nullptr || !stream->schema.needs_keys() || !kind ||
         (kind.value() != Kind::postgresql && kind.value() != Kind::mongodb))
         return {};
     return {concat(stream->name, " is compacted, and a tombstone will become a row of NULLs in ", said.target,
-                   ". To delete the row of its key instead, create the sink with KEY (...) DELETE ON TOMBSTONE")};
+                   ". To delete the row of its key instead, create the sink with KEY (...)")};
 }
 
 // Returns a warning for each DECIMAL without a scale, if the new sink's target must give it one.

@@ -117,7 +117,7 @@ class SinkRun {
                  .created_in = definition.created_in,
                  .first_columns = definition.columns,
                  .has_begun = progress_.has_begun || progress_.position != *progress_.start,
-                 .deletes_on_tombstone = definition.said.deletes_on_tombstone,
+                 .deletes_on_tombstone = definition.follows_tombstones(),
                  .every_ms = definition.said.every_ms,
                  .max_length = definition.said.max_length,
                  .ttl_ms = definition.said.ttl_ms,

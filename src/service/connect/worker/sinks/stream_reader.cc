@@ -429,7 +429,7 @@ class StreamReader final : public RowReader {
         row.partition = partition;
         row.offset = event.offset;
         row.time_ms = event.timestamp_ms;
-        row.is_deleted = !event.has_value && job_.definition.said.deletes_on_tombstone;
+        row.is_deleted = !event.has_value && job_.definition.follows_tombstones();
         if (event.has_key) row.key = out.keep(event.key);
         out.bytes += event.value.size() + event.key.size() + event.headers.size();
         if (reads_columns_) {

@@ -150,7 +150,9 @@ class MqttSource {
             for (const MqttFilter::NamedLevel& level : filter_.named)
                 headers.push_back({level.name, topic_level(one->topic, level.index)});
             headers.push_back({retained_header, one->is_retained ? "true" : "false"});
-            batch.add(no_record_time, one->topic, one->payload, headers);  // an empty payload is not a null value
+            // An empty payload only clears the broker's retained message. As a null value, it replaces no last().
+            const std::string_view value = one->payload.empty() ? std::string_view() : one->payload;
+            batch.add(no_record_time, one->topic, value, headers);
         }
         batch.finish(0, 0);
         return batch.take();
