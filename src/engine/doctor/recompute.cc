@@ -8,6 +8,7 @@
 #include "flow/ticks.h"
 #include "log/journal.h"
 #include "log/partition.h"
+#include "planner/event_rules.h"
 #include "planner/replace_view.h"
 #include "planner/view_plan.h"
 #include "record/batch.h"
@@ -207,13 +208,13 @@ class Recompute {
             if (static_cast<std::size_t>(batch.partition) >= input_.stream.partitions.size())
                 return make_error(Errc::corrupt, "the journal of ", input_.stream.name, " names partition ",
                                   batch.partition);
-            TRY(feed_batch(batch, record.append_time_ms));
+            TRY(feed_batch(batch, record.index, record.append_time_ms));
             arrivals_.on_records(batch.partition, record.append_time_ms);
         }
         return {};
     }
 
-    Status feed_batch(const log::JournalBatch& batch, std::int64_t append_ms) {
+    Status feed_batch(const log::JournalBatch& batch, LogIndex entry, std::int64_t append_ms) {
         const log::PartitionState& state = input_.stream.partitions[static_cast<std::size_t>(batch.partition)];
         const std::int64_t start = state.start_offset;
         if (batch.base_offset < start) cut_append_ms_ = std::max(cut_append_ms_, append_ms);
@@ -223,8 +224,8 @@ class Recompute {
         if (bytes.empty()) return {};
         std::vector<stream::LateRow> late;
         const OnRows on_rows = [&](const stream::PartitionRows& part, auto) { return feed_rows(part, late); };
-        BatchParts parts({batch.partition, batch.base_offset, nullptr, {}, append_ms, schema_.trusts_clocks}, start,
-                         bytes, false, on_rows);
+        BatchParts parts(place_of_batch(recorded_.flow.semantics, *recorded_.flow.inputs[0], batch, entry, append_ms),
+                         start, bytes, false, on_rows);
         TRY(parts.decode(decoder_, schema_, columns_));
         return late.empty() || is_cut() ? Status() : look_up_late(late, bytes);
     }

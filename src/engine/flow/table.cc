@@ -259,10 +259,12 @@ Result<std::string_view> Table::item_of_change() {
 }
 
 // It does not matter whether end_entry() has already forgotten a key that was deleted too long ago.
-bool Table::wins_over(std::string_view old) const {
+bool Table::wins_over(std::string_view old, const stream::PartitionRows& changes) const {
     if (!goes_by_time(*changes_) || old == no_item) return true;
     const ChangePlace now = place_of_item(item_), before = place_of_item(old);
     if (old[0] == deleted_item && now.append_ms - before.append_ms > deleted_key_ms) return true;
+    // Changes come in the order of their ranks and offsets, so this one is the later one.
+    if (changes.entry.value != 0) return now.time_ms >= before.time_ms;
     return std::tie(now.time_ms, now.partition, now.offset) >=
            std::tie(before.time_ms, before.partition, before.offset);
 }
@@ -291,7 +293,7 @@ Status Table::apply(const stream::PartitionRows& changes, std::span<Timeline* co
         const std::string_view old = TRY(item_of_change());
         for (Timeline* overlay : overlays)
             if (!TRY(item_at(*overlay, key_.bytes, key_.moment))) TRY(overlay->put(key_.bytes, key_.moment, old));
-        if (wins_over(old)) TRY(store_change(old[0] == deleted_item, !overlays.empty()));
+        if (wins_over(old, changes)) TRY(store_change(old[0] == deleted_item, !overlays.empty()));
     }
     return {};
 }
@@ -331,7 +333,7 @@ Status Table::apply_to_overlay(const stream::PartitionRows& changes, Timeline& o
     for (std::size_t i = 0; i < changes.rows.size(); ++i) {
         if (!read_change(changes, i)) continue;
         const auto old = TRY(item_at(overlay, key_.bytes, key_.moment));
-        if (old && wins_over(old->value)) TRY(overlay.put(key_.bytes, key_.moment, item_));
+        if (old && wins_over(old->value, changes)) TRY(overlay.put(key_.bytes, key_.moment, item_));
     }
     return {};
 }

@@ -134,7 +134,7 @@ class Table {
     std::optional<std::string_view> old_cells_of(const DirtyRow& row) const;
     bool read_change(const stream::PartitionRows& changes, std::size_t i);
     Result<std::string_view> item_of_change();
-    bool wins_over(std::string_view old) const;
+    bool wins_over(std::string_view old, const stream::PartitionRows& changes) const;
     Status store_change(bool was_deleted, bool has_overlays);
     record::ColumnType last_key_type() const {
         return changes_->schema.columns[static_cast<std::size_t>(changes_->primary_key.back())].type;

@@ -89,6 +89,10 @@ Result<FlowPlan> plan_row_view(const sql::CreateView& statement, const sql::Find
     const sql::TableShape shape = sql::view_shape(statement, {});
     plan.as_table = sql::view_as_table(statement, shape);
     plan.as_table.view->expiries = rows.expiries;
+    // Rows that keep the keys of their events show the partition to sinks, so a rank cannot take its place there.
+    const bool shows_partitions = std::ranges::any_of(
+        plan.as_table.view->key_names, [](const std::string& name) { return name.find("_partition") != name.npos; });
+    plan.semantics = shows_partitions ? 0 : statement.semantics;
     for (const sql::RowStep& step : rows.steps)
         if (step.rollup) plan.as_table.view->bucket_part = static_cast<int>(step.rollup->part);
     for (const auto& [name, type] : shape.columns)
@@ -692,6 +696,7 @@ Result<FlowPlan> plan_flow(const sql::CreateStream& statement, const sql::FindSt
     if (statement.is_table) plan.view.columns = table_columns(statement.schema);
     if (!statement.query) return plan;
     sql::FlowQuery query = *statement.query;
+    plan.semantics = query.semantics;
     const sql::FindStream wider = sql::with_record_columns(query, find);
     plan.inputs.push_back(TRY(source_of(query, wider)));
     const record::Schema& source = plan.inputs[0]->schema;
@@ -732,6 +737,7 @@ Result<FlowPlan> plan_flow(const record::Stream& source, const sql::CreateView& 
     const sql::JoinedRow row =
         TRY(sql::JoinedRow::make(statement.stream, input->schema, statement.alias, statement.joins, find));
     FlowPlan plan;
+    plan.semantics = statement.semantics;
     sql::FlowExpressions expressions(statement.semantics, statement.printed);
     FlowPlanner planner(row, plan, expressions);
     const std::string has_partners = TRY(planner.plan_joins(statement.joins));
@@ -745,6 +751,8 @@ Result<FlowPlan> plan_flow(const record::Stream& source, const sql::CreateView& 
     if (statement.joins.empty()) return plan;
     plan.view.aggregation.where_sql = both(has_partners, plan.view.aggregation.where_sql);
     planner.use(bound.where_sql);
+    if (const int time = input->schema.event_time; time >= 0 && plan.semantics >= since::watermarks_by_own_times)
+        plan.joins.used[static_cast<std::size_t>(time)] = true;
     for (const sql::ViewKey& key : bound.keys)
         planner.use(key.sql);
     for (const auto* items : {&bound.items, &bound.inner_aggregates})

@@ -71,6 +71,7 @@ struct FlowPlan {
     std::optional<std::vector<record::StreamPtr>> queried;  // the inputs of a refreshed view
     record::Stream as_table;                                // of a view: sql::view_as_table()
     Warnings warnings;                                      // for whoever creates it
+    int semantics = 0;                                      // by which it reads events (event_rules.h)
 
     bool events_wait() const { return stream_join || over; }  // in a stream::EventOperator
 };

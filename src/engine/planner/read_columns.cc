@@ -1,6 +1,7 @@
 #include "planner/read_columns.h"
 
 #include "base/semantics_rules.h"
+#include "planner/event_rules.h"
 #include "store/expression.h"
 
 #include <string>
@@ -31,6 +32,10 @@ void add_kept(const std::vector<stream::JoinedColumn>& columns, std::size_t side
 
 void add_input(const FlowPlan& plan, std::size_t input, std::set<std::size_t>& read) {
     const record::Stream& source = *plan.inputs[input];
+    if (plan.events_wait() || !plan.view.aggregation.windows.is_all_time()) {
+        const auto missing = missing_times_of(plan.semantics, source, source.schema);
+        if (missing && missing->null_column >= 0) read.insert(static_cast<std::size_t>(missing->null_column));
+    }
     if (plan.rows) {
         for (const sql::RowStep& step : plan.rows->steps)
             for (std::size_t c = 0; step.source != nullptr && step.source->id == source.id && c < step.used.size(); ++c)

@@ -27,6 +27,7 @@ class AppendTimes {
                                     PartitionNo partition, std::int64_t from = 0);
     // nullopt: the journal does not reach back that far. Errors: io, corrupt.
     Result<std::optional<std::int64_t>> at(std::int64_t offset);
+    LogIndex entry() const { return record_.index; }  // of the offset that at() has just found
 
   private:
     AppendTimes(std::unique_ptr<log::JournalReader> reader, PartitionNo partition)

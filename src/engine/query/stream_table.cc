@@ -1,5 +1,6 @@
 #include "query/stream_table.h"
 
+#include "base/arrival_order.h"
 #include "base/check.h"
 #include "base/encodings.h"
 #include "base/limits.h"
@@ -35,9 +36,9 @@ enum Hidden : std::size_t {
     hidden_key,
     hidden_headers,
     hidden_value,
-    hidden_count
+    hidden_arrival_rank,  // only with several partitions
 };
-constexpr std::array<std::pair<const char*, const char*>, hidden_count> hidden_columns = {{
+constexpr std::array<std::pair<const char*, const char*>, hidden_arrival_rank> hidden_columns = {{
     {"_partition", "INTEGER"},
     {"_offset", "INTEGER"},
     {"_append_time", "TIMESTAMP"},
@@ -115,8 +116,9 @@ class StreamScan final : public store::Scan {
                 return uses_.headers ? extra(headers_[row_]) : Value::null();
             case hidden_value:
                 return uses_.value ? extra(values_[row_]) : Value::null();
-            case hidden_count:
-                break;
+            case hidden_arrival_rank:
+                if (!uses_.append_time || !append_times_[row_]) return Value::null();
+                return Value::of(arrival_rank(entries_[row_], partition_));
         }
         return Value::null();
     }
@@ -247,8 +249,11 @@ class StreamScan final : public store::Scan {
 
     Status read_append_times() {
         append_times_.resize(rows_);
-        for (std::size_t row = 0; row < rows_; ++row)
+        entries_.resize(rows_);
+        for (std::size_t row = 0; row < rows_; ++row) {
             append_times_[row] = TRY(append_cursor_->at(offset(row)));
+            entries_[row] = append_cursor_->entry();
+        }
         return {};
     }
 
@@ -274,6 +279,7 @@ class StreamScan final : public store::Scan {
     std::vector<std::int64_t> offsets_;
     record::ColumnBatch columns_;
     std::vector<std::optional<std::int64_t>> append_times_;
+    std::vector<LogIndex> entries_;
     std::vector<Extra> keys_, headers_, values_;
     mutable std::map<std::size_t, std::string> unescaped_;  // by untyped column: its text in this row
     std::string bytes_;
@@ -288,6 +294,7 @@ class StreamTable final : public store::TableSource {
             columns_.push_back({column.name, column.is_untyped ? "" : std::string(record::type_name(column.type))});
         for (const auto& [name, type] : hidden_columns)
             columns_.push_back({name, type, true});
+        if (schema.partitions > 1) columns_.push_back({std::string(arrival_rank_column), "INTEGER", true});
     }
 
     const std::vector<store::SourceColumn>& columns() const override { return columns_; }
@@ -387,7 +394,8 @@ class StreamTable final : public store::TableSource {
         uses.columns.assign(used.begin(), used.begin() + static_cast<std::ptrdiff_t>(schema_columns));
         if (parts_->customers) uses.columns[parts_->customers->column] = true;  // also for count(*)
         uses.decode = std::ranges::find(uses.columns, true) != uses.columns.end();
-        uses.append_time = used[schema_columns + hidden_append_time];
+        uses.append_time = used[schema_columns + hidden_append_time] ||
+                           (parts_->stream->schema.partitions > 1 && used[schema_columns + hidden_arrival_rank]);
         uses.key = used[schema_columns + hidden_key];
         uses.headers = used[schema_columns + hidden_headers];
         uses.value = used[schema_columns + hidden_value];

@@ -62,7 +62,7 @@ void update_positions(const PlannedAggregate& aggregate, const AggregateLayout& 
     const bool is_first = aggregate.kind == Aggregate::first;
     for (std::size_t i = 0; i < rows.rows.size(); ++i) {
         std::uint64_t* w = rows.accumulators[i] + aggregate.word;
-        const RowPosition position{rows.event_times_ms[i], rows.partition, rows.offsets[i]};
+        const RowPosition position{rows.event_times_ms[i], rows.rank, rows.offsets[i]};
         if (!replaces_position(is_first, w, position)) continue;
         const Value value = input_value(aggregate.input, rows, i);
         if (value.type == ValueType::null) continue;
@@ -81,7 +81,7 @@ void update_arguments(const PlannedAggregate& aggregate, const AggregateLayout& 
         const Value by = input_value(aggregate.by, rows, i);
         if (by.type == ValueType::null) continue;
         std::uint64_t* w = rows.accumulators[i] + aggregate.word;
-        const RowPosition position{rows.event_times_ms[i], rows.partition, rows.offsets[i]};
+        const RowPosition position{rows.event_times_ms[i], rows.rank, rows.offsets[i]};
         std::string& by_text = text_of(layout, rows, i, aggregate.text + 1, table);
         if (!replaces_argument(is_max, aggregate.takes_latest, by, position, w, by_text)) continue;
         hold(input_value(aggregate.input, rows, i), w[0], w[4], text_of(layout, rows, i, aggregate.text, table),

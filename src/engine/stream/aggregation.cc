@@ -93,6 +93,10 @@ class Aggregation final : public Operator {
     }
 
     Result<std::string> fit() override {
+        if (watermarks_.take_arrivals()) {
+            meta_dirty_ = true;
+            on_watermark();
+        }
         std::string had;
         for (std::string too_much = excess(); !too_much.empty(); too_much = excess()) {
             if (plan_.windows.is_all_time())

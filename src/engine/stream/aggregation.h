@@ -3,7 +3,8 @@
 //
 // A record falls in the windows that hold its event time (windows.h), and each of them treats it on its own. So a
 // hopping view keeps a group for each window, and lateness, EMIT and KEEP work as with tumbling windows.
-// With CLOCKS UNTRUSTED, an event time counts for the watermark only up to its append time.
+// With CLOCKS UNTRUSTED, an event time counts for the watermark only up to its append time. A record without a
+// readable time counts only while no record has had one (PartitionRows::missing_times).
 // Per partition: watermark = highest event time seen before the record - delay. The record is late for a window iff
 // end + lateness <= that watermark. A group's state is dropped when the least watermark of all partitions has passed
 // end + lateness; a partition without a record counts as minus infinity.
@@ -12,9 +13,9 @@
 // exact_sums they are kept per partition and merged in partition order. Integer sums are 128 bits wide: whatever they
 // passed through, they read as the exact integer where it fits 64 bits, else as the nearest REAL. Text in sum and avg
 // counts as the number it begins with (+ 0). count(DISTINCT x) is exact. first(x) and last(x) go by (event time,
-// partition, offset) and leave NULLs out, as all aggregates do. arg_max(x, y) and arg_min(x, y) are x, NULL or not, of
-// the row with the greatest or least y; NULLs of y are left out, and of equal ones the first row counts, in the order
-// of first(x). approx_quantile(x, q) is what percentile_disc(q) would be, within 1 % (detail/sketch.h). The
+// arrival_rank(), offset) and leave NULLs out, as all aggregates do. arg_max(x, y) and arg_min(x, y) are x, NULL or
+// not, of the row with the greatest or least y; NULLs of y are left out, and of equal ones the first row counts, in the
+// order of first(x). approx_quantile(x, q) is what percentile_disc(q) would be, within 1 % (detail/sketch.h). The
 // percentiles are exact while a group has few enough distinct numbers (also detail/sketch.h).
 //
 // When rows are written (the log decides it, never a clock or a batch's size):

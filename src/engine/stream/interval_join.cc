@@ -99,6 +99,7 @@ class TimelineJoin final : public EventOperator {
 
     Result<std::string> end_entry(const OnJoined& on_joined) override {
         for (JoinSide& side : sides_) {
+            side.other->marks.take_arrivals();
             const std::int64_t least_ms = side.other->marks.least();
             while (side.order->items() > 0 && side.waits_until_ms(side.first_ms) < least_ms)
                 TRY(forget_first(side, least_ms, on_joined));

@@ -2,6 +2,7 @@
 // the records and their offsets decides. Owner: the apply thread.
 #pragma once
 
+#include "base/arrival_order.h"
 #include "base/ids.h"
 #include "base/limits.h"
 #include "base/result.h"
@@ -31,6 +32,12 @@ struct SharedCache {
     std::uint64_t grow(std::uint64_t held, std::uint64_t wanted);
 };
 
+// How to tell the events that have no readable time, and so count as of their arrival.
+struct MissingTimes {
+    int null_column = -1;        // they have NULL there
+    bool shows_arrival = false;  // their column shows the append time instead
+};
+
 // One run of records of one partition, in offset order: row rows[i] of `columns` has offset base_offset + i.
 // A row whose columns.event_time_ms is_stamped() has the event time append_time_ms.
 struct PartitionRows {
@@ -40,6 +47,11 @@ struct PartitionRows {
     std::span<const std::uint32_t> rows;
     std::int64_t append_time_ms = 0;  // of the entry
     bool trusts_clocks = true;        // as the stream's schema says
+    // These two stay empty for a flow whose SEMANTICS lacks their rules (planner/event_rules.h).
+    LogIndex entry = {};
+    std::optional<MissingTimes> missing_times = {};
+
+    std::int64_t rank() const { return arrival_rank(entry, partition); }
 };
 
 struct LateRow {

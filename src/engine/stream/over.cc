@@ -258,6 +258,7 @@ class Over final : public EventOperator, private detail::WaitingInput {
     }
 
     Result<std::string> end_entry(const OnJoined& on_joined) override {
+        marks.take_arrivals();
         const std::int64_t complete_before_ms = detail::saturating_subtract(marks.least(), plan_.lateness_ms);
         while (first_ms_ < complete_before_ms)
             TRY(release_first_time(on_joined));

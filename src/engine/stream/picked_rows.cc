@@ -24,6 +24,10 @@ Status PickedRows::pick(const PartitionRows& input, const Watermarks& watermarks
     std::int64_t first_closes = pane_.windows.empty() ? 0 : closes_at(pane_.windows.front());
     std::int64_t now = watermarks.of(watermark);
     const std::int64_t reached_max = input.trusts_clocks ? INT64_MAX : input.append_time_ms;
+    const MissingTimes missing = windows_.is_all_time() ? MissingTimes() : input.missing_times.value_or(MissingTimes());
+    std::span<const std::uint8_t> has_time;
+    if (missing.null_column >= 0)
+        has_time = input.columns->columns[static_cast<std::size_t>(missing.null_column)].present;
     std::uint64_t filtered = 0;
     std::uint64_t late_count = 0;
     for (std::size_t i = 0; i < count; ++i) {
@@ -58,6 +62,11 @@ Status PickedRows::pick(const PartitionRows& input, const Watermarks& watermarks
                 if (with_second) second.push_back(window->end_ms <= now ? 1 : 0);
             }
         }
+        if ((!has_time.empty() && has_time[row] == 0) || (missing.shows_arrival && e == input.append_time_ms)) {
+            watermark.arrived_ms = input.append_time_ms;
+            continue;
+        }
+        if (input.missing_times) watermark.has_own_times = true;
         if (const std::int64_t reached = std::min(e, reached_max);
             reached > watermark.max_event_time_ms || !watermark.any) {
             watermark.any = true;

@@ -78,6 +78,7 @@ class Sessions final : public Operator {
 
     Result<std::string> fit() override {
         TRY(Status(discarded_));
+        watermarks_.take_arrivals();
         if (plan_.lateness_ms != never_late_ms)
             TRY(store_.close_before(saturating_subtract(watermarks_.least(), plan_.lateness_ms)));
         close_to(TRY(store_.close_before(keep_from_ms_)));

@@ -20,6 +20,9 @@ struct PartitionWatermark {
     bool any = false;  // a record was seen
     std::int64_t max_event_time_ms = INT64_MIN;
     std::int64_t raised_ms = INT64_MIN;  // the highest that raise_watermark() asked for; INT64_MIN: never
+    // These two are only for since::watermarks_by_own_times.
+    bool has_own_times = false;           // a record had a readable time
+    std::int64_t arrived_ms = INT64_MIN;  // of the present entry, if it has a record without one. It is not stored
 };
 
 // The watermarks of one stream that an operator reads.

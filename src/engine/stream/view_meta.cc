@@ -14,8 +14,10 @@ void count_fields(auto& wire, auto& meta) {
 }
 
 void progress_fields(auto& wire, auto& meta, auto& watermarks, bool has_epochs) {
-    for (PartitionNo p = 0; p < std::ssize(watermarks.all()); ++p)
-        wire(watermarks.at(p).any, watermarks.at(p).max_event_time_ms, watermarks.at(p).raised_ms);
+    for (PartitionNo p = 0; p < std::ssize(watermarks.all()); ++p) {
+        wire.flags(watermarks.at(p).any, watermarks.at(p).has_own_times);
+        wire(watermarks.at(p).max_event_time_ms, watermarks.at(p).raised_ms);
+    }
     if (has_epochs) wire(meta.epochs.boundary_ms, meta.epochs.epoch, meta.epochs.written_epoch);
 }
 

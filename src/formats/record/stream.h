@@ -56,6 +56,7 @@ struct Stream {
     std::optional<ViewColumns> view = {};
     bool is_protected = false;        // see sql/protection.h
     std::int64_t retain_min_ms = -1;  // MIN: older events may go when the disk is short of space; -1: none
+    int semantics = 0;                // of the flow that derives it
 
     bool is_table() const { return !primary_key.empty() || view.has_value(); }
     // Whether it lacks events that RETAIN would still keep, if MIN has removed those before `kept_since_ms`.

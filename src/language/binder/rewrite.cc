@@ -1,5 +1,6 @@
 #include "binder/rewrite.h"
 
+#include "base/arrival_order.h"
 #include "base/reason.h"
 #include "base/semantics_rules.h"
 #include "binder/binder.h"
@@ -135,7 +136,8 @@ TableShape stream_shape(const std::string& name, const record::Schema& schema) {
         shape.columns.emplace_back(column.name, shape_type(column));
     for (const HiddenColumn& hidden : hidden_columns)
         shape.columns.emplace_back(hidden.name, hidden.type);
-    shape.hidden = hidden_columns.size();
+    if (schema.partitions > 1) shape.columns.emplace_back(arrival_rank_column, "INTEGER");
+    shape.hidden = shape.columns.size() - schema.columns.size();
     shape.fields = field_columns(schema);
     shape.is_encoded = schema.registered != nullptr;
     if (schema.event_time >= 0) shape.event_time = schema.columns[static_cast<std::size_t>(schema.event_time)].name;
@@ -144,7 +146,7 @@ TableShape stream_shape(const std::string& name, const record::Schema& schema) {
 }
 
 bool is_hidden_column(std::string_view name) {
-    return find_named(hidden_columns, name, &HiddenColumn::name) != nullptr;
+    return find_named(hidden_columns, name, &HiddenColumn::name) != nullptr || same_word(name, arrival_rank_column);
 }
 
 void explain_hidden_column(Error& error) {

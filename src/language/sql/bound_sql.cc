@@ -1,5 +1,6 @@
 #include "sql/bound_sql.h"
 
+#include "base/arrival_order.h"
 #include "base/ascii.h"
 #include "base/reason.h"
 #include "binder/binder.h"
@@ -24,11 +25,16 @@ constexpr std::string_view dropped_mark = " (now dropped)";
 BoundSql::Table bound_table(const std::string& name, const TableShape& shape) {
     BoundSql::Table table{same_word(name, shape.name) ? shape.name : name, {}, shape.hidden};
     for (const auto& [column, type] : shape.columns) {
+        // It comes and goes with the number of partitions, and no stored text names it.
+        if (column == arrival_rank_column && table.hidden > 0) {
+            --table.hidden;
+            continue;
+        }
         table.columns.push_back(column);
         if (same_word(column, "payload")) table.has_members = binder::set_named(type).is(binder::of::json);
     }
     table.identities = shape.identities;
-    table.identities.resize(std::min(shape.identities.size(), shape.columns.size()));
+    table.identities.resize(std::min(shape.identities.size(), table.columns.size()));
     return table;
 }
 

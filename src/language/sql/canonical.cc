@@ -186,6 +186,7 @@ record::Stream stream_of(const CreateStream& statement, std::string text) {
     stream.is_derived = statement.query.has_value();
     stream.primary_key = statement.primary_key;
     stream.is_from_topic = statement.query && statement.query->is_from_topic;
+    stream.semantics = statement.query ? statement.query->semantics : 0;
     return stream;
 }
 

@@ -17,6 +17,11 @@
 namespace weir {
 namespace since {
 
+// Of two events with the same time, the one from the later request is the later one. Before, the higher partition's is.
+constexpr int ties_by_arrival = 12;
+// An event without a readable time does not move the watermark.
+constexpr int watermarks_by_own_times = 12;
+
 // A flow can read _value without a search (sql/flow_searches.h).
 constexpr int value_without_search = 11;
 
@@ -185,6 +190,7 @@ constexpr auto semantics_of_formats = std::to_array<SemanticsOfFormat>({
     {Format::v8, 9},
     {Format::v9, 10},
     {Format::v10, 11},
+    {Format::v11, 12},
 });
 
 // A later SEMANTICS never changes a function from since::exact_types on. So an expression that was checked by its own

@@ -385,7 +385,7 @@ TEST_CASE("CREATE MATERIALIZED VIEW: EMIT") {
     CHECK(emit("EMIT FINAL KEEP 90d LATENESS 1h").keep_ms == 90LL * 86'400'000);
     invalid(view_of("window_start", "GROUP BY 1 KEEP 0s"), "0s", "above zero");
     invalid(view_of("window_start", "GROUP BY 1 KEEP 1d KEEP 1d"), "KEEP 1d", "twice");
-    invalid(view_of("window_start", "GROUP BY 1 SEMANTICS 12"), "12", "a number from 1 to 11");
+    invalid(view_of("window_start", "GROUP BY 1 SEMANTICS 13"), "13", "a number from 1 to 12");
 }
 
 // HAVING as the plan reads it: k0 ... for keys, a0 ... for aggregates.

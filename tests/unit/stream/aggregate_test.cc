@@ -72,6 +72,7 @@ std::string fold_samples(const AggregateTerm& aggregate, ColumnType type, const 
         grouped.accumulators = accumulators;
         grouped.evaluated = &evaluated;
         grouped.partition = samples[i].partition;
+        grouped.rank = samples[i].partition;
         grouped.event_times_ms = times;
         grouped.offsets = offsets;
         grouped.second = second;

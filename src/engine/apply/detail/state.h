@@ -185,6 +185,7 @@ struct Applier::View {
     // By input: the columns that it was planned with, if ALTER has since moved or changed some that it does not read.
     std::map<ObjectId, record::Schema> planned_columns;
     ReadColumns read_columns;
+    int semantics = 0;
     Stream* output = nullptr;                        // null for a view
     std::unique_ptr<Joins> joins;                    // null: it has none
     std::unique_ptr<stream::EventOperator> waiting;  // of a derived stream whose events wait, else null

@@ -127,6 +127,7 @@ Status Applier::Flows::open(View& view, FlowPlan plan) {
     }
     unlink(view);
     view.read_columns = read_columns_of(plan);
+    view.semantics = plan.semantics;
     view.wrong_results = plan.rows ? plan.rows->wrong_results : std::vector<std::string>();
     TRY(open_follower(view, plan));
     plan.as_table.id = view.id;

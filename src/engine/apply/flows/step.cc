@@ -6,6 +6,7 @@
 #include "base/format_rules.h"
 #include "base/limits.h"
 #include "obs/log.h"
+#include "planner/event_rules.h"
 #include "record/overflows.h"
 
 #include <algorithm>
@@ -163,10 +164,13 @@ Status Applier::Flows::read(Stream& stream, Entry& entry, View& reader, bool wan
         if (bytes.empty()) continue;  // all of its events were removed
         if (wants_records || (batch.carried == nullptr && !batch.decoded)) TRY(inflate_once(batch, entry.kept_bytes));
         if (!batch.inflated.empty()) bytes = batch.inflated;
-        const stream::PartitionRows place{batch.place.partition, batch.place.base_offset,         nullptr, {},
-                                          entry.append_ms,       stream.def->schema.trusts_clocks};
+        const auto planned = reader.planned_columns.find(stream.def->id);
+        stream::PartitionRows place =
+            place_of_batch(reader.semantics, *stream.def, batch.place, entry.index, entry.append_ms);
+        if (planned != reader.planned_columns.end())
+            place.missing_times = missing_times_of(reader.semantics, *stream.def, planned->second);
         BatchParts parts(place, log.start_offset(), bytes, wants_records, on_rows);
-        if (const auto planned = reader.planned_columns.find(stream.def->id); planned != reader.planned_columns.end()) {
+        if (planned != reader.planned_columns.end()) {
             TRY(parts.decode(stream.decoder, planned->second, columns_,
                              wanted_by(std::array{&reader}, stream, planned->second)));
         } else if (batch.carried != nullptr) {
@@ -222,8 +226,11 @@ Status Applier::Flows::aggregate(View& view, const stream::PartitionRows& rows) 
     for (std::size_t from = 0; from < rows.rows.size();) {
         const std::size_t count = TRY(view.joins->join(*rows.columns, rows.rows.subspan(from)));
         view.history.counts.unmatched += view.joins->unmatched();
-        TRY(feed_operator(view, {rows.partition, rows.base_offset + static_cast<std::int64_t>(from),
-                                 &view.joins->batch(), view.joins->rows(), rows.append_time_ms, rows.trusts_clocks}));
+        stream::PartitionRows joined = rows;
+        joined.base_offset += static_cast<std::int64_t>(from);
+        joined.columns = &view.joins->batch();
+        joined.rows = view.joins->rows();
+        TRY(feed_operator(view, joined));
         from += count;
     }
     return {};

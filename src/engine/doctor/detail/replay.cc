@@ -5,6 +5,7 @@
 #include "flow/deriver.h"
 #include "flow/row_flow.h"
 #include "flow/ticks.h"
+#include "planner/event_rules.h"
 
 #include <algorithm>
 #include <map>
@@ -165,6 +166,7 @@ Result<Replay::History*> Replay::add_table(const record::StreamPtr& changes) {
 }
 
 Status Replay::open(const FlowPlan& plan) {
+    semantics_ = plan.semantics;
     if (plan.joins.joins.empty()) return {};
     joins_ = TRY(Joins::open(plan.joins));
     for (const record::StreamPtr& changes : plan.tables)
@@ -182,9 +184,8 @@ Status Replay::read(const record::Stream& stream, const log::JournalRecord& reco
         const log::PartitionState& state = stored.partitions[static_cast<std::size_t>(batch.partition)];
         const std::string_view bytes = TRY(batches_.at(stream, batch.partition, state, batch.base_offset));
         if (bytes.empty()) continue;
-        BatchParts parts(
-            {batch.partition, batch.base_offset, nullptr, {}, record.append_time_ms, stream.schema.trusts_clocks}, 0,
-            bytes, wants_records, on_rows);
+        BatchParts parts(place_of_batch(semantics_, stream, batch, record.index, record.append_time_ms), 0, bytes,
+                         wants_records, on_rows);
         TRY(parts.decode(decoder_, stream.schema, columns_));
     }
     return {};
@@ -275,6 +276,7 @@ Result<RecomputedView> recompute_rows(os::Disk& disk, store::Database& view_db, 
         stored->reset();
         return {};
     };
+    TRY(replay.open(plan));
     const auto flow = TRY(RowFlow::open(*plan.rows, {"r", 16 * limits::mib}, drafts, UINT64_MAX, compare));
     flow->hold();
     TRY(flow->start(clock_ms));

@@ -56,6 +56,7 @@ class Replay {
     StoredBatches batches_;
     std::vector<History> tables_;
     std::unique_ptr<Joins> joins_;
+    int semantics_ = 0;
     record::JsonDecoder decoder_;
     record::ColumnBatch columns_;
 };

@@ -20,8 +20,7 @@ Status RowFlow::add_events(ObjectId source, const stream::PartitionRows& events)
             const std::int64_t said_ms = batch.event_time_ms[events.rows[i]];
             const std::int64_t time_ms = record::is_stamped(said_ms) ? events.append_time_ms : said_ms;
             RowChange event;
-            for (const std::int64_t part :
-                 {time_ms, std::int64_t{events.partition}, events.base_offset + static_cast<std::int64_t>(i)})
+            for (const std::int64_t part : {time_ms, events.rank(), events.base_offset + static_cast<std::int64_t>(i)})
                 stream::append_key_value(event.key, store::Value::of(part));
             for (std::size_t c = 0; c < step.plan.used.size(); ++c) {
                 const auto own = static_cast<std::size_t>(step.plan.columns[c]);

@@ -1,5 +1,6 @@
 #include "query/scan/blocks.h"
 
+#include "base/arrival_order.h"
 #include "base/ascii.h"
 #include "query/cut_watch.h"
 #include "query/view_db.h"
@@ -119,7 +120,8 @@ BlockReader::BlockReader(StreamTableParts parts, std::vector<store::SourceColumn
       index_search_(literals_),
       partition_(static_cast<std::size_t>(column_named(columns_, "_partition"))),
       offset_(static_cast<std::size_t>(column_named(columns_, "_offset"))),
-      append_time_(static_cast<std::size_t>(column_named(columns_, "_append_time"))) {
+      append_time_(static_cast<std::size_t>(column_named(columns_, "_append_time"))),
+      rank_(static_cast<std::size_t>(column_named(columns_, arrival_rank_column))) {
     parts_.known_ids = {};
     for (const PartitionBound& of : parts_.partitions) {
         rewritten_.resize(static_cast<std::size_t>(of.partition) + 1);
@@ -324,7 +326,7 @@ Status BlockReader::add_long_texts(Block& block, std::size_t input, std::span<co
 
 Status BlockReader::load(Block& block, std::span<const std::size_t> inputs) const {
     for (const std::size_t input : inputs) {
-        if (block.inputs[input] || input == append_time_ || is_looked_up(input) || block.rows.empty()) continue;
+        if (block.inputs[input] || is_from_journal(input) || is_looked_up(input) || block.rows.empty()) continue;
         if (source_)
             TRY(load_from_source(block, input));
         else if (is_position(input))
@@ -430,7 +432,9 @@ BlockQueue::BlockQueue(std::shared_ptr<const BlockReader> reader, Options option
       rows_max_(options.is_streamed ? streamed_rows_first : parquet::group_rows_max),
       // The journal can only be read forwards. Opening it for each block only pays if that saves searching.
       is_reversed_(options.is_reversed &&
-                   (reader_->searches_text() || std::ranges::count(reader_->needed(), reader_->append_time()) == 0)) {}
+                   (reader_->searches_text() || std::ranges::none_of(reader_->needed(), [this](std::size_t input) {
+                        return reader_->is_from_journal(input);
+                    }))) {}
 
 // The blocks that were ahead are to come again.
 void BlockQueue::cancel() {
@@ -534,10 +538,12 @@ Result<bool> BlockQueue::next(Block& block) {
 }
 
 Status BlockQueue::load(Block& block, std::span<const std::size_t> inputs) {
-    const std::size_t append_time = reader_->append_time();
-    if (std::ranges::count(inputs, append_time) > 0 && !block.inputs[append_time]) {
+    const auto needs_journal = [&](std::size_t input) {
+        return reader_->is_from_journal(input) && !block.inputs[input];
+    };
+    if (std::ranges::any_of(inputs, needs_journal)) {
         if (block.thread != Block::in_turn) return Error{Errc::cancelled, ""};  // the journal is read in order
-        TRY(load_append_times(block));
+        TRY(load_from_journal(block));
     }
     return reader_->load(block, inputs);
 }
@@ -565,17 +571,26 @@ Status BlockQueue::bound_append_times() {
     return {};
 }
 
-Status BlockQueue::load_append_times(Block& block) {
+// Loads both inputs at once, because the journal is read only forwards.
+Status BlockQueue::load_from_journal(Block& block) {
     const Stretch& stretch = block.stretch;
     TRY(seek_append_times(stretch));
-    Vector& out = block.inputs[reader_->append_time()].emplace();
-    out.codes.resize(stretch.rows());
+    const bool needs_ranks = std::ranges::count(reader_->needed(), reader_->rank()) > 0;
+    Vector times, ranks;
+    times.codes.resize(stretch.rows());
+    ranks.codes.resize(needs_ranks ? stretch.rows() : 0);
+    const auto add = [](Vector& out, Code row, std::int64_t number) {
+        if (out.entries.size() == 1 || out.entries.back() != number) (void)out.append(store::Value::of(number));
+        out.codes[row] = static_cast<Code>(out.entries.size() - 1);
+    };
     for (const Code row : block.rows) {
         const std::optional<std::int64_t> ms = TRY(append_times_->at(stretch.from + row));
         if (!ms) continue;
-        if (out.entries.size() == 1 || out.entries.back() != *ms) (void)out.append(store::Value::of(*ms));
-        out.codes[row] = static_cast<Code>(out.entries.size() - 1);
+        add(times, row, *ms);
+        if (needs_ranks) add(ranks, row, arrival_rank(append_times_->entry(), stretch.partition));
     }
+    block.inputs[reader_->append_time()] = std::move(times);
+    if (needs_ranks) block.inputs[reader_->rank()] = std::move(ranks);
     return {};
 }
 

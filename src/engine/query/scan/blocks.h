@@ -101,6 +101,8 @@ class BlockReader {
     const StreamTableParts& parts() const { return parts_; }
     const std::vector<std::size_t>& needed() const { return needed_; }
     std::size_t append_time() const { return append_time_; }
+    std::size_t rank() const { return rank_; }  // base/arrival_order.h
+    bool is_from_journal(std::size_t input) const { return input == append_time_ || input == rank_; }
     bool searches_text() const { return !literals_.is_empty(); }
     bool can_use_word_index() const { return index_search_.can_skip(); }
     bool has_bound(std::size_t input) const;
@@ -113,13 +115,13 @@ class BlockReader {
     Status open(Block& block) const;
     bool may_pass(const Block& block, const Bound& bound) const;
     void ask_word_index(Block& block) const;  // leaves the rows that may have the literals
-    // Reads those of `inputs` that it lacks, except _append_time and lookups. Errors: overloaded; unsupported (JSON is
-    // malformed); those of the log and of its `go_on`. Rows that the log lacks leave the selection.
+    // Reads those of `inputs` that it lacks, except lookups and those from the journal. Errors: overloaded; unsupported
+    // (JSON is malformed); those of the log and of its `go_on`. Rows that the log lacks leave the selection.
     Status load(Block& block, std::span<const std::size_t> inputs) const;
 
   private:
     bool is_position(std::size_t input) const {
-        return input == partition_ || input == offset_ || input == append_time_;
+        return input == partition_ || input == offset_ || is_from_journal(input);
     }
     bool is_looked_up(std::size_t input) const {
         return !source_ && input >= columns_.size() &&
@@ -140,7 +142,7 @@ class BlockReader {
     Literals literals_;
     WordIndexSearch index_search_;
     std::vector<InputKey> keys_;  // by input
-    std::size_t partition_ = SIZE_MAX, offset_ = SIZE_MAX, append_time_ = SIZE_MAX;
+    std::size_t partition_ = SIZE_MAX, offset_ = SIZE_MAX, append_time_ = SIZE_MAX, rank_ = SIZE_MAX;
     IntegerRange times_;
     std::vector<std::vector<log::SegmentName>> rewritten_;  // by partition
     std::shared_ptr<const SourceRows> source_;
@@ -183,7 +185,7 @@ class BlockQueue {
     void cancel();
     Status seek_append_times(const Stretch& stretch);
     Status bound_append_times();
-    Status load_append_times(Block& block);
+    Status load_from_journal(Block& block);
 
     std::shared_ptr<const BlockReader> reader_;
     os::TaskPool* threads_;

@@ -3,7 +3,7 @@
 //
 // Every accumulator commutes, so that the order in which partitions meet does not show: integers add in 128 bits, REALs
 // without rounding (store/exact_sum.h), or in older views in a word a partition, merged in partition order when read.
-// min and max of equal numbers prefer the integer, first and last go by (event time, partition, offset), which no two
+// min and max of equal numbers prefer the integer, first and last go by (event time, rank, offset), which no two
 // records share, and distinct values are a set (distinct.h), of which the accumulator is the size. NULLs count for
 // count(*) alone.
 //
@@ -16,9 +16,9 @@
 //   sum of DECIMALs                         n, and the sum as a text (record/exact_number.h)
 //   min, max of a column of numbers         n | value
 //   min, max of anything else               type + 1 | number, and a text
-//   first, last                             type + 1 | event time | partition | offset | number, and a text unless of a
+//   first, last                             type + 1 | event time | rank | offset | number, and a text unless of a
 //                                           column of numbers
-//   arg_max, arg_min                        type + 1 | event time | partition | offset | number | type + 1 of y |
+//   arg_max, arg_min                        type + 1 | event time | rank | offset | number | type + 1 of y |
 //                                           number of y, and two texts
 //   approx_quantile                         those of a sketch (sketch.h), one for all quantiles of an x
 //   percentile_cont, percentile_disc        those of sketch.h, one for all percentiles of an x
@@ -117,6 +117,7 @@ struct GroupedRows {
     std::span<std::uint64_t* const> accumulators;  // words of groups[i]
     const store::Evaluated* evaluated = nullptr;   // row i of it belongs to rows[i], if there are expressions
     std::uint32_t partition = 0;
+    std::int64_t rank = 0;                         // base/arrival_order.h
     std::span<const std::int64_t> event_times_ms;  // where the layout has positions
     std::span<const std::int64_t> offsets;         // likewise
     std::span<const std::uint8_t> second;          // 1: the row's texts are of the group's second set. Empty: none has

@@ -60,22 +60,23 @@ inline bool replaces_extreme(bool is_min, const store::Value& value, const store
     return value.type == store::ValueType::integer && present.type == store::ValueType::real;
 }
 
-// Words of a first or last: tag | event time | partition | offset | number. No two records share a position.
+// Words of a first or last: tag | event time | rank | offset | number. No two records share a position.
 constexpr std::uint32_t position_words = 5;
 
 struct RowPosition {
     std::int64_t event_time_ms = 0;
-    std::uint64_t partition = 0;
+    std::int64_t rank = 0;  // base/arrival_order.h
     std::int64_t offset = 0;
     auto operator<=>(const RowPosition&) const = default;
 };
 
 inline RowPosition held_position(const std::uint64_t* words) {
-    return {static_cast<std::int64_t>(words[1]), words[2], static_cast<std::int64_t>(words[3])};
+    return {static_cast<std::int64_t>(words[1]), static_cast<std::int64_t>(words[2]),
+            static_cast<std::int64_t>(words[3])};
 }
 inline void hold_position(const RowPosition& position, std::uint64_t* words) {
     words[1] = static_cast<std::uint64_t>(position.event_time_ms);
-    words[2] = position.partition;
+    words[2] = static_cast<std::uint64_t>(position.rank);
     words[3] = static_cast<std::uint64_t>(position.offset);
 }
 

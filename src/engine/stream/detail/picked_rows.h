@@ -46,7 +46,8 @@ class PickedRows {
     GroupedRows grouped(const PartitionRows& input, std::span<const std::uint32_t> groups,
                         std::span<std::uint64_t* const> accumulators, const store::Evaluated& evaluated) const {
         const auto partition = static_cast<std::uint32_t>(input.partition);
-        return {input.columns, rows, groups, accumulators, &evaluated, partition, times_ms, offsets, second};
+        return {input.columns, rows,         groups,   accumulators, &evaluated,
+                partition,     input.rank(), times_ms, offsets,      second};
     }
 
     std::size_t size() const { return rows.size(); }

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 namespace weir::stream::detail {
@@ -40,6 +41,19 @@ class Watermarks {
         if (watermark_ms <= of(partition)) return false;
         at(partition).raised_ms = watermark_ms;
         return true;
+    }
+    // At the end of an entry. Until some record has had a time of its own, arrival is the stream's only time, and moves
+    // the watermarks. That waits until now, because a later record of the entry may have one. True: one has moved.
+    bool take_arrivals() {
+        const bool has_own_times = std::ranges::any_of(partitions_, &PartitionWatermark::has_own_times);
+        bool has_moved = false;
+        for (PartitionWatermark& p : partitions_) {
+            const std::int64_t arrived_ms = std::exchange(p.arrived_ms, INT64_MIN);
+            if (has_own_times || arrived_ms <= p.max_event_time_ms) continue;
+            p.max_event_time_ms = arrived_ms;
+            p.any = has_moved = true;
+        }
+        return has_moved;
     }
     // From here on. What a smaller DELAY lets go of rises at once; with a larger one the watermarks stay where they are
     // until event times have come further.

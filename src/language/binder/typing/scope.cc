@@ -1,5 +1,6 @@
 #include "binder/typing/scope.h"
 
+#include "base/arrival_order.h"
 #include "base/reason.h"
 #include "binder/tokens.h"
 #include "binder/typing/early_rules.h"
@@ -193,7 +194,8 @@ std::string Scope::event_order() const {
         if (!first.event_clock.empty())
             own += concat(" + weir_since_midnight(", of, quoted_name(first.event_clock), ")");
         const std::string time = first.event_time.empty() ? arrival : concat("coalesce(", own, ", ", arrival, ")");
-        return concat(time, ", ", of, "_partition, ", of, "_offset");
+        const std::string_view rank = first.find(arrival_rank_column) != nullptr ? arrival_rank_column : "_partition";
+        return concat(time, ", ", of, rank, ", ", of, "_offset");
     }
     const auto is_time = [](const Column& one) { return one.type.is(of::stamp) || one.type.is(of::microseconds); };
     const auto time = std::ranges::find_if(first.columns, is_time);
