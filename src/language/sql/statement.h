@@ -30,6 +30,7 @@ struct Show {
         tables,
         connections,
         health,
+        disk,
         conditions
     };
     What what = What::streams;

@@ -8,6 +8,7 @@
 #include "record/time.h"
 
 #include <algorithm>
+#include <cmath>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -201,6 +202,24 @@ query::OwnedRows condition_rows(const Parts& parts, const Watcher& watcher, cons
     return rows;
 }
 
+query::OwnedRows disk_rows(const Parts& parts, const Watcher& watcher) {
+    const auto forecast = watcher.disk_forecast();
+    if (forecast == nullptr) return {};
+    const auto whole = [](std::optional<double> number) {
+        return number ? query::number_or_null(std::llround(*number)) : query::OwnedValue();
+    };
+    OrderedJson growing = OrderedJson::array();
+    for (const DiskForecast::Growth& one : forecast->growing)
+        growing.push_back({{"name", one.name}, {"kind", one.kind}, {"bytes_per_day", std::llround(one.bytes_per_day)}});
+    query::OwnedValue days_left, full_at;
+    if (const std::optional<double> days = forecast->days_left) {
+        days_left = {store::ValueType::real, 0, std::floor(*days * 10) / 10, {}};
+        full_at = time_or_null(parts.statements.clock.wall_ms() + std::llround(*days * 86'400'000));
+    }
+    return {{text_or_null(parts.node), whole(forecast->free_bytes), whole(forecast->bytes_per_day), days_left, full_at,
+             text_or_null(json_text(growing)), text_or_null(forecast->advice)}};
+}
+
 // The groups of a user's alert are only counted, because there can be many, and their names contain event data.
 std::vector<obs::Metrics::Sample> condition_samples(const Parts& parts, const Watcher& watcher) {
     std::map<obs::Labels, double> counts;
@@ -238,6 +257,13 @@ void register_alert_metrics(const Parts& parts, const Watcher& watcher) {
         }
         return samples;
     });
+    parts.metrics.on_scrape("weir_disk_full_in_seconds",
+                            "Time until the disk is full, at the rate of the last days. Absent if it does not fill.",
+                            false, [&watcher] {
+                                const auto forecast = watcher.disk_forecast();
+                                if (forecast == nullptr || !forecast->days_left) return Samples();
+                                return Samples{{{}, std::round(*forecast->days_left * 86'400)}};
+                            });
     parts.metrics.on_scrape("weir_alert_messages_waiting", "Messages of alerts that are not delivered yet.", false,
                             [statuses] {
                                 Samples samples(1);
@@ -289,7 +315,11 @@ std::vector<query::ServerTable> Alerts::tables(const std::function<const Alerts&
              query::typed_columns("name TEXT, object TEXT, since TIMESTAMP, resolved_at TIMESTAMP"),
              [firings] { return firings({}); }, firings},
             conditions("sys.conditions", false),
-            conditions("sys.silenced_conditions", true)};
+            conditions("sys.silenced_conditions", true),
+            {"sys.disk", query::RowsFrom::this_node,
+             query::typed_columns("node TEXT, free_bytes INTEGER, bytes_per_day INTEGER, days_left REAL, full_at "
+                                  "TIMESTAMP, growing JSON, advice TEXT"),
+             [alerts] { return disk_rows(alerts().parts_, *alerts().watcher_); }}};
 }
 
 }  // namespace weir::alert

@@ -86,7 +86,7 @@ class Alerts {
     void start();  // only once tables() can reach this object, because an alert may read sys.alerts
     void stop();
 
-    // sys.alerts, sys.alert_firings and sys.conditions. `alerts` is called for each query that names one.
+    // sys.alerts, sys.alert_firings, sys.conditions and sys.disk. `alerts` is called for each query that names one.
     static std::vector<query::ServerTable> tables(const std::function<const Alerts&()>& alerts);
 
     // For an admin. Blocks until the change is applied, or the test message is answered. Errors: invalid_argument,

@@ -186,6 +186,34 @@ std::string format_health(const RowSet& unhealthy) {
     return lines;
 }
 
+// Returns the row of SHOW DISK as an object. It is null for a limited key, and before the server's first check.
+Json disk_of(Client& client) {
+    const Json rows = parse_or_null(format_array(try_select(client, "SHOW DISK").value_or(RowSet())));
+    return rows.is_array() && !rows.empty() && member(rows[0], "free_bytes").is_number() ? rows[0] : Json();
+}
+
+std::string format_disk(const Json& disk) {
+    if (disk.is_null()) return {};
+    const auto bytes = [](const Json& of, const char* name) {
+        return people_bytes(static_cast<double>(integer_of(member(of, name))));
+    };
+    std::string text = concat("disk ", bytes(disk, "free_bytes"), " free   ");
+    if (member(disk, "bytes_per_day").is_null()) return text + "a forecast needs a day of measurements\n";
+    if (const Json& left = member(disk, "days_left"); !left.is_number())
+        text += "does not fill at the rate of the last days\n";
+    else if (const auto days = static_cast<std::int64_t>(left.get<double>()); days == 0)
+        text += "full in less than a day\n";
+    else
+        append_all(text, "full in ", people_count_of(days, "day"), " at ", bytes(disk, "bytes_per_day"), " a day\n");
+    std::vector<std::string> growing;
+    for (const Json& one : member(disk, "growing"))
+        growing.push_back(concat(string_of(member(one, "name")), " (", bytes(one, "bytes_per_day"), " a day)"));
+    if (!growing.empty()) append_all(text, "  growing: ", printable(join_with(growing, ", ")), '\n');
+    if (const std::string advice = string_of(member(disk, "advice")); !advice.empty())
+        append_all(text, "  to keep only what fits: ", printable(advice), '\n');
+    return text;
+}
+
 // A terminal gets only the first rows of a long list: those that need attention, and then the largest.
 std::string format_relations(const Console& console, RowSet list, const std::set<std::string>& troubled,
                              const char* whole_list) {
@@ -373,6 +401,7 @@ Exit run_status(const Console& console, Client& client, OutputFormat format, int
     // A server that did not answer one SHOW would only make the caller wait again.
     const std::optional<std::vector<Fault>> faults = shown_views ? faults_of(client) : std::nullopt;
     const std::optional<RowSet> unhealthy = faults ? try_select(client, "SHOW HEALTH") : std::nullopt;
+    const Json disk = unhealthy ? disk_of(client) : Json();
     const std::string address = client.choice().address.text();
     const std::string cluster_body = client.get("/v1/cluster").answer.body;
     const Result<ClusterReport> cluster = parse_cluster(cluster_body);
@@ -406,6 +435,7 @@ Exit run_status(const Console& console, Client& client, OutputFormat format, int
         };
         add("streams", all_of(streams, stream_count));
         add("views", all_of(views, std::ssize(views.rows)));
+        if (!disk.is_null() && format != OutputFormat::csv) add("disk", cell_of(disk));
         if (!listed.missing_shards.is_null() && format != OutputFormat::csv)
             add("missing_shards", cell_of(listed.missing_shards));
         if (cluster && format != OutputFormat::csv) add("cluster", cell_of(parse_json(cluster_body).value()));
@@ -431,6 +461,7 @@ Exit run_status(const Console& console, Client& client, OutputFormat format, int
         if (dead >= 0) head += "   dead letters " + people_count(static_cast<std::int64_t>(dead)) + " ev/s";
         head += "\n";
     }
+    head += format_disk(disk);
     if (faults) head += format_faults(*faults);
     if (unhealthy) head += format_health(*unhealthy);
     if (const Json said = parse_or_null(cluster_body); member(said, "format_waits_for").is_string())

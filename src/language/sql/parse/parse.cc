@@ -162,6 +162,7 @@ constexpr Shown shown_lists[] = {
     {Show::What::health, "HEALTH",
      "SELECT * FROM sys.health WHERE health <> 'current' ORDER BY health <> 'stopped', health <> 'incomplete', cause, "
      "name <> cause, name"},
+    {Show::What::disk, "DISK", "SELECT * FROM sys.disk"},
     {Show::What::conditions, "CONDITIONS",
      "SELECT * FROM sys.conditions ORDER BY kind IS NOT 'source', kind IS NOT 'sink', name LIKE 'sys.%', name, object"},
 };
@@ -173,7 +174,7 @@ Result<Statement> parse_show(Cursor& cursor) {
     if (cursor.sees_any({"COLUMNS", "CREATE"}))
         return cursor.unsupported("DESCRIBE name lists columns; `weir stream info` and EXPLAIN VIEW show definitions");
     return cursor.unexpected({"STREAMS", "VIEWS", "WATERMARKS", "QUERIES", "SINKS", "SOURCES", "ALERTS", "TABLES",
-                              "CONNECTIONS", "HEALTH", "CONDITIONS"});
+                              "CONNECTIONS", "HEALTH", "CONDITIONS", "DISK"});
 }
 
 Result<Statement> parse_cancel(Cursor& cursor) {

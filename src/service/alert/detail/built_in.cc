@@ -18,7 +18,6 @@ namespace {
 
 using Found = std::vector<Finding>;
 
-constexpr double free_bytes_min = 512 << 20;
 constexpr double full_within_ms = 4 * 3'600'000;
 constexpr double full_by_others_within_ms = 20 * 60'000;
 constexpr double stored_per_logged_max = 20;  // segments, dedup ids, views and derived streams together
@@ -260,21 +259,15 @@ Findings check_majority(const Health& health, const State&) {
                          " Start the missing nodes or repair the network; `weir status` has the details.")}};
 }
 
+// Returns in how many milliseconds the disk will be full, if the last minutes show that it fills fast.
+//
 // One large file is no trend, so both halves of the span must predict it. Once it is found, it stays until the
 // prediction for the whole span has doubled. Ingest goes on for hours, but a build or a download on the same disk
 // soon ends, so what ingest cannot explain is predicted less far ahead.
-Findings check_disk(const Health& health, const State& state) {
+std::optional<double> disk_full_soon_ms(const Health& health, bool is_known) {
     const auto& samples = health.free_bytes;
-    if (samples.empty()) return std::nullopt;
-    const double left = samples.back().second;
-    const auto finding = [&](const std::string& more) {
-        return Found{{health.node, concat("The disk of ", health.node, " has ", people_bytes(left), " free", more,
-                                          ". Ingest stops when it is full: add space, drop what you do not need, or "
-                                          "lower a stream's RETAIN or MAX",
-                                          largest_text(health), '.')}};
-    };
-    if (left < free_bytes_min) return finding("");
     if (samples.size() <= trend_checks) return std::nullopt;
+    const double left = samples.back().second;
     const auto full_in_ms = [&](std::size_t from, std::size_t to) {
         const double used = std::max(samples[from].second - samples[to].second, 1.0);
         return left / used * static_cast<double>(samples[to].first - samples[from].first);
@@ -284,10 +277,40 @@ Findings check_disk(const Health& health, const State& state) {
     const bool is_by_others =
         !logged.empty() && (logged.back() - logged.front()) * stored_per_logged_max < samples.front().second - left;
     const double within_ms = is_by_others ? full_by_others_within_ms : full_within_ms;
-    const bool fills = state.instances.empty()
-                           ? std::max(full_in_ms(0, middle), full_in_ms(middle, trend_checks)) < within_ms
-                           : full_in_ms(0, trend_checks) < 2 * within_ms;
-    return fills ? finding(", and will be full in " + people_duration_ms(full_in_ms(0, trend_checks))) : Found();
+    const bool fills = is_known ? full_in_ms(0, trend_checks) < 2 * within_ms
+                                : std::max(full_in_ms(0, middle), full_in_ms(middle, trend_checks)) < within_ms;
+    return fills ? std::optional(full_in_ms(0, trend_checks)) : std::nullopt;
+}
+
+// Returns ". Growing: ..." with the advice and without a final period, or "" if nothing grows.
+std::string growth_text(const DiskForecast& forecast) {
+    std::string text;
+    for (const DiskForecast::Growth& one : forecast.growing)
+        append_all(text, text.empty() ? ". Growing: " : ", ", one.kind == "other" ? "" : one.kind + ' ', one.name, " (",
+                   people_bytes(one.bytes_per_day), " a day)");
+    if (!forecast.advice.empty()) text += ". To keep only what fits, run: " + forecast.advice;
+    return text;
+}
+
+Findings check_disk(const Health& health, const State& state) {
+    if (health.free_bytes.empty()) return std::nullopt;
+    const double left = health.free_bytes.back().second;
+    const bool is_known = !state.instances.empty(), is_low = left < disk_free_bytes_min;
+    const DiskForecast forecast = health.disk_forecast.value_or(DiskForecast());
+    std::string full_in;
+    if (const std::optional<double> soon_ms = is_low ? std::nullopt : disk_full_soon_ms(health, is_known))
+        full_in = people_duration_ms(*soon_ms);
+    else if (forecast.days_left && *forecast.days_left < (is_known ? known_disk_warning_days : disk_warning_days))
+        full_in = *forecast.days_left < 1 ? "less than a day"
+                                          : people_count_of(static_cast<std::int64_t>(*forecast.days_left), "day");
+    else if (!is_low)
+        return health.free_bytes.size() <= trend_checks ? Findings() : Found();
+    return Found{
+        {health.node, concat("The disk of ", health.node, " has ", people_bytes(left), " free",
+                             full_in.empty() ? "" : ", and will be full in " + full_in,
+                             ". Ingest stops when it is full: add space, drop what you do not need, or lower "
+                             "a stream's RETAIN or MAX",
+                             largest_text(health), growth_text(forecast), forecast.advice.empty() ? "." : "")}};
 }
 
 Findings check_disk_cuts(const Health& health, const State&) {

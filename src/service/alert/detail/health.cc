@@ -240,6 +240,54 @@ Status read_disk_use(const Parts& parts, store::Reader& reader, Health& health) 
     return {};
 }
 
+// Hidden streams are left to the rest of the disk, because no statement can change them.
+Result<DiskSample> read_disk_sample(const Parts& parts, store::Reader& reader, const Health& health) {
+    const auto present = parts.statements.catalog.snapshot();
+    DiskSample sample{health.now_ms, static_cast<std::int64_t>(health.free_bytes.back().second)};
+    for (query::StorageUse& one :
+         TRY(query::largest_objects(reader, parts.own_shard.data_dir(), disk_sample_objects_max))) {
+        const record::StreamPtr stream = present->stream(one.name);
+        const apply::ViewPtr flow = present->flow(one.name);
+        if (stream == nullptr && flow == nullptr) continue;
+        DiskSample::Object object{.id = static_cast<std::int64_t>((stream != nullptr ? stream->id : flow->id).packed()),
+                                  .bytes = one.bytes,
+                                  .kind = std::move(one.kind),
+                                  .name = std::move(one.name)};
+        if (stream != nullptr && !stream->is_table()) {
+            if (const std::int64_t age_ms = TRY(oldest_age_ms(parts, reader, *stream, health.now_ms)); age_ms > 0)
+                object.oldest_ms = health.now_ms - age_ms;
+            TRY(reader.query_internal("SELECT sum(bytes) FROM _ends WHERE stream = ?1 AND partition >= 0",
+                                      [&object](const Row& row) { object.plain_bytes = row[0].integer; },
+                                      {store::Value::of(object.id)}));
+        }
+        sample.objects.push_back(std::move(object));
+    }
+    return sample;
+}
+
+// The samples are kept in a file, so that a node that often restarts also gets its warning. A failure to read or write
+// them only shortens the trend, and must not keep the other alerts from being checked.
+void forecast_disk(const Parts& parts, store::Reader& reader, Health& health) {
+    if (health.free_bytes.empty()) return;
+    const std::string dir = parts.own_shard.data_dir(), path = dir + "/disk-trend";
+    if (!health.disk_trend) {
+        const Result<std::string> stored = os::read_file(parts.disk, path, DiskTrend::encoded_bytes_max);
+        health.disk_trend = stored ? DiskTrend::decode(stored.value()) : DiskTrend();
+    }
+    DiskTrend& trend = *health.disk_trend;
+    if (trend.wants_sample(health.now_ms)) {
+        if (Result<DiskSample> sample = read_disk_sample(parts, reader, health)) {
+            trend.add(std::move(sample).value());
+            if (trend.size() > 1) (void)os::replace_file(parts.disk, path, trend.encode());
+        }
+    }
+    const auto present = parts.statements.catalog.snapshot();
+    health.disk_forecast =
+        trend.forecast(health.free_bytes.back().second, parts.disk.capacity_bytes(dir), [&present](std::int64_t id) {
+            return catalog::find_stream(*present, {}, ObjectId::from_packed(static_cast<std::uint64_t>(id)));
+        });
+}
+
 // NULL if the table has no such column.
 query::OwnedValue cell_of(const query::ServerTable& table, const std::vector<query::OwnedValue>& row,
                           const char* name) {
@@ -500,6 +548,7 @@ Status read_shard_health(const Parts& parts, bool leads, Health& health) {
     for (const query::StorageUse& one : largest)
         if (one.bytes > 0 && health.largest.size() < named_objects_max)
             health.largest.emplace_back(concat(one.kind, ' ', one.name), static_cast<double>(one.bytes));
+    forecast_disk(parts, *reader, health);
     health.heavy_flow = TRY(query::read_heavy_flow(*reader, health.now_ms));
     health.consumers.clear();
     health.old_transactions.clear();

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "alert/alerts.h"
+#include "alert/detail/disk_trend.h"
 #include "alert/detail/limit_trends.h"
 #include "base/ids.h"
 #include "base/result.h"
@@ -101,6 +102,8 @@ struct Health {
     std::map<std::int64_t, Activity> activity;
     std::deque<Counts> counts;  // oldest first
     LimitTrends limits;
+    std::optional<DiskTrend> disk_trend;  // read from its file by the first check
+    std::optional<DiskForecast> disk_forecast;
     // The flows whose results have waited for longer than alerts.lag.
     struct Wait {
         catalog::AwaitedPartition awaited;

@@ -266,6 +266,7 @@ void Watcher::finish_reading() {
     wake_at_us_ = std::min(wake_at_us_, built_in_checked_us_ + reloadable_.settings.every_ms * 1000);
     health_.sql_faults = sql_faults_;
     health_.undelivered = overdue_delivery();
+    if (health_.disk_forecast) disk_forecast_.set(std::make_shared<const DiskForecast>(*health_.disk_forecast));
     if (knows_shard) log_flow_faults();
     for (auto& [name, alert] : tracked_)
         if (alert.built_in != nullptr && alert.built_in->onset != Onset::urgent && (knows_shard || alert.is_of_node()))

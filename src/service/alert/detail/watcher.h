@@ -43,6 +43,8 @@ class Watcher {
     const std::atomic<bool>& is_stopping() const { return is_stopping_; }
     // The encoded states that do not wait for the log, by their names in it.
     std::shared_ptr<const Texts> unlogged() const { return unlogged_.get(); }
+    // Null before the first check.
+    std::shared_ptr<const DiskForecast> disk_forecast() const { return disk_forecast_.get(); }
 
   private:
     enum class Write : std::uint8_t { none, under_way, done, failed };
@@ -115,6 +117,7 @@ class Watcher {
     const std::shared_ptr<os::Bell> bell_ = std::make_shared<os::Bell>();
     std::atomic<bool> is_stopping_{false};
     os::Snapshot<Texts> unlogged_{std::make_shared<const Texts>()};
+    os::Snapshot<DiskForecast> disk_forecast_{nullptr};
     const feed::SubscriberId subscriber_;
     const obs::Counter checks_ok_, checks_failed_, delivered_, failed_, dropped_;
 
