@@ -27,7 +27,7 @@ std::optional<ArchiveHistory> archive_history(const ObjectMap& objects);
 
 // A held shard takes no events, logs nothing by the clock, and does not write to other systems.
 bool is_held(const ObjectMap& objects);
-// Returns the section that puts a shard on hold. `history` is the one that it was restored from.
+// Returns the section that puts a shard on hold. `history` is the one that it was restored from; "": a backup.
 log::ObjectPut hold_section(const std::string& history);
 
 }  // namespace weir::apply

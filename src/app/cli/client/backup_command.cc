@@ -1,6 +1,7 @@
 // `weir backup create|verify|restore`. A backup is a copy of the shard (shard/copy.h) in a folder of its own.
 // With several shards, the folder has one such backup for each: shard-0, shard-1, and last the file `shards` that
 // lists them.
+#include "base/format_rules.h"
 #include "cli/client/node_command.h"
 #include "cli/command.h"
 #include "cli/offline/restore.h"
@@ -114,37 +115,48 @@ Result<shard::CopyManifest> verify_backup(const Console& console, const std::str
     return manifest;
 }
 
-void tell_backup_access(const Console& console, const BackupAccess& access) {
+void tell_backup_access(const Console& console, const BackupAccess& access, bool holds) {
+    const char* const works = holds ? " works again when the hold ends: " : " works again: ";
     if (!access.logins.empty()) console.say("The logins in the backup have ended, so users must log in again.");
     if (!access.links.empty())
         console.say("warning: the backup has links to these dashboards: ",
                     printable(join_with({access.links.begin(), access.links.end()}, ", ")),
-                    ". A link that was revoked or replaced after the backup works again: revoke it once more");
+                    ". A link that was revoked or replaced after the backup", works, "revoke it once more");
     if (access.keys.empty()) return;
     console.say("warning: the backup has these stored API keys: ",
                 printable(join_with({access.keys.begin(), access.keys.end()}, ", ")),
-                ". A key that was removed after the backup works again: remove it with `weir key rm` before clients "
-                "can reach the server");
+                ". A key that was removed after the backup", works, "remove it with `weir key rm` before ",
+                holds ? "you resume" : "clients can reach the server");
     console.say("To serve the restored data, the settings need an admin key, which `weir key create` makes.");
 }
 
+struct RestoreChoices {
+    bool rejoins = false, resumes = false, holds_format = false;
+};
+
 Result<shard::CopyManifest> restore_backup(const Console& console, const std::string& dir, const std::string& data_dir,
-                                           bool holds_format, bool rejoins) {
+                                           const RestoreChoices& choices) {
     const auto disk = os::make_real_disk();
     const shard::CopyManifest backup = TRY(read_backup(*disk, dir));
     // The rest of a log may raise the format.
     const bool has_rest = std::ranges::count(backup.files, shard::log_rest_file, &shard::CopyManifest::File::path) > 0;
-    const Format format = holds_format && !has_rest ? std::max(backup.point.format, format_served_min) : format_newest;
-    Restore restore = TRY(Restore::begin(*disk, data_dir, backup, format, rejoins));
+    const Format format =
+        choices.holds_format && !has_rest ? std::max(backup.point.format, format_served_min) : format_newest;
+    if (!choices.resumes && backup.point.format < since::catalog_objects)
+        return make_error(Errc::invalid_argument, "the backup in ", dir,
+                          " is too old to start on hold. With --resume it is restored, and a server that starts on it "
+                          "removes the events whose RETAIN has passed");
+    Restore restore = TRY(Restore::begin(*disk, data_dir, backup, format, choices.rejoins));
     const auto read = [&](const shard::CopyRequest& request) -> Result<std::string> {
         if (request.kind != shard::CopyRequest::Kind::read) return backup.encode();
         return shard::read_piece(*disk, dir + "/files", backup, request);
     };
     shard::CopyManifest manifest = TRY(fetch_copy(console, *disk, restore.incoming(), read));
     const BackupAccess access = TRY(restore.read_access(manifest));
-    manifest.point.index = TRY(restore.install(manifest, access));
-    tell_backup_access(console, access);
+    manifest.point.index = TRY(restore.install(manifest, access, !choices.resumes));
+    tell_backup_access(console, access, !choices.resumes);
     tell_needed_connections(console, access, data_dir);
+    if (!choices.resumes) tell_hold(console);
     return manifest;
 }
 
@@ -278,9 +290,10 @@ void declare_backup(Command& weir) {
         "  weir backup restore /backup/monday --data /var/lib/weir\n",
         "create works from any machine, and needs an admin key if the server has keys. The backup contains every\n"
         "event that was acknowledged before it began. restore makes the data directory of a single node, and never\n"
-        "overwrites one.\n"};
+        "overwrites one. The restored server is on hold: it answers queries, but takes no events and expires nothing\n"
+        "until `weir archive resume`.\n"};
     auto& dir = backup.keep<std::string>();
-    auto& rejoins = backup.keep<bool>();
+    auto& choices = backup.keep<RestoreChoices>();
     Command& create = backup.add("create", "write a backup of a running server to a new folder", Effect::write);
     Command& verify = backup.add("verify", "check that a backup is complete and intact");
     Command& restore = backup.add("restore", "make a new data directory from a backup", Effect::write);
@@ -288,12 +301,14 @@ void declare_backup(Command& weir) {
         part->required("DIR", &dir, "folder of the backup");
     create.asks([&](const Asking& ask) { return run_backup_create(ask.console, ask.client, dir); });
     verify.action = [&](const Call& call) { return run_backup_verify(call.console, dir); };
-    restore.with_data_dir().flag("--rejoin", &rejoins, "it replaces shard 0 of a cluster whose other shards still run");
+    restore.with_data_dir();
+    restore.flag("--resume", &choices.resumes, "do not start on hold: expire events and accept stored keys at once");
+    restore.flag("--rejoin", &choices.rejoins, "it replaces shard 0 of a cluster whose other shards still run");
     restore.action = [&](const Call& call) {
         // If the format is held, the last release can open what is restored from a backup of its format.
         const Result<bool> holds = server::parse_bool(call.variable("WEIR_STORAGE_HOLD_FORMAT"));
-        return tell_backup(call.console,
-                           restore_backup(call.console, dir, call.data_dir(), holds && holds.value(), rejoins),
+        choices.holds_format = holds && holds.value();
+        return tell_backup(call.console, restore_backup(call.console, dir, call.data_dir(), choices),
                            "restored to " + call.data_dir());
     };
 }

@@ -243,7 +243,6 @@ Status restore_history(const Console& console, archive::Reader& reader, const ar
 
     BackupAccess access = TRY(restore.read_access(copy));
     std::vector<std::string> sections, removed, revoked;
-    if (holds) sections.push_back(log::encode_section(apply::hold_section(history.id)));
     for (const std::string& name : access.links) {
         // No mark records a link, so a part of the log that was not read may have revoked any of them.
         if (!later.links.contains(name) && later.unchecked.empty()) continue;
@@ -255,7 +254,7 @@ Status restore_history(const Console& console, archive::Reader& reader, const ar
         sections.push_back(log::encode_section(log::ObjectDrop{std::string(login::key_kind), mark.what}));
         removed.push_back(mark.what);
     }
-    TRY(restore.install(copy, access, std::move(sections)));
+    TRY(restore.install(copy, access, holds, history.id, std::move(sections)));
 
     console.say("restored to ", printable(data_dir), ": history ", printable(history.id), ", up to index ",
                 shard_index_text(copy.shard, reached.index), " of ", record::format_rfc3339(reached.append_time_ms));
@@ -280,8 +279,7 @@ Status restore_history(const Console& console, archive::Reader& reader, const ar
                         ". If that was an erasure, repeat it: ", printable(mark.what));
     }
     tell_needed_connections(console, access, data_dir);
-    if (holds)
-        console.say("The copy is on hold: start a server on it, check the data, and then run `weir archive resume`.");
+    if (holds) tell_hold(console);
     return {};
 }
 

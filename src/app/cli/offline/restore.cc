@@ -55,6 +55,7 @@ void BackupAccess::set(const std::string& kind, const std::string& name, const s
     for (const auto connection_of : {connect::connection_of_object, alert::connection_of_object})
         if (std::string used = body != nullptr ? connection_of(kind, *body) : ""; !used.empty())
             connections[{kind, name}] = std::move(used);
+    if (kind == apply::archive_kind_name && name == apply::archive_hold_name) is_held = body != nullptr;
     if (kind == apply::connection_kind && body != nullptr) requested.insert(name);
     if (kind == apply::connection_kind && body == nullptr) requested.erase(name);
     if (kind != login::key_kind && kind != login::login_kind && kind != apply::dashboard_link_kind) return;
@@ -63,6 +64,10 @@ void BackupAccess::set(const std::string& kind, const std::string& name, const s
         names.insert(name);
     else
         names.erase(name);
+}
+
+void tell_hold(const Console& console) {
+    console.say("The copy is on hold: start a server on it, check the data, and then run `weir archive resume`.");
 }
 
 void tell_needed_connections(const Console& console, const BackupAccess& access, const std::string& data_dir) {
@@ -128,11 +133,15 @@ Result<BackupAccess> Restore::read_access(const shard::CopyManifest& copy) const
     return access;
 }
 
-Result<LogIndex> Restore::install(const shard::CopyManifest& copy, const BackupAccess& access,
-                                  std::vector<std::string> sections) {
+Result<LogIndex> Restore::install(const shard::CopyManifest& copy, const BackupAccess& access, bool holds,
+                                  const std::string& history, std::vector<std::string> sections) {
     // So that the restored node does not serve everybody if its settings have no key.
     if (!access.keys.empty()) TRY(os::replace_file(*disk_, server::stored_keys_file(data_dir_), ""));
     TRY(disk_->remove_tree(data_dir_ + "/wal"));
+    if (holds)
+        sections.insert(sections.begin(), log::encode_section(apply::hold_section(history)));
+    else if (access.is_held)
+        sections.push_back(log::encode_section(log::ObjectDrop{apply::archive_kind_name, apply::archive_hold_name}));
     for (const std::string& name : access.logins)
         sections.push_back(log::encode_section(log::ObjectDrop{std::string(login::login_kind), name}));
     std::string entry;

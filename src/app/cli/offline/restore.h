@@ -45,11 +45,13 @@ struct BackupAccess {
     std::set<std::string> requested;                                         // connections added through the API
     std::map<std::pair<std::string, std::string>, std::string> connections;  // by the kind and name of their user
     std::int64_t last_append_ms = 0;
+    bool is_held = false;  // the copy was made of a shard that was on hold
 
     // `body` null: the object was dropped.
     void set(const std::string& kind, const std::string& name, const std::vector<std::string>* body);
 };
 
+void tell_hold(const Console& console);
 void tell_needed_connections(const Console& console, const BackupAccess& access, const std::string& data_dir);
 
 // A data directory that is being restored. Until install() has ended, no server starts on it, and the restore can be
@@ -67,9 +69,10 @@ class Restore {
     std::string incoming() const { return shard::incoming_dir(data_dir_); }
     Result<BackupAccess> read_access(const shard::CopyManifest& copy) const;
     // Makes a single node of what was fetched, and returns its last index. The new log begins with an entry that ends
-    // all logins, because any of them may have ended since, and that also has the encoded `sections`.
-    Result<LogIndex> install(const shard::CopyManifest& copy, const BackupAccess& access,
-                             std::vector<std::string> sections = {});
+    // all logins, because any of them may have ended since, and that also has the encoded `sections`. With `holds`,
+    // the node starts on hold. `history` is the archive's that it comes from, or "".
+    Result<LogIndex> install(const shard::CopyManifest& copy, const BackupAccess& access, bool holds,
+                             const std::string& history = {}, std::vector<std::string> sections = {});
 
   private:
     Restore(os::Disk& disk, std::string data_dir, os::DirLock lock, server::Identity identity);
