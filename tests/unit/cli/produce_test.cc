@@ -11,6 +11,8 @@
 #include <atomic>
 #include <cstdlib>
 #include <fcntl.h>
+#include <map>
+#include <set>
 #include <unistd.h>
 #include <utility>
 
@@ -61,6 +63,20 @@ std::string lines(int count) {
     for (int i = 0; i < count; ++i)
         text += "{\"n\":" + std::to_string(i) + "}\n";
     return text;
+}
+
+// Returns the Idempotency-Keys of the requests, and checks that each always comes with the same body.
+std::set<std::string> keys_of_batches(const std::vector<test::FakeRequest>& requests) {
+    std::map<std::string, std::string> bodies;
+    std::set<std::string> keys;
+    for (const test::FakeRequest& request : requests) {
+        const std::size_t at = request.head.find("Idempotency-Key: ");
+        REQUIRE(at != std::string::npos);
+        const std::string key = request.head.substr(at, request.head.find('\r', at) - at);
+        CHECK(bodies.try_emplace(key, request.body).first->second == request.body);
+        keys.insert(key);
+    }
+    return keys;
 }
 
 struct RanProduce {
@@ -308,7 +324,6 @@ TEST_CASE("503: the batch and those behind it are sent again, in order") {
     CHECK(r.stored == lines(60));
     CHECK(says(r.out, "accepted", 60));
     CHECK(says(r.out, "resent_batches", 4));
-    CHECK(says(r.out, "maybe_twice", 0));
     CHECK(says(r.out, "out_of_order", 0));
 }
 
@@ -326,12 +341,11 @@ TEST_CASE("503 in the middle while others behind it are stored: nothing doubles,
     CHECK(r.exit == Exit::ok);
     CHECK(says(r.out, "accepted", 40));
     CHECK(r.stored.size() == lines(40).size());
-    CHECK(says(r.out, "maybe_twice", 0));
     // Whether others were on their way already is a matter of scheduling; what is counted is what was seen.
     CHECK((says(r.out, "out_of_order", 2) || says(r.out, "out_of_order", 1) || says(r.out, "out_of_order", 0)));
 }
 
-TEST_CASE("a cut connection: what is unanswered is sent again, and may be there twice") {
+TEST_CASE("a cut connection: what is unanswered is sent again, with its key") {
     int count = 0;
     const RanProduce r = ran_produce(lines(60), quick(), [&](const test::FakeRequest& request) {
         test::FakeReply reply = stored(request);
@@ -341,8 +355,26 @@ TEST_CASE("a cut connection: what is unanswered is sent again, and may be there 
     CHECK(r.exit == Exit::ok);
     CHECK(r.stored == lines(60));
     CHECK(says(r.out, "accepted", 60));
-    CHECK_FALSE(says(r.out, "maybe_twice", 0));
-    CHECK(r.err.find("may be stored twice if the stream has no DEDUP KEY") != std::string::npos);
+    CHECK(r.seen.size() > 6);
+    CHECK(keys_of_batches(r.seen).size() == 6);
+}
+
+TEST_CASE("409: a request whose first attempt still runs is sent again, and another run has other keys") {
+    int count = 0;
+    const RanProduce first = ran_produce(lines(20), quick(), [&](const test::FakeRequest& request) {
+        if (++count > 1) return stored(request);
+        test::FakeReply running = later(0, "idempotency_key_in_use", "still in progress");
+        running.status = 409;
+        return running;
+    });
+    CHECK(first.exit == Exit::ok);
+    CHECK(says(first.out, "accepted", 20));
+    CHECK(says(first.out, "out_of_order", 0));
+    const RanProduce second =
+        ran_produce(lines(20), quick(), [](const test::FakeRequest& request) { return stored(request); });
+    std::set<std::string> keys = keys_of_batches(first.seen);
+    keys.merge(keys_of_batches(second.seen));
+    CHECK(keys.size() == 4);
 }
 
 TEST_CASE("Connection: close promises that nothing behind was looked at") {
@@ -354,7 +386,6 @@ TEST_CASE("Connection: close promises that nothing behind was looked at") {
     });
     CHECK(r.exit == Exit::ok);
     CHECK(r.stored == lines(60));
-    CHECK(says(r.out, "maybe_twice", 0));
 }
 
 TEST_CASE("408: what came too slowly was not stored, and is sent again") {
@@ -371,10 +402,9 @@ TEST_CASE("408: what came too slowly was not stored, and is sent again") {
     CHECK(r.exit == Exit::ok);
     CHECK(r.stored == lines(20));
     CHECK(says(r.out, "accepted", 20));
-    CHECK(says(r.out, "maybe_twice", 0));
 }
 
-TEST_CASE("504: fate unknown, sent again and told") {
+TEST_CASE("504: fate unknown, sent again with its key") {
     int count = 0;
     const RanProduce r = ran_produce(lines(20), quick(), [&](const test::FakeRequest& request) {
         if (++count == 1) {
@@ -388,7 +418,7 @@ TEST_CASE("504: fate unknown, sent again and told") {
     });
     CHECK(r.exit == Exit::ok);
     CHECK(says(r.out, "accepted", 20));
-    CHECK(says(r.out, "maybe_twice", 10));
+    CHECK(keys_of_batches(r.seen).size() == 2);
 }
 
 TEST_CASE("a proxy whose node is away: waited for once there was a good answer, and told before") {
@@ -411,7 +441,7 @@ TEST_CASE("a proxy whose node is away: waited for once there was a good answer, 
         INFO(status << r.err);
         CHECK(r.exit == Exit::ok);
         CHECK(r.stored == lines(30));
-        CHECK(says(r.out, "maybe_twice", 10));
+        CHECK(keys_of_batches(r.seen).size() == 3);
     }
     const RanProduce never = ran_produce(lines(30), options, [&](const test::FakeRequest&) { return away(502); });
     const std::string why = " (502), but the server behind it does not\n";

@@ -4,6 +4,7 @@
 #include "cli/client/pipe.h"
 #include "cli/detail/json.h"
 #include "cli/produce/declare.h"
+#include "os/clock.h"
 
 #include <algorithm>
 #include <array>
@@ -25,7 +26,8 @@ constexpr std::int64_t backoff_max_ms = 2'000;
 constexpr std::int64_t retry_after_default_ms = 1'000;
 constexpr std::int64_t retry_after_max_ms = 30'000;
 constexpr std::int64_t progress_every_ms = 200;
-constexpr std::int64_t stop_grace_ms = 5'000;  // for the answers that are still coming after Ctrl-C
+constexpr std::int64_t stop_grace_ms = 5'000;            // for the answers that are still coming after Ctrl-C
+constexpr std::int64_t key_trusted_ms = 23 * 3'600'000;  // the server remembers an Idempotency-Key for 24 hours
 constexpr std::int64_t rejections_shown_max = 10;
 constexpr std::size_t warning_codes_max = 32;
 // What --rate may have been late with and makes up for: more would be a burst behind a pause.
@@ -33,8 +35,10 @@ constexpr std::int64_t rate_late_us_max = 100'000;
 constexpr double batches_per_s_least = 10;  // of --rate: so that it is no rate of bursts
 
 struct Request : LineBatch {
-    std::uint64_t number = 0;  // order of the input
-    bool in_doubt = false;     // sent once with its fate unknown: it may be stored, whatever a later answer says
+    std::uint64_t number = 0;     // order of the input
+    bool in_doubt = false;        // sent once with its fate unknown: it may be stored, whatever a later answer says
+    std::int64_t sent_at_ms = 0;  // wall time of the last attempt, or of the first one that is in doubt
+    bool is_running = false;      // the last answer said that an earlier attempt is being stored
 };
 
 struct ProduceReport {
@@ -50,7 +54,6 @@ struct ProduceReport {
     std::int64_t rejected_unlisted = 0;  // rejected beyond the lists of the answers, whose reasons are not known here
     std::map<std::string, std::int64_t> warnings;  // stored events by code; 0: the warning is about the stream
     std::int64_t resent_batches = 0;
-    std::int64_t maybe_twice = 0;   // events of requests that were sent again with their fate unknown
     std::int64_t out_of_order = 0;  // requests stored before one that was sent earlier
 };
 
@@ -66,7 +69,6 @@ std::string report_document(const ProduceReport& report, bool is_dry_run) {
                 {"rejected_unlisted", report.rejected_unlisted},
                 {"unsent", report.unsent},
                 {"resent_batches", report.resent_batches},
-                {"maybe_twice", report.maybe_twice},
                 {"out_of_order", report.out_of_order}};
     if (!report.warnings.empty()) out["warnings"] = report.warnings;
     if (is_dry_run) out["dry_run"] = true;
@@ -112,7 +114,6 @@ class Producer {
     void count_warnings(const Json& warnings);
     void refuse(Request request, const PipeAnswer& answer, bool fate_unknown);
     void count_missing(const Request& request);
-    void doubt(Request& request);
     void hinder(Exit exit, std::string why);
     void connection_lost(const std::string& why);
     void leave_connection(std::int64_t wait_ms);
@@ -126,6 +127,7 @@ class Producer {
     const ProduceOptions& options_;
     EventInput input_;
     std::string path_;
+    const std::string key_prefix_ = concat("produce-", os::random_u64(), '-', os::random_u64(), '-');
 
     // A request is in exactly one of these, each in the input's order.
     std::deque<Request> waiting_;  // not written; the front one perhaps in part (written_)
@@ -228,8 +230,17 @@ bool Producer::may_write() {
 
 void Producer::write_ahead() {
     while (may_write()) {
-        const Request& front = waiting_.front();
-        const std::string head = request_head(server_, path_, "application/x-ndjson", front.body.size());
+        Request& front = waiting_.front();
+        if (written_ == 0 && !front.in_doubt) front.sent_at_ms = console_.clock->wall_ms();
+        if (written_ == 0 && console_.clock->wall_ms() - front.sent_at_ms > key_trusted_ms) {
+            gave_up_ = Problem{Exit::failed, 0, "",
+                               concat("line ", front.lines.empty() ? 0 : front.lines[0],
+                                      " has had no answer for 23 hours, so sending it again could store it twice. "
+                                      "Check which events the stream has, and send the rest")};
+            return;
+        }
+        std::string head = request_head(server_, path_, "application/x-ndjson", front.body.size());
+        head.insert(head.size() - 2, concat("Idempotency-Key: ", key_prefix_, front.number, "\r\n"));
         const std::size_t of_head = std::min(written_, head.size());
         const Result<std::size_t> taken = pipe_->write(std::string_view(head).substr(of_head),
                                                        std::string_view(front.body).substr(written_ - of_head));
@@ -290,9 +301,10 @@ void Producer::on_answer(PipeAnswer& answer) {
     Request request = std::move(sent_.front());
     sent_.pop_front();
     const bool closes = answer.closes;
+    request.is_running = answer.status == 409 && member(parse_or_null(answer.body), "code") == "idempotency_key_in_use";
     if (answer.status == 503 || answer.status == 429 || answer.status == 408) {  // nothing was stored
         refuse(std::move(request), answer, false);
-    } else if (answer.status == 504 || (answer.status == 502 && report_.batches > 0)) {
+    } else if (request.is_running || answer.status == 504 || (answer.status == 502 && report_.batches > 0)) {
         refuse(std::move(request), answer, true);
     } else {
         count(request, answer);
@@ -323,7 +335,7 @@ void Producer::count(Request& request, const PipeAnswer& answer) {
     report_.lines += std::ssize(request.lines);
     report_.bytes += std::ssize(request.body);
     report_.batches += 1;
-    if (!refused_.empty()) report_.out_of_order += 1;
+    if (!std::ranges::all_of(refused_, &Request::is_running)) report_.out_of_order += 1;
     if (member(body, "applied_index").is_string()) report_.applied_index = string_of(member(body, "applied_index"));
     const Json& errors = member(body, "errors");
     const std::int64_t listed = errors.is_array() ? std::ssize(errors) : 0;
@@ -366,18 +378,13 @@ void Producer::refuse(Request request, const PipeAnswer& answer, bool fate_unkno
     Problem problem = problem_of(server_.address, answer);
     hinder(problem.exit, std::move(problem.detail));
     report_.resent_batches += 1;
-    if (fate_unknown) doubt(request);
+    request.in_doubt = request.in_doubt || fate_unknown;
     refused_.push_back(std::move(request));
 }
 
 void Producer::count_missing(const Request& request) {
     report_.unsent += std::ssize(request.lines);
     if (request.in_doubt) in_doubt_ += std::ssize(request.lines);
-}
-
-void Producer::doubt(Request& request) {
-    if (!request.in_doubt) report_.maybe_twice += std::ssize(request.lines);
-    request.in_doubt = true;
 }
 
 void Producer::hinder(Exit exit, std::string why) {
@@ -389,7 +396,7 @@ void Producer::connection_lost(const std::string& why) {
     // One that had nothing on it is no loss, and what a server said before it still holds.
     if (!sent_.empty() || written_ > 0) hinder(Exit::unreachable, why);
     for (Request& request : sent_)
-        doubt(request);
+        request.in_doubt = true;
     leave_connection(backoff_ms_);
     server_.address.turn_to_next();
     backoff_ms_ = std::min(backoff_ms_ * 2, backoff_max_ms);
@@ -562,11 +569,6 @@ Exit Producer::finish() {
     }
     if (report_.accepted + report_.duplicates == 0 && report_.rejected_by_reason.contains("malformed_json"))
         console_.say("note: if the input is not JSON, name its format: --format csv, combined or raw");
-    if (report_.maybe_twice > 0 && !options_.dry_run) {
-        console_.say("note: ", people_count_of(report_.maybe_twice, "event"),
-                     report_.maybe_twice == 1 ? " was" : " were",
-                     " resent without a known outcome; they may be stored twice if the stream has no DEDUP KEY");
-    }
     if (report_.out_of_order > 0 && !options_.dry_run) {
         console_.say("note: ", people_count_of(report_.out_of_order, "request"),
                      report_.out_of_order == 1 ? " was" : " were", " stored before one that was sent earlier");

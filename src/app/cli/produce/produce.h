@@ -1,14 +1,15 @@
 // `weir produce`: events from files or stdin into a stream, in order, over one pipelined connection.
 //
-// Several requests are on their way at once. Their answers come in the same order. What happens to order and to
-// doubles:
+// Several requests are on their way at once, and their answers come in the same order. Each has an Idempotency-Key,
+// which no other run uses, so one that is sent again is stored once:
 //
 //   503, 429          nothing of that request was stored: nothing new is sent until everything on its way is
 //                     answered; then, after Retry-After, it and all that was refused behind it go again, in order
-//   504, cut line     the fate of what was on its way is unknown: it is sent again. Without DEDUP it may then be stored
-//                     twice, and the summary says how many events that concerns
+//   504, cut line     the fate of what was on its way is unknown: it is sent again, unless the server may have
+//                     forgotten its key
+//   409               the first attempt is still running: it is sent again after Retry-After
 //   502               likewise, once there was a good answer: a proxy says that the node behind it is away
-//   Connection: close what was behind that answer was not looked at: it is sent again, and cannot double
+//   Connection: close what was behind that answer was not looked at: it is sent again
 #pragma once
 
 #include "cli/client/client.h"
