@@ -736,7 +736,7 @@ StreamFacts Applier::facts_of(const Stream& stream, bool with_recent) const {
     const bool has_ids = !facts.runs.empty() || !facts.recent.empty();
     // No record has a stream's age. But only a recent one allows LZ4 without having asked for it.
     const bool is_recent = stream.allows_lz4 && !sql::asks_for_lz4(schema);
-    if (has_ids && !is_recent && record::guesses_id(schema) && schema.partition_by < 0) {
+    if (has_ids && !is_recent && schema.lenient && record::guesses_id(schema) && schema.partition_by < 0) {
         facts.stored_event = [&disk = disk_, dir = options_.dir, id = stream.def->id,
                               bounds = stream.read_bounds()](const dedup::Place& place) {
             const auto p = static_cast<std::size_t>(place.partition());

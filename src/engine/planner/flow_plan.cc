@@ -445,6 +445,7 @@ void take_whole_schema(record::Schema& schema, const record::Schema& source) {
     sql::number_columns(schema, nullptr, false);
     schema.dedup_key.clear();
     schema.dedup_within_ms = 0;
+    schema.dedup_if_identical = false;
     for (record::Column& column : schema.columns) {
         column.check_sql.clear();
         column.integer_bits = 0;

@@ -82,7 +82,8 @@ std::uint32_t murmur2(std::string_view key) {
 }
 
 bool guesses_id(const Schema& schema) {
-    return schema.lenient && schema.dedup_key.size() == 1;  // two: a CloudEvent's source and id
+    return (schema.lenient || schema.dedup_if_identical) &&
+           schema.dedup_key.size() == 1;  // two: a CloudEvent's source and id
 }
 
 bool has_request_key(const Schema& schema) {

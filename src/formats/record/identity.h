@@ -1,8 +1,8 @@
 // What an event is recognised by when it comes again.
 //
 // A declared DEDUP KEY decides alone, and so do the source and id of a CloudEvent. The id of an undeclared stream's
-// events is a guess: two may have the same one and differ. There the upper half of the fingerprint is of the id, which
-// finds the events by it, and the lower half of the event's own bytes.
+// events is a guess, and so is a key with IF IDENTICAL: two events may have the same one and differ. There the upper
+// half of the fingerprint is of the id, which finds the events by it, and the lower half of the event's own bytes.
 //
 // A key that reads only `$._request` is the same for all events of a hook's delivery. There the lower half also covers
 // the position that the hook has written into the event. Position 0 counts as none.

@@ -748,7 +748,7 @@ void JsonDecoder::State::take_event(const char* begin, const char* end, std::uin
             return reject(begin, end, index, Reject::bad_cloudevent, -1, std::move(why));
     }
     if (!schema.subject.empty() && !satisfies_subject(begin, end, index)) return;
-    if (!call.forgives() && !call.record.is_tombstone()) {
+    if (!call.forgives() && !schema.dedup_if_identical && !call.record.is_tombstone()) {
         for (const int c : schema.dedup_key) {
             const Token& t = token(static_cast<std::size_t>(c));
             if (t.kind == Kind::absent || t.kind == Kind::null)

@@ -73,18 +73,27 @@ bool numbers_rows(const SampledField& field) {
     return number(0) == 0 || number(0) == 1;
 }
 
-// A DEDUP KEY discards rows, so it is proposed only if the whole file shows that it discards none.
+// Even with IF IDENTICAL, a DEDUP KEY discards rows. So it is proposed only if the whole file shows that it discards
+// none.
 void choose_id(const Sample& sample, const SampledValues& sampled, Proposal& proposal) {
     const std::string plural = snake_name(sample.stream);
     const std::array<std::string, 6> usual{"event_id", "uuid",         "message_id",
                                            "id",       plural + "_id", plural.substr(0, plural.size() - 1) + "_id"};
     for (const std::string& name : usual) {
         const auto column = std::ranges::find(proposal.columns, name, &ProposedColumn::name);
-        if (column == proposal.columns.end() || !column->is_unique || !column->pair.empty() || proposal.rows < 2)
-            continue;
+        if (column == proposal.columns.end() || !column->pair.empty() || proposal.rows < 2) continue;
         const auto place = static_cast<std::size_t>(column - proposal.columns.begin());
         const std::string& type = column->choices[column->chosen].type;
         if (type != "TEXT" && type != "INTEGER") continue;
+        if (!column->is_unique) {
+            const auto repeated = std::ranges::count_if(
+                sampled.fields[place].values, [](const auto& value) { return value.rows > 1 && !value.text.empty(); });
+            if (repeated == 0 || proposal.repeated_id) continue;
+            proposal.repeated_id = place;
+            proposal.repeated_ids = repeated;
+            continue;
+        }
+        proposal.repeated_id.reset();  // another column tells the rows apart
         // A bare number may also name something that the next file has again, such as a county.
         if (sample.is_whole && !numbers_rows(sampled.fields[place]) && (name != "id" || type == "TEXT"))
             proposal.id = place;

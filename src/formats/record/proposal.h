@@ -82,6 +82,9 @@ struct Proposal {
         ordered_date;  // a date that begins with its day or its month; without `date_order`, nothing tells which
     std::optional<std::size_t> event_time, id;  // in `columns`
     std::optional<std::size_t> event_clock;     // the time of day, if `event_time` has only the day
+    // A column that is named like an id, although `repeated_ids` of its values are in several rows.
+    std::optional<std::size_t> repeated_id;
+    std::int64_t repeated_ids = 0;
     std::vector<std::string> notes;
 };
 

@@ -184,7 +184,8 @@ struct Schema {
     std::int64_t max_future_ms = 3'600'000;  // event time further ahead of the server's clock: future_event_time
     std::vector<int> dedup_key;              // columns of DEDUP KEY, empty: no dedup
     std::int64_t dedup_within_ms = 0;
-    int partition_by = -1;  // column of PARTITIONS n BY, -1: the dedup key, or one partition a batch
+    bool dedup_if_identical = false;  // the key has one column, and only events with the same bytes are duplicates
+    int partition_by = -1;            // column of PARTITIONS n BY, -1: the dedup key, or one partition a batch
     std::int32_t partitions = 4;
     OnError on_error = OnError::dead_letter;
     // An undeclared stream takes what comes: a column of another type reads as null, an absent dedup key means "no

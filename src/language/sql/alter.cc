@@ -153,6 +153,7 @@ class AlterParser {
         if (alter_.dedup_within_ms->value == 0)
             return cursor_.error(cursor_.previous(), "WITHIN 0 would remember nothing");
         if (key.columns.empty()) return {};
+        key.if_identical = cursor_.accept({"IF", "IDENTICAL"});
         key.from_now = cursor_.accept({"FROM", "NOW"});
         alter_.dedup_key = std::move(key);
         return {};
@@ -226,7 +227,7 @@ std::string keys_of(const record::Schema& schema) {
     std::string names;
     for (const int key : schema.dedup_key)
         names += (names.empty() ? "" : ", ") + name_of(schema, key);
-    return names.empty() ? "none" : names;
+    return names.empty() ? "none" : names + (schema.dedup_if_identical ? " IF IDENTICAL" : "");
 }
 
 // Returns why the stream cannot get another DEDUP KEY. Empty: it can.
@@ -255,7 +256,8 @@ Status set_dedup_key(CreateStream& stream, const record::Schema& before, const A
             return error_at(key.position, "DEDUP KEY names " + name + " twice");
         schema.dedup_key.push_back(index);
     }
-    if (schema.dedup_key == old_key) return {};
+    const bool was_if_identical = std::exchange(schema.dedup_if_identical, key.if_identical);
+    if (schema.dedup_key == old_key && was_if_identical == key.if_identical) return {};
     if (const std::string why = dedup_key_fault(stream, before); !why.empty())
         return error_at(key.position, concat("the DEDUP KEY cannot be changed: ", stream.name, " ", why),
                         Errc::conflict);
@@ -570,7 +572,8 @@ Status check_change(const CreateStream& from, const CreateStream& to, bool chang
                              ", because windows depend on it"));
     if (from.query && to.query && from.query->event_time.sql.empty() != to.query->event_time.sql.empty())
         return refuse("EVENT TIME cannot be added or removed, because windows depend on it");
-    const bool has_new_key = !std::ranges::equal(old.dedup_key, now.dedup_key, is_same);
+    const bool has_new_key =
+        !std::ranges::equal(old.dedup_key, now.dedup_key, is_same) || old.dedup_if_identical != now.dedup_if_identical;
     if (has_new_key && now.dedup_key.empty())
         return refuse("DEDUP KEY must remain " + keys_of(old) + ", because clients that resend events rely on it");
     if (has_new_key && !changes_columns)

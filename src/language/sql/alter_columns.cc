@@ -261,6 +261,7 @@ std::string integer_use(const Printed& before, const Printed& after) {
 }
 
 bool has_new_dedup_key(const record::Schema& from, const record::Schema& to) {
+    if (from.dedup_if_identical != to.dedup_if_identical) return true;
     return !std::ranges::equal(from.dedup_key, to.dedup_key, [&](int a, int b) {
         return reads_alike(from.columns[static_cast<std::size_t>(a)], to.columns[static_cast<std::size_t>(b)]);
     });

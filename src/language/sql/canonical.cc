@@ -151,7 +151,7 @@ std::string canonical(const CreateStream& statement) {
     if (schema.event_time >= 0) out += ", EVENT TIME " + event_time_text(schema) + times;
     if (!schema.dedup_key.empty())
         append_all(out, ", DEDUP KEY (", column_names(schema, schema.dedup_key), ") WITHIN ",
-                   record::format_duration(schema.dedup_within_ms));
+                   record::format_duration(schema.dedup_within_ms), schema.dedup_if_identical ? " IF IDENTICAL" : "");
     out += concat(") PARTITIONS ", schema.partitions);
     if (schema.partition_by >= 0) out += " BY " + column_names(schema, {schema.partition_by});
     out += " RETAIN " + record::format_duration(statement.retain_ms);

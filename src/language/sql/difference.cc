@@ -269,8 +269,7 @@ class StreamComparison {
             clauses.emplace_back(after.trusts_clocks ? "SET CLOCKS TRUSTED" : "SET CLOCKS UNTRUSTED");
         if (after.subject != before.subject)
             clauses.push_back("SET SCHEMA " + (after.subject.empty() ? "NONE" : quote_string(after.subject)));
-        if (!stored_.query && stored_indexes(after.dedup_key) == before.dedup_key &&
-            after.dedup_within_ms != before.dedup_within_ms)
+        if (!stored_.query && has_same_dedup_key() && after.dedup_within_ms != before.dedup_within_ms)
             clauses.push_back("SET DEDUP WITHIN " + record::format_duration(after.dedup_within_ms));
         if (wanted_.follows_migrations && wanted_.follows_migrations != stored_.follows_migrations)
             clauses.push_back("SET" + follow_migrations_text(*wanted_.follows_migrations));
@@ -286,13 +285,19 @@ class StreamComparison {
             propose({set_customers_text(wanted_.customers)}, customer_loss(stored_.customers, wanted_.customers));
     }
 
+    bool has_same_dedup_key() const {
+        return stored_indexes(wanted_.schema.dedup_key) == stored_.schema.dedup_key &&
+               wanted_.schema.dedup_if_identical == stored_.schema.dedup_if_identical;
+    }
+
     void propose_ids() {
-        if (stored_indexes(wanted_.schema.dedup_key) == stored_.schema.dedup_key) return;
+        if (has_same_dedup_key()) return;
         std::vector<std::string> names;
         for (const int key : wanted_.schema.dedup_key)
             names.push_back(quoted_if_needed(wanted_.schema.columns[static_cast<std::size_t>(key)].name));
         propose({concat("SET DEDUP KEY (", join_with(names, ", "), ") WITHIN ",
-                        record::format_duration(wanted_.schema.dedup_within_ms))});
+                        record::format_duration(wanted_.schema.dedup_within_ms),
+                        wanted_.schema.dedup_if_identical ? " IF IDENTICAL" : "")});
     }
 
     void propose_masks() {

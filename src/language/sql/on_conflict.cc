@@ -35,6 +35,11 @@ Status check_conflict_in_stream(const OnConflict& clause, const record::Stream& 
     if (stream.schema.dedup_key.empty() || stream.schema.lenient)
         return make_error(Errc::unsupported, "ON CONFLICT DO NOTHING needs a declared DEDUP KEY, and stream ",
                           stream.name, " has none: leave the clause out, or use a stream with a DEDUP KEY");
+    if (stream.schema.dedup_if_identical)
+        return make_error(Errc::unsupported,
+                          "ON CONFLICT DO NOTHING needs a DEDUP KEY without IF IDENTICAL, and stream ", stream.name,
+                          " keeps different events with one id: leave the clause out, or set the key again "
+                          "with ALTER STREAM ... SET DEDUP KEY");
     return clause.key.empty() ? Status() : check_conflict_key(clause, stream, stream.schema.dedup_key);
 }
 

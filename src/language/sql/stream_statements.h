@@ -112,6 +112,7 @@ struct AlterStream {
         std::vector<std::string> columns;
         std::int64_t position = -1;
         bool from_now = false;  // the ids of stored events are not read
+        bool if_identical = false;
     };
     std::optional<DedupKey> dedup_key = {};
     std::optional<bool> follows_migrations = {};

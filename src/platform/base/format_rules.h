@@ -17,6 +17,9 @@ constexpr Format sinks_follow_tombstones = Format::v11;   // with KEY. Before, o
 constexpr Format link_with_choices = Format::v11;       // an older node would show the defaults, and so other rows
 constexpr Format variables_beyond_ascii = Format::v11;  // in their names
 
+// Format 11: duplicates.
+constexpr Format dedup_if_identical = Format::v11;  // this clause of a DEDUP KEY
+
 // Formats up to 10. Only a replay, or something that was stored then, can meet their absence.
 
 // Up to 10: sinks and sources, by the format that they were created in.

@@ -251,6 +251,9 @@ std::string_view now_default_fault(const sql::CreateStream& statement, std::size
     if (statement.schema.lenient)
         return "now() is written into the event, but an undeclared stream finds duplicates by their bytes. Read "
                "_append_time instead";
+    if (statement.schema.dedup_if_identical)
+        return "now() is written into the event, but IF IDENTICAL finds duplicates by their bytes. Read _append_time "
+               "instead";
     return {};
 }
 
@@ -646,6 +649,8 @@ Status LocalCatalog::wait_settled(std::string_view name) const {
 Result<Changed> LocalCatalog::create(const sql::CreateStream& as_written) {
     TRY(may_change());
     TRY(sql::check_name(as_written.name));
+    if (as_written.schema.dedup_if_identical)
+        TRY(require_format(snapshot()->format, since::dedup_if_identical, "IF IDENTICAL"));
     sql::CreateStream statement = as_written;
     TRY(settle_defaults(statement));
     // A stream that has the built-in default keeps it, so that its CREATE OR REPLACE outlives a change of the setting.
@@ -815,6 +820,8 @@ Result<Changed> LocalCatalog::alter(const sql::AlterStream& as_written) {
     auto next = TRY(sql::altered(TRY(stream_of(*stream)), as_written));
     if (!as_written.retain_ms && sql::resets_retention(stream->schema, as_written.configs))
         TRY(take_default_retain(next, default_retain_ms_));
+    if (next.schema.dedup_if_identical)
+        TRY(require_format(snapshot()->format, since::dedup_if_identical, "IF IDENTICAL"));
     TRY(settle_defaults(next));
     TRY(settle_earlier_defaults(next));
     TRY(check_checks(next));

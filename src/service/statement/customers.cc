@@ -31,7 +31,7 @@ void warn_of_shared_key(const record::Stream& stream, const std::string& column,
         const record::Column& one = stream.schema.columns[static_cast<std::size_t>(part)];
         return one.name == column || sql::customer_type(one) == sql::CustomerType::uuid;
     };
-    if (key.empty() || std::ranges::any_of(key, keeps_apart)) return;
+    if (key.empty() || stream.schema.dedup_if_identical || std::ranges::any_of(key, keeps_apart)) return;
     warnings.emplace_back(
         WarningCode::customers,
         concat("the ", stream.is_table() ? "PRIMARY" : "DEDUP", " KEY of ", stream.name, " lacks ", column,

@@ -1,9 +1,11 @@
 #include "cli/produce/declare.h"
 
 #include "base/encodings.h"
+#include "base/number_text.h"
 #include "binder/tokens.h"
 #include "cli/console.h"
 #include "cli/detail/json.h"
+#include "cli/shell/sql_command.h"
 #include "record/proposal.h"
 
 #include <algorithm>
@@ -172,7 +174,15 @@ void tell_consequences(const Console& console, const Declaration& wanted, const 
             console.say("note: ", printable(string_of(member(column, "name"))),
                         " has times in the future, which MAX FUTURE lets in. If they are local times, give it a ZONE");
     if (const std::string id = string_of(member(proposal, "id")); !id.empty())
-        console.say("note: for 7 days, an event whose ", printable(id), " is already stored is dropped as a duplicate");
+        console.say("note: for 7 days, a row is dropped as a duplicate if a stored row has the same ", printable(id),
+                    " and the same content");
+    if (const Json& repeated = member(proposal, "repeated_id"); repeated.is_object()) {
+        const std::string id = printable(sql::quoted_if_needed(string_of(member(repeated, "column"))));
+        console.say("note: ", id, " has ", people_count_of(integer_of(member(repeated, "count")), "repeated value"),
+                    " in the sample, and all their rows are stored. To store only the first row of each, create the "
+                    "stream with DEDUP KEY (",
+                    id, ") WITHIN 7d");
+    }
 }
 
 }  // namespace
@@ -225,6 +235,23 @@ std::optional<Exit> declare_stream_for(const Console& console, Client& client, c
     tell_consequences(console, wanted, proposal);
     if (member(member(proposal, "table"), "header") == false) options.table.has_header = false;
     return std::nullopt;
+}
+
+void tell_repeated_ids(const Console& console, Client& client, const std::string& stream) {
+    const Json about = parse_or_null(client.get("/v1/streams/" + percent_encoded(stream)).answer.body);
+    const Json& settings = member(about, "settings");
+    if (member(settings, "dedup_if_identical") != true || member(settings, "dedup_key").size() != 1) return;
+    const std::string name = sql::quoted_if_needed(stream);
+    const std::string id = sql::quoted_if_needed(string_of(member(settings, "dedup_key")[0]));
+    const std::string query = concat("SELECT count(*) FROM (SELECT 1 FROM ", name, " WHERE ", id,
+                                     " IS NOT NULL GROUP BY ", id, " HAVING count(*) > 1)");
+    const std::optional<RowSet> counted = try_select(client, query.c_str());
+    if (!counted || counted->rows.size() != 1 || counted->rows[0].empty())
+        return console.say("note: the repeated ids could not be counted. This query does it: ", printable(query));
+    if (const auto count = number_from<std::int64_t>(counted->rows[0][0].text).value_or(0); count > 0)
+        console.say("note: ", printable(id), " has ", people_count_of(count, "repeated value"), " in ", stream,
+                    ", and all their rows are stored. To drop each later row whose id is known: ALTER STREAM ", name,
+                    " SET DEDUP KEY (", printable(id), ") WITHIN ", string_of(member(settings, "dedup_within")));
 }
 
 void tell_created(const Console& console, const std::string& stream, const std::string& created) {

@@ -29,6 +29,9 @@ struct Declaration {
 std::optional<Exit> declare_stream_for(const Console& console, Client& client, const Declaration& wanted,
                                        EventInput& input, InputOptions& options);
 
+// After a load into a stream whose DEDUP KEY has IF IDENTICAL, says how many ids have several stored rows.
+void tell_repeated_ids(const Console& console, Client& client, const std::string& stream);
+
 // Says what it means that these events have created an undeclared stream. `created` is the header Weir-Created.
 void tell_created(const Console& console, const std::string& stream, const std::string& created);
 

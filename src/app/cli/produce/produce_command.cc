@@ -156,7 +156,12 @@ Result<Exit> do_produce(const Call& call, const ProduceWords& words, const Serve
     }
     os::StopSignals stop = TRY(os::StopSignals::take());
     options.stop_fd = stop.fd();
-    return unless_stopped(stop, run_produce(call.console, server, std::move(input), options));
+    const Exit exit = run_produce(call.console, server, std::move(input), options);
+    if (words.declare && !options.dry_run && (exit == Exit::ok || exit == Exit::partial)) {
+        Client client(server);
+        tell_repeated_ids(call.console, client, options.stream);
+    }
+    return unless_stopped(stop, exit);
 }
 
 }  // namespace
@@ -169,8 +174,7 @@ void declare_produce(Command& weir) {
         "  weir produce orders monday.ndjson.gz tuesday.ndjson.gz\n"
         "  weir produce sales sales.xlsx --declare\n"
         "  weir produce access --follow /var/log/nginx/access.log --format combined\n",
-        "Exit code 7: some lines were rejected. Retries can store an event twice if the stream has no DEDUP KEY,\n"
-        "except with --follow.\n"};
+        "Exit code 7: some lines were rejected. Each line is stored once, even if its request is retried.\n"};
     auto& words = produce.keep<ProduceWords>();
     ProduceOptions& options = words.options;
     produce.required("STREAM", &options.stream, "target stream; the first event creates it if it does not exist");

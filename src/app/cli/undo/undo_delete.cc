@@ -34,7 +34,8 @@ std::vector<std::string> json_of_cells(const std::vector<Cell>& row) {
 }
 
 bool has_same_dedup_key(const record::Schema& a, const record::Schema& b) {
-    return a.lenient == b.lenient && std::ranges::equal(a.dedup_key, b.dedup_key, [&](int in_a, int in_b) {
+    return a.lenient == b.lenient && a.dedup_if_identical == b.dedup_if_identical &&
+           std::ranges::equal(a.dedup_key, b.dedup_key, [&](int in_a, int in_b) {
                const record::Column& one = a.columns[static_cast<std::size_t>(in_a)];
                const record::Column& other = b.columns[static_cast<std::size_t>(in_b)];
                return one.type == other.type && one.source == other.source && one.path == other.path &&

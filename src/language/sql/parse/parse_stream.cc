@@ -577,6 +577,10 @@ class StreamParser {
         schema().dedup_within_ms = TRY(cursor_.duration("WITHIN"));
         if (schema().dedup_within_ms == 0)
             return cursor_.error(within_token_, "WITHIN 0 would remember nothing; leave DEDUP KEY out");
+        schema().dedup_if_identical = cursor_.accept({"IF", "IDENTICAL"});
+        if (schema().dedup_if_identical && dedup_key_.size() > 1)
+            return cursor_.error(cursor_.previous(),
+                                 "IF IDENTICAL compares whole events, so name only one column in its DEDUP KEY");
         return {};
     }
 

@@ -1,5 +1,6 @@
 // POST /v1/streams/{stream}/proposal: the columns and the CREATE STREAM that fit the beginning of a file.
 // GET /v1/streams/{stream}/identity: which cluster and which stream a sender reaches under this name.
+#include "base/format_rules.h"
 #include "base/json_text.h"
 #include "base/number_text.h"
 #include "base/text.h"
@@ -106,8 +107,8 @@ std::string proposed_statement(const record::Sample& sample, const Proposal& pro
         lines.push_back(concat("EVENT TIME ", names, time.future_days > 0 ? " MAX FUTURE " + max_future_of(time) : ""));
     }
     if (proposal.id)
-        lines.push_back(
-            concat("DEDUP KEY (", sql::quoted_if_needed(proposal.columns[*proposal.id].name), ") WITHIN 7d"));
+        lines.push_back(concat("DEDUP KEY (", sql::quoted_if_needed(proposal.columns[*proposal.id].name),
+                               ") WITHIN 7d IF IDENTICAL"));
     return concat("CREATE STREAM ", sql::quoted_if_needed(sample.stream), " (\n  ", join_with(lines, ",\n  "),
                   "\n) PARTITIONS 1 RETAIN ", retain);
 }
@@ -175,7 +176,8 @@ Result<Answer> handle_proposal(const RouteContext& context, const Call& call, co
     if (stream != nullptr) sample.present = stream->schema.columns;
     sample.stream = call.parameter;
     sample.now_ms = context.parts.clock.wall_ms();
-    const Proposal proposal = TRY(record::propose_columns(sample));
+    Proposal proposal = TRY(record::propose_columns(sample));
+    if (snapshot->format < since::dedup_if_identical) proposal.id.reset();  // a plain key could drop changed rows
 
     std::string columns = "[";
     for (const ProposedColumn& column : proposal.columns)
@@ -183,6 +185,8 @@ Result<Answer> handle_proposal(const RouteContext& context, const Call& call, co
     const auto name_of = [&proposal](std::optional<std::size_t> c) { return c ? proposal.columns[*c].name : ""; };
     const bool has_order = proposal.date_order != DateOrder::unknown;
     const bool is_settled = !proposal.columns.empty() && (has_order || proposal.ordered_date.empty());
+    const std::string repeated_id =
+        json_object({{"column", name_of(proposal.repeated_id)}, {"count", proposal.repeated_ids}});
     const std::string statement =
         proposed_statement(sample, proposal, retain, parameter(parameters, "text_column").value_or(""));
     return json_answer(
@@ -198,6 +202,7 @@ Result<Answer> handle_proposal(const RouteContext& context, const Call& call, co
          JsonMember("event_time", name_of(proposal.event_time)).only_if(proposal.event_time.has_value()),
          JsonMember("event_clock", name_of(proposal.event_clock)).only_if(proposal.event_clock.has_value()),
          JsonMember("id", name_of(proposal.id)).only_if(proposal.id.has_value()),
+         JsonMember("repeated_id", RawJson{repeated_id}).only_if(proposal.repeated_id.has_value()),
          {"retain", retain},
          {"notes", RawJson{json_strings(proposal.notes)}},
          JsonMember("statement", statement).only_if(is_settled)});

@@ -110,6 +110,7 @@ void append_settings(std::string& out, const record::Stream& stream) {
         std::ranges::transform(schema.dedup_key, names.begin(), column);
         out += ",\"dedup_key\":" + json_strings(names);
         append_member(out, "dedup_within", record::format_duration(schema.dedup_within_ms));
+        if (schema.dedup_if_identical) append_flag(out, "dedup_if_identical", true);
     }
     append_member(out, "on_error", record::on_error_name(schema.on_error));
     if (schema.needs_keys()) append_member(out, "cleanup_policy", schema.topic_config("cleanup.policy"));

@@ -214,7 +214,9 @@ std::vector<std::string> warnings_of_circles(const catalog::CatalogSnapshot& pre
 
 bool drops_returning_events(const record::Stream& stream, const Definition& sink) {
     // The sink may use half of the DEDUP window. The other half is left for the source to read the event back.
-    return !stream.schema.dedup_key.empty() && stream.schema.dedup_within_ms / 2 >= sink.said.every_ms;
+    // An event may come back with other bytes, which IF IDENTICAL would store.
+    return !stream.schema.dedup_key.empty() && !stream.schema.dedup_if_identical &&
+           stream.schema.dedup_within_ms / 2 >= sink.said.every_ms;
 }
 
 bool may_wait_in_circle(const Definition& sink, connection::Kind to) {

@@ -225,7 +225,8 @@ class Explanation {
             names.push_back(stream_->schema.columns[static_cast<std::size_t>(column)].name);
         if (names.empty()) return {};
         return concat("DEDUP KEY (", join_with(names, ", "), ") WITHIN ",
-                      record::format_duration(stream_->schema.dedup_within_ms), " drops repeats without a trace");
+                      record::format_duration(stream_->schema.dedup_within_ms),
+                      stream_->schema.dedup_if_identical ? " IF IDENTICAL" : "", " drops repeats without a trace");
     }
 
     // Adds the rows of one event to the answer, depth first, so that each relation comes before its readers.
