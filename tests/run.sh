@@ -198,7 +198,7 @@ interop_tests() {
       { fail "micromamba cannot install MySQL 9 from conda-forge"; return; }
   fi
   script "interop: Kafka's clients" tests/interop/run.sh build/release/weir
-  for name in upgrade same_everywhere tpch tpcds postgres_clients orms groups connectors warehouses existing_tables archive \
+  for name in upgrade same_everywhere tpch tpcds long_results postgres_clients orms groups connectors warehouses existing_tables archive \
     least_rights altered_tables dbt_sources debezium mysql_mirrors tuned_databases moving bucket postfix collector otel_metrics schema_pairs containers; do
     script "interop: $name" "$python" "tests/interop/$name.py" build/release/weir
   done

@@ -26,7 +26,7 @@ const eventStream: Bodies = { "text/event-stream": text() };
 const sqlOptions = [
   query("format", "The form of the result. Without it, the result is a SqlResult.", choice(["ndjson", "csv", "excel", "parquet", "JSON", "JSONEachRow", "CSVWithNames"])),
   query("timeout_ms", "The time limit. A JSON body has it as a member instead.", count(1)),
-  query("max_rows", "The row limit. A JSON body has it as a member instead.", count(1)),
+  query("max_rows", "Cuts the result after so many rows. Without it, a result has all rows. A JSON body has it as a member instead.", count(1)),
   query("min_index", "Waits until the server has applied this applied_index. A JSON body has it as a member instead."),
   query("require_current", "Fails with 409 instead of warning if the rows are not current.", flag()),
   query("careful", "Refuses a change or a definition that has a doubt.", flag()),

@@ -92,13 +92,13 @@ test("of a result that was cut, curl and weir take all rows", async () => {
   await page.context().close();
 });
 
-test("of a result that was cut, a reader's key copies what it may run, and an admin's takes all once it had more than a reader", async () => {
+test("of a result that was cut, what a reader's or an admin's key copies takes all rows", async () => {
   const keys = ["reader", "admin"].map((role) => `{ name = "${role}", role = "${role}", sha256 = "${createHash("sha256").update(role).digest("hex")}" }`);
   const locked = await Node.start({ args: ["--config", "weir.toml"], files: { "weir.toml": `[auth]\nkeys = [${keys}]\n` } });
-  for (const [key, n, rows, all, note] of [["reader", 12_000, 10_000, 10_000, "more than 10,000 rows need an admin's key"], ["admin", 120_000, 100_000, 120_000, "take all of them"]]) {
+  for (const [key, all, rows] of [["reader", 12_000, 10_000], ["admin", 120_000, 100_000]]) {
     fs.writeFileSync(path.join(locked.folder, "key"), key);
-    const page = await tab(`${locked.url}/sql?rows=${rows}&q=${encodeURIComponent(q.replace("12000", n))}`, { first: (p) => p.addInitScript((k) => sessionStorage.setItem("weir.key", k), key) });
-    await page.getByText(note).waitFor();
+    const page = await tab(`${locked.url}/sql?rows=${rows}&q=${encodeURIComponent(q.replace("12000", all))}`, { first: (p) => p.addInitScript((k) => sessionStorage.setItem("weir.key", k), key) });
+    await page.getByText("A download has all rows").waitFor();
     const texts = await formsOf(page);
     const shell = { cwd: locked.folder, WEIR_API_KEY: key };
     const curl = await inShell(texts.curl.replace("curl ", "curl -sS "), shell);

@@ -165,6 +165,22 @@ test("integers of 64 bits, key order, doubles of keys and empty texts are as the
   await page.context().close();
 });
 
+test("the page shows the first rows of a long result, and its download has all of them or saves nothing", async () => {
+  const page = await tab(at("SELECT n FROM generate_series(1, 12345) n"));
+  await page.getByText("these are only its first 10,000 rows").waitFor();
+  const file = await saved(page, () => page.getByRole("button", { name: "Download as CSV" }).click());
+  assert.deepEqual(file.text.trim().split("\r\n").slice(1).map(Number), Array.from({ length: 12_345 }, (_, i) => i + 1));
+  noFaults(page);
+  await page.context().close();
+  const failing = await tab(at("SELECT CASE n WHEN 12000 THEN abs(n - 12001 - 9223372036854775807) END AS v, printf('%.200c', 'x') AS t FROM generate_series(1, 12345) n"));
+  let files = 0;
+  failing.on("download", () => files++);
+  await failing.getByRole("button", { name: "Download as CSV" }).click();
+  await failing.getByText("Nothing was saved").waitFor();
+  assert.equal(files, 0);
+  await failing.context().close();
+});
+
 test("a hundred thousand rows come and scroll with few of them in the document; the limit says that there is more", async () => {
   const q = "WITH RECURSIVE c(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM c WHERE n < 200000) SELECT n, n * 2 AS twice FROM c";
   const page = await tab(at(q, "&rows=100000"));

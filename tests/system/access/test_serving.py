@@ -80,8 +80,7 @@ def test_serving_has_formats_an_etag_and_never_cuts_a_result() -> None:
         assert rows(server, "app", "top", "site=1") == [["1"]]
         sql(server, "CREATE QUERY many (:n INTEGER) AS WITH RECURSIVE r(i) AS "
                     "(SELECT 1 UNION ALL SELECT i + 1 FROM r WHERE i < :n) SELECT i FROM r")
-        assert len(rows(server, "app", "many", "n=10000")) == 10_000
-        assert ask(server, "app", "many", "n=10001&format=csv")[0] == 413
+        assert len(rows(server, "app", "many", "n=10001")) == 10_001
 
 
 def test_serving_describes_each_query_to_a_caller_who_may_run_it() -> None:

@@ -426,9 +426,9 @@ def test_contract_statements_are_answered_404_409_400_with_position_and_408():
         endless = "WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c) SELECT count(*) FROM c"
         assert problem(server.sql_answer(endless, timeout_ms=100))[:2] == (408, "deadline")
         assert problem(server.sql_answer("SELECT 1", min_index="0:999999", timeout_ms=50))[:2] == (408, "deadline")
-        # 10,000 rows unless told, and said; integers as they are in every format.
+        # All rows unless told, and a cut is said; integers as they are in every format.
         many = "WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c LIMIT 10001) SELECT x FROM c"
-        for limit, n, cut in ((None, 10000, True), (3, 3, True), (10001, 10001, False)):
+        for limit, n, cut in ((None, 10001, False), (3, 3, True), (10001, 10001, False)):
             told = json.loads(server.sql_answer(many, **({} if limit is None else {"max_rows": limit}))[2])
             assert (len(told["rows"]), told["truncated"]) == (n, cut), limit
         for format, want in (("ndjson", b'{"i":9223372036854775807,"z":null}\n'), ("JSONEachRow", b'{"i":9223372036854775807,"z":null}\n'),

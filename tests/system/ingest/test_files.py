@@ -113,7 +113,7 @@ def test_files_an_export_that_lacks_rows_is_no_success():
     with Server() as server:
         many = "WITH RECURSIVE c(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM c WHERE n < 12345) SELECT n FROM c"
         for kind in ("csv", "ndjson", "json", "table"):
-            told = server.cli("sql", many, "-o", kind)
+            told = server.cli("sql", many, "-o", kind, "--max-rows", "12344")
             assert told.returncode == 7 and b"more rows than were returned" in told.stderr, (kind, told.stderr)
         told = server.cli("sql", many, "-o", "csv", "--max-rows", "12345")
         assert told.returncode == 0 and told.stdout.count(b"\n") == 12346, told.stderr

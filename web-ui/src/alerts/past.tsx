@@ -2,7 +2,7 @@
 import type { ComponentChildren } from "preact";
 import * as f from "../base/format.ts";
 import { whereOf } from "../events/scope.ts";
-import { sql, useResource } from "../server/api.ts";
+import { firstRows, sql, useResource } from "../server/api.ts";
 import { serverNow } from "../server/views.ts";
 import { Chart, type Line } from "../ui/chart.tsx";
 import { withMissingTimes } from "../ui/lines.ts";
@@ -74,7 +74,7 @@ export async function loadValues(w: Watched, object: string | null, spanMs: numb
     from = to - spanMs;
   const load = async (backMs: number) => {
     const { sql: statement, stepMs, isAligned } = pastOf(w, object, from - backMs, to - backMs),
-      answer = await sql(statement, { signal });
+      answer = await sql(statement, { maxRows: firstRows, signal });
     const points = new Map(answer.rows.reverse().map(([at, value]) => [Number(at) + backMs, numberOf(value)]));
     return { stepMs, isAligned, isCut: answer.truncated, points };
   };

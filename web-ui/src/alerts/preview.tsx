@@ -6,7 +6,7 @@ import { plain } from "../base/json.ts";
 import { answerIn } from "../dashboard/tile.tsx";
 import { whereOf } from "../events/scope.ts";
 import { useSettled } from "../events/search-box.tsx";
-import { answerTo, sql } from "../server/api.ts";
+import { answerTo, firstRows, sql } from "../server/api.ts";
 import { cells } from "../sql/answer.ts";
 import { Loading } from "../ui/states.tsx";
 import { Status } from "../ui/values.tsx";
@@ -39,7 +39,7 @@ const nameOf = (token: string) => (token === "null" ? "NULL" : plain(token) || t
 // Runs the alert's own query, which checks all groups.
 function Now({ rule, warns }: { rule: Rule; warns: boolean }) {
   const query = rule.groupsView?.preview ?? rule.query;
-  const { data, failure, isCurrent } = useSettled(query, async (signal) => answerIn(await answerTo(query, { signal })));
+  const { data, failure, isCurrent } = useSettled(query, async (signal) => answerIn(await answerTo(query, { maxRows: firstRows, signal })));
   if (!isCurrent) return <p class="dim">Checking the condition …</p>;
   if (!data) return <Status tone="err">Its query fails, so it would fire: {failure}</Status>;
   const names = rule.each ? data.rows.slice(0, namedMost).map((row) => nameOf(cells(row)[0]!)) : [];
@@ -49,7 +49,7 @@ function Now({ rule, warns }: { rule: Rule; warns: boolean }) {
       <p>
         {data.rows.length === 0
           ? "Its condition is not met now."
-          : `Its condition is met now${names.length > 0 ? ` for ${names.join(", ")}${more > 0 ? ` and ${f.full(more)} more` : ""}` : ""}.`}
+          : `Its condition is met now${names.length > 0 ? ` for ${names.join(", ")}${more > 0 ? ` and ${data.truncated ? "over " : ""}${f.full(more)} more` : ""}` : ""}.`}
       </p>
       {warns &&
         data.warnings?.map((warning) => (

@@ -10,8 +10,8 @@ import { Link, newAlertPath, path, query, setQuery } from "../base/router.tsx";
 import { say } from "../base/say.ts";
 import type { Table } from "../base/schema.ts";
 import { AddToDashboard } from "../dashboard/add.tsx";
-import { apiKey, get, usePart, useResource } from "../server/api.ts";
-import { isCallerKnown, may, me } from "../server/me.ts";
+import { firstRows, get, Problem, usePart, useResource } from "../server/api.ts";
+import { isCallerKnown, may } from "../server/me.ts";
 import { draft, forget, past, remember } from "../server/past.ts";
 import { cells } from "../sql/answer.ts";
 import { catalog, loadCatalog, wantColumns } from "../sql/catalog.ts";
@@ -21,7 +21,7 @@ import { download, type Format } from "../sql/export.ts";
 import { Grid } from "../sql/grid.tsx";
 import { changesRows, dangerOf, hasDelete, onlyReads, quoted, type Statement, statementAt, unitsOf } from "../sql/lex.ts";
 import { type Question, questionOf } from "../sql/question.ts";
-import { cancel, type Result, result, run } from "../sql/run.ts";
+import { allRowsOf, cancel, type Result, result, run } from "../sql/run.ts";
 import { loadSaved, SaveDialog, type SavedQuery } from "../sql/saved.tsx";
 import { isDrawable, shapeOf, titleOf } from "../sql/shape.ts";
 import { ParameterFields, parametersOf, withValues } from "../sql/values.tsx";
@@ -36,15 +36,12 @@ import { Name, Status } from "../ui/values.tsx";
 
 const linkMax = 6000; // characters of a statement in the address; a server takes no more in one line
 const rowChoices = ["1000", "10000", "100000"];
-const readerRows = 10_000; // what a reader's key may ask for
 const timeChoices: [string, number][] = [
   ["10 s", 10_000],
   ["1 m", 60_000],
   ["10 m", 600_000],
 ];
 
-// What a key may is known only once it got more than a reader does.
-const mayTakeAll = (r: Result) => !(apiKey.value || me.value) || r.rows.length > readerRows;
 // Until the server has said who the caller is, the draft may be an earlier user's.
 const stored = () => {
   try {
@@ -64,7 +61,7 @@ export default function Sql() {
   const saving = useSignal<{ sql: string; opened?: SavedQuery } | undefined>(undefined);
   const caret = useSignal(0);
   const tables = useResource((s) => loadCatalog(s));
-  const rows = rowChoices.includes(query.value.get("rows") ?? "") ? query.value.get("rows")! : "10000";
+  const rows = rowChoices.includes(query.value.get("rows") ?? "") ? query.value.get("rows")! : String(firstRows);
   const time = timeChoices.find(([, ms]) => String(ms) === query.value.get("timeout_ms"))?.[1] ?? 10_000;
   const now = result.value;
   const running = now?.state === "running";
@@ -72,7 +69,7 @@ export default function Sql() {
 
   const zone = query.value.get("zone") || undefined;
   const customer = previewedCustomer();
-  const limits = { zone, customer, maxRows: rows === "10000" ? undefined : Number(rows), timeoutMs: time === 10_000 ? undefined : time };
+  const limits = { zone, customer, maxRows: Number(rows), timeoutMs: time === 10_000 ? undefined : time };
   const { refresh } = displayOf(query.value);
 
   // `source`: the editor's text when the user asked. They may type on while the statement is counted or runs.
@@ -140,7 +137,7 @@ export default function Sql() {
     runAgain({ zone: name || undefined });
   };
   const chooseRows = (most: string) => {
-    setQuery({ rows: most === "10000" ? undefined : most });
+    setQuery({ rows: most === String(firstRows) ? undefined : most });
     runAgain({ maxRows: Number(most) });
   };
   useEffect(() => {
@@ -194,10 +191,8 @@ export default function Sql() {
   };
   const copied = () => {
     const sql = withValues(one(), parametersOf(one()));
-    // If it was cut: all of its rows, and the time for them.
-    const isCut = now?.truncated && now.statement === one() && mayTakeAll(now);
     const parameters = [
-      isCut && "max_rows=1000000000&timeout_ms=600000",
+      limits.timeoutMs && `timeout_ms=${limits.timeoutMs}`,
       zone && `time_zone=${encodeURIComponent(zone)}`,
       customer && `customer=${encodeURIComponent(customer)}`,
     ]
@@ -205,7 +200,9 @@ export default function Sql() {
       .join("&");
     return {
       curl: curlOf(`/v1/sql${parameters && `?${parameters}`}`, { sql }),
-      cli: cliOf(`sql ${shell(sql)}${isCut ? " --max-rows 1000000000 --timeout 10m" : ""}${zone ? ` --time-zone ${shell(zone)}` : ""}`),
+      cli: cliOf(
+        `sql ${shell(sql)}${limits.timeoutMs ? ` --timeout ${limits.timeoutMs / 1000}s` : ""}${zone ? ` --time-zone ${shell(zone)}` : ""}`,
+      ),
       sql,
     };
   };
@@ -327,9 +324,22 @@ function Answer({ now, located }: { now: Result; located: boolean }) {
   };
   const asChart = query.value.get("view") === "chart" && drawable;
   const isPlan = now.columns.length === 1 && now.columns[0]!.name === "plan";
-  const save = (format: Format) => {
-    download(now, format, `weir-${new Date().toISOString().slice(0, 19).replace(/[:T]/g, "-")}`);
-    say(`Saved ${withUnit(now.rows.length, "rows")}`);
+  const loading = useSignal<AbortController | undefined>(undefined);
+  const failure = useSignal<{ of: Result; why: string } | undefined>(undefined);
+  useEffect(() => () => loading.peek()?.abort(), []);
+  const save = async (format: Format) => {
+    const abort = (loading.value = new AbortController());
+    failure.value = undefined;
+    try {
+      const all = now.truncated ? await allRowsOf(now, abort.signal) : now;
+      download(all, format, `weir-${new Date().toISOString().slice(0, 19).replace(/[:T]/g, "-")}`);
+      say(`Saved ${withUnit(all.rows.length, "rows")}`);
+    } catch (e) {
+      const why = e instanceof Problem ? e.detail : "the query failed while its rows were sent, or the connection was lost";
+      if (!abort.signal.aborted) failure.value = { of: now, why };
+    } finally {
+      loading.value = undefined;
+    }
   };
   return (
     <section class="panel" aria-label="Result">
@@ -363,14 +373,15 @@ function Answer({ now, located }: { now: Result; located: boolean }) {
                 })}
               />
             )}
-            {now.state !== "running" && now.rows.length > 0 && (
+            {now.state === "done" && now.rows.length > 0 && (
               <div class="row tight" role="group" aria-label="Download">
                 {(["csv", "ndjson", "json"] as const).map((f) => (
                   <button
                     type="button"
                     class="button quiet small"
                     key={f}
-                    onClick={() => save(f)}
+                    disabled={loading.value !== undefined}
+                    onClick={() => void save(f)}
                     aria-label={`Download as ${f.toUpperCase()}`}
                   >
                     <Icon name="save" /> {f.toUpperCase()}
@@ -383,8 +394,21 @@ function Answer({ now, located }: { now: Result; located: boolean }) {
       </div>
       {now.truncated && (
         <p class="sql-note warn">
-          <Icon name="warn" /> The result was cut at the row limit. Raise it below the editor
-          {mayTakeAll(now) ? ", or take all of them: Copy as, curl or weir" : `; more than ${full(readerRows)} rows need an admin's key`}.
+          <Icon name="warn" /> The result was cut at the row limit, so these are only its first {full(now.rows.length, "rows")}. A download
+          has all rows.
+        </p>
+      )}
+      {loading.value && (
+        <p class="sql-note" role="status">
+          Reading all rows …{" "}
+          <button type="button" class="button quiet small" onClick={() => loading.value?.abort()}>
+            Cancel the download
+          </button>
+        </p>
+      )}
+      {failure.value?.of === now && (
+        <p class="sql-note warn" role="alert">
+          <Icon name="warn" /> Nothing was saved: {failure.value.why}
         </p>
       )}
       {now.notice && <p class="sql-note">{now.notice}</p>}

@@ -238,20 +238,35 @@ interface How {
   range?: string; // an age, which gives :from and :to
   isTile?: boolean; // its buckets fit the range, and a rate ends at its last sample
   timeoutMs?: number;
+  maxRows?: number; // without it, a result has all rows, except that of a tile
   zone?: string;
   binding?: string; // of the stored SQL that the statement was made from
   customer?: string; // it gets only the rows that a token of this customer gets
   signal?: AbortSignal;
 }
+export const firstRows = 10_000; // what a screen reads of a result that may have any length
 export const sqlApi = (customer?: string) => (customer ? `/v1/sql?customer=${encodeURIComponent(customer)}` : "/v1/sql");
 // The page's own queries begin with this, so that the query log can tell them from what people run.
 export const pageMark = "/* page */";
 // A change begins with any other word than these. Only stored queries begin with a comment or a parenthesis.
 const changeStart = /^\s*(?!(select|with|explain|values|table|from|show|describe)\b)[a-z]/i;
-export function answerTo(statement: string, { params, parameters, range, isTile, timeoutMs, zone, binding, customer, signal: abort }: How) {
+export function answerTo(
+  statement: string,
+  { params, parameters, range, isTile, timeoutMs, maxRows, zone, binding, customer, signal: abort }: How,
+) {
   const query = /^\s*(select|with|explain)\b/i.test(statement) ? `${pageMark} ${statement}` : statement;
   return text(sqlApi(customer), {
-    body: JSON.stringify({ query, params, parameters, range, tile: isTile, timeout_ms: timeoutMs, time_zone: zone, binding }),
+    body: JSON.stringify({
+      query,
+      params,
+      parameters,
+      range,
+      tile: isTile,
+      timeout_ms: timeoutMs,
+      max_rows: maxRows,
+      time_zone: zone,
+      binding,
+    }),
     type: "application/json",
     signal: abort,
     timeoutMs,

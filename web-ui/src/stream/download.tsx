@@ -1,4 +1,4 @@
-// Saves all events that match, newest first. It reads them a page at a time, so no limit on a result's rows can cut the
+// Saves all events that match, newest first. It reads them a page at a time, so no time limit can cut the
 // file. A download that cannot finish says so, and what it has read is saved only on request, under another name.
 import { useSignal } from "@preact/signals";
 import { useEffect, useMemo } from "preact/hooks";
@@ -18,7 +18,7 @@ import { Status } from "../ui/values.tsx";
 import { listed } from "./tail.tsx";
 
 type Format = "csv" | "ndjson";
-const rowsMost = 10_000; // of a page; only admins may ask for more
+const rowsMost = 10_000; // of a page
 const pageChars = 16 << 20;
 const bytesMost = 1 << 30;
 
@@ -33,7 +33,7 @@ async function* pagesOf(info: StreamInfo, conditions: string[], items: string[],
       const text = await answerTo(pageSql(parts, items.join(", "), last, limit), { signal });
       answer.take(text, true);
       if (!answer.end) throw new Problem(-1, "cut_off", "the server's answer was cut off");
-      const isLast = rows.length < limit && !answer.end.truncated;
+      const isLast = rows.length < limit;
       for (const warning of answer.end.warnings ?? []) warnings.add(warning);
       const page = rows.map(cells);
       yield page;

@@ -215,10 +215,10 @@ Client::Outcome Client::exchange(const std::string& request, std::string_view wa
     out.answer = head;  // with its trailers
     out.answer.body = std::move(body);
     if (!taken) {
-        return lost(taken.error(), is_streamed
-                                       ? "the result is incomplete: the query failed or timed out while it "
-                                         "was being sent, or the connection was lost; sys.queries has the query's error"
-                                       : answer_lost);
+        return lost(taken.error(),
+                    is_streamed ? "the result is incomplete: the query failed or timed out while it "
+                                  "was being sent, or the connection was lost; SHOW QUERIES has the query's error"
+                                : answer_lost);
     }
     if (is_good && !is_streamed && !taken.value()) {
         out.problem = problem_of(make_error(Errc::too_large, choice_.address.text(), ": the answer exceeds 1 GiB"));
