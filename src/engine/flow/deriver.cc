@@ -46,9 +46,12 @@ class Projection {
         TRY(where_.evaluate(batch, rows));
         for (std::uint32_t i = 0; i < rows.size(); ++i) {
             if (!where_.empty() && where_.at(i, 0).integer == 0) continue;
-            if (plan_.is_from_topic && !origins[i].has_key) continue;
+            const std::uint32_t origin = origin_of.empty() ? i : origin_of[i];
+            const record::Record& event = origins[origin];
+            if (plan_.is_from_topic && !event.has_key) continue;
+            if (plan_.skips_null_values && !event.has_value && !record::reads_tombstones(event.reader)) continue;
             passed_.push_back(rows[i]);
-            passed_origins_.push_back(origin_of.empty() ? i : origin_of[i]);
+            passed_origins_.push_back(origin);
         }
         std::size_t count = 0;
         os::Pauses pauses(256);

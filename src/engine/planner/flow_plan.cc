@@ -314,6 +314,8 @@ Status plan_projection(const sql::CreateStream& statement, const sql::FlowQuery&
     for (std::size_t c = 0; c < std::min(query.items.size(), projection.columns.size()); ++c)
         TRY(planner.plan_column(TRY(row.bind(query.items[c].value)), c));
     if (statement.is_table) {
+        projection.skips_null_values =
+            query.delete_when.sql.empty() && expressions.semantics() >= since::tables_skip_null_values;
         const std::string deletes =
             query.delete_when.sql.empty()
                 ? "0"

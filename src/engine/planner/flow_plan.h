@@ -50,6 +50,7 @@ struct ProjectionPlan {
     bool checks_integers = false;  // a value beyond an INTEGER column makes a dead letter
     // FROM TOPIC: key_bytes, value_bytes and _deleted come from the record, and their `values` are not read.
     bool is_from_topic = false;
+    bool skips_null_values = false;      // since::tables_skip_null_values
     PartitionNo first_partition = 0;     // of the output, for the input's partition 0
     int time_column = -1;                // of its own EVENT TIME, in `columns`; -1: events keep their source's time
     std::int64_t future_allowed_ms = 0;  // how far that may be ahead of the append time

@@ -21,6 +21,8 @@ namespace since {
 constexpr int ties_by_arrival = 12;
 // An event without a readable time does not move the watermark.
 constexpr int watermarks_by_own_times = 12;
+// A table AS SELECT without DELETE WHEN filters out a null value, unless that is a tombstone.
+constexpr int tables_skip_null_values = 12;
 
 // A flow can read _value without a search (sql/flow_searches.h).
 constexpr int value_without_search = 11;

@@ -39,11 +39,11 @@ class MqttSource {
 
     Error run() {
         TRY(job_.ask(message::Settle{}));  // the stream may be as new as the source
-        TRY(count_partitions());
+        TRY(read_stream_settings());
         TRY(log_in());
         for (std::int64_t next_look_us = 0;;) {
             if (notes_.is_subscribed && job_.clock.monotonic_us() >= next_look_us) {
-                TRY(count_partitions());
+                TRY(read_stream_settings());
                 // A full queue also drops the broker's answer, so the source keeps asking a broker that has answered
                 // before.
                 if (std::exchange(may_ask_once_, false) || notes_.broker_drops >= 0) TRY(reader_->ask_for_drops());
@@ -56,11 +56,12 @@ class MqttSource {
   private:
     using Messages = std::span<const adapters::MqttMessage* const>;
 
-    Status count_partitions() {
+    Status read_stream_settings() {
         const record::StreamPtr stream = TRY(job_.in_snapshot([this] { return job_.find_stream(); }));
         if (stream == nullptr || stream->id.packed() != job_.definition.relation_id)
             return mqtt_stream_is_dropped(job_.definition);
         partitions_ = static_cast<std::uint32_t>(stream->schema.partitions);
+        keeps_all_ = stream->schema.keeps_all();
         return {};
     }
 
@@ -150,8 +151,9 @@ class MqttSource {
             for (const MqttFilter::NamedLevel& level : filter_.named)
                 headers.push_back({level.name, topic_level(one->topic, level.index)});
             headers.push_back({retained_header, one->is_retained ? "true" : "false"});
-            // An empty payload only clears the broker's retained message. As a null value, it replaces no last().
-            const std::string_view value = one->payload.empty() ? std::string_view() : one->payload;
+            // An empty payload clears the broker's retained message. As a null value, it replaces no device's state.
+            // A stream that takes only JSON would read a null value as {}, so there it stays a dead letter.
+            const std::string_view value = one->payload.empty() && keeps_all_ ? std::string_view() : one->payload;
             batch.add(no_record_time, one->topic, value, headers);
         }
         batch.finish(0, 0);
@@ -187,6 +189,7 @@ class MqttSource {
     // ask, because the question may be why the broker closed the connection.
     bool may_ask_once_ = job_.progress.error.empty();
     std::uint32_t partitions_ = 1;  // of the stream
+    bool keeps_all_ = false;        // it has ON ERROR KEEP
 };
 
 }  // namespace
