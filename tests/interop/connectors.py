@@ -412,7 +412,7 @@ def test_mongodb_deletes_the_document_of_a_tombstone():
         def documents(**query):
             return {row["_id"]: row.get("n") for row in mongo.database.t.find(query)}
         server.sql("CREATE STREAM s (sku TEXT FROM KEY, n INTEGER) PARTITIONS 1 WITH ('cleanup.policy' = 'compact')")
-        server.sql("CREATE SINK k FROM s INTO db('t') KEY (sku) DELETE ON TOMBSTONE")
+        server.sql("CREATE SINK k FROM s INTO db('t') KEY (sku)")
         one, two = b'{"n":1}', b'{"n":2}'
         produce(server.kafka, "s", batch([(b"a", one), (b"b", one), (b"c", None), (b"c", one), (b"b", None)]))
         has_written(server, "k", 5)

@@ -136,6 +136,7 @@ SHARED_STATEMENTS = [
 # Only the new program knows these. They must wait for the new format.
 NEW_STATEMENTS: list[str] = [
     '''CREATE DASHBOARD {}sized AS '{"title": "a", "variables": [{"name": "größe"}], "tiles": []}' ''',
+    "CREATE STREAM {}twelfth (n INTEGER CHECK (abs(n) > 0) SEMANTICS 12)",
 ]
 
 JSON_EVENTS = """\

@@ -1,4 +1,4 @@
-"""Links, clauses and clocks that would let one customer see or harm another."""
+"""Links and clauses that would let one customer see or harm another."""
 import json
 from typing import Any
 
@@ -95,32 +95,6 @@ def test_clauses_that_ignore_a_customers_column_get_a_warning() -> None:
 
         limited = json.loads(server.request("POST", "/v1/keys/team?role=admin&streams=team_*", "", bearer("ops"))[2])
         assert not warned(server, "CREATE STREAM team_a (place TEXT) PER CUSTOMER (place)", "also has", limited["key"])
-
-
-def test_flows_that_trust_the_clocks_of_customers_get_a_warning() -> None:
-    hourly = "MATERIALIZED VIEW {} AS SELECT window_start, org, count(*) AS n FROM TUMBLE({}, 1m) GROUP BY 1, 2 "
-    with Server(env=KEYS) as server:
-        def cures(statement: str) -> list[str]:
-            return [text.partition(" late in ")[2] for text in warned(server, statement, "trusts its senders' clocks")]
-
-        def cure(flows: str, stream: str = "s") -> list[str]:
-            return [f"{flows}. Add CLOCKS UNTRUSTED to its definition, or run ALTER STREAM {stream} SET CLOCKS "
-                    "UNTRUSTED"]
-
-        assert not cures("CREATE STREAM s (org INTEGER, n INTEGER, ts TIMESTAMP, EVENT TIME ts)")
-        assert not cures("CREATE " + hourly.format("a", "s") + "LATENESS 1m")
-        assert cures("ALTER STREAM s SET PER CUSTOMER (org)") == cure("a")
-        assert not cures("CREATE " + hourly.format("b", "s"))
-        assert cures("CREATE OR REPLACE " + hourly.format("b", "s") + "EMIT FINAL") == cure("b")
-        assert cures("CREATE STREAM c AS SELECT org, lag(n) OVER (PARTITION BY org ORDER BY ts) AS x FROM s "
-                     "LATENESS 1m") == cure("c")
-        assert not cures("CREATE STREAM derived AS SELECT org, n FROM s")
-        assert cures("CREATE " + hourly.format("d", "derived") + "KEEP 1h") == cure("d", "derived")
-        assert not cures("ALTER STREAM s SET CLOCKS UNTRUSTED")
-        assert not cures("CREATE " + hourly.format("e", "s") + "LATENESS 1m")
-        assert cures("ALTER STREAM s SET CLOCKS TRUSTED") == cure("a, b, c, e")
-        assert not cures("CREATE STREAM arrivals (org INTEGER) PER CUSTOMER (org)")
-        assert not cures("CREATE " + hourly.format("f", "arrivals") + "LATENESS 1m")
 
 
 def test_tokens_read_a_uuid_as_its_column_does() -> None:

@@ -1,4 +1,4 @@
-"""Rows that change or go, in the targets of sinks: tables and views in Iceberg, and DELETE ON TOMBSTONE.
+"""Rows that change or go, in the targets of sinks: tables and views in Iceberg, and tombstones.
 
 tests/interop/connectors.py reads such Iceberg tables with other programs.
 """
@@ -187,16 +187,15 @@ def test_changing_rows_a_tombstone_deletes_its_row_in_postgres():
             return postgres.rows(f"SELECT sku, n FROM {table} ORDER BY sku")
         server.sql("CREATE STREAM s (sku TEXT FROM KEY, n INTEGER) PARTITIONS 1 WITH ('cleanup.policy' = 'compact')")
         assert "needs KEY" in refusal(server, "CREATE SINK k FROM s INTO pg('t') DELETE ON TOMBSTONE")
-        assert "FROM KEY" in refusal(server, "CREATE SINK k FROM s INTO pg('t') KEY (n) DELETE ON TOMBSTONE")
-        assert "DELETE ON TOMBSTONE" in warnings("CREATE SINK keeps FROM s INTO pg('keeps') KEY (sku)")
-        assert not warnings("CREATE SINK deletes FROM s INTO pg('deletes') KEY (sku) DELETE ON TOMBSTONE")
-        assert server.sql("SELECT statement FROM sys.sinks WHERE name = 'deletes'")[0][0].endswith("ON TOMBSTONE")
+        assert "FROM KEY" in refusal(server, "CREATE SINK k FROM s INTO pg('t') KEY (n)")
+        assert not warnings("CREATE SINK deletes FROM s INTO pg('deletes') KEY (sku)")
+        assert not warnings("CREATE SINK says FROM s INTO pg('says') KEY (sku) DELETE ON TOMBSTONE")
         one, two = b'{"n":1}', b'{"n":2}'
         assert produce(server.kafka, "s", batch([(b"a", one), (b"b", one), (b"c", one), (b"b", None)]))[0] == 0
         becomes(lambda: rows("deletes"), ["a|1", "c|1"], "a row that comes and goes in one batch")
         assert produce(server.kafka, "s", batch([(b"a", None), (b"c", None), (b"c", two), (b"never", None)]))[0] == 0
         becomes(lambda: rows("deletes"), ["c|2"], "a row that goes and comes")
-        becomes(lambda: rows("keeps"), ["a|", "b|", "c|2", "never|"], "the sink without the clause")
+        becomes(lambda: rows("says"), ["c|2"], "the sink with the clause")
         assert verify(server, "deletes") == {}
         postgres.rows("INSERT INTO deletes (sku) VALUES ('a')")
         assert verify(server, "deletes") == {"extra": 1, "differences": ["extra a"]}

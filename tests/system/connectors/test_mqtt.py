@@ -59,7 +59,7 @@ def test_mqtt_levels_become_columns_and_every_payload_is_kept():
             ["", "t", 4, None, "34", False]])
         server.sql("ALTER STREAM readings ADD COLUMN unit TEXT FROM HEADER 'unit'")
         assert server.sql("SELECT topic, unit FROM readings WHERE unit IS NOT NULL") == [["home//t", "C"]]
-        assert server.sql("SELECT count(_value) FROM readings WHERE event_time = _append_time") == [[7]]
+        assert server.sql("SELECT count(*), count(_value) FROM readings WHERE event_time = _append_time") == [[7, 6]]
         shows(server, "SELECT state, written, lag, lag_ms, warning, errors FROM sys.sources",
               [["running", 7, None, None, None, 0]])
         assert server.metric('weir_source_lag{source="m"}') is None

@@ -124,6 +124,8 @@ def test_mqtt_text_payloads_are_the_same_in_queries_and_flows() -> None:
             wait_live(server, name)
         server.sql("CREATE STREAM texts AS SELECT _value AS state FROM s")
         server.sql("CREATE TABLE latest AS SELECT device, _value AS state FROM s PRIMARY KEY (device)")
+        shows(server, "SELECT * FROM latest", [["a", "grün"]])  # an empty message replaces no state
+        shows(server, "SELECT state FROM plain", [["grün"]])
         server.sql("ALTER STREAM s ADD COLUMN humidity REAL")
         server.stop()
         server.start()
@@ -131,7 +133,7 @@ def test_mqtt_text_payloads_are_the_same_in_queries_and_flows() -> None:
         for name, select in views.items():
             shows(server, f"SELECT * FROM {name} ORDER BY 1", sorted(server.sql(select)))
         assert server.sql("SELECT * FROM plain") == [["a", "ON", 1]]
-        shows(server, "SELECT state FROM texts ORDER BY _offset", [["OFF"], ["grün"], [""], [None], ['"ON"'], ["ON"]])
+        shows(server, "SELECT state FROM texts ORDER BY _offset", [["OFF"], ["grün"], [None], [None], ['"ON"'], ["ON"]])
         shows(server, "SELECT * FROM latest", [["a", "ON"]])
         server.sql("DELETE FROM s WHERE _value = 'ON'")
         server.sql("ALTER MATERIALIZED VIEW plain REBUILD")

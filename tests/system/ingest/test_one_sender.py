@@ -125,18 +125,15 @@ def test_one_sender_is_a_condition_while_a_public_key_lets_it_harm_others():
             return " ".join(row[0] for row in rows(server, "SELECT message FROM sys.conditions "
                                                            "WHERE name = 'sys.public_key'"))
 
-        public_key(server, streams="s,trusting")
-        rows(server, "CREATE STREAM trusting (ts TIMESTAMP, EVENT TIME ts)")
-        rows(server, "CREATE STREAM s (url TEXT, ts TIMESTAMP, EVENT TIME ts CLOCKS UNTRUSTED)")
+        public_key(server, streams="s")
+        rows(server, "CREATE STREAM s (url TEXT, ts TIMESTAMP, EVENT TIME ts)")
         for name, select in {
                 "total": "SELECT count(*) AS n FROM s",
                 "kept": "SELECT window_start, url, count(*) AS n FROM TUMBLE(s, 1m) GROUP BY 1, 2 KEEP 1d",
                 "recent": "SELECT url, count(*) AS n FROM s WHERE ts > now() - 1h GROUP BY 1",
                 "growing": "SELECT window_start, url, count(*) AS n FROM TUMBLE(s, 1m) GROUP BY 1, 2"}.items():
             rows(server, f"CREATE MATERIALIZED VIEW {name} AS {select}")
-        wait_for(lambda: "SET CLOCKS UNTRUSTED" in condition() and "rows of growing," in condition(), "both risks")
-        rows(server, "ALTER STREAM trusting SET CLOCKS UNTRUSTED")
-        wait_for(lambda: "CLOCKS" not in condition() and "rows of growing, because" in condition(), "one risk")
+        wait_for(lambda: "rows of growing, because" in condition(), "the risk")
         rows(server, "DROP VIEW growing")
         wait_for(lambda: not condition(), "its end")
 
@@ -169,15 +166,10 @@ def test_one_sender_has_a_budget_in_bytes():
 
 def test_one_sender_with_a_wrong_clock_makes_no_event_late():
     with Server(env=KEYS) as server:
-        def key_warning(name):
-            answer = server.request("POST", f"/v1/keys/{name}?role=public&streams=s&origins=*", None, OPS)[2]
-            return json.loads(answer).get("warning", "")
-
-        rows(server, "CREATE STREAM s (k INTEGER, ts TIMESTAMP, EVENT TIME ts DELAY 5m) PARTITIONS 1")
+        rows(server, "CREATE STREAM s (k INTEGER, ts TIMESTAMP, EVENT TIME ts DELAY 5m)")
         rows(server, "CREATE STREAM trusting AS SELECT k FROM s")
-        assert "ALTER STREAM s SET CLOCKS UNTRUSTED; ALTER STREAM trusting SET" in key_warning("a")
         wait_for(lambda: rows(server, "SELECT DISTINCT state FROM sys.views") == [["live"]], "the stream")
-        assert "Run ALTER STREAM trusting SET" in warnings(server, "ALTER STREAM s SET CLOCKS UNTRUSTED")
+        rows(server, "ALTER STREAM trusting SET CLOCKS TRUSTED")
         rows(server, "CREATE STREAM heir AS SELECT k FROM s")
         rows(server, "CREATE STREAM united AS SELECT k FROM trusting UNION ALL SELECT k FROM s")
         rows(server, "CREATE STREAM running AS SELECT count(*) OVER (ORDER BY ts) AS n FROM s LATENESS 1m")
@@ -195,7 +187,6 @@ def test_one_sender_with_a_wrong_clock_makes_no_event_late():
         wait_for(lambda: rows(server, "SELECT DISTINCT state FROM sys.views") == [["live"]], "the views")
         assert {one: rows(server, f"SELECT sum(n) FROM v{v}")[0][0] for v, one in enumerate(windows)} == windows
         assert rows(server, "SELECT count(*) FROM running_late") == [[1]]
-        assert warnings(server, "ALTER STREAM trusting SET CLOCKS UNTRUSTED") == key_warning("b") == ""
 
 
 @pytest.mark.costly

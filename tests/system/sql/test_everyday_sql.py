@@ -375,7 +375,7 @@ def test_everyday_new_checks_mean_what_queries_do_and_old_ones_keep_their_rules(
         server.stop()
         server.start()
         stated = json.loads(server.request("GET", "/v1/streams/new")[2])["settings"]["statement"]
-        assert "CHECK (c ~ '^x') SEMANTICS 11" in stated and "CHECK (n > 0)," in stated, stated
+        assert "CHECK (c ~ '^x') SEMANTICS 12" in stated and "CHECK (n > 0)," in stated, stated
         for again in new, stated.replace("CREATE STREAM", "CREATE OR REPLACE STREAM"):
             server.sql(again)
         for stream, event, accepted in [("new", {"a": "É"}, 0), ("new", {"c": "yx"}, 0),

@@ -19,12 +19,12 @@ def test_view_distinct_first_last_and_having_equal_a_recomputation():
 
     def recomputed(server):
         groups = collections.defaultdict(list)
-        for window, *row in server.sql("SELECT bucket(ts, '5m'), status, epoch_ms(ts), _partition, _offset, user_id, path, bytes, ts FROM access",
+        for window, *row in server.sql("SELECT bucket(ts, '5m'), status, epoch_ms(ts), _weir_arrival, _offset, user_id, path, bytes, ts FROM access",
                                        max_rows=1000000):
             groups[window, row[0]].append(row[1:])
         table = []
         for (window, status), rows in groups.items():
-            rows.sort(key=lambda r: r[:3])          # event time, partition, offset
+            rows.sort(key=lambda r: r[:3])          # event time, entry and partition, offset
             paths = [r[4] for r in rows if r[4] is not None]
             sizes = [r[5] for r in rows if r[5] is not None]
             if len(rows) > 2 and len(set(paths)) < 8:
@@ -70,7 +70,7 @@ def test_view_arg_max_and_approx_quantile_equal_a_recomputation():
         wait_live(server, "built")
 
         groups = collections.defaultdict(list)
-        for window, status, *row in server.sql("SELECT bucket(ts, '30m'), status, epoch_ms(ts), _partition, _offset, bytes, path, user_id FROM access",
+        for window, status, *row in server.sql("SELECT bucket(ts, '30m'), status, epoch_ms(ts), _weir_arrival, _offset, bytes, path, user_id FROM access",
                                                max_rows=1000000):
             groups[window, status].append(row)
         wanted = []

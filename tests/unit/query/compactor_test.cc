@@ -65,6 +65,17 @@ TEST_CASE("compactor: tails are written as events come, and merged at a boundary
     CHECK(s.log_records("SELECT payload FROM s ORDER BY n DESC LIMIT 3") == 3);
 }
 
+TEST_CASE("compactor: the files of one partition are shared among the threads", "[large]") {
+    CompactedStream s;
+    s.send(30);
+    s.files.catch_up();
+    s.send(128'000);
+    s.files.catch_up();
+    CHECK(s.names(s.dir, ".parquet") == "0-64000-2 128000-128030-2.tail 64000-128000-2");
+    CHECK(s.files.compactor->counters().column_files == 4);
+    CHECK(s.log_records("SELECT sum(n) FROM s") == 0);
+}
+
 TEST_CASE("compactor: a busy stream gets tails only if it is scanned, or once it slows down", "[large]") {
     CompactedStream s;
     const auto files_after = [&s](std::int64_t seconds, int events) {
