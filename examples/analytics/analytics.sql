@@ -6,7 +6,7 @@ CREATE STREAM visits (
   ts TIMESTAMP,
   agent TEXT FROM '$._request.user_agent',
   -- The time comes from the visitor's clock, which must not close the windows of other visitors.
-  EVENT TIME ts DELAY 1m CLOCKS UNTRUSTED,
+  EVENT TIME ts DELAY 1m,
   DEDUP KEY (site, id) WITHIN 1h)
 RETAIN 30d MAX 1GB PER CUSTOMER (site);
 

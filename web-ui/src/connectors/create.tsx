@@ -119,7 +119,6 @@ export function SinkDialog({ connections: listed, ...rest }: Props) {
             .split(",")
             .map((name) => ident(name.trim()))
             .join(", ")})`,
-        field("tombstones") && "DELETE ON TOMBSTONE",
       ),
     ];
   };
@@ -171,7 +170,6 @@ export function SinkDialog({ connections: listed, ...rest }: Props) {
         {field("lossless") && kind !== "iceberg" && format !== "RECORDS" && (
           <p class="dim">Only the format "Whole records" can be loaded back into a stream.</p>
         )}
-        {field("key") && <Check label="A tombstone deletes the row of its key" name="tombstones" />}
         <Field label="Name" name="name" value={nameOf(`${field("relation")}_to_${field("connection")}`)} />
       </WithConnection>
     </SqlDialog>
