@@ -23,12 +23,12 @@ struct NewKey {
     std::string name, role, token_file;
     std::optional<std::string> streams;
     std::vector<std::pair<std::string, std::string>> parameters;  // the other options of `add`
-    bool is_strict = false, is_careful = false, needs_customer = false, is_per_customer = false;
+    bool is_strict = false, is_careful = false, reads_all_customers = false, is_per_customer = false;
 };
 
 Result<Client::Outcome> ask_for_first_key(Client& client, const NewKey& key) {
-    if (key.role != "admin" || key.streams || key.is_strict || key.is_careful || key.needs_customer ||
-        key.is_per_customer || !key.parameters.empty())
+    if (key.role != "admin" || key.streams || key.is_strict || key.is_careful || key.is_per_customer ||
+        !key.parameters.empty())
         return Error{Errc::invalid_argument,
                      "the first key needs --role admin, and can have no limits and no expiry; it then adds other keys"};
     const Result<std::string> token = server::read_key_file(key.token_file);
@@ -41,7 +41,7 @@ Result<Client::Outcome> ask_for_key(Client& client, const NewKey& key) {
     std::string path = concat("/v1/keys/", key.name, "?role=", percent_encoded(key.role));
     if (key.is_strict) path += "&strict=true";
     if (key.is_careful) path += "&careful=true";
-    if (key.needs_customer) path += "&needs_customer=true";
+    if (key.reads_all_customers) path += "&all_customers=true";
     if (key.is_per_customer) path += "&per_customer=true";
     if (key.streams) path += "&streams=" + percent_encoded(*key.streams);
     for (const auto& [name, value] : key.parameters)
@@ -171,7 +171,7 @@ void declare_key(Command& weir) {
     add.flag("--strict", &said.is_strict, "begin its PostgreSQL sessions with weir.strict on");
     add.flag("--careful", &said.is_careful, "refuse its changes, definitions and tokens' queries if they have a doubt");
     add.flag("--per-customer", &said.is_per_customer, "read only for the customers that a request or a token names");
-    add.flag("--needs-customer", &said.needs_customer, "refuse only tokens without customers; prefer --per-customer");
+    add.flag("--all-customers", &said.reads_all_customers, "read the rows of all customers, without naming one");
     add.option("--token-file", &said.token_file, "FILE", "for the first key: weir.token in the data directory");
     add.with_output().asks([&said](const Asking& ask) { return run_key_add(ask, said); });
     remove.asks([&said](const Asking& ask) { return run_key_remove(ask, said.name); });

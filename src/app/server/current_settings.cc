@@ -81,6 +81,7 @@ Result<http::Reloaded> CurrentSettings::take(const LoadedSettings& read, std::in
     now.audits_reads = read.settings.audits_reads;
     now.auth_mode = read.settings.auth_mode;
     now.auth_keys = read.settings.auth_keys;
+    now.all_customers = read.settings.all_customers;
     now.connections = read.settings.connections;
     now.outbound_allow = read.settings.outbound_allow;
     now.alerts = read.settings.alerts;

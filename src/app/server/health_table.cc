@@ -16,7 +16,7 @@ query::OwnedRows health_rows(const catalog::HealthReport& report, const sql::Str
     const auto visible = catalog::within(report.definitions(), scope);
     query::OwnedRows rows;
     const auto add = [&](const std::string& name, const char* kind) {
-        const catalog::Fault fault = report.worst_of(name);
+        const catalog::Fault fault = report.shown_to(scope, report.worst_of(name));
         const bool has_cause = fault.health != catalog::Health::current && !scope.is_limited();
         const std::string& cause = fault.origin.empty() ? name : fault.origin;
         rows.push_back({text_or_null(name), text_or_null(kind), text_or_null(enum_name(fault.health)),

@@ -467,7 +467,8 @@ void Node::make_services(const Opening& opening) {
     first_key_ = std::make_unique<FirstKeyOffer>(*disk_, now->settings);
     const auto trusted = [this] {
         const auto loaded = settings_.now();
-        return login::Trusted{loaded->settings.door.keys, loaded->settings.door.oidc, first_key_name(loaded->settings)};
+        return login::Trusted{loaded->settings.door.keys, loaded->settings.door.oidc, first_key_name(loaded->settings),
+                              loaded->settings.all_customers};
     };
     keyring_ =
         std::make_unique<login::Keyring>(login::Parts{*catalog_, shards(), *activity_, *metrics_, clock(), self_.name,

@@ -83,7 +83,7 @@ query::ServerTable keys_table(std::function<std::shared_ptr<const login::InForce
                             unless_zero(one.as_public ? one.as_public->per_address : 0),
                             number_value(key.is_strict ? 1 : 0),
                             number_value(key.is_careful ? 1 : 0),
-                            number_value(key.needs_customer ? 1 : 0),
+                            number_value(key.reads_all_customers || key.role == auth::Role::admin ? 1 : 0),
                             number_value(key.is_per_customer ? 1 : 0)});
         }
         return rows;
@@ -94,7 +94,7 @@ query::ServerTable keys_table(std::function<std::shared_ptr<const login::InForce
                 "name TEXT, role TEXT, streams TEXT, groups TEXT, events_per_second INTEGER, bytes_per_second INTEGER, "
                 "origin TEXT, state TEXT, user_name TEXT, created_at TIMESTAMP, expires_at TIMESTAMP, logins INTEGER, "
                 "made_by TEXT, scram BOOLEAN, origins TEXT, per_address INTEGER, strict BOOLEAN, careful BOOLEAN, "
-                "needs_customer BOOLEAN, per_customer BOOLEAN"),
+                "all_customers BOOLEAN, per_customer BOOLEAN"),
             rows_now,
             {},
             true};
@@ -187,6 +187,7 @@ query::ServerTable deletions_table(std::function<std::shared_ptr<const apply::Ob
     table.rows_within = [all = table.rows](const sql::StreamScope& scope) {
         constexpr std::size_t key = 2, relation = 3, statement = 4, deleted = 5;
         Rows rows = all();
+        if (!scope.is_limited()) return rows;
         std::erase_if(rows, [&](const std::vector<query::OwnedValue>& row) { return !scope.has(row[relation].text); });
         for (auto& row : rows)
             row[key] = row[statement] = row[deleted] = text_or_null("");

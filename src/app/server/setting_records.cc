@@ -339,6 +339,14 @@ std::string show_keys(const Settings& settings) {
     return list_text(keys);
 }
 
+Status apply_all_customers(const SettingInput& input, Settings& settings) {
+    for (std::size_t i = 0; i < input.items.size(); ++i)
+        if (!input.items[i].starts_with(login::oidc_prefix) && !is_name(input.items[i]))
+            return not_allowed({}, static_cast<std::int64_t>(i));
+    settings.all_customers = input.items;
+    return {};
+}
+
 template <std::string auth::Provider::*text, bool (*is_good)(std::string_view) = is_path>
 constexpr SettingRecord oidc_record(const char* key, const char* default_text, const char* help, const char* allowed) {
     return text_record<is_good, &Settings::door, &Door::oidc, text>("auth.oidc", key, default_text, help, allowed,
@@ -591,6 +599,10 @@ constexpr std::array records{
         "keys with a name (of A-Z a-z 0-9 - _ .), a role (sender, reader, writer or admin) and a sha256 (64 hex "
         "digits)",
         apply_keys, show_keys, true},
+    SettingRecord{"auth", "all_customers", SettingType::list, "", "", "",
+                  "the keys, and the groups as oidc:GROUP, that may read the rows of all customers",
+                  "names of keys, or entries such as oidc:analysts", apply_all_customers,
+                  [](const Settings& s) { return list_text(s.all_customers); }, true},
     text_record<is_path, &Settings::root_key_file>("auth", "root_key_file", "",
                                                    "file with the API key of one more admin, in plain text",
                                                    "a file that only its owner can read", true),

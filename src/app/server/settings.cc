@@ -3,6 +3,7 @@
 #include "base/ascii.h"
 #include "base/limits.h"
 #include "base/text.h"
+#include "login/stored.h"
 #include "os/address.h"
 #include "os/clock.h"
 #include "os/usage.h"
@@ -267,6 +268,7 @@ class Loader {
                 people_bytes(static_cast<double>(large_requests_bytes)), "; allow the server's process at least ",
                 people_bytes(static_cast<double>(settings.memory_bytes + large_requests_bytes))));
         settle_keys();
+        settle_all_customers();
         check("auth.token_secret_file", load_token_secret(settings.door));
         if (const Status good = settle_oidc(settings); !good) add("auth.oidc: " + good.error().detail);
         if (const std::string& ca_file = settings.door.oidc.ca_file; !ca_file.empty()) {
@@ -317,6 +319,20 @@ class Loader {
                 " has no admin key without `streams` and `groups`, so `weir key add`, stored keys and "
                 "single sign-on will not work; without an admin for all streams, neither will backups, "
                 "node commands and `weir config reload` (SIGHUP still reloads)");
+    }
+
+    void settle_all_customers() {
+        Settings& settings = loaded_.settings;
+        for (auth::ApiKey& key : settings.door.keys)
+            auth::grant_all_customers(settings.all_customers, key);
+        for (auth::ApiKey& group : settings.door.oidc.groups)
+            auth::grant_all_customers(settings.all_customers, group, login::oidc_prefix);
+        for (const std::string& name : settings.all_customers)
+            if (name.starts_with(login::oidc_prefix) &&
+                std::ranges::count(settings.door.oidc.groups, name.substr(login::oidc_prefix.size()),
+                                   &auth::ApiKey::name) == 0)
+                add(concat(place_of("auth.all_customers"), ": ", printable(name),
+                           " names no group of auth.oidc.groups"));
     }
 
     void settle_first_key() {

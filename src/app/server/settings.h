@@ -54,6 +54,7 @@ struct Settings {
     http::AccessRules door;
     AuthMode auth_mode = AuthMode::automatic;
     std::vector<auth::ApiKey> auth_keys;      // as configured
+    std::vector<std::string> all_customers;   // see auth::grant_all_customers()
     std::string root_key_file;                // "" none
     std::string tls_cert_file, tls_key_file;  // "" none; door.tls is loaded from them
     std::vector<tcp::Listener> tcp_listeners;

@@ -167,6 +167,8 @@ class AccessDecider {
         const auto create = sql::parse_as<sql::CreateStream>(stream.statement);
         if (!create || !create.value().customers.is_said()) return;
         CustomerAccess access = stated_access(create.value().customers, stream.schema);
+        if (create.value().customers.kind == ClauseKind::suspended && present_.format >= since::suspended_copies)
+            access.why = "it is a copy from an undo, or " + access.why;
         access.defies_clause = !access.is_open();
         access.basis = access.checksum = checksum;
         keep(stream.id, stream.name, std::move(access), earlier);
@@ -255,6 +257,15 @@ Status check_clause_holds(const std::string& name, const sql::CustomerClause& cl
                       ": ", access.why);
 }
 
+Status check_consent(const Definitions& present, const std::string& name, const sql::CustomerClause& clause,
+                     bool is_flow) {
+    if (!clause.has_consent()) return {};
+    const char* const words = clause.has_unique_key ? "KEY UNIQUE ACROSS CUSTOMERS" : "IGNORING";
+    if (is_flow)
+        return make_error(Errc::invalid_argument, name, " has a SELECT, so it needs no ", words, ": leave it out");
+    return require_format(present.format, since::customer_consents, words);
+}
+
 // `replaces`: the statement has another SELECT for a flow that exists.
 Status check_flow(const Definitions& present, const auto& next, const record::Schema& schema, bool replaces,
                   bool keeps_rows, std::string_view kind) {
@@ -281,6 +292,7 @@ std::map<ObjectName, CustomerAccess> decide_customer_access(const Definitions& p
 }
 
 Status check_customers(const Definitions& present, const sql::CreateStream& next) {
+    TRY(check_consent(present, next.name, next.customers, next.query.has_value()));
     const CustomerAccess earlier = present_access(present, next.name).access;
     if (!next.customers.opens() && !earlier.is_open()) return {};
     if (!next.query && next.customers.allows_mixing)
@@ -300,6 +312,7 @@ Status check_customers(const Definitions& present, const sql::CreateStream& next
 }
 
 Status check_customers(const Definitions& present, const sql::CreateView& next) {
+    TRY(check_consent(present, next.name, next.customers, true));
     const CustomerAccess earlier = present_access(present, next.name).access;
     if (!next.customers.opens() && !earlier.is_open()) return {};
     const sql::CreateView stored = TRY(sql::stored_view(sql::definition(next)));

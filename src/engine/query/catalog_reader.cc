@@ -320,16 +320,21 @@ Status CatalogReader::decide_caching(const std::vector<std::string>& names) {
         [&](const Row& row) { aside_ = static_cast<std::uint64_t>(row[0].integer) > cached_bytes_max_; });
 }
 
-Status CatalogReader::add_tables(const std::vector<std::string>& names) {
+Status CatalogReader::add_tables(const std::vector<std::string>& names, bool reads_rows) {
     TRY(decide_caching(names));
-    for (const std::string& name : names)
-        if (const Table* table = table_named(name)) TRY(add(*table));
+    for (const std::string& name : names) {
+        const Table* table = table_named(name);
+        if (table == nullptr) continue;
+        if (reads_rows) TRY(check_customer_rows(*table));
+        TRY(add(*table));
+    }
     return status_;
 }
 
 Result<std::optional<CustomerFilter>> CatalogReader::add_unfiltered_view(std::string_view name) {
     const Table* table = table_named(name);
     if (!is_view(name)) return Error{Errc::unsupported, "no page of a view"};
+    TRY(check_customer_rows(*table));
     if (table->object.state.is_building()) return add(*table).error();
     std::optional<CustomerFilter> filter = TRY(customer_filter(*table));
     TRY(add_sql_view(*table));
@@ -386,7 +391,8 @@ Status CatalogReader::add_system_table(const std::string& name) {
     // Stored bytes are not in view.db: they differ from node to node.
     const bool has_stored_bytes = name == "sys.streams";
     const bool has_doubts = name == "sys.views";
-    if (!scope_.is_limited() && !has_stored_bytes && !has_doubts) return reader_.add_view(name, select);
+    const bool may_quote = scope_.is_for_no_customer() && (has_doubts || name == "sys.fields");
+    if (!scope_.is_limited() && !has_stored_bytes && !has_doubts && !may_quote) return reader_.add_view(name, select);
     // A limited key gets a copy of its rows. With a view, the reader would let it count the rows of the tables below.
     OwnedRows rows;
     if (name == "sys.plain_views") rows = TRY(plain_views_in_scope(select));
@@ -414,6 +420,7 @@ Status CatalogReader::add_system_table(const std::string& name) {
         }
         rows.push_back(std::move(kept));
     }));
+    if (may_quote) TRY(hide_quoted_values(name, rows));
     if (has_doubts) {
         TRY(forget_outdated_doubts());
         const auto doubts = std::ranges::find(system->columns, "doubts", &TableColumns::value_type::first);

@@ -8,6 +8,7 @@
 #include "base/result.h"
 #include "base/warning.h"
 #include "binder/rewrite.h"
+#include "definitions/customer_rows.h"
 #include "definitions/flow_state.h"
 #include "os/disk.h"
 #include "os/task_pool.h"
@@ -78,8 +79,8 @@ class CatalogReader {
     Result<std::vector<std::string>> explain_view(std::string_view name);
 
     // Hands the names to the reader. Errors: building (a view that is not ready), forbidden (a relation is closed to
-    // the scope's customers), corrupt, io.
-    Status add_tables(const std::vector<std::string>& names);
+    // the scope's customers, or needs one), corrupt, io. Without `reads_rows`, the query may only be compiled.
+    Status add_tables(const std::vector<std::string>& names, bool reads_rows = true);
     // Like add_tables(), for the view of a short read, but adds the rows of all customers. The caller must apply the
     // returned filter.
     Result<std::optional<CustomerFilter>> add_unfiltered_view(std::string_view name);
@@ -183,6 +184,11 @@ class CatalogReader {
     // customer_filter.cc. Call it before any read of a table's rows. Returns nullopt if the scope may read all rows.
     // Errors: forbidden, corrupt, io.
     Result<std::optional<CustomerFilter>> customer_filter(const Table& table);
+    Result<apply::CustomerAccess> customer_access(ObjectId id);
+    // These three apply definitions/customer_rows.h to the scope. The last one is for sys.fields and sys.views.
+    Result<bool> hides_customer_rows(ObjectId id, apply::Shown shown);
+    Status check_customer_rows(const Table& table, apply::Shown shown = apply::Shown::rows);
+    Status hide_quoted_values(const std::string& system_table, OwnedRows& rows);
     // doubts.cc. A query calls forget_outdated_doubts() before its first doubts_of_flow().
     Status forget_outdated_doubts();
     Result<std::vector<std::string>> doubts_of_flow(const std::string& name);

@@ -270,6 +270,7 @@ Status CatalogReader::explain_rows(ObjectId id, const sql::CreateView& view, std
 }
 
 Result<std::vector<std::string>> CatalogReader::explain_view(std::string_view name) {
+    if (const Table* const table = table_named(name)) TRY(check_customer_rows(*table, apply::Shown::inputs));
     std::vector<std::string> lines = TRY(explain_state(name));
     TRY(forget_outdated_doubts());
     for (const std::string& doubt : TRY(doubts_of_flow(table_named(name)->object.name)))

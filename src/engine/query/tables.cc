@@ -53,10 +53,10 @@ std::vector<TableRows> mentioned_tables(const std::vector<ServerTable>& tables, 
         if (std::ranges::none_of(names, same)) continue;
         mentioned.push_back({table.name, table.columns, {}});
         if (table.needs_admin && !is_admin) continue;
-        if (!scope.is_limited())
-            mentioned.back().rows = table.rows();
-        else if (table.rows_within)
+        if (table.rows_within && (scope.is_limited() || scope.is_for_no_customer()))
             mentioned.back().rows = table.rows_within(scope);
+        else if (!scope.is_limited())
+            mentioned.back().rows = table.rows();
     }
     return mentioned;
 }

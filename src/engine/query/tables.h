@@ -49,7 +49,8 @@ struct ServerTable {
     // A value a column. Called on the thread of each query that names the table: thread-safe, does not wait for
     // queries.
     std::function<OwnedRows()> rows;
-    // The rows for a limited key, if it is to see some.
+    // The rows for a limited key, if it is to see some. If set, it also gives those for a scope that is for no
+    // customer.
     std::function<OwnedRows(const sql::StreamScope&)> rows_within = {};
     bool needs_admin = false;  // others get no rows
 };

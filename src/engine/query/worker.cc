@@ -563,7 +563,7 @@ class QueryWorker {
         if (!query.tables.empty())
             add_all(query.warnings, TRY(catalog_->name_doubts(explain ? explain->text : request.sql)));
         if (query.tables.size() == 1) identify(request, query.tables[0]);
-        TRY(catalog_->add_tables(query.tables));
+        TRY(catalog_->add_tables(query.tables, !explain || !explain->lists_columns));
         std::vector<store::Value> parameters;
         for (const OwnedValue& value : request.parameters)
             parameters.push_back(borrow(value));

@@ -92,14 +92,19 @@ struct Signal {
     bool terminates = false;
 };
 
+struct SetConfig {
+    std::string name, value;
+    bool is_local = false;
+};
+
 struct Translation {
     std::optional<Problem> error;   // if there is one, the rest is empty
     std::string sql{};              // one statement. types.h says what its values are
     std::vector<Column> columns{};  // may be empty (SELECT FROM t): then `sql` has one column that is not to be sent
     std::vector<Type>
         parameters{};  // $1, $2 ...; none is unknown. Give them back at Bind, and the columns stay the same
-    // What the query asks for with set_config(), as name and value. The caller sets them when it runs the query.
-    std::vector<std::pair<std::string, std::string>> settings{};
+    // What the query asks for with set_config(). The caller sets them when it runs the query.
+    std::vector<SetConfig> settings{};
     std::vector<std::string> notices{};
     std::vector<Signal> signals{};
     bool reads_streams = false;            // or tables or views, apart from an INSERT's target

@@ -1,13 +1,45 @@
 #include "sql/customer_clause.h"
 
+#include "base/text.h"
 #include "binder/tokens.h"
 #include "sql/column_paths.h"
 #include "sql/parse/parsers.h"
 #include "sql/stream_statements.h"
 
+#include <algorithm>
 #include <utility>
+#include <vector>
 
 namespace weir::sql {
+namespace {
+
+// The words that follow a clause that opens its relation, with a leading space.
+std::string customer_options_text(const CustomerClause& clause) {
+    std::vector<std::string> ignored(clause.ignored.size());
+    std::ranges::transform(clause.ignored, ignored.begin(), [](const auto& name) { return quoted_if_needed(name); });
+    return concat(clause.allows_mixing ? " ALLOW MIXING" : "",
+                  clause.has_unique_key ? " KEY UNIQUE ACROSS CUSTOMERS" : "",
+                  ignored.empty() ? "" : concat(" IGNORING (", join_with(ignored, ", "), ')'));
+}
+
+// Returns the numbers of the customer's column and of the key's columns, if two customers' events can have the same
+// key. Otherwise the list is empty. A key with a UUID is unique anyway, and identical events have one customer.
+std::vector<std::uint32_t> key_that_customers_share(const CreateStream& stream) {
+    const record::Schema& schema = stream.schema;
+    const bool is_per_customer = stream.customers.kind == CustomerClause::Kind::per_customer;
+    const int own = is_per_customer && !stream.query ? schema.column(stream.customers.column) : -1;
+    const std::vector<int>& key = stream.is_table ? stream.primary_key : schema.dedup_key;
+    if (own < 0 || key.empty() || schema.dedup_if_identical) return {};
+    std::vector<std::uint32_t> numbers{schema.columns[static_cast<std::size_t>(own)].number};
+    for (const int part : key) {
+        const record::Column& column = schema.columns[static_cast<std::size_t>(part)];
+        if (part == own || customer_type(column) == CustomerType::uuid) return {};
+        numbers.push_back(column.number);
+    }
+    return numbers;
+}
+
+}  // namespace
 
 std::optional<CustomerType> customer_type(const record::Column& column) {
     if (column.is_untyped) return std::nullopt;
@@ -21,16 +53,15 @@ std::optional<CustomerType> customer_type(const record::Column& column) {
 }
 
 std::string customer_text(const CustomerClause& clause) {
-    const char* const mixing = clause.allows_mixing ? " ALLOW MIXING" : "";
     switch (clause.kind) {
         case CustomerClause::Kind::unsaid:
             break;
         case CustomerClause::Kind::none:
             return " PER CUSTOMER NONE";
         case CustomerClause::Kind::per_customer:
-            return concat(" PER CUSTOMER (", quoted_if_needed(clause.column), ')', mixing);
+            return concat(" PER CUSTOMER (", quoted_if_needed(clause.column), ')', customer_options_text(clause));
         case CustomerClause::Kind::common:
-            return concat(" FOR ALL CUSTOMERS", mixing);
+            return concat(" FOR ALL CUSTOMERS", customer_options_text(clause));
         case CustomerClause::Kind::suspended:
             return concat(" PER CUSTOMER (", quoted_if_needed(clause.column), ") SUSPENDED");
     }
@@ -50,7 +81,7 @@ bool is_same_clause(const CustomerClause& a, const CustomerClause& b) {
 }
 
 std::string customer_loss(const CustomerClause& from, const CustomerClause& to) {
-    if (!from.is_said()) return {};
+    if (!from.is_said() || is_same_clause(from, to)) return {};
     return concat("its clause", customer_text(from), to.is_said() ? " would become" : " would be removed",
                   customer_text(to), ", which changes what customers can read");
 }
@@ -83,6 +114,19 @@ Status follow_customer_column(CreateStream& stream, const record::Schema& before
                       "across a replacement then stays closed until it is built again");
 }
 
+Status check_key_of_customers(const CreateStream* present, const CreateStream& next) {
+    const std::vector<std::uint32_t> shared = key_that_customers_share(next);
+    if (shared.empty() || next.customers.has_unique_key) return {};
+    if (present != nullptr && key_that_customers_share(*present) == shared) return {};
+    CustomerClause consent = next.customers;
+    consent.has_unique_key = true;
+    return make_error(
+        Errc::invalid_argument, "the ", next.is_table ? "PRIMARY" : "DEDUP", " KEY of ", next.name, " lacks ",
+        consent.column, ", so one customer's ",
+        next.is_table ? "row could replace another's" : "event could be dropped as a duplicate of another's", ". Add ",
+        consent.column, " to the key. If no two customers can have the same key, write", customer_text(consent));
+}
+
 Result<std::optional<CustomerClause>> parse_customer_clause(Cursor& cursor) {
     using Kind = CustomerClause::Kind;
     CustomerClause clause;
@@ -101,6 +145,13 @@ Result<std::optional<CustomerClause>> parse_customer_clause(Cursor& cursor) {
         clause.kind = cursor.accept({"SUSPENDED"}) ? Kind::suspended : Kind::per_customer;
     }
     clause.allows_mixing = clause.opens() && cursor.accept({"ALLOW", "MIXING"});
+    if (clause.kind == Kind::per_customer && cursor.accept({"KEY"})) {
+        TRY(cursor.expect({"UNIQUE", "ACROSS", "CUSTOMERS"}));
+        clause.has_unique_key = true;
+    }
+    if (clause.opens() && cursor.accept({"IGNORING"}))
+        for (NameAt& column : TRY(cursor.names("IGNORING", "a column", "the columns of IGNORING")))
+            clause.ignored.push_back(std::move(column.name));
     return std::optional(std::move(clause));
 }
 

@@ -53,6 +53,8 @@ class StreamComparison {
     Result<Difference> run() {
         if (stored_.is_table != wanted_.is_table || stored_.query.has_value() != wanted_.query.has_value())
             TRY(check_change(stored_, wanted_, true));
+        // A new column or key may need the consent that the clause gains.
+        if (is_same_clause(stored_.customers, wanted_.customers)) propose_customers();
         if (!stored_.query) {
             match_columns();
             TRY(check_identity());
@@ -62,9 +64,12 @@ class StreamComparison {
                 if (partners_[w] >= 0) propose_changes(stored_column(partners_[w]), wanted_.schema.columns[w]);
         }
         propose_settings();
-        propose_customers();
+        // A first PER CUSTOMER is refused while the DEDUP KEY lacks its column.
+        const bool has_ids_first = !stored_.query && stored_.customers.kind != CustomerClause::Kind::per_customer;
+        if (has_ids_first) propose_ids();
+        if (!is_same_clause(stored_.customers, wanted_.customers)) propose_customers();
         if (stored_.query) return std::move(result_);
-        propose_ids();
+        if (!has_ids_first) propose_ids();
         propose_masks();
         propose_drops();
         return std::move(result_);
@@ -281,8 +286,9 @@ class StreamComparison {
 
     // run() gets here only when no rename is pending, so the two clauses can be compared by column name.
     void propose_customers() {
-        if (!is_same_clause(stored_.customers, wanted_.customers))
-            propose({set_customers_text(wanted_.customers)}, customer_loss(stored_.customers, wanted_.customers));
+        const CustomerClause &from = stored_.customers, &to = wanted_.customers;
+        if (!is_same_clause(from, to) || from.has_unique_key != to.has_unique_key || from.ignored != to.ignored)
+            propose({set_customers_text(to)}, customer_loss(from, to));
     }
 
     bool has_same_dedup_key() const {

@@ -25,14 +25,17 @@ struct CustomerClause {
         none,    // PER CUSTOMER NONE: a flow is closed, whatever its inputs are
         per_customer,
         common,
-        suspended,  // the relation was per customer until a migration changed the column
+        suspended,  // the relation was per customer until a migration changed the column, or an undo copied it
     };
     Kind kind = Kind::unsaid;
     std::string column = {};
-    bool allows_mixing = false;  // ALLOW MIXING: the flow is not checked for mixing customers' rows
+    bool allows_mixing = false;             // ALLOW MIXING: the flow is not checked for mixing customers' rows
+    bool has_unique_key = false;            // KEY UNIQUE ACROSS CUSTOMERS: its PRIMARY or DEDUP KEY may lack `column`
+    std::vector<std::string> ignored = {};  // IGNORING: columns by whose names other relations are per customer
 
     bool is_said() const { return kind != Kind::unsaid; }
     bool opens() const { return kind == Kind::per_customer || kind == Kind::common; }
+    bool has_consent() const { return has_unique_key || !ignored.empty(); }
     bool operator==(const CustomerClause&) const = default;
 };
 

@@ -117,7 +117,7 @@ Result<StreamScope> StreamScope::for_customers(std::vector<std::string> customer
             return make_error(Errc::invalid_argument, "a customer must have 1 to ", customer_bytes_max, " bytes");
         all.push_back(customer_mark + customer);
     }
-    StreamScope scope;
+    StreamScope scope = *this;
     scope.patterns_ = std::make_shared<const std::vector<std::string>>(std::move(all));
     return scope;
 }
@@ -125,8 +125,21 @@ Result<StreamScope> StreamScope::for_customers(std::vector<std::string> customer
 StreamScope StreamScope::without_customers() const {
     if (!has_customers()) return *this;
     StreamScope scope;
+    scope.denies_by_default_ = denies_by_default_;
     if (!patterns().empty())
         scope.patterns_ = std::make_shared<const std::vector<std::string>>(patterns().begin(), patterns().end());
+    return scope;
+}
+
+StreamScope StreamScope::for_no_customer() const {
+    StreamScope scope = *this;
+    scope.denies_by_default_ = true;
+    return scope;
+}
+
+StreamScope StreamScope::for_all_customers() const {
+    StreamScope scope = *this;
+    scope.denies_by_default_ = false;
     return scope;
 }
 

@@ -5,6 +5,9 @@
 //
 // A scope can also name customers. It then covers only the relations that are open to customers, and in them only the
 // rows of these customers and the rows for all customers (query/customer_filter.h). is_limited() is true for it.
+//
+// A scope without customers covers the rows of all of them, or of none (definitions/customer_rows.h). That makes no
+// difference to is_limited().
 #pragma once
 
 #include "base/result.h"
@@ -48,15 +51,21 @@ class StreamScope {
     bool has_customers() const;
     std::vector<std::string> customers() const;  // sorted, each once
 
+    // Returns the same scope, but it covers no customer's rows while it names no customer.
+    StreamScope for_no_customer() const;
+    StreamScope for_all_customers() const;  // the reverse
+    bool is_for_no_customer() const { return denies_by_default_ && !has_customers(); }
+
     // Returns the patterns and customers as one list, to send to another process. A version that does not support
-    // customers refuses a list that has any.
+    // customers refuses a list that has any. Send is_for_no_customer() beside it.
     std::vector<std::string> entries() const;
     static Result<StreamScope> of_entries(std::vector<std::string> entries);  // errors: invalid_argument
 
-    bool operator==(const StreamScope& other) const;
+    bool operator==(const StreamScope& other) const;  // compares entries()
 
   private:
     std::shared_ptr<const std::vector<std::string>> patterns_;  // patterns, then customers, as in entries()
+    bool denies_by_default_ = false;
 };
 
 }  // namespace weir::sql

@@ -13,6 +13,10 @@ constexpr Format sink_folders = Format::v11;              // a sink's PARTITION 
 constexpr Format source_encoding_and_each = Format::v11;  // these two clauses of a source of files
 constexpr Format sinks_follow_tombstones = Format::v11;   // with KEY. Before, only with DELETE ON TOMBSTONE
 
+// Format 11: customers.
+constexpr Format customer_consents = Format::v11;  // KEY UNIQUE ACROSS CUSTOMERS and IGNORING
+constexpr Format suspended_copies = Format::v11;   // the reason of a SUSPENDED clause also names an undo's copy
+
 // Format 11: dashboards and alerts.
 constexpr Format link_with_choices = Format::v11;       // an older node would show the defaults, and so other rows
 constexpr Format variables_beyond_ascii = Format::v11;  // in their names

@@ -87,6 +87,8 @@ enum class Reason : std::uint8_t {
 
     host_not_allowed,  // outbound.allow does not permit the host. Subject: the entry that would allow it
     wrong_encoding,    // text is not valid in its encoding. Subject: the number of the line
+
+    needs_customer,  // the caller names no customer, and may not read all of them. Subject: the table
 };
 
 // with_reason(Reason::no_such_table, make_error(Errc::not_found, "no such table: ", name), name)

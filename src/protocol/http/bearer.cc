@@ -101,7 +101,7 @@ std::optional<Problem> check_bearer(auth::Authenticator& keys, const RequestHead
     caller.role = keys.has_keys() ? auth::Role::reader : auth::Role::admin;
     caller.streams = caller.groups = {};
     caller.careful.reset();
-    caller.only_reads = caller.is_per_customer = caller.needs_customer = false;
+    caller.only_reads = caller.is_per_customer = false;
     caller.meter = nullptr;
     if (!keys.has_keys() || needs == Permission::open) return std::nullopt;
     if (login != nullptr) {

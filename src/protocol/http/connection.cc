@@ -87,9 +87,8 @@ std::string_view noun_of(const Route& route) {
 Problem too_large(const Route& route) {
     const std::size_t bytes_max = route.body_bytes_max;
     if (route.id == RouteId::share_dashboard)
-        return problem_of({Errc::too_large,
-                           "this route takes no body. A link shows the rows of all customers; to limit "
-                           "a dashboard to some of them, use POST /v1/tokens"});
+        return problem_of(
+            {Errc::too_large, "this route takes no body. To limit a dashboard to some customers, use POST /v1/tokens"});
     if (bytes_max == 0) return problem_of({Errc::too_large, "this route takes no body"});
     return problem_of({Errc::too_large, concat("the body is larger than ", bytes_max, " bytes; split it")});
 }

@@ -144,7 +144,8 @@ Problem problem_of(const Error& error) {
 Problem sql_problem_of(const Error& error, std::string_view statement) {
     Problem p = problem_of(error);
     // What a statement may not do is the statement's error; 403 is for callers who may not.
-    if (error.code == Errc::invalid_argument || error.code == Errc::forbidden) {
+    if (error.code == Errc::invalid_argument ||
+        (error.code == Errc::forbidden && error.reason != Reason::needs_customer)) {
         p.status = 400;
         p.code = "sql_error";
     }

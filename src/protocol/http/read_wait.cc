@@ -2,6 +2,7 @@
 
 #include "base/number_text.h"
 #include "base/text.h"
+#include "definitions/customer_rows.h"
 #include "record/time.h"
 
 #include <algorithm>
@@ -104,6 +105,13 @@ Result<CalledStream> called_stream(const RouteContext& context, const Call& call
     const record::StreamPtr stream = snapshot->stream(snapshot->declared_name(call.parameter));
     if (!stream) return catalog::no_stream(*snapshot, call.parameter);
     return CalledStream{snapshot, stream, context.parts.catalog.shard_of(*stream)};
+}
+
+Status check_reads_customers(const RouteContext& context, const Call& call) {
+    Status allowed = apply::check_customer_rows(*context.parts.catalog.snapshot(), call.caller.streams, call.parameter);
+    if (!allowed)
+        context.statements.auth.note(auth::Failure::role, call.caller, call.parameter, "it names no customer");
+    return allowed;
 }
 
 std::optional<std::int64_t> parse_time(std::string_view text, std::int64_t now_ms) {

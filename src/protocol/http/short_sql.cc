@@ -97,7 +97,7 @@ Result<Answer> ShortSql::read(const Call& call, const BoundQuery& query) {
 }
 
 Result<query::QuerySummary> ShortSql::read_page(const Call& call, SqlRequest request, TextSink& sink) {
-    if (call.caller.lacks_customer()) return for_a_worker();  // only statements refuse that, or warn of it
+    if (call.caller.lacks_customer()) return for_a_worker();  // only statements refuse that
     if (parts_.activity != nullptr && parts_.activity->audits_reads()) return for_a_worker();
     const shard::Handle& shard = parts_.catalog.home();
     const bool is_current = shard.ready() && shard.knows_read_index() && is_visible(call, request, shard);
@@ -114,7 +114,8 @@ Result<query::QuerySummary> ShortSql::read_page(const Call& call, SqlRequest req
     query.sql = std::move(request.statement);
     query.parameters = std::move(request.parameters);
     if (!request.binding.empty()) query.bindings.push_back({"", std::move(request.binding)});
-    if (call.caller.streams.has_customers()) query.scope = call.caller.streams;
+    if (call.caller.streams.has_customers() || call.caller.streams.is_for_no_customer())
+        query.scope = call.caller.streams;
     query.rows_max = request.rows_max;
     query.now_ms = parts_.clock.wall_ms();
     query.append_ms = shard.append_clock_ms();

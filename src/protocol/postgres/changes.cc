@@ -317,6 +317,11 @@ Checked<> Session::check_may_change(const Command& command, bool has_constant_qu
     if (command.kind != Command::Kind::own_read && command.tag != "CANCEL" &&
         variables_.value("transaction_read_only") == "on")
         return Problem{"25006", "cannot execute " + verb + " in a read-only transaction"};
+    if (!variables_.value(customer_variable).empty())
+        return Problem{
+            "42501",
+            "cannot execute " + verb +
+                " while weir.customer is set, because a customer can only run a SELECT; run RESET weir.customer first"};
     if (command.is_destructive && caller_.role == auth::Role::reader)
         return Problem{"42501", "permission denied: a reader's key cannot change anything"};
     if (command.is_destructive && !can_hold && !savepoints_.empty())

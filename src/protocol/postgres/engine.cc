@@ -179,6 +179,8 @@ Checked<bool> look_up(const statement::Context& context, const Job& job, std::st
     request.on_read = [&is_current](const statement::Freshness& read, std::int64_t) { is_current = read.is_current(); };
     auth::Caller unmetered = job.caller;
     unmetered.meter = nullptr;
+    // System tables are closed to customers.
+    if (unmetered.streams.has_customers()) unmetered.streams = unmetered.streams.without_customers().for_no_customer();
     const Job own{unmetered, job.memory, job.began_us, job.timeout_ms, job.is_cancelled, job.has_left};
     return TRY(run_request(context, own, request, sink, true)).empty() && is_current;
 }

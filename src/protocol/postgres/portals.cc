@@ -1,4 +1,5 @@
 // What each command does in a session.
+#include "binder/tokens.h"
 #include "postgres/session.h"
 
 #include <algorithm>
@@ -201,15 +202,24 @@ Checked<> Session::run_query(Portal& portal) {
         if (savepoints_.empty() && !command.is_held) return needs_transaction(command.tag);
         if (portals_.contains(name)) return Problem{"42P03", "cursor \"" + name + "\" already exists"};
     }
-    const Job job = TRY(begin_job(portal.translation.reads_streams));
+    const bool reads_streams = portal.translation.reads_streams;
+    if (reads_streams && sql::find_named(portal.translation.settings, customer_variable, &pgsql::SetConfig::name))
+        return Problem{"0A000",
+                       "this query would not be filtered by the weir.customer that it sets; call set_config() in a "
+                       "statement of its own"};
+    const Job job = TRY(begin_job(reads_streams));
+    // Drivers read pg_catalog, which comes from system tables. Those are closed to a customer who names them.
+    const auto is_sys = [](const sql::Token& name) { return sql::same_word(sql::token_value(name), "sys"); };
+    if (!reads_streams && caller_.streams.has_customers() && std::ranges::none_of(sql::names_in(command.text), is_sys))
+        caller_.streams = key_scope_.for_no_customer();
     const std::vector<const statement::HeldRows*> held = TRY(rows_of(portal.held));
     Checked<Answer> answered =
         std::exchange(engine_, nullptr)->run_query(job, command.text, portal.translation, variables_.zone().name, held);
     if (!answered && answered.error().state.empty()) wanted_ = Need::turn;
     Answer answer = TRY(std::move(answered));
     began_us_.reset();
-    for (const auto& [variable, value] : portal.translation.settings)
-        TRY(set_variable(variable, value, false));
+    for (const pgsql::SetConfig& one : portal.translation.settings)
+        TRY(set_variable(one.name, one.value, one.is_local));
     for (const std::string& notice : portal.translation.notices)
         notify(WarningCode::postgres_difference, notice);
     notify("NOTICE", "00000", answer.warnings);

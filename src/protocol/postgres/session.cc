@@ -2,6 +2,7 @@
 
 #include "base/ascii.h"
 #include "base/utf8.h"
+#include "binder/tokens.h"
 #include "record/json.h"
 
 #include <algorithm>
@@ -315,6 +316,8 @@ bool Session::shows(std::string_view severity) const {
 }
 
 Checked<> Session::set_variable(std::string_view name, const std::optional<std::string>& value, bool is_local) {
+    if (value && held_.count() > 0 && sql::same_word(name, customer_variable))
+        return Problem{"25001", "weir.customer cannot filter the rows that this transaction has written; COMMIT first"};
     TRY(variables_.set(name, value, is_local));
     if (value) notify("WARNING", "01000", unknown_setting_warnings(name));
     return {};
@@ -377,7 +380,9 @@ Checked<Job> Session::begin_job(bool needs_turn) {
     wanted_ = Need::engine;
     if (const bool is_careful = variables_.is_on("weir.careful"); is_careful || caller_.careful)
         caller_.careful = is_careful;
-    caller_.has_customer_setting = !variables_.value("weir.customer").empty();
+    const std::string customer = variables_.value(customer_variable);
+    caller_.streams =
+        customer.empty() ? key_scope_ : key_scope_.for_customers({customer}).value();  // set() has checked it
     return Job{caller_,
                memory_,
                began_us,

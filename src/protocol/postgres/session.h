@@ -221,7 +221,8 @@ class Session {
     void end_copy();
 
     Commons& commons_;
-    auth::Caller caller_;  // only `careful` and `has_customer_setting` change
+    auth::Caller caller_;  // only `careful` and the customer in `streams` change
+    const sql::StreamScope key_scope_ = caller_.streams;
     const std::shared_ptr<Backend> backend_;
     Budget memory_;
     Variables variables_;

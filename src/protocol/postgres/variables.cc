@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "binder/tokens.h"
 #include "record/time.h"
+#include "sql/stream_scope.h"
 
 #include <algorithm>
 #include <array>
@@ -63,6 +64,7 @@ constexpr std::array known_variables{
     Variable{"transaction_isolation", "", Rule::isolation},
     Variable{"transaction_read_only", "", Rule::boolean},
     Variable{"weir.careful", "off", Rule::boolean},
+    Variable{customer_variable, ""},
     Variable{"weir.require_current", "off", Rule::boolean},
     Variable{"weir.strict", "off", Rule::boolean},
     Variable{"weir.text_parameters", "off", Rule::boolean},
@@ -195,10 +197,6 @@ Warnings unknown_setting_warnings(std::string_view name) {
     constexpr std::string_view prefix = "weir.";
     const std::string key = lower_ascii(name);
     if (!key.starts_with(prefix) || find_variable(key) != nullptr) return {};
-    if (key.starts_with("weir.customer"))
-        return {{WarningCode::customers,
-                 key + " filters no rows on the PostgreSQL port. To read only one customer's rows, use a token, "
-                       "or add customer=ID to the URL of /v1/sql"}};
     std::vector<std::string> ours;
     for (const Variable& known : known_variables)
         if (known.name.starts_with(prefix)) ours.emplace_back(known.name.substr(prefix.size()));
@@ -211,6 +209,13 @@ Checked<> Variables::set(std::string_view name, const std::optional<std::string>
     const std::string key = lower_ascii(name);
     const Variable* known = find_variable(key);
     if (known == nullptr && key.find('.') == std::string::npos) return unknown_variable(name);
+    // A backend that has lost its customer's id, or has misspelt the name, must not get the rows of all customers.
+    if (known == nullptr && key.starts_with(customer_variable))
+        return Problem{"42704", concat(unknown_variable(name).message, "; did you mean weir.customer?")};
+    if (key == customer_variable && value)
+        if (const auto scope = sql::StreamScope().for_customers({*value}); !scope)
+            return Problem{"22023", concat("invalid value for weir.customer: ", scope.error().detail,
+                                           ". To name none, run RESET weir.customer")};
     const std::string initial = initial_.contains(key) ? initial_.at(key) : std::string(known ? known->initial : "");
     const Rule rule = known != nullptr ? known->rule : Rule::any;
     const std::optional<std::string> settled = value ? settled_value(rule, *value, initial) : initial;

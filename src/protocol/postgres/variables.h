@@ -23,6 +23,9 @@ namespace weir::postgres {
 // is no setting of ours, because its sender probably expects an effect.
 Warnings unknown_setting_warnings(std::string_view name);
 
+// It limits the session's queries to the rows of one customer. It is empty only while it is not set.
+inline constexpr std::string_view customer_variable = "weir.customer";
+
 class Variables {
   public:
     using Pair = std::pair<std::string, std::string>;  // the name as PostgreSQL writes it, and the value

@@ -5,7 +5,10 @@
 #include "alert/detail/conditions.h"
 #include "alert/detail/watcher.h"
 #include "base/json.h"
+#include "definitions/customer_rows.h"
+#include "definitions/plain_view.h"
 #include "record/time.h"
+#include "statement/visible.h"
 
 #include <algorithm>
 #include <cmath>
@@ -109,11 +112,34 @@ void limit_built_in(AlertStatus& status, const catalog::CatalogSnapshot& visible
     status.state.resolved_ms = 0;
 }
 
+// The errors of flows, sinks and sources can quote a row. A source of many tables has no relation.
+void hide_quoted_rows(const catalog::CatalogSnapshot& all, const sql::StreamScope& scope, Finding& finding) {
+    if (!scope.is_for_no_customer()) return;
+    const std::string& relation = finding.relation.empty() ? finding.object : finding.relation;
+    if (finding.kind == "source" ? apply::has_any_customer_rows(*all.objects)
+                                 : apply::hides_quotes(all, scope, relation))
+        finding.text = concat(finding.object, " needs attention: ", apply::hidden_quote, '.');
+}
+
+// An alert's messages and objects are the rows of its query. System tables and those of other shards can have any rows.
+bool shows_customer_rows(const catalog::CatalogSnapshot& all, const Definition& alert) {
+    return apply::has_any_customer_rows(*all.objects) &&
+           std::ranges::any_of(
+               statement::tables_behind(alert.said.query, *all.objects), [&all](const std::string& table) {
+                   return all.source(table) != nullptr ? apply::has_customer_rows(all, table, apply::Shown::rows)
+                                                       : !apply::find_plain_view(*all.objects, table);
+               });
+}
+
 std::vector<AlertStatus> visible_statuses(const Parts& parts, const Watcher& watcher, const sql::StreamScope& scope) {
     const auto all = parts.statements.catalog.snapshot(), visible = catalog::within(all, scope);
     std::vector<AlertStatus> statuses;
     for (AlertStatus& status : alert_statuses(parts, watcher, *all->objects)) {
         if (status.definition && !status.definition->is_visible(scope, *visible)) continue;
+        if (status.definition && scope.is_for_no_customer() && shows_customer_rows(*all, *status.definition)) continue;
+        if (status.built_in != nullptr)
+            for (auto& [object, instance] : status.state.instances)
+                hide_quoted_rows(*all, scope, instance.finding);
         if (status.built_in != nullptr && scope.is_limited()) {
             if (status.built_in->subject != Subject::relation) continue;
             limit_built_in(status, *visible);
@@ -191,8 +217,9 @@ query::OwnedRows condition_rows(const Parts& parts, const Watcher& watcher, cons
     for (Condition& one : conditions_without_alerts(all, health, *report, *visible, scope))
         all.push_back(std::move(one));
     query::OwnedRows rows;
-    for (const Condition& one : all) {
+    for (Condition& one : all) {
         if (one.is_silenced != are_silenced) continue;
+        if (one.built_in != nullptr) hide_quoted_rows(*report->definitions(), scope, one.finding);
         const Place place = place_of(one, *visible);
         rows.push_back({text_or_null(one.name), text_or_null(one.finding.object), text_or_null(one.finding.kind),
                         text_or_null(one.finding.text),

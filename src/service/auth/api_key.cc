@@ -28,6 +28,10 @@ Status check_key_name(std::string_view name) {
                       printable(name.substr(0, 100)));
 }
 
+void grant_all_customers(const std::vector<std::string>& listed, ApiKey& key, std::string_view prefix) {
+    if (std::ranges::count(listed, concat(prefix, key.name)) > 0) key.reads_all_customers = true;
+}
+
 bool has_unlimited_admin(const std::vector<ApiKey>& keys) {
     return std::ranges::any_of(keys, [](const ApiKey& key) {
         return key.role == Role::admin && !key.streams.is_limited() && !key.groups.is_limited();

@@ -33,16 +33,19 @@ struct ApiKey {
     sql::StreamScope streams = {};
     sql::StreamScope groups = {};  // the consumer groups that it may use
     RateLimit limit = {};
-    std::string scram = {};        // its verifier (scram.h); "": it cannot log in with SCRAM
-    bool is_strict = false;        // its PostgreSQL sessions begin with weir.strict on
-    bool is_careful = false;       // every doubt is an error for it (statement/doubts.h)
-    bool needs_customer = false;   // each token that it creates must name customers
-    bool is_per_customer = false;  // see Caller::is_per_customer. Only a reader or a writer
+    std::string scram = {};            // its verifier (scram.h); "": it cannot log in with SCRAM
+    bool is_strict = false;            // its PostgreSQL sessions begin with weir.strict on
+    bool is_careful = false;           // every doubt is an error for it (statement/doubts.h)
+    bool reads_all_customers = false;  // without naming one, which an admin always may
+    bool is_per_customer = false;      // see Caller::is_per_customer. Only a reader or a writer
     bool operator==(const ApiKey&) const = default;
 };
 
 // Of a key that `weir key` makes. Errors: invalid_argument.
 Status check_key_name(std::string_view name);
+// The setting auth.all_customers has the names of keys, and "oidc:" with the name of a group of single sign-on.
+// `prefix` is what stands before this key's name there.
+void grant_all_customers(const std::vector<std::string>& listed, ApiKey& key, std::string_view prefix = {});
 // The settings need one before the catalog or a provider may let anybody in.
 bool has_unlimited_admin(const std::vector<ApiKey>& keys);
 

@@ -24,11 +24,11 @@ std::string limit_text(const Caller& caller) {
 void take_rights(const ApiKey& key, Caller& caller) {
     caller.name = key.name;
     caller.role = key.role;
-    caller.streams = key.streams;
+    const bool reads_all = key.role == Role::admin || (key.reads_all_customers && !key.is_per_customer);
+    caller.streams = reads_all ? key.streams : key.streams.for_no_customer();
     caller.groups = key.groups;
     caller.careful = key.is_careful ? std::optional(true) : std::nullopt;
     caller.is_per_customer = key.is_per_customer;
-    caller.needs_customer = key.needs_customer;
 }
 
 std::optional<ExpiredKey> find_expired(const Activity& activity, os::Sha256& sha256, std::string_view secret) {

@@ -31,8 +31,8 @@ struct Caller {
     std::string peer;  // address and port of the connection
     std::string name;  // of the key, "" on a server without keys
     Role role = Role::reader;
-    sql::StreamScope streams = {};
-    bool only_reads = false;  // a read-only page: it changes nothing, whatever its key may do
+    sql::StreamScope streams = {};  // also says which customers' rows it reads
+    bool only_reads = false;        // a read-only page: it changes nothing, whatever its key may do
     sql::StreamScope groups = {};
     Meter* meter = nullptr;                // of its key; null: it has none
     std::optional<os::Digest> login = {};  // Login::token, if it came with a cookie; other nodes are not told
@@ -40,12 +40,9 @@ struct Caller {
     // Its key may only read the rows of the customers in `streams`, create tokens for customers and, if it is a
     // writer, do what a sender does. check_role() refuses all else, so a new route or request is closed to it.
     bool is_per_customer = false;
-    // These two limit nothing. A query that reads the rows of all customers gets a warning (statement/customers.h).
-    bool needs_customer = false;        // as in its key
-    bool has_customer_setting = false;  // its PostgreSQL session has set weir.customer; other nodes are not told
 
-    // Whether its key expects a customer, and the request names none.
-    bool lacks_customer() const { return (is_per_customer || needs_customer) && !streams.has_customers(); }
+    // Whether its key is per customer, and the request names none.
+    bool lacks_customer() const { return is_per_customer && !streams.has_customers(); }
     // The key whose share of streams and schemas this caller uses; "": an admin, who has no such limit.
     std::string owner() const { return role == Role::admin ? std::string() : name; }
     bool manages_keys() const { return role == Role::admin && !streams.is_limited() && !groups.is_limited(); }

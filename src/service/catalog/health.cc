@@ -5,6 +5,7 @@
 #include "catalog/flow_faults.h"
 #include "catalog/refresh_faults.h"
 #include "catalog/schema_faults.h"
+#include "definitions/customer_rows.h"
 #include "definitions/tables.h"
 #include "planner/widening.h"
 #include "record/time.h"
@@ -194,6 +195,12 @@ std::span<const Fault> HealthReport::faults_of(std::string_view relation) const 
 Fault HealthReport::worst_of(std::string_view relation) const {
     const std::span<const Fault> faults = faults_of(relation);
     return faults.empty() ? Fault() : faults.front();
+}
+
+Fault HealthReport::shown_to(const sql::StreamScope& scope, Fault fault) const {
+    if (fault.health != Health::current && apply::hides_quotes(*present_, scope, fault.relation))
+        fault.why = concat("of a fault in customers' rows: ", apply::hidden_quote);
+    return fault;
 }
 
 std::size_t HealthReport::count(Health health) const {

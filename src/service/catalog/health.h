@@ -90,6 +90,8 @@ class HealthReport {
     std::span<const Fault> faults_of(std::string_view relation) const;
     // For a reader of all columns. Its health is `current` if there is no fault.
     Fault worst_of(std::string_view relation) const;
+    // Returns the fault without its cause if that could quote customers' rows which the scope may not read.
+    Fault shown_to(const sql::StreamScope& scope, Fault fault) const;
     std::size_t count(Health health) const;  // of relations, for a health other than `current`
 
   private:

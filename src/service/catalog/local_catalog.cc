@@ -681,6 +681,7 @@ Result<Changed> LocalCatalog::create(const sql::CreateStream& as_written) {
         if (settled.query) TRY(check_no_staging_column(*present, *settled.query));
         TRY(check_checks(settled));
         TRY(apply::check_customers(*present, settled));
+        TRY(sql::check_key_of_customers(nullptr, settled));
         TRY(check_shard(*present, statement));
         const apply::NameType type = settled.is_table ? apply::NameType::table : apply::NameType::stream;
         const std::uint64_t epoch = TRY(claim({{}, settled.name, type}, false, statement.if_not_exists));
@@ -729,6 +730,10 @@ Result<Changed> LocalCatalog::redefine(const record::Stream& stream, sql::Create
     // (connect/worker/mirrors/migration_plan.h).
     if (migration == nullptr) TRY(apply::check_may_redefine(*snapshot(), stream, numbered));
     if (migration == nullptr) TRY(apply::check_customers(*snapshot(), numbered));
+    if (migration == nullptr && numbered.customers.opens()) {
+        const sql::CreateStream before = TRY(stream_of(stream));
+        TRY(sql::check_key_of_customers(&before, numbered));
+    }
     const bool has_new_key = sql::has_new_dedup_key(stream.schema, next.schema);
     const std::string mark = mark_of_loss(*snapshot(), stream, numbered);
     const std::string statement = sql::definition(std::move(next));

@@ -42,7 +42,7 @@ std::optional<auth::ApiKey> key_of(const std::string& name, const apply::ObjectB
                         key_detail(body, "scram"),
                         key_detail(body, "strict") == "on",
                         key_detail(body, "careful") == "on",
-                        key_detail(body, "needs_customer") == "on",
+                        key_detail(body, "all_customers") == "on",
                         key_detail(body, "per_customer") == "on"};
 }
 
@@ -54,8 +54,9 @@ std::string digest_of_rights(const std::string& origin, const auth::ApiKey& key)
 void add_stored_keys(const Trusted& trusted, const Stored& stored, std::int64_t now_ms, InForce& out) {
     const bool has_admin = auth::has_unlimited_admin(trusted.keys);
     for (const auto& [name, object] : stored) {
-        const auto key = name.first == key_kind ? key_of(name.second, object->body) : std::nullopt;
+        auto key = name.first == key_kind ? key_of(name.second, object->body) : std::nullopt;
         if (!key || key->name == trusted.first_key) continue;
+        auth::grant_all_customers(trusted.all_customers, *key);
         Listed row{.key = *key, .origin = "catalog", .created_at_ms = object->created_at_ms};
         row.made_by = key_detail(object->body, "made_by");
         row.expires_at_ms = leading_number<std::int64_t>(object->body[6]);
@@ -175,7 +176,7 @@ apply::ObjectBody key_body(const auth::ApiKey& key, std::int64_t expires_at_ms, 
                          {"scram", key.scram},
                          JsonMember("strict", "on").only_if(key.is_strict),
                          JsonMember("careful", "on").only_if(key.is_careful),
-                         JsonMember("needs_customer", "on").only_if(key.needs_customer),
+                         JsonMember("all_customers", "on").only_if(key.reads_all_customers),
                          JsonMember("per_customer", "on").only_if(key.is_per_customer)})};
 }
 

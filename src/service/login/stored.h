@@ -30,6 +30,7 @@ struct Trusted {
     std::vector<auth::ApiKey> keys;
     auth::Provider provider;
     std::string first_key = {};  // the one of `keys` that is also stored (server/first_key.h); "": none
+    std::vector<std::string> all_customers = {};  // the setting, for stored keys
 };
 
 enum class KeyState : std::uint8_t { active, expired, off };

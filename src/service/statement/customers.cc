@@ -1,12 +1,14 @@
 #include "statement/customers.h"
 
 #include "base/ascii.h"
+#include "base/reason.h"
 #include "base/text.h"
 #include "binder/companions.h"
 #include "binder/reads.h"
 #include "catalog/health.h"
 #include "cluster/shard_calls.h"
-#include "definitions/customer_access.h"
+#include "definitions/customer_rows.h"
+#include "definitions/plain_view.h"
 #include "sql/customer_clause.h"
 #include "statement/detail/run.h"
 #include "statement/visible.h"
@@ -24,21 +26,6 @@ using apply::CustomerAccess;
 
 constexpr std::size_t named_flows_max = 20;  // the most flows that one warning lists, or that get their own warning
 
-// Warns if the relation's key lacks the customer `column`. A key with a UUID is unique anyway, and gets no warning.
-void warn_of_shared_key(const record::Stream& stream, const std::string& column, Warnings& warnings) {
-    const std::vector<int>& key = stream.is_table() ? stream.primary_key : stream.schema.dedup_key;
-    const auto keeps_apart = [&](int part) {
-        const record::Column& one = stream.schema.columns[static_cast<std::size_t>(part)];
-        return one.name == column || sql::customer_type(one) == sql::CustomerType::uuid;
-    };
-    if (key.empty() || stream.schema.dedup_if_identical || std::ranges::any_of(key, keeps_apart)) return;
-    warnings.emplace_back(
-        WarningCode::customers,
-        concat("the ", stream.is_table() ? "PRIMARY" : "DEDUP", " KEY of ", stream.name, " lacks ", column,
-               ", so its values must be unique across customers. Otherwise one customer's ",
-               stream.is_table() ? "row replaces another's" : "event is dropped as a duplicate of another's"));
-}
-
 std::optional<CustomerAccess> access_of_name(const apply::Definitions& present, const std::string& name) {
     const record::StreamPtr relation = present.source(name);
     return relation == nullptr ? std::nullopt : CustomerAccess::find(*present.objects, relation->id);
@@ -49,19 +36,35 @@ struct OpenRelation {
     std::string name;
     std::string customer_column;  // empty: it is common
     // Empty for a flow whose steps were checked, because it can only repeat a mistake of its inputs.
-    std::vector<std::string> columns = {};
+    std::vector<std::string> columns = {};  // without those that its clause is IGNORING
+    bool is_flow = false;
 };
 using OpenRelations = std::vector<OpenRelation>;
+
+// Leaves out the columns that a clause is IGNORING.
+void drop_ignored(const sql::CustomerClause& clause, std::vector<std::string>& columns) {
+    std::erase_if(columns,
+                  [&clause](const std::string& name) { return sql::find_named(clause.ignored, name) != nullptr; });
+}
+
+// `definition` is the stored text of a stream or table.
+sql::CustomerClause clause_in(const std::string& definition) {
+    const auto create = sql::parse_as<sql::CreateStream>(definition);
+    return create ? create.value().customers : sql::CustomerClause();
+}
 
 OpenRelations open_relations_here(const apply::Definitions& present) {
     OpenRelations all;
     const auto add = [&](const record::Stream& relation, const std::string& name, bool is_flow) {
         const std::optional<CustomerAccess> access = CustomerAccess::find(*present.objects, relation.id);
         if (!access || !access->is_open()) return;
-        all.push_back({name, access->kind == CustomerAccess::Kind::common ? "" : access->column});
+        all.push_back({name, access->kind == CustomerAccess::Kind::common ? "" : access->column, {}, is_flow});
         if (is_flow && !access->allows_mixing) return;
         for (const record::Column& column : relation.schema.columns)
             all.back().columns.push_back(column.name);
+        // A backend creates a token for each visitor, so only a definition that can have the word is parsed.
+        if (!is_flow && relation.statement.find(" IGNORING (") != std::string::npos)
+            drop_ignored(clause_in(relation.statement), all.back().columns);
     };
     for (const auto& stream : present.streams)
         add(*stream.value, stream.name, stream.value->is_derived);
@@ -90,7 +93,8 @@ OpenRelations open_relations_elsewhere(const Context& context, bool with_columns
         if (row.size() != 3 || present->source(row[0].text) != nullptr) return;
         if (all.empty() || all.back().name != row[0].text)
             all.push_back({std::string(row[0].text), std::string(row[1].text)});
-        if (!row[2].text.empty()) all.back().columns.emplace_back(row[2].text);
+        all.back().is_flow = row[2].text.empty();
+        if (!all.back().is_flow) all.back().columns.emplace_back(row[2].text);
     });
     const auth::Caller unlimited;
     (void)read_rows({context, unlimited, request, each}, context.own_queries, request.text, each);
@@ -105,20 +109,20 @@ bool are_all_here(const apply::Definitions& present, const std::vector<std::stri
 struct IgnoredColumn {
     std::string relation, clause, column;
     std::string other;
+    bool is_flow = false;  // either relation
 
     bool is_same(const IgnoredColumn& as) const {
         return relation == as.relation && clause == as.clause && column == as.column;
     }
 };
 
-std::vector<IgnoredColumn> ignored_columns(const apply::Definitions& present, const OpenRelations& elsewhere) {
-    OpenRelations all = open_relations_here(present);
+std::vector<IgnoredColumn> ignored_columns(OpenRelations all, const OpenRelations& elsewhere) {
     all.insert(all.end(), elsewhere.begin(), elsewhere.end());
     // A relation with a clause of its own is the better one to name.
-    std::ranges::stable_sort(all, {}, [](const OpenRelation& relation) { return relation.columns.empty(); });
-    std::map<std::string, std::string> by_column;
+    std::ranges::stable_sort(all, {}, [](const OpenRelation& relation) { return relation.is_flow; });
+    std::map<std::string, const OpenRelation*> by_column;
     for (const OpenRelation& relation : all)
-        by_column.try_emplace(lower_ascii(relation.customer_column), relation.name);
+        by_column.try_emplace(lower_ascii(relation.customer_column), &relation);
     // The table of the customers is often PER CUSTOMER (id), and the id of any other table means something else.
     by_column.erase("id");
     std::vector<IgnoredColumn> found;
@@ -128,9 +132,45 @@ std::vector<IgnoredColumn> ignored_columns(const apply::Definitions& present, co
         for (const std::string& column : relation.columns)
             if (const auto other = by_column.find(lower_ascii(column));
                 other != by_column.end() && !sql::same_word(column, own))
-                found.push_back({relation.name, clause, column, other->second});
+                found.push_back(
+                    {relation.name, clause, column, other->second->name, relation.is_flow || other->second->is_flow});
     }
     return found;
+}
+
+std::vector<IgnoredColumn> newly_ignored_columns(OpenRelations before, OpenRelations after,
+                                                 const OpenRelations& elsewhere) {
+    const std::vector<IgnoredColumn> known = ignored_columns(std::move(before), elsewhere);
+    std::vector<IgnoredColumn> ignored = ignored_columns(std::move(after), elsewhere);
+    std::erase_if(ignored, [&known](const IgnoredColumn& one) {
+        return std::ranges::any_of(known, [&one](const IgnoredColumn& old) { return old.is_same(one); });
+    });
+    return ignored;
+}
+
+std::string ignored_column_text(const IgnoredColumn& one, bool sees_other) {
+    return concat(one.relation, " is ", one.clause, ", but it also has the column ", one.column, ", and ",
+                  sees_other ? one.other : "another relation", " is PER CUSTOMER (", one.column,
+                  "). If both clauses are meant for the same customers, one of them is wrong, and customers can read "
+                  "each other's rows. Correct the one that does not name the customer");
+}
+
+// Returns the stream or table as the statement would leave it. Nothing: it defines no such relation, or it will fail.
+std::optional<sql::CreateStream> stream_after(const apply::Definitions& present, const sql::Statement& statement) {
+    if (const auto* create = std::get_if<sql::CreateStream>(&statement)) {
+        const record::StreamPtr old = present.source(create->name);
+        if (create->query || (old != nullptr && !create->or_replace)) return std::nullopt;
+        sql::CreateStream next = *create;
+        if (old != nullptr && !next.customers.is_said()) next.customers = clause_in(old->statement);
+        return next;
+    }
+    const auto* alter = std::get_if<sql::AlterStream>(&statement);
+    const record::StreamPtr old = alter != nullptr ? present.stream(present.declared_name(alter->name)) : nullptr;
+    if (old == nullptr || old->is_derived || !alter->new_name.empty()) return std::nullopt;
+    if (!alter->customers && !sql::may_have_customer_clause(old->statement)) return std::nullopt;
+    const auto stored = sql::parse_as<sql::CreateStream>(old->statement);
+    Result<sql::CreateStream> next = stored ? sql::altered(stored.value(), *alter) : stored.error();
+    return next ? std::optional(std::move(next).value()) : std::nullopt;
 }
 
 // Names only relations that the scope has. `visible` is what it has of `present`.
@@ -142,33 +182,23 @@ Warnings ignored_column_warnings(const std::vector<IgnoredColumn>& ignored, cons
     Warnings warnings;
     for (const IgnoredColumn& one : ignored) {
         if (!is_seen(one.relation) || warnings.size() == named_flows_max) continue;
-        const std::string other = is_seen(one.other) ? one.other : "another relation";
-        warnings.emplace_back(
-            WarningCode::customers,
-            concat(
-                one.relation, " is ", one.clause, ", but it also has the column ", one.column, ", and ", other,
-                " is PER CUSTOMER (", one.column, "). If both clauses are meant for the same customers, one of them ",
-                "is wrong, and customers can read each other's rows. Correct the one that does not name the customer"));
+        warnings.emplace_back(WarningCode::customers, ignored_column_text(one, is_seen(one.other)));
     }
     return warnings;
 }
 
 Warnings new_clause_warnings(const Context& context, const apply::Definitions& before, const apply::Definitions& after,
                              const apply::Definitions& visible, const sql::StreamScope& scope) {
-    if (open_relations_here(after).empty()) return {};
-    const OpenRelations elsewhere = open_relations_elsewhere(context, true);
-    const std::vector<IgnoredColumn> known = ignored_columns(before, elsewhere);
-    std::vector<IgnoredColumn> ignored = ignored_columns(after, elsewhere);
-    std::erase_if(ignored, [&known](const IgnoredColumn& one) {
-        return std::ranges::any_of(known, [&one](const IgnoredColumn& old) { return old.is_same(one); });
-    });
+    OpenRelations now = open_relations_here(after);
+    if (now.empty()) return {};
+    const std::vector<IgnoredColumn> ignored =
+        newly_ignored_columns(open_relations_here(before), std::move(now), open_relations_elsewhere(context, true));
     return ignored_column_warnings(ignored, after, visible, scope);
 }
 
-// Returns the relations that the queries read. For each flow of this shard that `looks_into` accepts, it also returns
-// those that the flow reads. Dead letters, late rows and changes count as their relation.
-std::vector<std::string> relations_behind(const apply::Definitions& present, const std::vector<std::string>& queries,
-                                          bool (*looks_into)(const CustomerAccess&)) {
+// Returns the relations that the queries read, and the inputs of those flows of this shard that have no ALLOW MIXING.
+// Dead letters, late rows and changes count as their relation.
+std::vector<std::string> relations_behind(const apply::Definitions& present, const std::vector<std::string>& queries) {
     std::vector<std::string> names;
     const auto add = [&](std::string_view name) {
         if (sql::find_named(names, name) == nullptr) names.push_back(present.declared_name(name));
@@ -183,7 +213,7 @@ std::vector<std::string> relations_behind(const apply::Definitions& present, con
     }
     for (std::size_t i = 0; i < names.size(); ++i) {
         const apply::ViewPtr flow = present.flow(names[i]);
-        if (flow == nullptr || !looks_into(access_of_name(present, names[i]).value_or(CustomerAccess()))) continue;
+        if (flow == nullptr || access_of_name(present, names[i]).value_or(CustomerAccess()).allows_mixing) continue;
         const auto is_source = [&flow](ObjectId id) { return std::ranges::count(flow->sources, id) > 0; };
         for (const auto& stream : present.streams)
             if (is_source(stream.value->id)) add(stream.name);
@@ -218,19 +248,43 @@ bool uses_allow_mixing(const apply::Definitions& present, const sql::Statement& 
     return !alter->added.empty() && access_of_name(present, alter->name).value_or(CustomerAccess()).allows_mixing;
 }
 
+Status check_ignored_columns(const Context& context, const sql::StreamScope& scope, const sql::Statement& statement) {
+    const auto present = context.catalog.snapshot();
+    const std::optional<sql::CreateStream> next = stream_after(*present, statement);
+    if (!next || !next->customers.opens()) return {};
+    const std::string name = present->declared_name(next->name);
+    OpenRelation changed{name, {}};
+    for (const record::Column& column : next->schema.columns) {
+        if (sql::same_word(column.name, next->customers.column)) changed.customer_column = column.name;
+        changed.columns.push_back(column.name);
+    }
+    if (changed.customer_column.empty() != next->customers.column.empty()) return {};  // the catalog refuses that
+    drop_ignored(next->customers, changed.columns);
+    const OpenRelations before = open_relations_here(*present);
+    OpenRelations after = before;
+    std::erase_if(after, [&name](const OpenRelation& one) { return one.name == name; });
+    after.push_back(std::move(changed));
+    const auto visible = catalog::within(present, scope);
+    // The other cases get a warning. A flow has no IGNORING, and that of another shard's relation is not known here.
+    for (const IgnoredColumn& one : newly_ignored_columns(before, after, open_relations_elsewhere(context, true))) {
+        const record::StreamPtr earlier = one.relation == name ? nullptr : visible->stream(one.relation);
+        if (one.is_flow || (one.relation != name && earlier == nullptr)) continue;
+        sql::CustomerClause consent = earlier != nullptr ? clause_in(earlier->statement) : next->customers;
+        consent.ignored.push_back(one.column);
+        const std::string cure =
+            earlier == nullptr ? "write" + sql::customer_text(consent)
+                               : concat("first run ALTER ", earlier->is_table() ? "TABLE " : "STREAM ",
+                                        sql::quoted_if_needed(earlier->name), ' ', sql::set_customers_text(consent));
+        return make_error(Errc::invalid_argument, "after this statement, ",
+                          ignored_column_text(one, scope.has(one.other)), ". If both are right, ", cure);
+    }
+    return {};
+}
+
 Warnings customer_warnings(const Context& context, const apply::Definitions& before, const apply::Definitions& after,
                            const apply::Definitions& visible, const sql::StreamScope& scope) {
     if (before.objects == after.objects) return {};
     Warnings warnings = new_clause_warnings(context, before, after, visible, scope);
-    for (const auto& stream : visible.streams) {
-        const auto now =
-            stream.value->is_derived ? std::nullopt : CustomerAccess::find(*after.objects, stream.value->id);
-        if (!now || now->kind != CustomerAccess::Kind::per_customer) continue;
-        const record::StreamPtr old = before.stream(stream.name);
-        if (old == nullptr || old->schema.dedup_key != stream.value->schema.dedup_key ||
-            CustomerAccess::find(*before.objects, old->id).value_or(CustomerAccess()).number != now->number)
-            warn_of_shared_key(*stream.value, now->column, warnings);
-    }
     std::vector<std::string> opened, closed;
     std::size_t reasons = 0;
     for (const auto& flow : visible.views) {
@@ -265,52 +319,60 @@ Warnings customer_warnings(const Context& context, const apply::Definitions& bef
 Warnings clause_warnings(const Context& context, const sql::StreamScope& scope,
                          const std::vector<std::string>& queries) {
     const auto present = context.catalog.snapshot();
-    const std::vector<std::string> names =
-        relations_behind(*present, queries, [](const CustomerAccess& access) { return !access.allows_mixing; });
+    const std::vector<std::string> names = relations_behind(*present, queries);
     // A backend creates a token for each visitor, and listing the columns of all shards costs more than all the rest.
     const OpenRelations elsewhere = open_relations_elsewhere(context, !are_all_here(*present, names));
-    std::vector<IgnoredColumn> ignored = ignored_columns(*present, elsewhere);
+    std::vector<IgnoredColumn> ignored = ignored_columns(open_relations_here(*present), elsewhere);
     std::erase_if(ignored, [&names](const IgnoredColumn& one) { return !sql::find_named(names, one.relation); });
     return ignored_column_warnings(ignored, *present, *catalog::within(present, scope), scope);
 }
 
 Warnings clause_warnings(const Context& context, const sql::StreamScope& scope) {
     const auto present = context.catalog.snapshot();
-    return ignored_column_warnings(ignored_columns(*present, open_relations_elsewhere(context, true)), *present,
-                                   *catalog::within(present, scope), scope);
+    return ignored_column_warnings(
+        ignored_columns(open_relations_here(*present), open_relations_elsewhere(context, true)), *present,
+        *catalog::within(present, scope), scope);
 }
 
-std::vector<std::string> per_customer_tables(const Context& context, const std::vector<std::string>& queries) {
+Result<std::vector<std::string>> tables_with_customer_rows(const Context& context,
+                                                           const std::vector<std::string>& queries) {
     const auto present = context.catalog.snapshot();
-    std::vector<std::string> names =
-        relations_behind(*present, queries, [](const CustomerAccess& access) { return !access.is_open(); });
-    const auto elsewhere = are_all_here(*present, names) ? OpenRelations() : open_relations_elsewhere(context, false);
-    std::erase_if(names, [&](const std::string& name) {
-        if (const OpenRelation* other = sql::find_named(elsewhere, name, &OpenRelation::name))
-            return other->customer_column.empty();
-        return access_of_name(*present, name).value_or(CustomerAccess()).kind != CustomerAccess::Kind::per_customer;
-    });
-    return names;
+    std::vector<std::string> tables, found;
+    if (!cluster::is_sharded(context.shards) && !apply::has_any_customer_rows(*present->objects)) return found;
+    for (const std::string& query : queries)
+        for (const std::string& table : tables_behind(query, *present->objects))
+            if (!lower_ascii(table).starts_with("sys.") && !apply::find_plain_view(*present->objects, table) &&
+                sql::find_named(tables, table) == nullptr)
+                tables.push_back(present->declared_name(table));
+    for (std::string& table : tables) {
+        if (present->source(table) != nullptr) {
+            if (apply::has_customer_rows(*present, table, apply::Shown::rows)) found.push_back(std::move(table));
+            continue;
+        }
+        // A worker knows the tables that come with a relation, and each shard decides about its own.
+        const Request request{.text = concat("SELECT 1 FROM ", sql::quoted_name(table), " LIMIT 0"),
+                              .arrived_us = context.clock.monotonic_us(),
+                              .worst_health = std::nullopt};
+        const auth::Caller stranger{.peer = {}, .name = {}, .streams = sql::StreamScope().for_no_customer()};
+        EachRow none;
+        const auto read = read_rows({context, stranger, request, none}, context.own_queries, request.text, none);
+        if (read) continue;
+        const Errc code = read.error().code;
+        if (read.error().reason == Reason::needs_customer)
+            found.push_back(std::move(table));
+        else if (code != Errc::not_found && code != Errc::invalid_argument && code != Errc::building)
+            return read.error();
+    }
+    return found;
 }
 
-void adjust_for_customers(const Context& context, const auth::Caller& caller, const std::string& query,
-                          Warnings& warnings) {
-    if (caller.streams.has_customers()) {
-        // These come from a sample of all customers' events.
-        std::erase_if(warnings, [](const Warning& warning) {
-            return warning.code == WarningCode::unknown_member || warning.code == WarningCode::hidden_member ||
-                   warning.code == WarningCode::unread_member;
-        });
-        return;
-    }
-    if (!caller.needs_customer && !caller.has_customer_setting) return;
-    const std::vector<std::string> tables = per_customer_tables(context, {query});
-    if (tables.empty()) return;
-    const char* const why = caller.has_customer_setting
-                                ? "weir.customer filters nothing on the PostgreSQL port"
-                                : "the request names no customer. A key with --per-customer refuses such a query";
-    add_once(warnings, {WarningCode::customers, concat("this query can read the rows of all customers in ",
-                                                       join_with(tables, ", "), ", because ", why)});
+void adjust_for_customers(const auth::Caller& caller, Warnings& warnings) {
+    if (!caller.streams.has_customers()) return;
+    // These come from a sample of all customers' events.
+    std::erase_if(warnings, [](const Warning& warning) {
+        return warning.code == WarningCode::unknown_member || warning.code == WarningCode::hidden_member ||
+               warning.code == WarningCode::unread_member;
+    });
 }
 
 }  // namespace weir::statement

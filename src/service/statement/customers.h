@@ -19,12 +19,16 @@ bool uses_allow_mixing(const apply::Definitions& present, const sql::Statement& 
 // RETURNING.
 bool only_sends_events(const sql::Statement& statement);
 
-// The functions below block if they need the relations of another shard. They only give warnings, so they do without
-// those relations if a shard does not answer.
+// The functions below block if they need the relations of another shard. They do without those relations if a shard
+// does not answer.
 
-// Returns warnings about the flows that a change of definitions has opened or closed to customers. Also warns if an
-// opened relation has a PRIMARY or DEDUP KEY on which the events of two customers can collide, and of the doubtful
-// clauses and clocks that are new. The warnings name only relations in `visible`, which is a subset of `after`.
+// Refuses a CREATE or ALTER of a stream or table after which a clause would newly pass over a column by whose name
+// another relation is per customer, unless that clause has IGNORING. Errors: invalid_argument.
+Status check_ignored_columns(const Context& context, const sql::StreamScope& scope, const sql::Statement& statement);
+
+// Returns warnings about the flows that a change of definitions has opened or closed to customers, and about the
+// doubtful clauses that are new. The warnings name only relations in `visible`, which is a subset of
+// `after`.
 Warnings customer_warnings(const Context& context, const apply::Definitions& before, const apply::Definitions& after,
                            const apply::Definitions& visible, const sql::StreamScope& scope = {});
 
@@ -34,12 +38,12 @@ Warnings clause_warnings(const Context& context, const sql::StreamScope& scope);
 Warnings clause_warnings(const Context& context, const sql::StreamScope& scope,
                          const std::vector<std::string>& queries);
 
-// Returns the per-customer relations that the queries read, also through plain views and flows that are closed.
-std::vector<std::string> per_customer_tables(const Context& context, const std::vector<std::string>& queries);
+// Returns the tables that these queries read, also through plain views, and that have customers' rows
+// (definitions/customer_rows.h). Errors: those of a shard that has one of the tables and does not answer.
+Result<std::vector<std::string>> tables_with_customer_rows(const Context& context,
+                                                           const std::vector<std::string>& queries);
 
-// For a query that has run. Removes the warnings that a customer must not see, and adds one if the caller seems to
-// expect one customer's rows but has read those of all.
-void adjust_for_customers(const Context& context, const auth::Caller& caller, const std::string& query,
-                          Warnings& warnings);
+// For a query that has run. Removes the warnings that a customer must not see.
+void adjust_for_customers(const auth::Caller& caller, Warnings& warnings);
 
 }  // namespace weir::statement

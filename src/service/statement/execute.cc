@@ -233,6 +233,7 @@ Outcome execute(const Context& context, const auth::Caller& caller, const Reques
     if (!copies) return with_refresh_advice(context, caller, request.text, copies.error(), translate);
     if (auto elsewhere = check_shard(run, parsed)) return std::move(*elsewhere);
     TRY(check_names_current(run, parsed));
+    TRY(check_ignored_columns(context, caller.streams, parsed));
     const std::int64_t began_us = context.clock.monotonic_us();
     const Warnings doubts = TRY(check_definition(run, parsed));
     TRY(try_definition(run, parsed));
@@ -254,6 +255,8 @@ Outcome execute(const Context& context, const auth::Caller& caller, const Reques
         outcome.summary = with_refresh_advice(context, caller, request.text, outcome.summary.error(), translate);
     if (!outcome.summary)
         outcome.summary = report_if_protected(context.catalog, context.auth, caller, outcome.summary.error());
+    if (!outcome.summary && outcome.summary.error().reason == Reason::needs_customer)
+        context.auth.note(auth::Failure::role, caller, outcome.summary.error().subject, "it names no customer");
     if (outcome.summary) add_all(outcome.summary.value().warnings, doubts);
     if (outcome.summary) give_public_codes(outcome.summary.value().warnings);
     if (outcome.has_changed && outcome.summary) announce(run, *before, parsed, std::move(fate), outcome);

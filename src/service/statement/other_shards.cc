@@ -18,8 +18,8 @@ namespace weir::statement {
 namespace {
 
 constexpr std::chrono::seconds change_patience{40};  // longer than the catalog's own
-// The flags of a caller.
-constexpr int only_reads_bit = 1, careful_bit = 2, careless_bit = 4, per_customer_bit = 8, needs_customer_bit = 16;
+// The flags of a caller. Version 0.9 sends 16 for something else, and ignores the bits that it does not know.
+constexpr int only_reads_bit = 1, careful_bit = 2, careless_bit = 4, per_customer_bit = 8, no_customer_bit = 32;
 
 class NoRows final : public query::ResultSink {
   public:
@@ -78,7 +78,7 @@ void write_caller(WireWriter& out, const auth::Caller& caller) {
     const int careful = !caller.careful ? 0 : *caller.careful ? careful_bit : careless_bit;
     out.u8(static_cast<std::uint8_t>((caller.only_reads ? only_reads_bit : 0) | careful |
                                      (caller.is_per_customer ? per_customer_bit : 0) |
-                                     (caller.needs_customer ? needs_customer_bit : 0)));
+                                     (caller.streams.is_for_no_customer() ? no_customer_bit : 0)));
     write_scope(out, caller.streams);
     write_scope(out, caller.groups);
 }
@@ -93,9 +93,9 @@ Result<auth::Caller> read_caller(WireReader& in) {
     const std::uint8_t bits = in.u8();
     caller.only_reads = (bits & only_reads_bit) != 0;
     caller.is_per_customer = (bits & per_customer_bit) != 0;
-    caller.needs_customer = (bits & needs_customer_bit) != 0;
     if ((bits & (careful_bit | careless_bit)) != 0) caller.careful = (bits & careful_bit) != 0;
     caller.streams = TRY(read_scope(in));
+    if ((bits & no_customer_bit) != 0) caller.streams = caller.streams.for_no_customer();
     caller.groups = TRY(read_scope(in));
     return caller;
 }

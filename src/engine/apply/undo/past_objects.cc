@@ -6,6 +6,7 @@
 #include "base/wire.h"
 #include "binder/tokens.h"
 #include "definitions/customer_access.h"
+#include "definitions/customer_rows.h"
 #include "definitions/registry.h"
 #include "definitions/tables.h"
 #include "flow/event_json.h"
@@ -106,14 +107,23 @@ class EventSteps {
     std::size_t bytes_ = 0;
 };
 
-// Returns the clause that keeps a copy closed to customers. A flow without a clause would inherit the access of its
-// inputs, so the copy of an open flow gets PER CUSTOMER NONE. Other copies get no clause, which would need format 9.
-sql::CustomerClause clause_of_copy(bool is_flow, bool is_open) {
-    return {is_flow && is_open ? sql::CustomerClause::Kind::none : sql::CustomerClause::Kind::unsaid};
+// Returns the clause that keeps the copy of a flow closed to customers. Without one, it would inherit the access of its
+// inputs.
+sql::CustomerClause clause_of_flow_copy(const Definitions& past, ObjectId flow) {
+    const bool is_concerned = past.objects->contains(CustomerAccess::name_of(flow));
+    return {is_concerned ? sql::CustomerClause::Kind::none : sql::CustomerClause::Kind::unsaid};
 }
 
-// Returns a stream's definition as it is wanted. `is_open`: customers could read the original.
-Result<std::string> wanted_statement(const record::Stream& def, const PastShard::Wanted& wanted, bool is_open = false) {
+// The same for a copy that has no inputs. Without a clause, every reader could read the customers' rows in it.
+sql::CustomerClause clause_of_event_copy(const Definitions& past, const record::Stream& def) {
+    if (def.schema.columns.empty() || !has_customer_rows(past, def.name, Shown::rows)) return {};
+    const std::string column = CustomerAccess::find(*past.objects, def.id).value_or(CustomerAccess()).column;
+    return {sql::CustomerClause::Kind::suspended, column.empty() ? def.schema.columns[0].name : column};
+}
+
+// Returns a stream's definition as it is wanted.
+Result<std::string> wanted_statement(const Definitions& past, const record::Stream& def,
+                                     const PastShard::Wanted& wanted) {
     sql::CreateStream create = TRY(stored_stream(def.name, def.statement));
     if (wanted.name == def.name && wanted.retain_ms <= create.retain_ms && !wanted.without_flow) return def.statement;
     create.is_protected = create.is_protected && wanted.name == def.name;
@@ -122,7 +132,7 @@ Result<std::string> wanted_statement(const record::Stream& def, const PastShard:
     if (wanted.without_flow) create.query.reset();
     // A copy is closed to customers. So are derived events without their flow, because nothing could check them.
     if (wanted.name != def.name || wanted.without_flow)
-        create.customers = clause_of_copy(create.query.has_value(), is_open);
+        create.customers = create.query ? clause_of_flow_copy(past, def.id) : clause_of_event_copy(past, def);
     return sql::definition(std::move(create));
 }
 
@@ -174,7 +184,7 @@ Status PastShard::send_stream(const Wanted& wanted, const Send& send) {
     const Applier::Stream& stream = *applier_->streams_.at(wanted.id);
     const record::Stream& def = *stream.def;
     StreamRecord record = applier_->record_of(stream);
-    record.statement = TRY(wanted_statement(def, wanted));
+    record.statement = TRY(wanted_statement(moment_definitions_, def, wanted));
     record.waiting_ids.clear();
     record.past_runs.clear();
     UndoShow show{def.is_table() ? NameType::table : NameType::stream, record.encode(), {}, moment_};
@@ -304,17 +314,16 @@ Status PastShard::send_flow(const Wanted& wanted, const Send& send) {
     UndoShow show{flow.kind == FlowKind::view ? NameType::view : flow.table ? NameType::table : NameType::stream};
     show.kept_before_ms = flow.history.kept_before_ms;
     bool has_windows = false, is_from_now = false;
-    const bool is_open = applier_->objects_.all().contains(CustomerAccess::name_of(flow.id));
     if (flow.kind == FlowKind::view) {
         sql::CreateView create = TRY(sql::stored_view(flow.statement));
         has_windows = has_fixed_windows(create);
         is_from_now = create.from_now;
         create.is_protected = create.is_protected && wanted.name == flow.name;  // a rehearsal drops its copy
-        if (wanted.name != flow.name) create.customers = clause_of_copy(true, is_open);
+        if (wanted.name != flow.name) create.customers = clause_of_flow_copy(moment_definitions_, flow.id);
         create.name = wanted.name;
         show.statement = sql::definition(std::move(create));
     } else {
-        show.statement = TRY(wanted_statement(*flow.output->def, wanted, is_open));
+        show.statement = TRY(wanted_statement(moment_definitions_, *flow.output->def, wanted));
         const sql::CreateStream create = TRY(stored_stream(wanted.name, show.statement));
         is_from_now = create.query && create.query->from_now;
         if (wanted.name == flow.output->def->name) show.changes = TRY(changes_of(flow.id));

@@ -677,7 +677,9 @@ std::optional<Value> Translator::session_call(const Expr& expr, Values& args) {
         args[i] = coerce(args[i], i == 0 || (i == 1 && args.size() == 3) ? Type::text : Type::boolean);
     if (!has_constant(args[0])) return made("NULL", Type::text);
     if (name == "set_config") {
-        if (has_constant(args[1])) settings_.emplace_back(*args[0].constant, *args[1].constant);
+        // A customer that is NULL must fail as an empty one does, and not leave the previous one in force.
+        if (has_constant(args[1]) || sql::same_word(*args[0].constant, "weir.customer"))
+            settings_.push_back({*args[0].constant, args[1].constant.value_or(""), args[2].sql == "true"});
         return args[1];
     }
     if (const std::string* value = setting(*args[0].constant)) return text_value(*value);

@@ -346,7 +346,7 @@ class Translator {
     std::optional<std::span<const Relation>> relations_;
     std::deque<Relation> described_;
     std::optional<Problem> error_, lack_;
-    std::vector<std::pair<std::string, std::string>> settings_;
+    std::vector<SetConfig> settings_;
     const syntax::Query* root_ = nullptr;       // null: the statement is a change
     std::optional<ExpressionTypes> types_;      // only in types_of()
     std::map<std::size_t, std::size_t> draws_;  // see binder/draws.h

@@ -55,6 +55,8 @@ struct CalledStream {
 };
 // The stream that the call's path names. Errors: not_found; as statement::check_ready().
 Result<CalledStream> called_stream(const RouteContext& context, const Call& call);
+// For a route that shows values of the path's stream without a query. Errors: forbidden (definitions/customer_rows.h).
+Status check_reads_customers(const RouteContext& context, const Call& call);
 
 // The tables of `shard`, for statements of our own that read little. What users ask runs in a worker.
 Result<std::unique_ptr<store::Reader>> open_tables(const RouteContext& context, const shard::Handle& shard);

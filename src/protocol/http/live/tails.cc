@@ -4,6 +4,7 @@
 #include "auth/activity.h"
 #include "base/check.h"
 #include "base/json_text.h"
+#include "definitions/customer_rows.h"
 #include "http/detail/read_wait.h"
 #include "http/detail/result_writer.h"
 #include "http/live/live_text.h"
@@ -116,6 +117,7 @@ Status Tails::begin_stream(Tail& tail, const Subscribe& subscribe) {
     const auto snapshot = catalog::within(definitions_with(parts_.catalog, tail.name), client_of(tail).open.streams);
     const auto stream = snapshot->stream(snapshot->declared_name(tail.name));
     if (!stream) return catalog::no_stream(*snapshot, tail.name);
+    TRY(apply::check_customer_rows(*parts_.catalog.snapshot(), client_of(tail).open.streams, stream->name));
     shard::Handle& port = parts_.catalog.shard_of(*stream);
     tail.name = stream->name;
     tail.object = stream->id;
@@ -145,9 +147,10 @@ Status Tails::begin_view(Tail& tail, const Subscribe& subscribe) {
     const auto snapshot = catalog::within(definitions_with(parts_.catalog, tail.name), client_of(tail).open.streams);
     const auto view = snapshot->view(snapshot->declared_name(tail.name));
     if (!view) return catalog::no_view(*snapshot, tail.name);
-    if (view->state.has_no_rows)
-        return Error{Errc::conflict,
-                     parts_.catalog.health()->worst_of(view->name).message_for(client_of(tail).open.streams)};
+    const sql::StreamScope& scope = client_of(tail).open.streams;
+    TRY(apply::check_customer_rows(*parts_.catalog.snapshot(), scope, view->name));
+    if (const catalog::HealthReport::Ptr health = parts_.catalog.health(); view->state.has_no_rows)
+        return Error{Errc::conflict, health->shown_to(scope, health->worst_of(view->name)).message_for(scope)};
     shard::Handle* port = &parts_.catalog.home();
     for (const auto& stream : snapshot->streams)
         if (stream.value->id == view->stream) port = &parts_.catalog.shard_of(*stream.value);
@@ -155,7 +158,8 @@ Status Tails::begin_view(Tail& tail, const Subscribe& subscribe) {
     if (!shard.rows) shard.rows = TRY(query::ViewRows::open(parts_.disk, port->data_dir()));
     query::ViewShape shape = TRY(shard.rows->shape(view->name));
     // OR REPLACE may have given the name to a view of another stream, which the snapshot does not show yet.
-    if (shape.id != view->id && client_of(tail).open.streams.is_limited())
+    if (shape.id != view->id &&
+        (scope.is_limited() || (scope.is_for_no_customer() && apply::has_any_customer_rows(*snapshot->objects))))
         return make_error(Errc::building, "view ", view->name, " is being replaced");
     tail.name = view->name;
     tail.object = shape.id;
@@ -446,9 +450,12 @@ void Tails::check_catalog() {
                                      &record::Column::name)
                    .in1 != shape.columns.end();
     };
-    std::vector<TailId> gone, replaced;
+    std::vector<TailId> gone, replaced, denied;
     for (const auto& [id, tail] : tails_) {
-        if (tail.topic == Topic::stream) {
+        if (!apply::check_customer_rows(*seen_catalog_, clients_.at(tail.client.value).open.streams, tail.name) &&
+            tail.topic != Topic::metrics) {
+            denied.push_back(id);
+        } else if (tail.topic == Topic::stream) {
             const auto stream = seen_catalog_->stream(tail.name);
             if (!stream || stream->id != tail.object) gone.push_back(id);
         } else if (tail.topic == Topic::view) {
@@ -459,6 +466,8 @@ void Tails::check_catalog() {
                 replaced.push_back(id);
         }
     }
+    for (const TailId id : denied)
+        if (Tail* tail = find(id)) end_or_refuse(*tail, apply::needs_customer(tail->name));
     for (const TailId id : replaced)
         if (Tail* tail = find(id)) follow_successor(*tail);
     for (const TailId id : gone) {

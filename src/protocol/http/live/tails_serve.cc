@@ -553,8 +553,8 @@ void Tails::serve_metrics(Tail& tail) {
 
 void Tails::say_health(Tail& tail, const catalog::HealthReport& report) {
     if (tail.topic == Topic::metrics) return;
-    const catalog::Fault fault = report.worst_of(tail.name);
     const Client& client = client_of(tail);
+    const catalog::Fault fault = report.shown_to(client.open.streams, report.worst_of(tail.name));
     const bool is_current = fault.health == catalog::Health::current;
     const bool has_cause = !is_current && !client.open.streams.is_limited();
     const std::pair now(fault.health, has_cause ? std::hash<std::string>()(fault.why) : 0);

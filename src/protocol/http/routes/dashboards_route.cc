@@ -1,8 +1,9 @@
 // What /v1/dashboards has beyond other catalog objects (objects_route.cc): the views that tiles read, and the links
 // that open a dashboard without a key.
 //
-// A link is a secret. If it was made with a range or with values of variables, a dot and those parameters follow, in
-// hex. The stored hash covers both parts, so a holder cannot choose other values.
+// A link is a secret. "~all" follows if it shows the rows of all customers. If it was made with a range or with values
+// of variables, a dot and those parameters follow, in hex. The stored hash covers all parts, so a holder cannot choose
+// other values.
 #include "base/encodings.h"
 #include "base/format_rules.h"
 #include "base/json.h"
@@ -90,14 +91,15 @@ std::set<std::string> views_read_by(const std::string& text, const catalog::Cata
     return names;
 }
 
-// Returns the relations of which a link shows the rows of all customers. A link runs only the tiles.
-std::vector<std::string> shared_customer_tables(const RouteContext& context, const StoredDashboard& stored) {
+// Returns the relations of which a link would show the rows of all customers. A link runs only the tiles.
+Result<std::vector<std::string>> shared_customer_tables(const RouteContext& context, const StoredDashboard& stored) {
     std::vector<std::string> queries;
     for (const Json& tile : stored.tiles())
         queries.push_back(tile.value("sql", ""));
-    return statement::per_customer_tables(context.statements, queries);
+    return statement::tables_with_customer_rows(context.statements, queries);
 }
 
+constexpr std::string_view all_customers_mark = "~all";
 constexpr std::string_view customer_link_advice =
     "To show each customer their own rows, create a token with \"dashboard\" and \"customers\" (POST /v1/tokens), and "
     "open /embed/NAME?token=TOKEN";
@@ -146,16 +148,25 @@ Answer dashboard_changed(const RouteContext& context, const Call& call, const ca
 constexpr std::size_t link_choices_bytes_max = 2'048;
 
 // Returns the part of a link after its secret, for the URL's parameters.
-Result<std::string> link_suffix(const RouteContext& context, const Call& call, const Parameters& parameters,
-                                const StoredDashboard& stored) {
-    if (parameters.empty()) return std::string();
+Result<std::string> link_suffix(const RouteContext& context, Parameters parameters, const StoredDashboard& stored) {
+    const std::string mark(TRY(flag_parameter(parameters, "all_customers")) ? all_customers_mark : "");
+    std::erase_if(parameters, [](const auto& given) { return given.first == "all_customers"; });
+    if (const auto tables = mark.empty() ? TRY(shared_customer_tables(context, stored)) : std::vector<std::string>();
+        !tables.empty())
+        return make_error(Errc::forbidden, "this link would show the rows of all customers in ",
+                          join_with(tables, ", "), ". If that is intended, add all_customers=true to the URL. ",
+                          customer_link_advice);
+    if (parameters.empty()) return mark;
+    std::string chosen;
+    for (const auto& [name, value] : parameters)
+        append_all(chosen, chosen.empty() ? "" : "&", percent_encoded(name), '=', percent_encoded(value));
     TRY(require_format(stored.snapshot->format, since::link_with_choices, "a link with a range or variables"));
-    if (call.query.size() > link_choices_bytes_max)
+    if (chosen.size() > link_choices_bytes_max)
         return make_error(Errc::too_large, "the values of a link are limited to ", link_choices_bytes_max,
                           " bytes; choose fewer of them");
     const TileChoices choices = TRY(read_choices(*stored.object, parameters, nullptr, context.parts.clock.wall_ms()));
     TRY(bind_values({.sql = "", .parameters = choices.declared}, choices.values, nullptr));
-    return '.' + to_hex(call.query);
+    return concat(mark, '.', to_hex(chosen));
 }
 
 // Returns the parameters with which a link was made, as in a URL.
@@ -171,7 +182,8 @@ Result<Answer> handle_dashboard(const RouteContext& context, const Call& call, c
     const StoredDashboard stored = TRY(called_dashboard(context, call));
     Json out = whole_dashboard(context, call.parameter, stored);
     if (with_bindings) out["bindings"] = stored.texts().bindings();
-    if (const auto tables = shared_customer_tables(context, stored); !tables.empty()) out["per_customer"] = tables;
+    if (const auto tables = shared_customer_tables(context, stored); tables && !tables.value().empty())
+        out["per_customer"] = tables.value();
     return dashboard_answer(out);
 }
 
@@ -187,17 +199,10 @@ Result<Answer> handle_share_dashboard(const RouteContext& context, const Call& c
     TRY(check_names_no_customer(parameters));
     const StoredDashboard stored = TRY(called_dashboard(context, call));
     TRY(statement::check_disk_space(context.statements));
-    const std::string secret = os::random_secret() + TRY(link_suffix(context, call, parameters, stored));
+    const std::string secret = os::random_secret() + TRY(link_suffix(context, parameters, stored));
     const apply::ObjectBody body{os::hex_of(os::Sha256().of(secret))};
     const catalog::Changed changed = TRY(context.parts.catalog.put_object(kind_of_links(), call.parameter, body));
-    Json out = Json::object({{"link", secret}});
-    if (const auto tables = shared_customer_tables(context, stored); !tables.empty()) {
-        const Warnings warnings{{WarningCode::customers, concat("this link shows the rows of all customers in ",
-                                                                join_with(tables, ", "), ". ", customer_link_advice)}};
-        out["warnings"] = texts_of(warnings);
-        out["warning_codes"] = json_or_discarded<Json>(json_warning_codes(warnings));
-    }
-    return dashboard_changed(context, call, changed, std::move(out));
+    return dashboard_changed(context, call, changed, Json::object({{"link", secret}}));
 }
 
 Result<Answer> handle_unshare_dashboard(const RouteContext& context, const Call& call, const Parameters&, Reply&) {
@@ -239,6 +244,8 @@ Result<Answer> handle_shared_dashboard(const RouteContext& context, const Call& 
         bind_stored_tile(dashboard, text, choices.value(), nullptr, parameter(parameters, "time_zone").value_or("")));
     Call of_link = call;
     of_link.caller = {.peer = call.caller.peer, .name = "link:" + call.parameter, .only_reads = true};
+    if (!std::string_view(link).substr(0, link.find('.')).ends_with(all_customers_mark))
+        of_link.caller.streams = of_link.caller.streams.for_no_customer();
     SqlRequest asked;
     asked.time_zone = bound.time_zone;
     asked.binding = bound.endpoint->binding;

@@ -118,6 +118,7 @@ Result<Answer> handle_events(const RouteContext& context, const Call& call, cons
     const auto where = filled_parameter(parameters, "where");
     if (where && last) return bad_input("last counts all events: it does not go with where; give a from");
     const std::string behind = wait_and_say_if_behind(context, call, shard);
+    TRY(check_reads_customers(context, call));
     query::EventPage page;
     if (where) {
         query::WhereQuery filter;
@@ -134,7 +135,8 @@ Result<Answer> handle_events(const RouteContext& context, const Call& call, cons
         page = TRY(query::read_events(context.parts.disk, query));
     }
     Answer answer;
-    if (const catalog::Fault fault = context.parts.catalog.health()->worst_of(stream->name);
+    const catalog::HealthReport::Ptr health = context.parts.catalog.health();
+    if (const catalog::Fault fault = health->shown_to(call.caller.streams, health->worst_of(stream->name));
         fault.health != catalog::Health::current)
         answer.headers =
             health_fields(fault) + warning_fields({{WarningCode::not_current, fault.message_for(call.caller.streams)}});
@@ -177,6 +179,7 @@ Result<Answer> handle_event(const RouteContext& context, const Call& call, const
     if (!bytes_max) return bad_input("bytes is a number: as many of the event's first ones");
     shard::Handle& shard = context.parts.catalog.shard_of(*stream);
     wait_for_own_writes(context, call, shard);
+    TRY(check_reads_customers(context, call));
     const query::EventPlace place{shard.data_dir(), stream->id, static_cast<PartitionNo>(*partition), *offset};
     auto event = query::read_event(context.parts.disk, place, static_cast<std::uint64_t>(*bytes_max));
     // Retention may unlink a file under a reader; the next snapshot says that the event is gone.

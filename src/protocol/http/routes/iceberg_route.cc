@@ -4,8 +4,11 @@
 #include "auth/activity.h"
 #include "base/json_text.h"
 #include "base/text.h"
+#include "binder/tokens.h"
+#include "definitions/customer_rows.h"
 #include "http/detail/call.h"
 #include "sql/statement.h"
+#include "statement/customers.h"
 #include "statement/execute.h"
 
 #include <algorithm>
@@ -115,13 +118,13 @@ class IcebergCall {
         return names;
     }
 
-    Result<std::vector<IcebergSink>> sinks_into(const std::string& connection) const {
+    Result<std::vector<IcebergSink>> sinks_into(const std::string& connection, bool of_any_format = false) const {
         const TextsWithNumbers found = TRY(select("SELECT statement, written FROM sys.sinks ORDER BY name"));
         std::vector<IcebergSink> sinks;
         for (const auto& [text, written] : found.rows) {
             const sql::Statement parsed = TRY(sql::parse(text));
             const auto* said = std::get_if<sql::ChangeConnector>(&parsed);
-            if (said != nullptr && said->connection == connection && said->format == "iceberg")
+            if (said != nullptr && said->connection == connection && (of_any_format || said->format == "iceberg"))
                 sinks.push_back({*said, written});
         }
         return sinks;
@@ -149,11 +152,25 @@ class IcebergCall {
         return Answer{.body = out + "]}"};
     }
 
+    // A table's settings can have a key for the whole bucket, so all sinks of the connection count.
+    Status check_customers(const std::string& connection) const {
+        if (!call_.caller.streams.is_for_no_customer()) return {};
+        std::vector<std::string> queries;
+        for (const IcebergSink& sink : TRY(sinks_into(connection, true)))
+            queries.push_back("SELECT 1 FROM " + sql::quoted_name(sink.said.relation));
+        const std::vector<std::string> tables = TRY(statement::tables_with_customer_rows(context_.statements, queries));
+        if (tables.empty()) return {};
+        context_.statements.auth.note(auth::Failure::role, call_.caller, tables[0], "it names no customer");
+        return prefixed(Status(apply::needs_customer(tables[0])), "namespace ", shown(connection), " has a copy of ",
+                        tables[0], ". ");
+    }
+
     Result<Answer> table(const std::string& space, const std::string& name) const {
         const std::vector<IcebergSink> sinks = TRY(sinks_into(space));
         const auto sink =
             std::ranges::find_if(sinks, [&name](const IcebergSink& one) { return one.said.name == name; });
         if (sink == sinks.end() || !context_.options.load_table) return no_table(space, name);
+        TRY(check_customers(space));
         Result<std::string> loaded = context_.options.load_table(sink->said, sink->written, call_.query_deadline_us);
         if (!loaded && loaded.error().code == Errc::not_found)
             return missing("NoSuchTableException", loaded.error().detail);

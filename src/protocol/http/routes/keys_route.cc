@@ -107,7 +107,7 @@ Result<Answer> handle_first_key(const RouteContext& context, const Call& call, c
 
 Result<Answer> handle_add_key(const RouteContext& context, const Call& call, const Parameters& parameters, Reply&) {
     TRY(check_known(parameters, {"role", "streams", "groups", "events_per_second", "bytes_per_second", "expires",
-                                 "strict", "careful", "needs_customer", "per_customer", "origins", "per_address"}));
+                                 "strict", "careful", "all_customers", "per_customer", "origins", "per_address"}));
     login::Keyring& keyring = *TRY(keyring_for(context, call));
     TRY(auth::check_key_name(call.parameter));
     if (call.rules->keys.empty()) {
@@ -133,12 +133,14 @@ Result<Answer> handle_add_key(const RouteContext& context, const Call& call, con
     key.is_careful = TRY(flag_parameter(parameters, "careful"));
     if (key.is_careful && key.role == auth::Role::sender)
         return bad_input("careful is for SQL, which needs the role reader, writer or admin");
-    key.needs_customer = TRY(flag_parameter(parameters, "needs_customer"));
-    if (key.needs_customer && key.role == auth::Role::sender)
-        return bad_input("needs_customer is for making tokens, which needs the role reader, writer or admin");
+    key.reads_all_customers = TRY(flag_parameter(parameters, "all_customers"));
+    if (key.reads_all_customers && key.role == auth::Role::sender)
+        return bad_input("all_customers is for reading, which needs the role reader or writer");
     key.is_per_customer = TRY(flag_parameter(parameters, "per_customer"));
     if (key.is_per_customer && key.role != auth::Role::reader && key.role != auth::Role::writer)
         return bad_input("a per-customer key needs the role reader, or writer if it also sends events");
+    if (key.is_per_customer && key.reads_all_customers)
+        return bad_input("a per-customer key must name its customers, so it cannot have all_customers");
     const std::int64_t expires_at_ms = TRY(expiry_parameter(parameters, context.parts.clock.wall_ms()));
     std::string secret, warning;
     if (is_public) {

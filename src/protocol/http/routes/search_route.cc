@@ -32,6 +32,7 @@ struct SampledStream {
 Result<SampledStream> sampled_stream(const RouteContext& context, const Call& call) {
     const auto [snapshot, stream, shard] = TRY(called_stream(context, call));
     (void)wait_and_say_if_behind(context, call, shard);
+    TRY(check_reads_customers(context, call));
     const auto reader = TRY(open_tables(context, shard));
     TRY(reader->begin_snapshot());
     std::vector<query::SampledField> sample = TRY(query::sampled_fields(*reader, stream->id));

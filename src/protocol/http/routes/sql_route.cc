@@ -282,6 +282,9 @@ Result<Answer> answer_sql(const RouteContext& context, const Call& call, SqlRequ
     if (!sink.written()) return refused(sink.written().error(), request.text);
     if (!outcome.summary) {
         Error error = outcome.summary.error();
+        if (is_shared_tile && error.reason == Reason::needs_customer)
+            error.detail =
+                "these rows are per customer, and this link was not made to show all customers; ask for a new link";
         if (bound != nullptr)
             error.position = is_tile ? -1 : position_as_sent(error.position, request.text, asked.statement);
         return answer_of(statement_problem({std::move(error), outcome.cause}, asked.statement));

@@ -49,7 +49,7 @@ OrderedJson described_parameter(const apply::DeclaredParameter& parameter) {
 Result<TextRows> result_columns(const RouteContext& context, const Call& call, const Endpoint& endpoint) {
     auth::Caller caller = call.caller;
     // DESCRIBE reads no rows, and all customers get the same columns.
-    if (caller.is_per_customer && caller.lacks_customer()) caller.streams = TRY(caller.streams.for_customers({"any"}));
+    if (caller.lacks_customer()) caller.streams = TRY(caller.streams.for_customers({"any"}));
     const auto describe = [&](std::string_view verb) -> Result<TextRows> {
         TextRows rows = TRY(read_texts(context, call, caller,
                                        {.text = concat(verb, endpoint.sql),
@@ -100,7 +100,7 @@ OrderedJson described_query(OrderedJson operation, std::string_view name, const 
         if (grant == nullptr || grant->fixed_value(one.name) == nullptr) parameters.push_back(described_parameter(one));
     for (OrderedJson& general : operation["parameters"]) {
         const bool is_customer = general.value("name", "") == "weir.customer" && call.caller.lacks_customer();
-        if (is_customer) general["required"] = call.caller.is_per_customer;
+        if (is_customer) general["required"] = true;
         if (is_customer || general.value("name", "") == "format" || general.value("in", "") == "header")
             parameters.push_back(std::move(general));
     }

@@ -82,6 +82,9 @@ Error failed_check(const std::string& condition, bool is_holder) {
 Problem problem_for_holder(const Error& error) {
     if (error.reason == Reason::not_current)
         return {.status = 409, .code = "not_current", .detail = "these rows are not available now"};
+    if (error.reason == Reason::needs_customer)
+        return problem_of(
+            {Errc::forbidden, "these rows are per customer, and this token has no customers; get a new one that has"});
     if (error.code == Errc::too_large)
         return problem_of({Errc::too_large, "the query is too large; ask for less, such as a shorter time range"});
     const Problem full = problem_of(error);

@@ -32,7 +32,9 @@ std::string name_of_run(const Call& call, std::uint64_t access_changes) {
         for (const std::string& entry : list)
             out.bytes(entry);
     }
-    out.u64(call.caller.streams.has_customers() || !query.customers.empty() ? access_changes : 0);
+    const sql::StreamScope& scope = call.caller.streams;
+    out.u8(scope.is_for_no_customer() ? 1 : 0);
+    out.u64(scope.has_customers() || scope.is_for_no_customer() || !query.customers.empty() ? access_changes : 0);
     out.u8(call.grant != nullptr ? 1 : 0);
     out.u8(static_cast<std::uint8_t>(query.format));
     out.u8(query.requires_current ? 1 : 0);

@@ -80,7 +80,7 @@ bool Loop::authenticate_token(Connection& c, std::string_view token) {
     auth_.admit(*auth_.key_named(grant.key), c.caller);
     c.caller.role = auth::Role::reader;
     c.caller.only_reads = true;
-    Result<sql::StreamScope> scope = scope_for(c.caller.streams, grant.customers);
+    Result<sql::StreamScope> scope = scope_for(c.caller.streams.for_no_customer(), grant.customers);
     if (!scope) return turn_down(token_problem({Errc::unauthorised, scope.error().detail}), Refusal::unauthorised);
     c.caller.streams = std::move(scope).value();
     if (is_foreign && !auth::allows_origin(grant.origins, head.origin)) {

@@ -154,16 +154,12 @@ Result<os::Digest> checked_digest(const RouteContext& context, const Call& call,
     return stored_sql_of(object, is_dashboard).token_digest();
 }
 
-Warnings warnings_of_customers(const RouteContext& context, const Call& call, const auth::Grant& grant,
-                               const std::vector<std::string>& texts) {
-    if (!grant.customers.empty()) return statement::clause_warnings(context.statements, call.caller.streams, texts);
-    Warnings warnings;
-    for (const std::string& table : statement::per_customer_tables(context.statements, texts))
-        warnings.emplace_back(
-            WarningCode::customers,
-            concat(table, " is PER CUSTOMER, but this token has no customers, so only the SQL of its ",
-                   "queries limits the rows that it gets"));
-    return warnings;
+// Each run of the token's queries checks this again.
+Status check_needs_no_customer(const RouteContext& context, const std::vector<std::string>& texts) {
+    const Result<std::vector<std::string>> tables = statement::tables_with_customer_rows(context.statements, texts);
+    if (!tables || tables.value().empty()) return {};
+    return make_error(Errc::forbidden, "this token would read the rows of all customers in ",
+                      join_with(tables.value(), ", "), ": add \"customers\" to the body");
 }
 
 // A column without AS is named after its SQL. Programs rely on those names, so we warn instead of hiding them.
@@ -216,7 +212,10 @@ Result<Answer> handle_make_token(const RouteContext& context, const Call& call, 
         warn_of_unnamed_columns(grant, target, *object, of_columns);
         context.statements.auth.activity().note_read(call.caller, "make_token", target.name);
     }
-    Warnings warnings = warnings_of_customers(context, call, grant, texts);
+    if (grant.customers.empty()) TRY(check_needs_no_customer(context, texts));
+    Warnings warnings = grant.customers.empty()
+                            ? Warnings()
+                            : statement::clause_warnings(context.statements, call.caller.streams, texts);
     add_all(warnings, of_columns);
     const std::string token = TRY(auth::sign_token(grant, *key, secret));
     return json_answer({{"token", token},

@@ -1,6 +1,7 @@
 // Fetch sends batches as they are stored. It inflates those that the server compressed, except LZ4 for a client that
 // certainly reads it. Limits count the inflated size either way. A fetch is never incremental: the session id is 0.
 #include "auth/activity.h"
+#include "definitions/customer_rows.h"
 #include "kafka/detail/broker.h"
 #include "kafka/requests/readers.h"
 #include "log/partition.h"
@@ -111,6 +112,14 @@ Status read_batches(Tables& tables, os::BufferPool& buffers, const query::Stored
     }
     if (tables.blocks.size() > 2 * fetch_buffer_bytes) std::vector<char>().swap(tables.blocks);
     return read;
+}
+
+// A consumer cannot name a customer.
+bool may_fetch(const Call& call, const record::Stream& stream) {
+    const auth::Caller& caller = call.client->caller;
+    if (apply::check_customer_rows(*call.broker.parts.catalog.snapshot(), caller.streams, stream.name)) return true;
+    call.broker.auth.note(auth::Failure::role, caller, stream.name, "a consumer needs the right to read all customers");
+    return false;
 }
 
 FoundTopic find_fetched_topic(const Call& call, const Uuid& id) {
@@ -244,9 +253,10 @@ Action read_fetch(Reader& in) {
         }
         fetch->call = call;
         for (Topic<Fetch::Partition>& topic : fetch->topics) {
-            const FoundTopic found = fetch->topic_ids.empty()
-                                         ? call->find_topic(topic.name, Need::read)
-                                         : find_fetched_topic(*call, fetch->topic_ids[fetch->streams.size()]);
+            FoundTopic found = fetch->topic_ids.empty()
+                                   ? call->find_topic(topic.name, Need::read)
+                                   : find_fetched_topic(*call, fetch->topic_ids[fetch->streams.size()]);
+            if (found.stream && !may_fetch(*call, *found.stream)) found = {Code::topic_authorization_failed};
             if (found.stream) call->broker.auth.activity().note_read(call->client->caller, "fetch", found.stream->name);
             fetch->streams.push_back(found.stream ? found.stream->id : ObjectId());
             const bool takes_lz4 = found.stream && reads_lz4(*call->login, *found.stream);

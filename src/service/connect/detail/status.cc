@@ -13,6 +13,7 @@
 #include "connect/detail/topic_mirrors.h"
 #include "connect/worker/mirrors/mirror_masks.h"
 #include "definitions/archive_objects.h"
+#include "definitions/customer_rows.h"
 #include "definitions/sink_holds.h"
 #include "definitions/tables.h"
 #include "query/events.h"
@@ -20,8 +21,10 @@
 #include "store/reader.h"
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <optional>
+#include <set>
 #include <utility>
 
 namespace weir::connect {
@@ -377,7 +380,7 @@ query::ServerTable status_table(const Parts& parts, bool of_sources) {
             if (!of_sources) row.push_back({used_type, 0, one.retain_used.value_or(0), {}});
             row.insert(row.end(), {text_or_null(progress.error), text_or_null(one.definition.statement())});
             if (!of_sources) row.insert(row.end(), {number_or_null(one.dead_letters), text_or_null(progress.warning)});
-            if (!of_sources) add_health(health->worst_of(said.relation), scope, row);
+            if (!of_sources) add_health(health->shown_to(scope, health->worst_of(said.relation)), scope, row);
             if (!of_sources)
                 row.insert(row.end(), {text_or_null(column_types_json(*visible, one)),
                                        text_or_null(join_with(left_out_fields(parts, one.definition), ", ")),
@@ -566,6 +569,31 @@ query::ServerTable verifications_table(const Parts& parts, bool of_sources) {
         [parts, of_sources] { return verification_rows(parts, of_sources); }};
 }
 
+// Returns the table without what it could quote of customers' rows, for a scope that is for no customer. Its first
+// column must name a sink or source.
+query::ServerTable without_customers_values(const Parts& parts, query::ServerTable table) {
+    constexpr std::array<std::string_view, 6> quoting{"error", "warning", "key", "data", "differences", "notes"};
+    table.rows_within = [parts, quoting, whole = table](const sql::StreamScope& scope) {
+        query::OwnedRows rows = !scope.is_limited() ? whole.rows()
+                                : whole.rows_within ? whole.rows_within(scope)
+                                                    : query::OwnedRows();
+        const auto present = parts.catalog.snapshot();
+        if (!scope.is_for_no_customer() || !apply::has_any_customer_rows(*present->objects)) return rows;
+        std::set<std::string> harmless;
+        for (const Definition& one : definitions_in(*present->objects))  // a source of many tables has no relation
+            if (present->source(one.said.relation) != nullptr &&
+                !apply::hides_quotes(*present, scope, one.said.relation))
+                harmless.insert(one.said.name);
+        for (std::size_t c = 0; c < whole.columns.size(); ++c) {
+            if (std::ranges::count(quoting, whole.columns[c].first) == 0) continue;
+            for (std::vector<query::OwnedValue>& row : rows)
+                if (!row[c].text.empty() && !harmless.contains(row[0].text)) row[c].text = apply::hidden_quote;
+        }
+        return rows;
+    };
+    return table;
+}
+
 }  // namespace
 
 std::vector<statement::SinkState> sink_states(const Parts& parts, const std::string& relation) {
@@ -632,10 +660,15 @@ query::ServerTable connections_table(const Parts& parts) {
 }  // namespace
 
 std::vector<query::ServerTable> connector_tables(const Parts& parts) {
-    return {status_table(parts, false),       status_table(parts, true),  source_tables_table(parts),
-            source_topics_table(parts),       source_groups_table(parts), verifications_table(parts, false),
-            verifications_table(parts, true), dead_letters_table(parts),  refusals_table(parts, false),
-            refusals_table(parts, true),      connections_table(parts)};
+    std::vector<query::ServerTable> tables{status_table(parts, false),       status_table(parts, true),
+                                           source_tables_table(parts),       source_topics_table(parts),
+                                           source_groups_table(parts),       verifications_table(parts, false),
+                                           verifications_table(parts, true), dead_letters_table(parts),
+                                           refusals_table(parts, false),     refusals_table(parts, true)};
+    for (query::ServerTable& table : tables)
+        table = without_customers_values(parts, std::move(table));
+    tables.push_back(connections_table(parts));
+    return tables;
 }
 
 void register_connector_metrics(const Parts& parts) {

@@ -4,6 +4,7 @@
 #include "binder/companions.h"
 #include "binder/tokens.h"
 #include "cluster/shard_calls.h"
+#include "definitions/customer_rows.h"
 #include "record/time.h"
 #include "statement/deleting/delete_search.h"
 #include "statement/explain/inquiry.h"
@@ -265,7 +266,8 @@ class Explanation {
         std::int64_t hidden = 0;
         for (const apply::ViewPtr& flow : flows_) {
             if (std::ranges::count(flow->sources, source.relation->id) == 0) continue;
-            if (inquiry_.visible().flow(flow->name) == nullptr) {
+            if (inquiry_.visible().flow(flow->name) == nullptr ||
+                apply::hides_quotes(inquiry_.all(), run_.caller.streams, flow->name)) {
                 ++hidden;
                 continue;
             }

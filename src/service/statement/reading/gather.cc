@@ -4,7 +4,8 @@
 //   call:    flags u8 | count u32, {shard u16 | index u64} of min_index | the query (query/sent_rows.h)
 //   answer:  is behind u8 | stale ms i64, -1: not stale | the faults, if they are wanted | the result
 //
-// The flags are "is system" and "wants the faults of what the query reads".
+// The flags are "is system", "wants the faults of what the query reads" and "is for no customer". The last one is not
+// in the query, because version 0.9 would refuse it there.
 #include "base/message.h"
 #include "binder/tokens.h"
 #include "query/groups.h"
@@ -29,8 +30,8 @@ namespace {
 
 constexpr std::int64_t answer_grace_ms = 2'000;  // for the other node to report its own deadline
 
-void rows_call_fields(auto& wire, auto& is_system, auto& wants_faults, auto& min_index) {
-    wire.flags(is_system, wants_faults);
+void rows_call_fields(auto& wire, auto& is_system, auto& wants_faults, auto& is_for_no_customer, auto& min_index) {
+    wire.flags(is_system, wants_faults, is_for_no_customer);
     wire.list(min_index, [&](auto& wanted) { wire(wanted.shard, wanted.index); });
 }
 
@@ -85,8 +86,11 @@ class Gatherer {
         const bool wants_faults = run_.request.worst_health && !is_system;
         asked.wants_identities = !is_system;
         asked.extends_timeout = false;  // the result comes whole, and this node waits only until the deadline
-        rows_call_fields(out, is_system, wants_faults, run_.request.min_index);
+        const sql::StreamScope scope = std::exchange(asked.scope, asked.scope.for_all_customers());
+        const bool is_for_no_customer = scope.is_for_no_customer();
+        rows_call_fields(out, is_system, wants_faults, is_for_no_customer, run_.request.min_index);
         out.raw(query::encode_query(asked));
+        asked.scope = scope;
         std::vector<std::pair<ShardId, std::string>> calls;
         for (const ShardId shard : where)
             if (shard != shards_.own()) calls.emplace_back(shard, call);
@@ -226,10 +230,11 @@ Result<query::TableRows> explain_in_shard(const Run& run, ShardId shard, Warning
 
 Result<std::string> answer_rows(const Context& context, std::string_view bytes) {
     MessageReader in(bytes);
-    bool is_system = false, wants_faults = false;
+    bool is_system = false, wants_faults = false, is_for_no_customer = false;
     Request request{.text = {}, .committed = context.catalog.home().committed()};
-    rows_call_fields(in, is_system, wants_faults, request.min_index);
+    rows_call_fields(in, is_system, wants_faults, is_for_no_customer, request.min_index);
     query::QueryRequest query = TRY(query::decode_query(in.take(in.left())));
+    if (is_for_no_customer) query.scope = query.scope.for_no_customer();
     const Freshness freshness = TRY(wait_for_writes(context, request, query.timeout_ms));
     if (sql::same_word(sql::first_word(query.sql), "EXPLAIN")) TRY(run_if_explain_events(context, request, query));
     query.append_ms = context.catalog.home().append_clock_ms();

@@ -106,6 +106,8 @@ std::vector<Fault> faults_of_query(const Context& context, const query::QueryReq
     const auto visible = catalog::within(report->definitions(), query.scope);
     std::erase_if(faults, [&visible](const Fault& fault) { return !has_name(*visible, fault.relation); });
     keep_columns_read(*report->definitions(), query, faults);
+    for (Fault& fault : faults)
+        fault = report->shown_to(query.scope, std::move(fault));
     return faults;
 }
 

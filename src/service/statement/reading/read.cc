@@ -131,7 +131,7 @@ Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::st
     warnings.insert(warnings.begin(), freshness.warnings.begin(), freshness.warnings.end());
     for (std::string& why : freshness.missing)
         warnings.emplace_back(WarningCode::left_out, std::move(why));
-    adjust_for_customers(context, run.caller, query.sql, warnings);
+    adjust_for_customers(run.caller, warnings);
     return summary;
 }
 

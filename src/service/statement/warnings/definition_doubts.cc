@@ -4,6 +4,7 @@
 #include "definitions/stored_sql.h"
 #include "sql/flow.h"
 #include "sql/script.h"
+#include "statement/dashboard_link.h"
 #include "statement/plans/pipeline.h"
 #include "statement/stored_sql.h"
 #include "statement/warnings/doubts.h"
@@ -176,7 +177,8 @@ Result<catalog::Changed> save_checked_sql(const Context& context, const auth::Ca
             return tried ? tried.value().warnings : Warnings();
         }));
     }
-    catalog::Changed saved = TRY(save_sql(context, kind, name, std::move(body)));
+    catalog::Changed saved = TRY(kind.name == "dashboard" ? save_dashboard(context, caller, name, std::move(body))
+                                                          : save_sql(context, kind, name, std::move(body)));
     add_all(saved.warnings, doubts);
     return saved;
 }
