@@ -41,6 +41,12 @@ def unpack(folder, weir):
     # The number of the newest data format is no promise, and many tests ask the harness for it.
     harness, present = harness_of(folder / "tests"), NEWEST_FORMAT.search(harness_of(HERE).read_text())[0]
     harness.write_text(NEWEST_FORMAT.sub(present, harness.read_text()))
+    # The upgrade step for a restore. Without it, these tests would end at the hold, and check nothing behind it.
+    for path in (folder / "tests" / "system").rglob("*.py"):
+        path.write_text(path.read_text().replace('"backup", "restore", ', '"backup", "restore", "--resume", '))
+    for page in "backup", "runbooks":
+        path = folder / "web-ui" / "manual" / f"{page}.md"
+        path.write_text(path.read_text().replace("\nweir backup restore ", "\nweir backup restore --resume "))
     for name in MENDED:
         (folder / "tests" / name).write_bytes((HERE / name).read_bytes())
     program = folder / "build" / "release" / "weir"

@@ -108,7 +108,7 @@ class Node(harness.Server):
         self.cli("backup", "create", backup).check_returncode()
         self.stop()
         self.data = tempfile.mkdtemp(dir=self.folder)
-        subprocess.run([harness.WEIR, "backup", "restore", backup, "--data", os.path.join(self.data, "d")],
+        subprocess.run([harness.WEIR, "backup", "restore", "--resume", backup, "--data", os.path.join(self.data, "d")],
                        check=True, capture_output=True)
         self.start()
 

@@ -54,7 +54,7 @@ test("the archive: off, failing, running, and a restored copy on hold", async ()
   const folder = `${node.folder}/restored`;
   execFileSync(binary, ["archive", "restore", "vault", "--data", `${folder}/data`], { env: { ...process.env, ...env }, stdio: "ignore" });
   await look(await Node.start({ folder }), async (panel, page) => {
-    await page.getByText("This copy was restored from the archive, and is on hold.").waitFor();
+    await page.getByText("This copy was restored, and is on hold.").waitFor();
     await panel.getByText("held").waitFor();
     await shot(page, "cluster-held");
   });

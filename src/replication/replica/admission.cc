@@ -26,7 +26,7 @@ constexpr std::int64_t disk_look_every_us = 100'000;
 constexpr std::int64_t reclaim_wait_us_max = 10'000'000;  // a long query can keep apply from giving space back
 constexpr const char* another_term = "the request was sent to the leader of another term; nothing was stored";
 constexpr const char* held_detail =
-    "this shard was restored from the archive and is on hold; nothing was stored: run `weir archive resume` to let it "
+    "this shard was restored and is on hold; nothing was stored: run `weir archive resume` to let it "
     "take events";
 // What an id costs from its admission until a run holds it: its slots in the tables, half empty at worst. Twice as many
 // as the checkpoint waits for (apply), so that one can be written while the next collects.

@@ -217,7 +217,7 @@ def test_serving_a_token_ends_with_its_sql_its_key_its_time_and_its_secret() -> 
             for name in names:
                 with open(os.path.join(at_folder, name), "rb") as file:
                     assert secret not in file.read(), name
-        assert server.cli("backup", "restore", f"{folder}/backup", "--data", f"{folder}/d").returncode == 0
+        assert server.cli("backup", "restore", "--resume", f"{folder}/backup", "--data", f"{folder}/d").returncode == 0
         with Server(data=folder, env=KEYS) as restored:
             assert ask(restored, holder, "pages")[0] == 401
             assert rows(restored, token(restored, queries=["pages"]), "pages") == OWN

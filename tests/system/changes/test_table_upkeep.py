@@ -294,7 +294,8 @@ def test_table_upkeep_goes_on_after_kills_in_a_backup_and_from_the_archive():
         check(server)
         with Server(vault.restore()[0]) as copy:
             check(copy)
-        restored = server.cli("backup", "restore", vault.folder + "/backup", "--data", vault.folder + "/b/d")
+        restored = server.cli("backup", "restore", "--resume", vault.folder + "/backup",
+                              "--data", vault.folder + "/b/d")
         assert restored.returncode == 0, restored
         with Server(vault.folder + "/b") as copy:
             copy.sql("UPDATE t SET n = 0 WHERE id = 39000")

@@ -58,7 +58,7 @@ def test_cluster_is_not_founded_by_mistake():
         created = n2.cli("backup", "create", backup)
         assert created.returncode == 0 and b"may miss acknowledged events" in created.stderr, created
         n2.wipe()
-        n2.command("backup", "restore", backup, "--data", n2.dir)
+        n2.command("backup", "restore", "--resume", backup, "--data", n2.dir)
         cluster.start()
         assert n1.post("of_n2", '{"event_id":"1"}')[1]["duplicates"] == 1
         assert cluster.same_rows("SELECT count(*) FROM of_n2") == [[1]]

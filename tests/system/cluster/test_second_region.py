@@ -144,7 +144,7 @@ def test_a_second_region_goes_on_after_a_restart_of_the_first_and_stops_after_it
 
         first.kill()
         shutil.rmtree(data)
-        assert first.cli("backup", "restore", backup, "--data", data).returncode == 0
+        assert first.cli("backup", "restore", "--resume", backup, "--data", data).returncode == 0
         first.start()
         first.sql("INSERT INTO s VALUES (3), (4), (5)")
         becomes(lambda: second.sql("SELECT state FROM sys.sources"), [["stopped"]], "the source")

@@ -68,7 +68,7 @@ def test_shard_faults_a_group_skips_nothing_after_a_restore() -> None:
         commit("slow", 60)
         commit("fast", 200)
         other.wipe()
-        other.command("backup", "restore", backup + "/shard-1", "--data", other.dir)
+        other.command("backup", "restore", "--resume", backup + "/shard-1", "--data", other.dir)
         other.start()
         other.wait_for_output("holds a restored shard 1")
         cluster.form([other])

@@ -288,7 +288,7 @@ def test_each_shard_is_restored_from_its_own_copy() -> None:
 
         def restore(node: Node, shard: int, *more: str) -> None:
             node.wipe()
-            node.command("backup", "restore", f"{backup}/shard-{shard}", "--data", node.dir, *more)
+            node.command("backup", "restore", "--resume", f"{backup}/shard-{shard}", "--data", node.dir, *more)
             node.command("doctor", "--data", node.dir)
             node.start()
 

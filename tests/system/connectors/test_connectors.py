@@ -139,7 +139,7 @@ def test_connectors_a_webhook_repeats_its_batch_and_a_restore_stops_it():
 
         with tempfile.TemporaryDirectory() as folder:
             assert server.cli("backup", "create", folder + "/b").returncode == 0
-            assert server.cli("backup", "restore", folder + "/b", "--data", folder + "/d").returncode == 0
+            assert server.cli("backup", "restore", "--resume", folder + "/b", "--data", folder + "/d").returncode == 0
             server.sql("DROP SINK a")
             with Server(data=folder, env=server.env) as restored:
                 assert "restored" in stops(restored, "a")

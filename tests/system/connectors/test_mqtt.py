@@ -247,7 +247,7 @@ def test_mqtt_a_restored_copy_takes_no_message_from_the_original():
         held, detached, taking_over = (vault.restore()[0] for _ in range(3))
         backup = vault.folder + "/backup"
         assert server.cli("backup", "create", backup).returncode == 0
-        assert server.cli("backup", "restore", backup, "--data", vault.folder + "/copy/d").returncode == 0
+        assert server.cli("backup", "restore", "--resume", backup, "--data", vault.folder + "/copy/d").returncode == 0
         server.sql("PAUSE SOURCE m")
         broker.publish_numbers("n/a", range(10, 20))
         original, = logins()

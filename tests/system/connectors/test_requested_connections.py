@@ -206,7 +206,7 @@ def test_a_requested_connection_is_missing_after_a_restore_until_it_is_set_again
         with Server(env=env) as server:
             good(put(server, "chat", chat.url + "/sesame"))
             assert server.cli("backup", "create", folder + "/backup").returncode == 0
-            done = server.cli("backup", "restore", folder + "/backup", "--data", folder + "/d")
+            done = server.cli("backup", "restore", "--resume", folder + "/backup", "--data", folder + "/d")
             assert b"secrets of these connections are not restored: chat" in done.stderr, done
         with Server(data=folder, env=env) as copy:
             def conditions():

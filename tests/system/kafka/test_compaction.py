@@ -86,7 +86,8 @@ def test_compaction_runs_by_itself_and_goes_on_in_a_restored_backup() -> None:
             topic.wait_for(server)
             wait_for(lambda: glob.glob(folder + "/d/shards/0/streams/*/journal/*_*.jnl"), "a thin journal")
             server.kill()
-        assert server.cli("backup", "restore", folder + "/backup", "--data", folder + "/restored/d").returncode == 0
+        assert server.cli("backup", "restore", "--resume", folder + "/backup",
+                          "--data", folder + "/restored/d").returncode == 0
         for data in folder, folder + "/restored":
             with KafkaServer(data=data) as server:
                 topic.wait_for(server)

@@ -267,7 +267,8 @@ def test_kafka_consumer_protocol_groups_are_in_a_backup() -> None:
             assert sorted(settle(b, a)) == [1, 2]
             before = a.epoch, a.owned, b.owned
             assert server.cli("backup", "create", folder + "/backup").returncode == 0
-            assert server.cli("backup", "restore", folder + "/backup", "--data", folder + "/d").returncode == 0
+            assert server.cli("backup", "restore", "--resume", folder + "/backup",
+                              "--data", folder + "/d").returncode == 0
         with KafkaServer(data=folder, env=LONG_SESSIONS) as server:
             a.wire = b.wire = Wire(server.kafka)
             settle(a, b)

@@ -88,7 +88,8 @@ def test_kafka_a_restore_keeps_the_ids_and_tells_where_the_old_epoch_ended() -> 
             before = Wire(server.kafka).metadata("s")
             assert Wire(server.kafka).commit("g", "s", 7) == 0
             assert server.cli("backup", "create", folder + "/backup").returncode == 0
-            assert server.cli("backup", "restore", folder + "/backup", "--data", folder + "/d").returncode == 0
+            assert server.cli("backup", "restore", "--resume", folder + "/backup",
+                              "--data", folder + "/d").returncode == 0
         with KafkaServer(data=folder) as server:
             with_numbers(server, 3)
             wire = Wire(server.kafka)

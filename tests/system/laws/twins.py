@@ -165,7 +165,7 @@ class Twin(contextlib.ExitStack):
         """Goes on with a single node that is restored from a new backup."""
         folder = tempfile.mkdtemp(dir=self.folder)
         self.run_command("backup", "create", f"{folder}/backup", "--api-key", "ops")
-        self.run_command("backup", "restore", f"{folder}/backup", "--data", f"{folder}/d")
+        self.run_command("backup", "restore", "--resume", f"{folder}/backup", "--data", f"{folder}/d")
         self.server.stop()
         self.server, self.cluster, self.applied = self.enter_context(Server(folder, env=self.env)), None, {}
         self.wait_for_builds()

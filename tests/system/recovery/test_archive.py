@@ -481,7 +481,8 @@ def test_archive_has_its_connection_to_itself():
                 assert problem(answer)[0] == 400 and b"belongs to the archive" in answer[2], answer
             vault.wait_for(server)
             assert server.cli("backup", "create", vault.folder + "/b").returncode == 0
-        assert server.cli("backup", "restore", vault.folder + "/b", "--data", vault.folder + "/r/d").returncode == 0
+        assert server.cli("backup", "restore", "--resume", vault.folder + "/b",
+                          "--data", vault.folder + "/r/d").returncode == 0
         with Server(data=vault.folder + "/r") as copy:
             send(copy, [1])
             assert copy.sql("SELECT * FROM sys.archive") == [[0, None, "off", None, None]]

@@ -7,6 +7,7 @@ import tempfile
 import threading
 
 from support import harness
+from support.calendars import DAY, Calendar
 from support.harness import Server, wait_for
 
 STREAM = "CREATE STREAM s (id TEXT, n INTEGER, ts TIMESTAMP, EVENT TIME ts, DEDUP KEY (id) WITHIN 1d)"
@@ -41,7 +42,7 @@ def test_backup_under_load_has_what_was_acknowledged_before_it():
         assert os.listdir(os.path.join(server.data, "d", "shards", "0.outgoing")) == []
 
         data = os.path.join(restored, "d")
-        done = server.cli("backup", "restore", backup, "--data", data)
+        done = server.cli("backup", "restore", "--resume", backup, "--data", data)
         assert done.returncode == 0, done
         doctor = server.cli("doctor", "--data", data)
         assert doctor.returncode == 0, doctor
@@ -54,6 +55,33 @@ def test_backup_under_load_has_what_was_acknowledged_before_it():
         again = server.cli("backup", "restore", backup, "--data", data)
         assert again.returncode == 6 and b"holds the data of a node" in again.stderr, again
         assert server.cli("backup", "verify", backup).returncode == 0  # the restored node wrote to none of its files
+
+
+def test_backup_that_is_restored_after_its_retain_is_on_hold_with_all_events():
+    def restore(backup, name, *more):
+        done = server.cli("backup", "restore", f"{folder}/{backup}", "--data", f"{folder}/{name}/d", *more)
+        assert done.returncode == 0 and (b"is on hold" in done.stderr) == (not more), done
+        return Server(f"{folder}/{name}", env=calendar.env)
+
+    with tempfile.TemporaryDirectory(prefix="weir-backup-") as folder:
+        calendar = Calendar(folder)
+        with Server(env=calendar.env) as server:
+            server.sql(STREAM + " RETAIN 7d")
+            server.post("s", batch(0))
+            assert server.cli("backup", "create", folder + "/old").returncode == 0
+        calendar.skip(8 * DAY)
+        with restore("old", "held") as held:
+            assert held.cli("backup", "create", folder + "/of_held").returncode == 0
+            with restore("of_held", "resumed", "--resume") as resumed:
+                wait_for(lambda: resumed.sql("SELECT count(*) FROM s") == [[0]], "the events expire")
+                assert resumed.post("s", batch(1))[0] == 200
+            assert held.post("s", batch(1))[0] == 503
+            listed = held.cli("archive", "resume")
+            assert listed.returncode == 6 and b"loses its events" in listed.stdout, listed
+            held.sql("ALTER STREAM s SET RETAIN 30d")
+            assert held.cli("archive", "resume", "--yes").returncode == 0
+            wait_for(lambda: held.post("s", batch(1))[0] == 200, "the end of the hold")
+            assert held.sql("SELECT count(*) FROM s") == [[1000]]
 
 
 def test_backup_that_is_interrupted_or_damaged_is_recognised():
@@ -126,7 +154,8 @@ def test_backup_restored_refuses_cursors_of_lost_events_and_says_where_to_resume
             server.sql("SELECT count(*) FROM s")
             lost = read(server, "beginning")[1]["next"]
             for name in "one", "two":
-                assert server.cli("backup", "restore", backup, "--data", f"{folder}/{name}/d").returncode == 0
+                assert server.cli("backup", "restore", "--resume", backup,
+                                  "--data", f"{folder}/{name}/d").returncode == 0
         with Server(folder + "/one") as server:
             for number in 2, 3, 4:  # the new log grows past the old cursor
                 server.post("s", batch(number))

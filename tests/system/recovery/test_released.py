@@ -108,7 +108,7 @@ def test_released_killed_data_open_with_the_same_answers():
 def restores(release, keyed_at):
     with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:
         age = unpack(release, "cluster", folder)
-        subprocess.run([harness.WEIR, "backup", "restore", os.path.join(folder, "backup"), "--data", os.path.join(folder, "d")], capture_output=True, check=True)
+        subprocess.run([harness.WEIR, "backup", "restore", "--resume", os.path.join(folder, "backup"), "--data", os.path.join(folder, "d")], capture_output=True, check=True)
         serves(release, folder, age, recorded("answers.cluster.json.gz", release), keyed_at)
 
 

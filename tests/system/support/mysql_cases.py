@@ -406,7 +406,8 @@ def restored_weirhouse(t):
     t.begin("CREATE TABLE a (id int PRIMARY KEY); INSERT INTO a VALUES (1)")
     with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:
         assert t.server.cli("backup", "create", folder + "/backup").returncode == 0
-        assert t.server.cli("backup", "restore", folder + "/backup", "--data", folder + "/d").returncode == 0
+        assert t.server.cli("backup", "restore", "--resume", folder + "/backup",
+                            "--data", folder + "/d").returncode == 0
         t.there("UPDATE a SET id = 4711")
         with Server(data=folder, env=settings(folder, db=(t.database.url(), "secret"))) as copy:
             wait_for(is_caught_up, "the restored source")

@@ -149,11 +149,7 @@ function Holds({ archives }: { archives: Archive[] }) {
       {archives
         .filter((a) => a.state === "held")
         .map(({ shard }) => (
-          <Says
-            key={shard}
-            tone="warn"
-            head={`${archives.length > 1 ? `Shard ${shard}` : "This copy"} was restored from the archive, and is on hold.`}
-          >
+          <Says key={shard} tone="warn" head={`${archives.length > 1 ? `Shard ${shard}` : "This copy"} was restored, and is on hold.`}>
             It takes no events, and runs no source, sink or alert. Check the data, then run <code>weir archive resume</code>.
           </Says>
         ))}
