@@ -146,6 +146,30 @@ test("a Parquet file, an envelope and a budget with future months are loaded", a
   await end();
 });
 
+test("a guessed id keeps the changed rows of the next export, and repeated ids are counted", async () => {
+  const { page, click, choose, upload, shows, closed, end } = await visitor("/s/");
+  await upload("tickets.csv", "id,state\na,new\nb,new\n");
+  await shows("DEDUP KEY (id) WITHIN 7d IF IDENTICAL");
+  await click("Send");
+  await closed();
+  await page.goto(`${node.url}/s/tickets/send`);
+  await upload("tickets.csv", "id,state\na,new\nb,paid\n");
+  await click("Send 2 events");
+  await page.getByText("Stored 1 event, 1 duplicate. id has 1 repeated value").first().waitFor();
+  assert.deepEqual(await rows("SELECT id, state FROM tickets ORDER BY 1, 2"), [["a", "new"], ["b", "new"], ["b", "paid"]]);
+
+  await page.goto(`${node.url}/s/`);
+  await upload("visits.csv", "id,state\na,new\na,paid\nb,new\n");
+  await page.getByText("id has 1 repeated value").first().waitFor();
+  await looks(page, "upload-repeated");
+  await choose("Id column", "id");
+  await choose("Drop a row if", "its id repeats");
+  await click("Send");
+  await closed();
+  assert.deepEqual(await rows("SELECT id, state FROM visits ORDER BY 1"), [["a", "new"], ["b", "new"]]);
+  await end();
+});
+
 test("a file that was sent before gets a warning, and another file does not", async () => {
   await node.sql("CREATE STREAM twice (n INTEGER, word TEXT)");
   const { page, click, upload, closed, end } = await visitor("/s/twice/send", 20);

@@ -34,6 +34,7 @@ export interface Proposal {
   event_time?: string;
   event_clock?: string;
   id?: string;
+  repeated_id?: { column: string; count: number }; // it is named like an id, but `count` values are in several rows
   retain: string;
   notes: string[];
 }

@@ -141,6 +141,7 @@ const words: Record<string, [string, string]> = {
   clocks: ["Senders' clocks", "no event moves a watermark beyond its time of arrival"],
   dedup_key: ["Deduplicated by", "events with the same key are stored once"],
   dedup_within: ["Dedup window", "how long a key is remembered, from arrival"],
+  dedup_if_identical: ["Only identical events", "events with the same key are all stored if they differ"],
   on_error: ["Invalid events", "kept as dead letters, only counted, or stored like the others"],
   cleanup_policy: ["Cleanup policy", "compact keeps only the newest event of each key"],
   masks: ["Masks", "these values are replaced before an event is stored"],

@@ -6,7 +6,7 @@ import * as f from "../base/format.ts";
 import { streamPath } from "../base/router.tsx";
 import { say } from "../base/say.ts";
 import { type Candidate, type Proposal, streamNameOf } from "../events/columns.ts";
-import { get, quote, ident, type Problem, sendEvents, sql, useResource } from "../server/api.ts";
+import { get, quote, ident, type Problem, rows, sendEvents, sql, useResource } from "../server/api.ts";
 import { defaultRetain } from "../server/cluster.ts";
 import { may } from "../server/me.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
@@ -52,8 +52,21 @@ function streamSql(name: string, proposal: Proposal, field: Fields): string {
     lines.push(
       `EVENT TIME ${clock ? `(${names})${field("zone") && ` ZONE ${quote(field("zone"))}`}` : names}${time.max_future ? ` MAX FUTURE ${time.max_future}` : ""}`,
     );
-  if (id) lines.push(`DEDUP KEY (${ident(nameNow(field, id))}) WITHIN ${field("retain") === "1d" ? "1d" : "7d"}`);
+  const within = field("retain") === "1d" ? "1d" : "7d";
+  if (id) lines.push(`DEDUP KEY (${ident(nameNow(field, id))}) WITHIN ${within}${field("drop") === "id" ? "" : " IF IDENTICAL"}`);
   return `CREATE STREAM ${ident(name)} (\n  ${lines.join(",\n  ")}\n) PARTITIONS 1 RETAIN ${field("retain")}`;
+}
+
+// What to add to the report of an upload into a stream that keeps different rows with one id. The rows are stored by
+// now, so a count that fails is left out.
+async function repeatedIds({ name, settings }: StreamInfo): Promise<string> {
+  const [key] = settings["dedup_if_identical"] ? (settings["dedup_key"] as string[]) : [];
+  if (key === undefined) return "";
+  const groups = `SELECT 1 FROM ${ident(name)} WHERE ${ident(key)} IS NOT NULL GROUP BY ${ident(key)} HAVING count(*) > 1`;
+  const [counted] = await rows<{ ids: number }>(`SELECT count(*) AS ids FROM (${groups})`).catch(() => []);
+  return counted?.ids
+    ? `. ${key} has ${f.full(counted.ids, "repeated values")}: to drop such rows, set its DEDUP KEY without IF IDENTICAL`
+    : "";
 }
 
 function expiry(retain: string): string {
@@ -136,11 +149,9 @@ export function Upload({ file, stream, onClose, onSent }: Props) {
       idempotencyKey,
       showsWarnings: dry !== undefined,
     });
-    await get<StreamInfo>(path()).then(
-      ({ id }) => noteUpload(`${id} ${fingerprint}`),
-      () => undefined,
-    );
-    say(`Stored ${f.full(sent.accepted, "events")}${counts(sent)}`);
+    const target = await get<StreamInfo>(path()).catch(() => undefined);
+    if (target) noteUpload(`${target.id} ${fingerprint}`);
+    say(`Stored ${f.full(sent.accepted, "events")}${counts(sent)}${target ? await repeatedIds(target) : ""}`);
     onSent();
     return new Onward(streamPath(name.value));
   };
@@ -148,7 +159,8 @@ export function Upload({ file, stream, onClose, onSent }: Props) {
   const times = all.filter((c) => /^(TIMESTAMP|DATE)/.test(typeNow(field, c)));
   const isByDay = times.some((c) => c.label === field("time") && typeNow(field, c) === "DATE");
   const clocks = all.filter((c) => isByDay && typeNow(field, c) === "TIME");
-  const ids = all.filter((c) => c.unique && /^(TEXT|INTEGER)$/.test(typeNow(field, c)));
+  const repeated = proposal?.repeated_id;
+  const ids = all.filter((c) => (c.unique || c.name === repeated?.column) && /^(TEXT|INTEGER)$/.test(typeNow(field, c)));
   const labelOf = (column: string | undefined, among: Candidate[]) => among.find((c) => c.name === column)?.label;
   const future = times.find((c) => c.label === field("time"))?.max_future;
   const headers = proposal?.table?.leading_rows.flatMap((row, i) => (row ? [[String(i), `Row ${i + 1}: ${row}`] as const] : []));
@@ -249,8 +261,24 @@ export function Upload({ file, stream, onClose, onSent }: Props) {
                 of={[["", "None: keep every row"], ...ids.map((c) => c.label)]}
               />
             )}
+            {field("id") && (
+              <Select
+                label="Drop a row if"
+                name="drop"
+                of={[
+                  ["", "its id and its content repeat"],
+                  ["id", "its id repeats"],
+                ]}
+              />
+            )}
             <Select label="Keep the rows" name="retain" value={proposal.retain} of={retentions} />
           </div>
+          {repeated && field("drop") !== "id" && (
+            <Status tone="warn">
+              {repeated.column} has {f.full(repeated.count, "repeated values")}. To store only the first row of each, choose it as the id
+              column, and drop a row if its id repeats.
+            </Status>
+          )}
           {future && (
             <Status tone="warn">
               {field("time")} has times in the future, so the stream gets MAX FUTURE {future}. If they are plans and not events, choose no
@@ -258,7 +286,7 @@ export function Upload({ file, stream, onClose, onSent }: Props) {
             </Status>
           )}
           <p class="dim">
-            {expiry(field("retain"))} {field("id") && "A row whose id was stored shortly before is dropped as a duplicate. "}All rows are
+            {expiry(field("retain"))} {field("id") && "A row is a duplicate only of one that was stored shortly before. "}All rows are
             checked before any is stored.
           </p>
         </>
@@ -268,6 +296,12 @@ export function Upload({ file, stream, onClose, onSent }: Props) {
             <Says tone="warn" head="You have sent this file to this stream before,">
               at {f.shortTime(sentAt - (sentAt % 1000))}. If you send it again, its rows are stored twice.
             </Says>
+          )}
+          {repeated && info === "new" && (
+            <Status tone="warn">
+              {repeated.column} has {f.full(repeated.count, "repeated values")}. To store only the first row of each, declare the columns,
+              with it as the DEDUP KEY.
+            </Status>
           )}
           <FirstRows all={all} />
           <Verdict dry={dry} failure={tried.error.value} />
