@@ -164,6 +164,23 @@ test("what needs attention follows the built-in alerts and their silences", asyn
   await page.context().close();
 });
 
+test("the overview says when the disk will be full, what grows, and what to do", async () => {
+  const own = await Node.start();
+  await own.send("logs", [{ n: 1 }]);
+  const page = await tab(`${own.url}/s/`);
+  // A forecast needs a day of measurements, so the server answers another query with the same columns.
+  const growing = JSON.stringify([{ name: "logs", kind: "stream", bytes_per_day: 2 ** 31 }]);
+  const forecast = `SELECT 2147483648 AS bytes_per_day, 12.5 AS days_left, json('${growing}') AS growing, 'ALTER STREAM logs SET RETAIN 90d' AS advice`;
+  await page.route("**/v1/sql*", (route) => route.continue({ postData: route.request().postData().replace("SHOW DISK", JSON.stringify(forecast).slice(1, -1)) }));
+  await page.goto(`${own.url}/`);
+  const line = page.locator("p", { hasText: /the disk will be full in 12 days\. Growing: logs \(2.*a day\)\. To keep only what fits/ });
+  assert.equal(await line.getByRole("link", { name: "logs" }).getAttribute("href"), "/s/logs");
+  assert.equal(await line.locator("code").textContent(), "ALTER STREAM logs SET RETAIN 90d");
+  await shot(page, "disk-forecast");
+  noFaults(page);
+  await page.context().close();
+});
+
 test("a view that waits for a partition needs attention only if it withholds rows, and the headline agrees", async () => {
   const node = await Node.start({ env: { WEIR_ALERTS_EVERY: "200ms" } });
   await node.sql("SILENCE ALERT sys.disk_space FOR 1h");

@@ -4,6 +4,7 @@ import * as f from "../base/format.ts";
 import { Link, streamPath } from "../base/router.tsx";
 import { OpenLetters, useOpenLetters } from "../dead/open.tsx";
 import { Verdict } from "../overview/attention.tsx";
+import { DiskForecast } from "../overview/disk.tsx";
 import { get, rows, useResource } from "../server/api.ts";
 import { cluster } from "../server/cluster.ts";
 import { type Fault, useConditions } from "../server/conditions.ts";
@@ -75,6 +76,7 @@ function Body({ list }: { list: StreamRow[] }) {
       <Path list={list} history={history} views={views} isLimited={isLimited} />
       <TopStreams list={list} since={isLimited ? 0 : history && (history.times[0] ?? Date.now())} />
       {history && <Machine list={list} history={history} faults={conditions.data.value?.faults ?? []} />}
+      {history && <DiskForecast />}
       <p class="onward dim">
         <Link to="/pipeline">Pipeline</Link> shows where the events go, and <Link to="/alerts">Alerts</Link> shows what is being watched.
         {!isLimited && (
