@@ -1,24 +1,5 @@
 // The routes for operators and for the page: nodes, settings, keys, logins, metrics and health checks.
-import {
-  anyObject,
-  bytes,
-  closed,
-  count,
-  flag,
-  json,
-  list,
-  object,
-  ok,
-  operationsOf,
-  type Part,
-  type Paths,
-  problem,
-  query,
-  ref,
-  response,
-  segment,
-  text,
-} from "./parts.ts";
+import { anyObject, bytes, closed, count, flag, json, list, object, ok, operationsOf, type Part, type Paths, problem, query, ref, response, segment, text } from "./parts.ts";
 import { newRole } from "./schemas.ts";
 
 const cluster = operationsOf("Cluster");
@@ -30,30 +11,20 @@ const key = segment("key", "The key's name.", "shop");
 const plain = { "text/plain": text() };
 const page = { "text/html": text() };
 const failedLogin = response("A page that says why the login failed.", { ...page, ...problem });
-const command = (id: string, summary: string, parameters: Part[]) => ({
-  post: cluster({ id, summary, role: "admin", parameters, responses: ok(ref("Message")), fails: [404, 409, 504] }),
-});
+const command = (id: string, summary: string, parameters: Part[]) => ({ post: cluster({ id, summary, role: "admin", parameters, responses: ok(ref("Message")), fails: [404, 409, 504] }) });
 
 export const serverPaths: Paths = {
   "/v1/cluster": { get: cluster({ id: "getCluster", summary: "List nodes and shards", role: "reader", responses: ok(ref("Cluster")) }) },
-  "/v1/cluster/nodes/{node}/add": command("addNode", "Add a waiting node", [
-    node,
-    query("vote", "Makes it a voter.", flag()),
-    query("shard", "The shard that it joins.", count(0, 65_535)),
-  ]),
+  "/v1/cluster/nodes/{node}/add": command("addNode", "Add a waiting node", [node, query("vote", "Makes it a voter.", flag()), query("shard", "The shard that it joins.", count(0, 65_535))]),
   "/v1/cluster/nodes/{node}/remove": command("removeNode", "Remove a node", [node]),
   "/v1/cluster/nodes/{node}/replace": command("replaceNode", "Readmit a node that lost its data", [node]),
   "/v1/cluster/nodes/{node}/lead": command("makeLeader", "Make a node the leader", [node]),
-  "/v1/cluster/shards": command("addShard", "Make a shard of waiting nodes", [
-    query("nodes!", "Their names, with commas between them.", text(), "n4,n5,n6"),
-  ]),
+  "/v1/cluster/shards": command("addShard", "Make a shard of waiting nodes", [query("nodes!", "Their names, with commas between them.", text(), "n4,n5,n6")]),
   "/v1/cluster/shards/{shard}/remove": command("removeShard", "Remove an empty shard", [
     segment("shard", "The shard's number.", 1, count(0, 65_535)),
     query("force", "Also removes a shard that is lost.", flag()),
   ]),
-  "/v1/cluster/scrub": command("startScrub", "Check all stored files against their checksums", [
-    query("give_up", "Gives up data that no node can heal.", flag()),
-  ]),
+  "/v1/cluster/scrub": command("startScrub", "Check all stored files against their checksums", [query("give_up", "Gives up data that no node can heal.", flag())]),
   "/v1/backup": {
     post: cluster({
       id: "readBackup",
@@ -62,10 +33,7 @@ export const serverPaths: Paths = {
       role: "admin",
       parameters: [query("node", "The node to copy, for another shard.")],
       body: { "application/octet-stream": bytes },
-      responses: {
-        200: response("The part.", { "application/octet-stream": bytes }),
-        202: response("The copy is being prepared.", { "application/octet-stream": bytes }),
-      },
+      responses: { 200: response("The part.", { "application/octet-stream": bytes }), 202: response("The copy is being prepared.", { "application/octet-stream": bytes }) },
       fails: [404, 409],
     }),
   },
@@ -87,28 +55,19 @@ export const serverPaths: Paths = {
       summary: "End the hold of a restored shard",
       about: "It lists the keys, sources and alerts that start, and the streams that lose events to RETAIN.",
       role: "admin",
-      parameters: [
-        query("yes", "Ends the hold. Without it, nothing changes.", flag()),
-        query("detach", "Pauses all connectors, and silences alerts.", flag()),
-      ],
+      parameters: [query("yes", "Ends the hold. Without it, nothing changes.", flag()), query("detach", "Pauses all connectors, and silences alerts.", flag())],
       responses: ok(object({ resumed: flag(), starts: list(object({ kind: text(), name: text(), effect: text() })) })),
       fails: [409, 504],
     }),
   },
   "/v1/config/reload": {
-    post: cluster({
-      id: "reloadSettings",
-      summary: "Read this node's settings again",
-      role: "admin",
-      responses: ok(object({ changed: list(text()), at_next_start: list(text()) })),
-    }),
+    post: cluster({ id: "reloadSettings", summary: "Read this node's settings again", role: "admin", responses: ok(object({ changed: list(text()), at_next_start: list(text()) })) }),
   },
   "/v1/connections/{name}": {
     put: cluster({
       id: "setConnection",
       summary: "Add or replace a connection on all nodes",
-      about:
-        "Its host must be in the setting outbound.allow. The server tests it first. Nothing of an earlier connection is kept, and no secret is ever sent back.",
+      about: "Its host must be in the setting outbound.allow. The server tests it first. Nothing of an earlier connection is kept, and no secret is ever sent back.",
       role: "admin",
       parameters: [
         segment("name", "The connection's name.", "chat"),
@@ -123,17 +82,7 @@ export const serverPaths: Paths = {
           "ca?": text("Certificates to trust, as PEM."),
         }),
       ),
-      responses: ok(
-        object({
-          name: text(),
-          kind: text(),
-          address: text(),
-          replaced: flag(),
-          users: list(text(), "The sinks, sources and alerts that name it."),
-          "found?": text("What the test has found."),
-          "warning?": text(),
-        }),
-      ),
+      responses: ok(object({ name: text(), kind: text(), address: text(), replaced: flag(), users: list(text(), "The sinks, sources and alerts that name it."), "found?": text("What the test has found."), "warning?": text() })),
       fails: [404, 409, 504],
     }),
     delete: cluster({
@@ -173,11 +122,7 @@ export const serverPaths: Paths = {
         query("expires", "A duration such as 90d, or a date.", text(), "90d"),
         query("strict", "Begins its PostgreSQL sessions with weir.strict on.", flag()),
         query("careful", "Refuses its changes, definitions and tokens' queries if they have a doubt.", flag()),
-        query(
-          "per_customer",
-          "Limits a reader or a writer to queries and tokens for named customers. A writer can also send events.",
-          flag(),
-        ),
+        query("per_customer", "Limits a reader or a writer to queries and tokens for named customers. A writer can also send events.", flag()),
         query("needs_customer", "Refuses to make a token that names no customer. Unlike per_customer, it does not limit queries.", flag()),
       ],
       responses: ok(ref("NewKey")),
@@ -212,21 +157,9 @@ export const serverPaths: Paths = {
     }),
   },
   "/login": {
-    get: keys({
-      id: "getLoginWays",
-      summary: "Say whether there is single sign-on",
-      role: "none",
-      responses: ok(object({ single_sign_on: flag(), "signed_out?": flag() })),
-    }),
+    get: keys({ id: "getLoginWays", summary: "Say whether there is single sign-on", role: "none", responses: ok(object({ single_sign_on: flag(), "signed_out?": flag() })) }),
     post: keys({ id: "logIn", summary: "Trade a key for the page's cookie", role: "reader", responses: ok(object({})), fails: [504] }),
-    delete: keys({
-      id: "logOut",
-      summary: "End the cookie's login",
-      about: "Only the server's own page may ask.",
-      role: "none",
-      responses: ok(object({})),
-      fails: [504],
-    }),
+    delete: keys({ id: "logOut", summary: "End the cookie's login", about: "Only the server's own page may ask.", role: "none", responses: ok(object({})), fails: [504] }),
   },
   "/sso": {
     post: keys({
@@ -244,27 +177,11 @@ export const serverPaths: Paths = {
       about: "The provider sends the browser here.",
       role: "none",
       parameters: ["state", "code", "iss", "error", "error_description"].map((name) => query(name, "As in OpenID Connect.")),
-      responses: {
-        303: response("The user is logged in, and goes on to the page."),
-        ...Object.fromEntries([400, 401, 403, 404, 500, 503].map((status) => [status, failedLogin])),
-      },
+      responses: { 303: response("The user is logged in, and goes on to the page."), ...Object.fromEntries([400, 401, 403, 404, 500, 503].map((status) => [status, failedLogin])) },
     }),
-    delete: keys({
-      id: "leaveSignOn",
-      summary: "Get the address of the provider's logout",
-      role: "none",
-      responses: ok(object({ "url?": text() })),
-      fails: [404],
-    }),
+    delete: keys({ id: "leaveSignOn", summary: "Get the address of the provider's logout", role: "none", responses: ok(object({ "url?": text() })), fails: [404] }),
   },
-  "/metrics": {
-    get: health({
-      id: "getMetrics",
-      summary: "Get metrics for Prometheus",
-      role: "reader",
-      responses: { 200: response("Prometheus' text format.", plain) },
-    }),
-  },
+  "/metrics": { get: health({ id: "getMetrics", summary: "Get metrics for Prometheus", role: "reader", responses: { 200: response("Prometheus' text format.", plain) } }) },
   "/v1/metrics/history": {
     get: health({
       id: "getMetricsHistory",
@@ -279,24 +196,8 @@ export const serverPaths: Paths = {
       responses: ok(ref("MetricsHistory")),
     }),
   },
-  "/livez": {
-    get: health({ id: "checkLive", summary: "Check that the process runs", role: "none", responses: { 200: response("It runs.", plain) } }),
-  },
-  "/readyz": {
-    get: health({
-      id: "checkReady",
-      summary: "Check that the node accepts events and queries",
-      role: "none",
-      responses: { 200: response("It is ready.", plain) },
-    }),
-  },
+  "/livez": { get: health({ id: "checkLive", summary: "Check that the process runs", role: "none", responses: { 200: response("It runs.", plain) } }) },
+  "/readyz": { get: health({ id: "checkReady", summary: "Check that the node accepts events and queries", role: "none", responses: { 200: response("It is ready.", plain) } }) },
   "/openapi.json": { get: health({ id: "getDescription", summary: "Get this description", role: "none", responses: ok(anyObject()) }) },
-  "/": {
-    get: health({
-      id: "getHome",
-      summary: "Get the web page, or a list of routes as text",
-      role: "none",
-      responses: { 200: response("The page, if Accept names text/html.", { ...plain, ...page }) },
-    }),
-  },
+  "/": { get: health({ id: "getHome", summary: "Get the web page, or a list of routes as text", role: "none", responses: { 200: response("The page, if Accept names text/html.", { ...plain, ...page }) } }) },
 };
