@@ -225,7 +225,7 @@ Status Node::open_directory(Opening& opening) {
     if (settings.hold_format) TRY(check_held_format(*disk_, settings.data_dir, opening.identity));
     catalog_ = catalog::LocalCatalog::make(settings.undeclared_streams);
     catalog_->set_clock(clock_);
-    catalog_->set_default_retain(settings.default_retain_ms);
+    catalog_->set_retain_setting(settings.default_retain_ms);
     catalog_->set_fault_finder([this, sources = std::make_shared<connect::SourceFaults>()](
                                    const catalog::CatalogSnapshot& present) {
         return sources->find(present, settings_.now()->settings.alerts.lag_ms, current_log(catalog_->home().logs()));
@@ -473,6 +473,13 @@ void Node::make_services(const Opening& opening) {
     keyring_ =
         std::make_unique<login::Keyring>(login::Parts{*catalog_, shards(), *activity_, *metrics_, clock(), self_.name,
                                                       trusted, std::bind_front(&Node::change_access, this)});
+    catalog_->set_public_key_finder([this](std::string_view stream) {
+        const auto keys = keyring_->now();
+        for (const login::Listed& one : keys->listed)
+            if (one.as_public && one.state != login::KeyState::expired && one.key.streams.has(stream))
+                return one.key.name;
+        return std::string();
+    });
     auth_ = std::make_unique<auth::Authenticator>(now->settings.door.keys, *metrics_, clock(), activity_.get());
     statements_ = std::make_unique<statement::Context>(statement::Context{
         *catalog_, *queries_, *own_queries_, clock(), *auth_, stopping_, [this] { return cluster_state().leader; },

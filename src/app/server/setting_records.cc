@@ -426,6 +426,8 @@ Status apply_undeclared(const SettingInput& input, Settings& settings) {
 }
 
 Status apply_default_retain(const SettingInput& input, Settings& settings) {
+    settings.default_retain_ms.reset();
+    if (input.text.empty()) return {};
     if (same_text(input.text, "forever")) {
         settings.default_retain_ms = record::retain_forever_ms;
         return {};
@@ -690,10 +692,10 @@ constexpr std::array records{
     SettingRecord{"streams", "undeclared", SettingType::choice, "", "", "allow",
                   "whether the first event for an unknown stream creates it", "allow or deny", apply_undeclared,
                   [](const Settings& s) { return std::string(s.undeclared_streams ? "allow" : "deny"); }},
-    SettingRecord{"streams", "retain", SettingType::text, "", "", "7d",
-                  "how long a new stream or topic keeps its events, unless it has its own RETAIN",
+    SettingRecord{"streams", "retain", SettingType::text, "", "", "",
+                  "the RETAIN of a new stream or topic that has none; without it, streams are kept forever and topics for 7 days",
                   "a duration from 1s to 3650d, or forever", apply_default_retain,
-                  [](const Settings& s) { return lower_ascii(record::format_duration(s.default_retain_ms)); }},
+                  [](const Settings& s) { return s.default_retain_ms ? lower_ascii(record::format_duration(*s.default_retain_ms)) : std::string(); }},
     switch_record<&Settings::spreads_streams>(
         "streams", "spread", "", "false",
         "put a new stream into the shard with the fewest streams, instead of shard 0"),

@@ -87,7 +87,7 @@ struct Settings {
     std::uint32_t traces_one_in = 0;
     bool hold_format = false;
     bool undeclared_streams = true;
-    std::int64_t default_retain_ms = 7LL * 86'400'000;
+    std::optional<std::int64_t> default_retain_ms;  // see sql/stream_defaults.h
     bool spreads_streams = false;
     bool insecure = false;
     bool is_careful = false;

@@ -13,6 +13,7 @@
 #include "base/limits.h"
 #include "definitions/archive_objects.h"
 #include "definitions/kept_offsets.h"
+#include "definitions/sink_holds.h"
 #include "definitions/tables.h"
 #include "durable/field_sampler.h"
 #include "log/segment_file.h"
@@ -414,7 +415,10 @@ Status Applier::apply_retain(const log::Retain& proposed) {
         }
         if (is_held) stream.expired_below[p] = std::max(stream.expired_below[p], expired);
         if (offset <= log.start_offset()) return;
-        if (retain.is_for_disk) disk_cuts_->note_cut(stream, p, offset);
+        if (retain.is_for_disk)
+            disk_cuts_->note_cut(stream, p, offset);
+        else if (retain.bytes_kept < 0)
+            disk_cuts_->note_expiry(stream, p, offset);
         for (const log::SegmentState& segment : log.state().segments)
             if (segment.base_offset < offset) purge_->note_expired(segment.last_append_ms);
         if (p != dead_letter_partition && format() >= since::removal_times) stream.note_removal(log, offset);
@@ -446,14 +450,18 @@ Status Applier::apply_retain(const log::Retain& proposed) {
 // Publishes the size of the segments that have expired, and that stay only because a lossless sink needs them.
 void Applier::note_spared_bytes(const Stream& stream, const log::Retain& retain) {
     std::uint64_t bytes = 0;
+    // The entry's offsets may be those of other sinks, which never make a stream refuse events.
+    const StreamHolds holds = retain.kept_from.empty() ? StreamHolds() : stream_holds(objects_.all());
+    const auto hold = holds.find(retain.stream);
     for (const auto& [partition, expired] : stream.expired_below) {
         const auto p = static_cast<std::size_t>(partition);
-        if (p >= retain.kept_from.size()) break;
+        if (hold == holds.end() || p >= retain.kept_from.size()) break;
         const std::vector<log::SegmentState> segments = stream.partitions[p]->state().stated_segments();
         for (std::size_t i = 0; i < segments.size(); i++) {
             const std::int64_t end =
                 i + 1 < segments.size() ? segments[i + 1].base_offset : stream.partitions[p]->end_offset();
-            if (end > retain.kept_from[p] && end <= expired) bytes += segments[i].log_bytes;
+            if (needs_offsets_below(hold->second.offsets, partition, end) && end <= expired)
+                bytes += segments[i].log_bytes;
         }
     }
     if (bytes == spared_bytes(retain.stream)) return;

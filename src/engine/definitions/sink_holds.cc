@@ -61,12 +61,37 @@ StreamHolds stream_holds(const ObjectMap& objects) {
             hold.sink = sink.name;
             hold.held_bytes_max = sink.held_bytes_max;
         }
-        if (!is_first) offsets.resize(std::min(offsets.size(), hold.offsets.size()));
-        for (std::size_t p = 0; !is_first && p < offsets.size(); p++)
-            offsets[p] = std::min(offsets[p], hold.offsets[p]);
+        if (!is_first) add_needed_offsets(offsets, hold.offsets);
         hold.offsets = std::move(offsets);
     }
     return holds;
+}
+
+Backlogs sink_backlogs(const ObjectMap& objects) {
+    Backlogs backlogs;
+    for (const auto& [name, sink] : objects_of(objects, *find_catalog_kind("connector"))) {
+        const Json definition = json_or_null<Json>(sink->body[connector_text_member]);
+        // A keyed sink writes the rows of a table or a view, which do not expire.
+        const auto is_set = [&definition](const char* flag) { return definition.value(flag, false); };
+        if (!definition.is_object() || is_set("is_source") || is_set("is_keyed") || is_set("is_lossless") ||
+            is_set("is_detached"))
+            continue;
+        const std::vector<std::int64_t> offsets = written_offsets(objects, *sink, definition);
+        const ObjectId stream = ObjectId::from_packed(definition.value("relation_id", std::uint64_t{0}));
+        add_needed_offsets(backlogs.try_emplace(stream, offsets).first->second, offsets);
+    }
+    return backlogs;
+}
+
+void add_needed_offsets(std::vector<std::int64_t>& needed, const std::vector<std::int64_t>& other) {
+    needed.resize(std::min(needed.size(), other.size()));
+    for (std::size_t p = 0; p < needed.size(); p++)
+        needed[p] = std::min(needed[p], other[p]);
+}
+
+bool needs_offsets_below(const std::vector<std::int64_t>& needed, PartitionNo partition, std::int64_t end) {
+    const auto at = static_cast<std::size_t>(partition);
+    return partition >= 0 && end > (at < needed.size() ? needed[at] : 0);
 }
 
 }  // namespace weir::apply

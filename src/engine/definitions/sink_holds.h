@@ -1,4 +1,4 @@
-// What lossless sinks keep from expiring. It follows from their catalog objects (connect/detail/model.h), so every node
+// What sinks keep from expiring. It follows from their catalog objects (connect/detail/model.h), so every node
 // finds the same, also while a sink is paused or cannot run.
 #pragma once
 
@@ -34,5 +34,15 @@ struct StreamHold {
 using StreamHolds = std::map<ObjectId, StreamHold>;
 
 StreamHolds stream_holds(const ObjectMap& objects);
+
+// What the other sinks of each stream need, as StreamHold::offsets. Only RETAIN waits for them: MAX, MIN and a disk
+// that is about to fill do not, so they never stop a sender.
+using Backlogs = std::map<ObjectId, std::vector<std::int64_t>>;
+Backlogs sink_backlogs(const ObjectMap& objects);
+
+// Lowers `needed` so that it also has what `other` needs.
+void add_needed_offsets(std::vector<std::int64_t>& needed, const std::vector<std::int64_t>& other);
+// Whether `needed` has one of the partition's events below `end`.
+bool needs_offsets_below(const std::vector<std::int64_t>& needed, PartitionNo partition, std::int64_t end);
 
 }  // namespace weir::apply

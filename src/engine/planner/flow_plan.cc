@@ -12,6 +12,7 @@
 #include "sql/flow_searches.h"
 #include "sql/join_interval.h"
 #include "sql/refresh.h"
+#include "sql/stream_defaults.h"
 #include "sql/view_shape.h"
 #include "store/expression.h"
 #include "stream/row_values.h"
@@ -524,6 +525,11 @@ Status unite_columns(sql::CreateStream& statement, sql::FlowQuery& select, const
     return {};
 }
 
+// Whether only MAX or MIN removes the stream's events.
+bool is_limited_by_space(const record::Stream& stream) {
+    return stream.retain_ms == record::retain_forever_ms && (stream.retain_bytes >= 0 || stream.retain_min_ms >= 0);
+}
+
 // The columns and partitions of a derived stream or a table. Answers the stream whose DELAY and RETAIN it starts with:
 // of a UNION ALL, the longest of each.
 Result<record::Stream> settle_selects(sql::CreateStream& statement, const sql::FindStream& find) {
@@ -563,6 +569,10 @@ Result<record::Stream> settle_selects(sql::CreateStream& statement, const sql::F
         times.idle_after_ms = std::min(times.idle_after_ms, own.idle_after_ms) < 0
                                   ? -1
                                   : std::max(times.idle_after_ms, own.idle_after_ms);
+        if (is_limited_by_space(*source)) {
+            model.retain_bytes = std::max(model.retain_bytes, source->retain_bytes);
+            model.retain_min_ms = std::max(model.retain_min_ms, source->retain_min_ms);
+        }
         model.retain_ms = std::max(model.retain_ms, source->retain_ms);
     }
     return model;
@@ -630,6 +640,29 @@ Status take_own_event_time(sql::CreateStream& statement) {
     return {};
 }
 
+// `model`: the stored definition, or the statement if it lists its columns; else null. A new flow takes its source's
+// RETAIN. If that source gives up events for space, the flow must not fill the disk in its place: a stream gets a MIN,
+// and a table keeps its changes for a week.
+Status settle_retention(sql::CreateStream& statement, const sql::CreateStream* model, const record::Stream& source,
+                        bool is_new) {
+    sql::FlowQuery& query = *statement.query;
+    const bool inherits = !query.retain_ms && (model == nullptr || (is_new && model->omitted.retain));
+    statement.retain_ms =
+        std::exchange(query.retain_ms, {}).value_or(inherits || model == nullptr ? source.retain_ms : model->retain_ms);
+    statement.retain_bytes = std::exchange(query.retain_bytes, {}).value_or(model ? model->retain_bytes : -1);
+    statement.retain_min_ms = model ? model->retain_min_ms : -1;
+    if (inherits && is_limited_by_space(source) && statement.retain_bytes < 0 && statement.retain_min_ms < 0) {
+        if (statement.is_table)
+            statement.retain_ms = record::week_ms;
+        else
+            statement.retain_min_ms = std::max(source.retain_min_ms, record::week_ms);
+    }
+    sql::drop_needless_min(statement);
+    statement.retain_min_ms = std::exchange(query.retain_min_ms, {}).value_or(statement.retain_min_ms);
+    statement.omitted = {};
+    return sql::check_retain_min(statement);
+}
+
 Result<sql::CreateStream> settled_as(int semantics, sql::CreateStream statement, const sql::CreateStream* present,
                                      const sql::FindStream& find) {
     const sql::CreateStream sent = statement;
@@ -647,7 +680,7 @@ Result<sql::CreateStream> settled_as(int semantics, sql::CreateStream statement,
         if (other != nullptr && !other->is_table() && !other->schema.trusts_clocks) source.schema.trusts_clocks = false;
     }
     // A compacted topic is kept for ever, but nothing compacts the table's changes.
-    if (query.is_from_topic) source.retain_ms = std::min(source.retain_ms, sql::CreateStream().retain_ms);
+    if (query.is_from_topic) source.retain_ms = std::min(source.retain_ms, record::week_ms);
     if (replaces && semantics >= since::typed_expressions && (statement.is_table || !query.is_whole_event()))
         keep_column_types(statement, *present);
     statement.check_places.clear();
@@ -662,13 +695,10 @@ Result<sql::CreateStream> settled_as(int semantics, sql::CreateStream statement,
     statement.schema.delay_ms = times.delay_ms;
     statement.schema.idle_after_ms = times.idle_after_ms;
     statement.schema.max_future_ms = times.max_future_ms;
-    statement.schema.trusts_clocks = times.trusts_clocks;
+    statement.schema.trusts_clocks = (present == nullptr && sent.omitted.clocks ? source.schema : times).trusts_clocks;
     if (model != nullptr && times.event_time < 0) statement.schema.event_time = statement.schema.event_clock = -1;
     if (!query.event_time.sql.empty()) TRY(take_own_event_time(statement));
-    statement.retain_ms = std::exchange(query.retain_ms, {}).value_or(model ? model->retain_ms : source.retain_ms);
-    statement.retain_bytes = std::exchange(query.retain_bytes, {}).value_or(model ? model->retain_bytes : -1);
-    statement.retain_min_ms = std::exchange(query.retain_min_ms, {}).value_or(model ? model->retain_min_ms : -1);
-    TRY(sql::check_retain_min(statement));
+    TRY(settle_retention(statement, model, source, present == nullptr));
     if (replaces && present->is_protected) statement.is_protected = true;
     if (replaces) query.from_now = present->query->from_now;
     if (replaces) {  // a table's _deleted moves behind a new column

@@ -3,6 +3,7 @@
 #include "binder/tokens.h"
 #include "definitions/catalog_kind.h"
 #include "definitions/stored_sql.h"
+#include "definitions/stored_stream.h"
 #include "definitions/tables.h"
 #include "definitions/undo_step.h"
 #include "query/groups.h"
@@ -47,6 +48,26 @@ Result<OwnedRows> schema_rows(const StoredTable::Source& from) {
     return rows;
 }
 
+// A limited key gets no rows of flows, because it may not see their sources.
+Result<OwnedRows> retention_rows(const StoredTable::Source& from) {
+    constexpr const char* streams = "SELECT name, statement FROM main._objects WHERE kind = 'stream' ORDER BY name";
+    const auto limit = [](std::int64_t value) {
+        return value < 0 || value == record::retain_forever_ms ? OwnedValue() : number_or_null(value);
+    };
+    OwnedRows rows;
+    for (const OwnedRow& listed : TRY(select_rows(from.reader, streams))) {
+        const sql::CreateStream stream = TRY(apply::stored_stream(listed[0].text, listed[1].text));
+        if (from.scope.is_limited() && (stream.query || !from.scope.has(listed[0].text))) continue;
+        const char* const kind = stream.is_table              ? "table"
+                                 : stream.query               ? "derived stream"
+                                 : stream.schema.needs_keys() ? "compacted stream"
+                                                              : "stream";
+        rows.push_back({listed[0], text_or_null(kind), limit(stream.retain_ms), limit(stream.retain_bytes),
+                        limit(stream.retain_min_ms)});
+    }
+    return rows;
+}
+
 Result<OwnedRows> group_offset_rows(const StoredTable::Source& from) {
     std::vector<GroupPosition> positions = TRY(read_positions(from.reader, std::nullopt, from.scope));
     TRY(add_lag_times(from.reader, from.disk, from.shard_dir, {from.now_ms}, positions));
@@ -78,6 +99,9 @@ std::vector<StoredTable> make_stored_tables() {
          "coalesce(c.m3 & 1, 0) AS allows_mixing, nullif(c.m2, '') AS reason FROM main._objects o "
          "LEFT JOIN main._catalog_objects c ON c.kind = 'customer_access' AND c.name = CAST(o.id AS TEXT) "
          "WHERE o.kind <> 'replacement'"},
+        {"sys.retention", RowsFrom::every_shard, Access::by_reader,
+         typed_columns("stream TEXT, kind TEXT, retain_ms INTEGER, max_bytes INTEGER, min_ms INTEGER"), "",
+         retention_rows},
         {"sys.disk_cuts", RowsFrom::every_shard, Access::by_object,
          typed_columns("stream TEXT, kept_since TIMESTAMP, last_cut_at TIMESTAMP, events INTEGER"),
          "SELECT o.name AS stream, c.kept_since AS kept_since, c.time AS last_cut_at, c.events AS events "

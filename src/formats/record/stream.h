@@ -14,7 +14,7 @@ namespace weir::record {
 
 // RETAIN FOREVER: longer than any duration that SQL takes, and small enough to subtract from a time.
 constexpr std::int64_t retain_forever_ms = std::int64_t{1} << 60;
-constexpr std::int64_t default_retain_ms = 7LL * 86'400'000;  // of a stream whose statement has no RETAIN
+constexpr std::int64_t week_ms = 7LL * 86'400'000;
 
 // Rows go when the KEEP of a view removes their window.
 struct Expiry {
@@ -43,7 +43,7 @@ struct Stream {
     std::string name;
     std::uint32_t version = 1;  // of the definition; an entry names the one it was validated with
     Schema schema;
-    std::int64_t retain_ms = default_retain_ms;
+    std::int64_t retain_ms = week_ms;
     std::int64_t retain_bytes = -1;
     std::string statement;              // canonical CREATE STREAM
     std::int64_t created_at_ms = 0;     // append time of its definition

@@ -13,6 +13,7 @@
 #include "sql/parse/parsers.h"
 #include "sql/settle_stream.h"
 #include "sql/statement.h"
+#include "sql/stream_defaults.h"
 #include "sql/topic.h"
 
 #include <algorithm>
@@ -462,6 +463,8 @@ Result<CreateStream> altered(CreateStream stream, const AlterStream& as_written)
     if (statement.retain_ms) stream.retain_ms = statement.retain_ms->value;
     if (statement.retain_bytes) stream.retain_bytes = statement.retain_bytes->value;
     if (statement.retain_min_ms) stream.retain_min_ms = statement.retain_min_ms->value;
+    // The server may have added the MIN, so it must not stand in the way.
+    if (!statement.retain_min_ms) drop_needless_min(stream);
     TRY(check_retain_min(stream));
     TRY(check_topic_clauses(stream));
     for (const auto* of_time :
@@ -613,7 +616,7 @@ Status check_retain_min(const CreateStream& stream) {
         return Error{Errc::invalid_argument,
                      "a compacted stream cannot have MIN, because its oldest events may be the only ones of their "
                      "keys; leave MIN out, or remove it with SET MIN NONE"};
-    if (stream.retain_min_ms < stream.retain_ms) return {};
+    if (stream.retain_min_ms < stream.retain_ms || stream.omitted.retain) return {};
     return make_error(Errc::invalid_argument, "MIN ", record::format_duration(stream.retain_min_ms),
                       " must be shorter than RETAIN ", record::format_duration(stream.retain_ms),
                       "; change one of them, or remove MIN with SET MIN NONE");

@@ -37,12 +37,11 @@ std::string semantics_text(int semantics, const std::vector<Printed>& printed) {
     return printed.empty() ? out : out + ")";
 }
 
-constexpr std::int64_t week_ms = 7LL * 86'400'000;
 constexpr std::int64_t first_monday_ms = 4LL * 86'400'000;  // 1970 began on a Thursday
 
 bool slides_by_weeks(const ViewWindow& window) {
     return (window.kind == WindowKind::tumble || window.kind == WindowKind::hop) && !window.in_months &&
-           window.slide % week_ms == 0;
+           window.slide % record::week_ms == 0;
 }
 
 }  // namespace
@@ -130,8 +129,10 @@ std::string query_text(const FlowQuery& query) {
            semantics_text(std::max(query.semantics, since::derived_streams), query.printed);
 }
 
+namespace {
+
 // Every default is written out: a later version's defaults must not change what an old entry means.
-std::string canonical(const CreateStream& statement) {
+std::string stream_text(const CreateStream& statement, bool names_trusted_clocks) {
     const record::Schema& schema = statement.schema;
     std::string out = statement.or_replace ? "CREATE OR REPLACE " : "CREATE ";
     out += statement.is_table ? "TABLE " : "STREAM ";
@@ -148,6 +149,7 @@ std::string canonical(const CreateStream& statement) {
                                record::format_duration(schema.max_future_ms));
     if (schema.idle_after_ms >= 0) times += " IDLE AFTER " + record::format_duration(schema.idle_after_ms);
     if (!schema.trusts_clocks) times += " CLOCKS UNTRUSTED";
+    if (schema.trusts_clocks && names_trusted_clocks) times += " CLOCKS TRUSTED";
     if (schema.event_time >= 0) out += ", EVENT TIME " + event_time_text(schema) + times;
     if (!schema.dedup_key.empty())
         append_all(out, ", DEDUP KEY (", column_names(schema, schema.dedup_key), ") WITHIN ",
@@ -172,6 +174,17 @@ std::string canonical(const CreateStream& statement) {
     // Derived events keep their time, whether a column shows it or not.
     if (statement.query && schema.event_time < 0) out += times;
     return out + tail;
+}
+
+}  // namespace
+
+std::string canonical(const CreateStream& statement) {
+    return stream_text(statement, false);
+}
+
+std::string definition_with_clocks(CreateStream statement) {
+    statement.if_not_exists = statement.or_replace = false;
+    return stream_text(statement, true);
 }
 
 record::Stream stream_of(const CreateStream& statement, std::string text) {

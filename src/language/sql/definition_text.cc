@@ -143,7 +143,7 @@ std::string written_text(CreateStream stream, bool lists_columns) {
         if (stream.retain_min_ms >= 0) stream.query->retain_min_ms = stream.retain_min_ms;
         schema.columns.clear();
     }
-    return DefinitionPrinter(definition(std::move(stream)), DefinitionPrinter::Part::head).print();
+    return DefinitionPrinter(definition_with_clocks(std::move(stream)), DefinitionPrinter::Part::head).print();
 }
 
 std::string written_text(CreateView view) {

@@ -12,6 +12,7 @@
 #include "sql/definition_text.h"
 #include "sql/parse/parsers.h"
 #include "sql/same_sql.h"
+#include "sql/stream_defaults.h"
 #include "sql/topic.h"
 
 #include <algorithm>
@@ -339,20 +340,27 @@ Result<Difference> difference(const CreateStream& stored, const CreateStream& wa
                               const std::function<bool(const record::Column&)>& is_kept) {
     CreateStream whole = wanted;
     if (wanted.query && wanted.schema.columns.empty()) whole.schema = stored.schema;
+    keep_stored_clauses(whole, stored);
     if (wanted.query) {
         whole.schema.delay_ms = wanted.query->delay_ms.value_or(whole.schema.delay_ms);
-        whole.retain_ms = wanted.query->retain_ms.value_or(wanted.retain_ms);
-        whole.retain_bytes = wanted.query->retain_bytes.value_or(wanted.retain_bytes);
-        whole.retain_min_ms = wanted.query->retain_min_ms.value_or(wanted.retain_min_ms);
+        if (wanted.schema.columns.empty()) whole.retain_ms = stored.retain_ms;  // also if it is compacted
+        whole.retain_ms = wanted.query->retain_ms.value_or(whole.retain_ms);
+        whole.retain_bytes = wanted.query->retain_bytes.value_or(whole.retain_bytes);
+        drop_needless_min(whole);
+        whole.retain_min_ms = wanted.query->retain_min_ms.value_or(whole.retain_min_ms);
     }
-    const bool states_retain = wanted.states_retain || (wanted.query && wanted.query->retain_ms);
-    if (!states_retain && !only_compacts(whole.schema)) {
-        whole.retain_ms = stored.retain_ms;
-        if (whole.retain_bytes < 0) whole.retain_bytes = stored.retain_bytes;
-        whole.retain_min_ms = stored.retain_min_ms;
-    }
+    // A file that has RETAIN looks as if it said all about retention.
+    const bool keeps_max =
+        wanted.omitted.max && whole.retain_bytes >= 0 && !(wanted.query && wanted.query->retain_bytes);
+    const bool has_retain = !wanted.omitted.retain || (wanted.query && wanted.query->retain_ms);
+    const std::string kept_max = keeps_max && has_retain ? format_size(whole.retain_bytes) : "";
     if (stored.schema.may_have_tombstones()) remember_tombstones(whole.schema);
-    return StreamComparison(stored, std::move(whole), is_kept).run();
+    Difference found = TRY(StreamComparison(stored, std::move(whole), is_kept).run());
+    if (!kept_max.empty())
+        found.notes.push_back(
+            concat("it keeps MAX ", kept_max, ", although the file does not say so. To remove that: ALTER ",
+                   stored.is_table ? "TABLE " : "STREAM ", quoted_if_needed(stored.name), " SET MAX NONE"));
+    return found;
 }
 
 std::string lost_masks(const record::Schema& from, const record::Schema& to) {

@@ -24,7 +24,7 @@ struct Difference {
 };
 
 // `wanted` is as it was parsed. The order of columns does not count, and neither do the columns and the SELECT of a
-// derived stream or table. If it states no RETAIN, the stored RETAIN and MAX stay. A stored column for which
+// derived stream or table. Omitted clauses are as in keep_stored_clauses(). A stored column for which
 // `is_kept` is true is never dropped. Errors: conflict, if no ALTER can change what differs.
 Result<Difference> difference(const CreateStream& stored, const CreateStream& wanted,
                               const std::function<bool(const record::Column&)>& is_kept);

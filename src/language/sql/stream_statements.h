@@ -21,7 +21,7 @@ struct CreateStream {
     bool if_not_exists = false;
     bool or_replace = false;  // not together with if_not_exists
     record::Schema schema;
-    std::int64_t retain_ms = record::default_retain_ms;
+    std::int64_t retain_ms = record::week_ms;
     std::int64_t retain_bytes = -1;  // MAX, -1: none
     // Of each column: where its CHECK's text stands in the statement that was parsed; empty: it has none.
     std::vector<Places> check_places;
@@ -36,7 +36,13 @@ struct CreateStream {
     // SHARD n and SHARD OF name. They only choose where it is created, so canonical() leaves them out.
     std::int32_t shard = -1;  // -1: not said
     std::string shard_of = {};
-    bool states_retain = false;  // the parsed text has RETAIN or 'retention.ms' behind its list of columns
+    // The clauses that the text does not have behind its list of columns, also not as topic configs
+    // (stream_defaults.h).
+    struct Omitted {
+        bool retain = false, max = false, min = false, partitions = false, clocks = false;
+    };
+    Omitted omitted = {};
+    bool has_max_per_partition = false;  // `retain_bytes` is 'retention.bytes' times the partitions
     // FOLLOW MIGRATIONS: a source may alter this table. If it is not said, only the source that has created it may.
     std::optional<bool> follows_migrations = {};
     bool is_protected = false;
@@ -143,6 +149,8 @@ struct AlterStream {
 std::string canonical(const CreateStream& statement);
 // The same without IF NOT EXISTS and OR REPLACE: what is defined, not when.
 std::string definition(CreateStream statement);
+// The same for sending it again: it also names CLOCKS TRUSTED, which is not the default of a new stream.
+std::string definition_with_clocks(CreateStream statement);
 
 // The definition that ALTER makes of `present`; columns go behind those that there are. Its check_places and
 // default_places are of the ALTER's text. Errors: invalid_argument with position, too_large.

@@ -5,6 +5,7 @@
 #include "base/number_text.h"
 #include "base/utf8.h"
 #include "binder/tokens.h"
+#include "record/time.h"
 #include "sql/parse/parsers.h"
 
 #include <algorithm>
@@ -147,12 +148,18 @@ std::string configs_sql(std::span<const ConfigChange> configs) {
 
 }  // namespace
 
-std::string create_topic_sql(std::string_view name, std::int32_t partitions, std::span<const ConfigChange> configs) {
+std::string create_topic_sql(std::string_view name, std::int32_t partitions, std::span<const ConfigChange> configs,
+                             std::int64_t retain_ms) {
+    record::Schema configured;
+    for (const ConfigChange& config : configs)
+        configured.topic_configs[config.name] = config.value.value_or("");
+    const bool needs_retain = !configured.topic_configs.contains(retention_ms) && !only_compacts(configured);
     return concat(
         "CREATE STREAM ", quoted_if_needed(name),
         " (key TEXT FROM KEY, event_time TIMESTAMP FROM TIMESTAMP, payload JSON FROM '$', EVENT TIME event_time) "
         "PARTITIONS ",
-        partitions, " ON ERROR KEEP", configs.empty() ? "" : " WITH " + configs_sql(configs));
+        partitions, needs_retain ? " RETAIN " + record::format_duration(retain_ms) : "", " ON ERROR KEEP",
+        configs.empty() ? "" : " WITH " + configs_sql(configs));
 }
 
 std::string alter_topic_sql(std::string_view name, std::span<const ConfigChange> changes) {

@@ -19,7 +19,9 @@
 namespace weir::sql {
 
 // The stream keeps every record, and guesses no ids: consumers count on each one.
-std::string create_topic_sql(std::string_view name, std::int32_t partitions, std::span<const ConfigChange> configs);
+// `retain_ms` counts unless the configs decide the retention.
+std::string create_topic_sql(std::string_view name, std::int32_t partitions, std::span<const ConfigChange> configs,
+                             std::int64_t retain_ms = record::week_ms);
 std::string alter_topic_sql(std::string_view name, std::span<const ConfigChange> changes);  // `changes` not empty
 
 // Marks a stream that CREATE TABLE without a key has made, so that DROP TABLE and TRUNCATE can spare all other streams.

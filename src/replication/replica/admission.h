@@ -189,11 +189,13 @@ struct AdmissionBoard {
     std::atomic<std::int64_t> archive_expired_ms{INT64_MIN};
 };
 
-// What the lossless sinks of one stream need.
+// What the sinks of one stream need.
 struct SinkHold {
-    std::vector<std::int64_t> offsets = {};  // by partition, the first offset that a sink lacks; 0 if absent
-    std::uint64_t held_bytes = 0;            // the size of the expired segments that are kept for the sinks
-    std::string refusal = {};                // why the stream refuses events; empty if it accepts them
+    using Offsets = std::vector<std::int64_t>;  // by partition, the first offset that a sink lacks; 0 if absent
+    std::optional<Offsets> offsets = {};        // of the lossless sinks, for which every cut waits
+    std::uint64_t held_bytes = 0;               // the size of the expired segments that are kept for the sinks
+    std::string refusal = {};                   // why the stream refuses events; empty if it accepts them
+    std::optional<Offsets> unexpired = {};      // of all sinks, if one is not lossless. Only RETAIN waits for these
 };
 using SinkHolds = std::unordered_map<ObjectId, SinkHold>;
 
@@ -315,9 +317,10 @@ class Admission {
     bool may_propose() const;
     void seal_and_propose();
     void expire();
-    // Every Retain entry is proposed here, so that no cut takes events that a lossless sink has not written. A stream
+    // Every Retain entry is proposed here, so that no cut takes events that a sink holds (SinkHold). A stream
     // with such a sink is in sink_holds_, and its cut may free less than `retain` asks for.
-    void propose_cut(const StreamState& state, log::Retain retain, std::string_view mark = {});
+    enum class Cut : std::uint8_t { by_retention, for_disk };
+    void propose_cut(const StreamState& state, log::Retain retain, Cut cut, std::string_view mark = {});
     void cut_for_disk(message::DiskCut&& cut);
     void look_at_sinks();
     Status check_sink_holds(const IngestRequest& request) const;

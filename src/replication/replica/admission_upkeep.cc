@@ -61,24 +61,36 @@ void Admission::expire() {
                 any = true;
             }
         }
-        if (any) propose_cut(*state, std::move(retain));
+        if (any) propose_cut(*state, std::move(retain), Cut::by_retention);
     }
 }
 
-void Admission::propose_cut(const StreamState& state, log::Retain retain, std::string_view mark) {
+void Admission::propose_cut(const StreamState& state, log::Retain retain, Cut cut, std::string_view mark) {
     // sink_holds_ is up to a second old, and could miss a new sink.
     const SinkHolds holds = options_.sink_holds ? options_.sink_holds() : SinkHolds();
-    if (const auto hold = holds.find(retain.stream); hold != holds.end()) {
-        retain.kept_from = hold->second.offsets;
-        retain.kept_from.resize(state.partitions.size());
-    }
-    controls_.emplace_back(control_of(retain)).section.insert(0, mark);
+    const auto found = holds.find(retain.stream);
+    const SinkHold hold = found == holds.end() ? SinkHold() : found->second;
+    const auto propose = [&](log::Retain entry, const std::optional<SinkHold::Offsets>& kept) {
+        if (kept) {
+            entry.kept_from = *kept;
+            entry.kept_from.resize(state.partitions.size());
+        }
+        controls_.emplace_back(control_of(entry)).section.insert(0, mark);
+    };
+    if (cut == Cut::for_disk || !hold.unexpired) return propose(std::move(retain), hold.offsets);
+    // An entry has one set of kept offsets, so MAX gets an entry of its own.
+    const log::Retain by_size{.stream = retain.stream,
+                              .bytes_kept = std::exchange(retain.bytes_kept, -1),
+                              .version = retain.version,
+                              .cuts_last_segment = std::exchange(retain.cuts_last_segment, false)};
+    propose(std::move(retain), hold.unexpired);
+    if (by_size.bytes_kept >= 0) propose(by_size, hold.offsets);
 }
 
 void Admission::cut_for_disk(message::DiskCut&& cut) {
     const StreamState* const state = find(cut.retain.stream);
     if (state == nullptr || stopping_ || board_->is_held || clock_.expiry_paused() || !options_.expires) return;
-    propose_cut(*state, std::move(cut.retain), cut.mark);
+    propose_cut(*state, std::move(cut.retain), Cut::for_disk, cut.mark);
 }
 
 // When a sink advances or is dropped, the cuts that kept events for it must be proposed again.
@@ -87,9 +99,11 @@ void Admission::look_at_sinks() {
     for (const auto& [id, before] : std::exchange(sink_holds_, options_.sink_holds())) {
         const auto now = sink_holds_.find(id);
         StreamState* const state = find(id);
-        if (state == nullptr || (now != sink_holds_.end() && now->second.offsets == before.offsets)) continue;
+        if (state == nullptr || (now != sink_holds_.end() && now->second.offsets == before.offsets &&
+                                 now->second.unexpired == before.unexpired))
+            continue;
         state->asked_before_ms = INT64_MIN;
-        state->bytes_asked = false;
+        if (before.offsets) state->bytes_asked = false;
         if (before.held_bytes > 0) next_expiry_us_ = 0;
     }
 }

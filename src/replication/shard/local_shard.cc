@@ -301,8 +301,9 @@ class Shard final : public LocalShard {
     os::Snapshot<apply::Definitions> definitions_{nullptr};
     std::shared_ptr<const apply::Definitions> readers_as_of_;  // the admission thread's, as is the next
     std::map<ObjectId, replica::Readers> readers_;
-    std::shared_ptr<const apply::ObjectMap> holds_as_of_;  // the admission thread's, as is the next
+    std::shared_ptr<const apply::ObjectMap> holds_as_of_;  // the admission thread's, as are the next two
     apply::StreamHolds holds_;
+    apply::Backlogs backlogs_;
     ViewBytes view_bytes_;
     std::unique_ptr<os::Disk> apply_disk_, checkpoint_disk_;
     std::atomic<std::int64_t> next_disk_space_log_us_{0};
@@ -694,13 +695,18 @@ replica::SinkHolds Shard::sink_holds() {
     if (const auto present = definitions_.get(); present != nullptr && present->objects != holds_as_of_) {
         holds_as_of_ = present->objects;
         holds_ = apply::stream_holds(*holds_as_of_);
+        backlogs_ = apply::sink_backlogs(*holds_as_of_);
     }
     replica::SinkHolds all;
+    for (const auto& [stream, offsets] : backlogs_)
+        all[stream].unexpired = offsets;
     if (holds_.empty()) return all;
     const auto free_bytes = disk_.free_bytes(options_.data_dir);
     for (const auto& [stream, hold] : holds_) {
         replica::SinkHold& one = all[stream];
-        one = {hold.offsets, spared_bytes(stream)};
+        one.offsets = hold.offsets;
+        one.held_bytes = spared_bytes(stream);
+        if (one.unexpired) apply::add_needed_offsets(*one.unexpired, hold.offsets);
         const std::uint64_t limit_bytes = hold.limit_bytes(free_bytes ? free_bytes.value() : UINT64_MAX);
         if (one.held_bytes == 0 || one.held_bytes < limit_bytes) continue;
         one.refusal =
@@ -708,7 +714,7 @@ replica::SinkHolds Shard::sink_holds() {
                    hold.sink, " has written them, and its limit is ", people_bytes(static_cast<double>(limit_bytes)),
                    ". Repair or resume the sink, or ",
                    std::cmp_equal(limit_bytes, hold.held_bytes_max) ? "raise its MAX HELD" : "free disk space",
-                   ". To give those events up: DROP SINK ", sql::quoted_if_needed(hold.sink));
+                   ". To give those events up: DROP SINK ", sql::quoted_if_needed(hold.sink), " ACCEPT LOSS");
     }
     return all;
 }

@@ -17,6 +17,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -66,8 +67,10 @@ class Catalog {
     virtual HealthReport::Ptr health() const { return HealthReport::of(snapshot()); }  // as of snapshot()
     virtual shard::Handle& shard_of(const record::Stream& stream) = 0;
     virtual shard::Handle& home() = 0;  // this node's
-    // The RETAIN of a new stream whose statement has none.
-    virtual std::int64_t default_retain_ms() const { return record::default_retain_ms; }
+    // streams.retain, if it is set (sql/stream_defaults.h).
+    virtual std::optional<std::int64_t> retain_setting_ms() const { return std::nullopt; }
+    // The name of a public key that may write to a stream of this name, or "" (public_streams.h).
+    virtual std::string public_key_of(std::string_view /*stream*/) const { return {}; }
 
     // Errors: already_exists, invalid_argument, conflict, not_found, timed_out, overloaded, recovering.
     virtual Result<Changed> create(const sql::CreateStream& statement) = 0;

@@ -14,6 +14,7 @@
 #include "binder/tokens.h"
 #include "catalog/flow_faults.h"
 #include "catalog/mirrored_topics.h"
+#include "catalog/public_streams.h"
 #include "catalog/stars.h"
 #include "catalog/undo.h"
 #include "definitions/archive_objects.h"
@@ -44,6 +45,7 @@
 #include "sql/protection.h"
 #include "sql/removal.h"
 #include "sql/row_plan.h"
+#include "sql/stream_defaults.h"
 #include "sql/topic.h"
 #include "store/expression.h"
 
@@ -322,10 +324,13 @@ Status settle_earlier_defaults(sql::CreateStream& statement) {
     return {};
 }
 
-// For a stream whose statement leaves RETAIN to the server. A table's RETAIN only concerns its changes.
-Status take_default_retain(sql::CreateStream& stream, std::int64_t default_ms) {
-    if (stream.is_table || stream.query || stream.retain_ms != sql::CreateStream().retain_ms) return {};
-    stream.retain_ms = stream.schema.lenient ? default_ms : std::max(default_ms, stream.schema.dedup_within_ms);
+// After an ALTER has unset 'retention.ms', or has ended compaction. sql::configure() has given it Kafka's default,
+// which stays for a table's changes and for a derived stream.
+Status reset_retain(sql::CreateStream& stream, std::optional<std::int64_t> setting_ms) {
+    if (stream.is_table || stream.query || stream.retain_ms != record::week_ms) return {};
+    const record::Schema& schema = stream.schema;
+    const std::int64_t ms = schema.keeps_all() ? sql::topic_retain_ms(setting_ms) : sql::stream_retain_ms(setting_ms);
+    stream.retain_ms = schema.lenient ? ms : std::max(ms, schema.dedup_within_ms);
     return sql::check_retain_min(stream);
 }
 
@@ -646,6 +651,22 @@ Status LocalCatalog::wait_settled(std::string_view name) const {
     }
 }
 
+// For a stream whose name is free.
+Result<sql::CreateStream> LocalCatalog::with_defaults(sql::CreateStream statement) const {
+    const bool is_undeclared = statement.schema.lenient && statement.omitted.retain;
+    TRY(sql::take_defaults(statement, retain_setting_ms_));
+    const Status limited = check_public_stream(sql::stream_of(statement, {}), public_key_of(statement.name));
+    if (!limited && !is_undeclared) return limited.error();
+    if (!limited) statement.retain_min_ms = record::week_ms;  // a first event is never refused for this
+    return statement;
+}
+
+Status LocalCatalog::check_public_name(const record::Stream& stream, const std::string& new_name) const {
+    record::Stream renamed = stream;
+    renamed.name = new_name;
+    return check_public_stream(renamed, public_key_of(new_name));
+}
+
 Result<Changed> LocalCatalog::create(const sql::CreateStream& as_written) {
     TRY(may_change());
     TRY(sql::check_name(as_written.name));
@@ -653,10 +674,6 @@ Result<Changed> LocalCatalog::create(const sql::CreateStream& as_written) {
         TRY(require_format(snapshot()->format, since::dedup_if_identical, "IF IDENTICAL"));
     sql::CreateStream statement = as_written;
     TRY(settle_defaults(statement));
-    // A stream that has the built-in default keeps it, so that its CREATE OR REPLACE outlives a change of the setting.
-    const record::StreamPtr existing = snapshot()->stream(statement.name);
-    if (!statement.states_retain && (existing == nullptr || existing->retain_ms != statement.retain_ms))
-        TRY(take_default_retain(statement, default_retain_ms_));
     // Again where another made or dropped it in the same moment: IF NOT EXISTS is about what is there in the end.
     for (;;) {
         if (statement.if_not_exists) TRY(wait_settled(statement.name));
@@ -664,20 +681,22 @@ Result<Changed> LocalCatalog::create(const sql::CreateStream& as_written) {
         if (const auto* taken = present->streams.find(statement.name)) {
             if (statement.if_not_exists) return Changed{false, taken->value->id, shard_->visible()};
             if (statement.or_replace) TRY(check_shard(*present, statement));
-            if (statement.or_replace && taken->name == statement.name && statement.query) {
-                const sql::CreateStream before = TRY(stream_of(*taken->value));
+            if (!statement.or_replace || taken->name != statement.name)
+                return apply::name_taken(log::ObjectKind::stream, taken->name, statement.name);
+            const sql::CreateStream before = TRY(stream_of(*taken->value));
+            sql::keep_stored_clauses(statement, before);
+            if (statement.query) {
                 statement = TRY(apply::settle_flow(statement, &before, streams_of(*present), present->format));
                 TRY(check_no_staging_column(*present, *statement.query));
             }
-            if (statement.or_replace && taken->name == statement.name) return replace(*taken->value, statement);
-            return apply::name_taken(log::ObjectKind::stream, taken->name, statement.name);
+            return replace(*taken->value, statement);
         }
         if (const auto* taken = present->views.find(statement.name))
             return apply::name_taken(log::ObjectKind::view, taken->name, statement.name);
         TRY(check_not_appending(*present, statement.name));
         const sql::CreateStream settled =
             statement.query ? TRY(apply::settle_flow(statement, nullptr, streams_of(*present), present->format))
-                            : statement;
+                            : TRY(with_defaults(statement));
         if (settled.query) TRY(check_no_staging_column(*present, *settled.query));
         TRY(check_checks(settled));
         TRY(apply::check_customers(*present, settled));
@@ -744,6 +763,7 @@ Result<Changed> LocalCatalog::redefine(const record::Stream& stream, sql::Create
     later.statement = statement;
     later = sql::stream_of(TRY(stream_of(later)), statement);
     later.id = stream.id;
+    if (!grows_without_limit(stream)) TRY(check_public_stream(later, public_key_of(stream.name)));
     define.migrates = migration != nullptr;
     define.readers = TRY(apply::restated_readers(*snapshot(), stream,
                                                  std::make_shared<record::Stream>(std::move(later)), define.migrates));
@@ -755,6 +775,7 @@ Result<Changed> LocalCatalog::redefine(const record::Stream& stream, sql::Create
 Result<Changed> LocalCatalog::replace(const record::Stream& stream, const sql::CreateStream& statement) {
     auto present = TRY(stream_of(stream));
     TRY(sql::check_change(present, statement));
+    TRY(sql::check_retention(statement));
     if (const std::string loss = sql::loss_text(present, statement); !loss.empty())
         return make_error(Errc::conflict, "OR REPLACE never removes events, but ", loss,
                           ". If that is intended, use ALTER STREAM ", stream.name, " SET ...");
@@ -785,11 +806,14 @@ Result<Changed> LocalCatalog::rename(const record::Stream& stream, const sql::Al
             return make_error(Errc::not_found, "there is no stream named ", entry.name, " in the shard of ",
                               stream.name, "; create it with SHARD OF ", stream.name);
         if (other->id == stream.id) return Error{Errc::invalid_argument, "SWAP WITH needs two different streams"};
+        TRY(check_public_name(stream, other->name));
+        TRY(check_public_name(*other, stream.name));
         entry.name = other->name;
         entry.other = other->id;
         return change(entry);
     }
     if (entry.name == stream.name) return Changed{false, stream.id, shard_->visible()};
+    TRY(check_public_name(stream, entry.name));
     for (;;) {  // again after each DROP that comes between
         const bool is_present =
             before->streams.find(entry.name) != nullptr || before->views.find(entry.name) != nullptr;
@@ -824,7 +848,7 @@ Result<Changed> LocalCatalog::alter(const sql::AlterStream& as_written) {
     if (!as_written.new_name.empty()) return rename(*stream, as_written);
     auto next = TRY(sql::altered(TRY(stream_of(*stream)), as_written));
     if (!as_written.retain_ms && sql::resets_retention(stream->schema, as_written.configs))
-        TRY(take_default_retain(next, default_retain_ms_));
+        TRY(reset_retain(next, retain_setting_ms_));
     if (next.schema.dedup_if_identical)
         TRY(require_format(snapshot()->format, since::dedup_if_identical, "IF IDENTICAL"));
     TRY(settle_defaults(next));
@@ -1254,6 +1278,7 @@ sql::CreateStream undeclared_stream(std::string_view name, Undeclared kind) {
     }
     statement.schema.dedup_within_ms = day_ms;
     statement.schema.lenient = true;
+    statement.omitted = {.retain = true, .partitions = true, .clocks = true};
     return statement;
 }
 
@@ -1263,6 +1288,7 @@ Result<record::StreamPtr> stream_to_be(const CatalogSnapshot& present, std::stri
     TRY(apply::check_companions(std::string(name), apply::companions_of(apply::NameType::stream),
                                 [&present](const std::string& other) { return apply::companions_in(present, other); }));
     sql::CreateStream statement = undeclared_stream(name, kind);
+    TRY(sql::take_defaults(statement, std::nullopt));
     auto stream = std::make_shared<record::Stream>();
     stream->name = std::string(name);
     stream->statement = sql::canonical(statement);

@@ -33,9 +33,13 @@ class LocalCatalog final : public Catalog {
     static std::unique_ptr<LocalCatalog> make(bool undeclared) { return std::make_unique<LocalCatalog>(undeclared); }
     // The shard that the catalog proposes to; once, before any statement.
     void attach(shard::Handle& shard) { shard_ = &shard; }
-    void set_claims(Claims claims) { claims_ = std::move(claims); }        // the same
-    void set_clock(Clock& clock) { clock_ = &clock; }                      // the same; it outlives the catalog
-    void set_default_retain(std::int64_t ms) { default_retain_ms_ = ms; }  // once, before any statement
+    void set_claims(Claims claims) { claims_ = std::move(claims); }  // the same
+    void set_clock(Clock& clock) { clock_ = &clock; }                // the same; it outlives the catalog
+    void set_retain_setting(std::optional<std::int64_t> ms) { retain_setting_ms_ = ms; }  // the same
+    using FindPublicKey = std::function<std::string(std::string_view stream)>;            // thread-safe
+    void set_public_key_finder(FindPublicKey find) {
+        find_public_key_ = std::move(find);
+    }  // once, before any statement
     // Sets what finds the faults that definitions do not show; once, before any read. It must be thread-safe.
     using FindFaults = std::function<Findings(const CatalogSnapshot&)>;
     void set_fault_finder(FindFaults find) { find_faults_ = std::move(find); }
@@ -49,7 +53,10 @@ class LocalCatalog final : public Catalog {
     HealthReport::Ptr health() const override;  // the first caller after a change computes it
     shard::Handle& shard_of(const record::Stream&) override { return *shard_; }
     shard::Handle& home() override { return *shard_; }
-    std::int64_t default_retain_ms() const override { return default_retain_ms_; }
+    std::optional<std::int64_t> retain_setting_ms() const override { return retain_setting_ms_; }
+    std::string public_key_of(std::string_view stream) const override {
+        return find_public_key_ ? find_public_key_(stream) : std::string();
+    }
     Result<Changed> create(const sql::CreateStream& statement) override;
     Result<Changed> create(const sql::CreateView& statement) override;
     Result<Changed> alter(const sql::AlterStream& statement) override;
@@ -68,6 +75,8 @@ class LocalCatalog final : public Catalog {
 
     static Promise new_promise() { return std::make_shared<Promise::element_type>(); }
     Status may_change() const;
+    Result<sql::CreateStream> with_defaults(sql::CreateStream statement) const;
+    Status check_public_name(const record::Stream& stream, const std::string& new_name) const;
     Status check_shard(const CatalogSnapshot& present, const sql::CreateStream& statement) const;
     Result<std::uint64_t> claim(apply::Claim wanted, bool is_present, bool is_optional);
     void release_dropped(const CatalogSnapshot& before);
@@ -105,7 +114,8 @@ class LocalCatalog final : public Catalog {
     Status wait_built(ObjectId id, const std::string& name);
 
     const bool undeclared_;
-    std::int64_t default_retain_ms_ = record::default_retain_ms;
+    std::optional<std::int64_t> retain_setting_ms_;
+    FindPublicKey find_public_key_;  // may be empty
     shard::Handle* shard_ = nullptr;
     Clock* clock_ = nullptr;  // null: the real one
     Claims claims_;           // empty: this is shard 0, or the node is alone

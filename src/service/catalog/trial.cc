@@ -39,7 +39,8 @@ class TrialShard final : public Trial, public shard::Handle {
                                         ignore};
         outputs.repair_run = ignore;
         catalog_.attach(*this);
-        catalog_.set_default_retain(original.default_retain_ms());
+        catalog_.set_retain_setting(original.retain_setting_ms());
+        catalog_.set_public_key_finder([&original](std::string_view stream) { return original.public_key_of(stream); });
         const auto definitions = original.snapshot();
         state_ = TRY(stream::open_lmdb(folder_.path() + "/state", trial_map_bytes));
         applier_ = TRY(apply::Applier::open(std::move(options), disk, clock, *state_, std::move(outputs)));

@@ -198,8 +198,19 @@ Result<catalog::Changed> Connectors::change(const sql::ChangeConnector& statemen
         return end.value().has_failed ? outcome_of(end.value(), to) : end.value().text;
     };
     if (trial != nullptr)
-        return change_connector({*trial, parts.feed, parts.metrics, parts.disk, parts.clock, parts.connections,
-                                 parts.node, parts.memory, parts.last_removal, parts.archive_connection, true},
+        return change_connector({*trial,
+                                 parts.feed,
+                                 parts.metrics,
+                                 parts.disk,
+                                 parts.clock,
+                                 parts.connections,
+                                 parts.node,
+                                 parts.memory,
+                                 parts.last_removal,
+                                 parts.archive_connection,
+                                 true,
+                                 {},
+                                 &parts.catalog.home()},
                                 ask, statement);
     Result<catalog::Changed> changed = change_connector(parts, ask, statement);
     supervisor_->bell.ring();

@@ -45,6 +45,7 @@ struct Parts {
     std::string archive_connection = {};  // no sink or source may use it
     bool is_trial = false;  // `catalog` is a catalog::Trial: nothing runs, and no other system may be changed
     std::function<std::uint64_t(ObjectId stream)> spared_bytes = {};  // see shard::LocalShard
+    shard::Handle* running = nullptr;                                 // in a trial: the shard that has the events
 };
 
 // sys.sinks, sys.sources, sys.connections, and the tables of their errors, dead letters and verifications.

@@ -37,9 +37,10 @@ inline constexpr std::size_t public_events_max = 500;
 
 // A stream that a body of this type creates keeps its ids for an hour. Samples are many, and are retried at once.
 inline constexpr std::string_view samples_content_type = "application/x-protobuf;proto=prometheus.WriteRequest";
-// A stream that a body of this type creates has one partition. With more, the lines' ids would scatter them, and
-// those of one millisecond, such as a stack trace, would lose their order.
+// Of Loki's pushes, as their dead letters have it.
 inline constexpr std::string_view log_lines_content_type = "application/x-loki-push";
+// Of `weir produce --follow`. A stream that a body of this type creates gets a MIN, as one of telemetry does.
+inline constexpr std::string_view followed_log_content_type = "application/x-ndjson;log=followed";
 
 struct Plan {
     std::string stream;

@@ -382,26 +382,54 @@ TEST_CASE("rule: a lossless sink misses no event: each cut names its offsets, an
         b.step_and_commit();
         return b.sections<log::Retain>();
     };
-    holds[b.stream->id].offsets = {40};
+    holds[b.stream->id].offsets = SinkHold::Offsets{40};
     b.admission.on_message(eight_days_old(b));
     std::vector<log::Retain> cuts = cuts_after(10);
     REQUIRE(cuts.size() == 1);
     CHECK(cuts[0].kept_from == std::vector<std::int64_t>{40, 0});
 
-    holds[b.stream->id] = {{40}, 5000, "the sink is behind"};
+    holds[b.stream->id] = {SinkHold::Offsets{40}, 5000, "the sink is behind"};
     CHECK(cuts_after(1).size() == 1);
     b.send(R"({"id":"a"})");
     b.step_and_commit();
     REQUIRE(b.outcomes.size() == 1);
     CHECK(b.outcomes[0].status.error().code == Errc::overloaded);
 
-    holds[b.stream->id].offsets = {70, 80};
+    holds[b.stream->id].offsets = SinkHold::Offsets{70, 80};
     CHECK(cuts_after(1).back().kept_from == std::vector<std::int64_t>{70, 80});
     holds.clear();
     CHECK(cuts_after(1).back().kept_from.empty());
     b.send(R"({"id":"a"})");
     b.step_and_commit();
     CHECK(b.outcomes.back().accepted == 1);
+}
+
+TEST_CASE("rule: RETAIN waits for every sink: MAX and a full disk wait only for lossless ones", "[rule]") {
+    using Offsets = SinkHold::Offsets;
+    SinkHolds holds;
+    AdmissionOptions options;
+    options.sink_holds = [&holds] { return holds; };
+    auto stream = std::make_shared<record::Stream>(*a_stream());
+    stream->retain_bytes = 1000;
+    Bench b(stream, INT64_MIN, options);
+    holds[b.stream->id].unexpired = Offsets{40};
+    auto old = eight_days_old(b);
+    old.bytes = 5000;
+    b.admission.on_message(std::move(old));
+    b.clock.advance_ms(10'000);
+    b.step_and_commit();
+    std::vector<log::Retain> cuts = b.sections<log::Retain>();
+    REQUIRE(cuts.size() == 2);
+    CHECK((cuts[0].appended_before_ms != INT64_MIN && cuts[0].bytes_kept == -1));
+    CHECK(cuts[0].kept_from == Offsets{40, 0});
+    CHECK((cuts[1].appended_before_ms == INT64_MIN && cuts[1].bytes_kept == 1000 && cuts[1].kept_from.empty()));
+
+    holds[b.stream->id].offsets = Offsets{90, 5};
+    b.admission.on_message(message::DiskCut{{.stream = b.stream->id, .appended_before_ms = 1}, {}});
+    b.step_and_commit();
+    cuts = b.sections<log::Retain>();
+    REQUIRE(!cuts.empty());
+    CHECK(cuts.back().kept_from == Offsets{90, 5});
 }
 
 }  // namespace weir::replica::test

@@ -599,7 +599,19 @@ TEST_CASE("nodes that other machines can reach need a common secret") {
 }
 
 TEST_CASE("the example in config/ says every setting, at its default") {
-    const auto example = read_config(weir::test::repository() + "/config/weir.toml");
+    // A default that it set would outlive an upgrade, so each line has a # in front, without a space.
+    std::ifstream file(weir::test::repository() + "/config/weir.toml");
+    std::string shipped, text;
+    for (std::string line; std::getline(file, line);) {
+        shipped += line + '\n';
+        const bool is_setting = line.size() > 1 && line[0] == '#' && line[1] != ' ';
+        text += line.substr(is_setting ? 1 : 0) + '\n';
+    }
+    const auto as_shipped = load_settings({}, {}, parse_config(shipped, "weir.toml").value());
+    for (const auto& setting : as_shipped.value().effective)
+        CHECK((setting.origin != Origin::file || setting.name == "node.data_dir" || setting.name == "auth.keys" ||
+               setting.name == "tcp.listeners"));
+    const auto example = parse_config(text, "weir.toml");
     if (!example) FAIL(example.error().detail);
     const auto all = load_settings({}, {}, example.value());
     if (!all) FAIL(all.error().detail);

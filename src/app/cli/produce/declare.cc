@@ -255,10 +255,13 @@ void tell_repeated_ids(const Console& console, Client& client, const std::string
 }
 
 void tell_created(const Console& console, const std::string& stream, const std::string& created) {
-    console.say("note: created the stream ", stream, ", which deletes events ",
-                printable(created.substr(created.find('=') + 1)),
-                " after their arrival. To keep them: weir sql 'ALTER STREAM ", sql::quoted_if_needed(stream),
-                " SET RETAIN FOREVER'");
+    const std::string retain = printable(created.substr(created.find('=') + 1));
+    if (retain == "FOREVER")
+        console.say("note: created the stream ", stream);
+    else
+        console.say("note: created the stream ", stream, ", which deletes events ", retain,
+                    " after their arrival. To keep them: weir sql 'ALTER STREAM ", sql::quoted_if_needed(stream),
+                    " SET RETAIN FOREVER'");
     console.say(
         "note: its fields are all in the column payload. For a column for each, create it with weir produce --declare");
 }

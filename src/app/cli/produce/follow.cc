@@ -23,6 +23,7 @@
 #include "cli/produce/produce.h"
 #include "cli/produce/stream_columns.h"
 #include "connect/follower.h"
+#include "intake/plan.h"
 #include "os/clock.h"
 #include "os/digest.h"
 #include "os/real_disk.h"
@@ -275,7 +276,7 @@ class Shipper {
         const std::string path = "/v1/streams/" + percent_encoded(options_.stream) + "/events";
         while (!is_stopped_) {
             const Client::Outcome outcome =
-                client_.post_once(path, "application/x-ndjson", request_.body, request_.key);
+                client_.post_once(path, std::string(intake::followed_log_content_type), request_.body, request_.key);
             const Json answer = parse_or_null(outcome.answer.body);
             if (outcome.answered && member(answer, "rejected").is_number_integer()) {
                 count(answer);

@@ -80,11 +80,12 @@ void Applier::DiskCuts::observe(const std::vector<VoterDisk>& voters) {
     const bool is_calm = !is_short && rules_.growth_bytes() == 0 && rules_.needed_bytes() == 0;
     if (now_us - looked_us_ < std::max(pause_us, is_calm ? calm_look_every_us : 0)) return;
     looked_us_ = now_us;
-    const bool has_min =
-        std::ranges::any_of(parts_.streams, [](const auto& named) { return named.second->def->retain_min_ms >= 0; });
-    if (!is_short || !has_min) settled_.clear();
-    if (is_short || has_min)
-        rules_.observe(voters, measure_own(is_short && has_min), now_us);
+    const bool may_cut =
+        std::ranges::any_of(parts_.streams, [](const auto& named) { return named.second->def->retain_min_ms >= 0; }) ||
+        !std::ranges::empty(objects_of(parts_.objects.all(), *find_catalog_kind("connector")));
+    if (!is_short || !may_cut) settled_.clear();
+    if (is_short || may_cut)
+        rules_.observe(voters, measure_own(is_short && may_cut), now_us);
     else
         rules_ = {};
 }
@@ -143,7 +144,7 @@ std::vector<DiskCut> Applier::DiskCuts::due(std::int64_t now_ms) {
     const std::int64_t now_us = parts_.clock.monotonic_us();
     const std::uint64_t needed = rules_.needed_bytes();
     if ((needed == 0 && rules_.growth_bytes() == 0) || now_us < next_proposal_us_) return {};
-    const std::vector<Segment> segments = older_than_min(now_ms);
+    const std::vector<Segment> segments = cuttable_segments(now_ms);
     std::vector<CutCandidate> candidates;
     std::uint64_t cuttable = 0;
     for (std::size_t i = 0; i < segments.size() && cuttable < std::max(needed, rules_.growth_bytes()); i++) {
@@ -165,19 +166,22 @@ std::vector<DiskCut> Applier::DiskCuts::due(std::int64_t now_ms) {
     return cuts_of(segments, chosen);
 }
 
-std::vector<Applier::DiskCuts::Segment> Applier::DiskCuts::older_than_min(std::int64_t now_ms) const {
+std::vector<Applier::DiskCuts::Segment> Applier::DiskCuts::cuttable_segments(std::int64_t now_ms) const {
     std::vector<Segment> found;
     const StreamHolds holds = stream_holds(parts_.objects.all());
     const auto is_held = [&holds](ObjectId stream, PartitionNo partition, std::int64_t end) {
         const auto hold = holds.find(stream);
-        if (hold == holds.end() || partition == dead_letter_partition) return false;
-        const auto at = static_cast<std::size_t>(partition);
-        return at >= hold->second.offsets.size() || end > hold->second.offsets[at];
+        return hold != holds.end() && needs_offsets_below(hold->second.offsets, partition, end);
     };
+    const Backlogs backlogs = sink_backlogs(parts_.objects.all());
     for (const auto& [id, stream] : parts_.streams) {
         const record::Stream& def = *stream->def;
-        if (def.retain_min_ms < 0 || is_restoring(def.name) || Flows::build_that_needs(*stream) != nullptr) continue;
-        const std::int64_t before_ms = log::older_than(parts_.position.leaps(), def.retain_min_ms, now_ms);
+        const bool has_min = def.retain_min_ms >= 0;
+        const bool may_hold_expired = backlogs.contains(id) && def.retain_ms != record::retain_forever_ms;
+        if ((!has_min && !may_hold_expired) || is_restoring(def.name) || Flows::build_that_needs(*stream) != nullptr)
+            continue;
+        const std::int64_t before_ms =
+            log::older_than(parts_.position.leaps(), has_min ? def.retain_min_ms : def.retain_ms, now_ms);
         const std::vector<std::int64_t> kept = kept_offsets(parts_.objects.all(), def.name, stream->partitions.size());
         for (PartitionNo p = dead_letter_partition; p < static_cast<PartitionNo>(kept.size()); p++) {
             const log::PartitionState& state = stream->partition(p).state();
@@ -211,9 +215,10 @@ std::vector<DiskCut> Applier::DiskCuts::cuts_of(const std::vector<Segment>& segm
         cut.retain = {.stream = def.id,
                       .appended_before_ms = next.state.last_append_ms + 1,
                       .version = def.version,
-                      .is_for_disk = true};
+                      .is_for_disk = def.retain_min_ms >= 0};  // otherwise these events are past RETAIN
         // Apply keeps a held segment and counts it. At the sink's limit, only this stream refuses events.
-        if (has_archive && !next.is_held) cut.mark = disk_cut_mark(def, cut.retain.appended_before_ms);
+        if (has_archive && !next.is_held && cut.retain.is_for_disk)
+            cut.mark = disk_cut_mark(def, cut.retain.appended_before_ms);
     }
     std::vector<DiskCut> cuts;
     cuts.reserve(by_stream.size());
@@ -232,13 +237,29 @@ log::Retain Applier::DiskCuts::within_min(log::Retain retain) const {
     return retain;
 }
 
-void Applier::DiskCuts::note_cut(Stream& stream, PartitionNo partition, std::int64_t offset) {
+// Changes only what this node measures, and nothing that is stored.
+void Applier::DiskCuts::note_freed(Stream& stream, PartitionNo partition, std::int64_t offset) {
     if (last_cut_ != parts_.position.index() || last_cut_stream_ != stream.def->id) log_cut(*stream.def);
     last_cut_ = parts_.position.index();
     last_cut_stream_ = stream.def->id;
     looked_us_ = INT64_MIN / 2;  // observe again, so that the next proposal takes this cut into account
     next_proposal_us_ = proposed_us_ + next_cut_after_us;
     parts_.checkpoints.want();  // the files are unlinked only after one
+    for (const log::SegmentState& segment : stream.partition(partition).state().segments)
+        if (segment.base_offset < offset)
+            rules_.note_cut(last_cut_, segment.plain_bytes(), stored_bytes({&stream, partition, segment}));
+}
+
+void Applier::DiskCuts::note_expiry(Stream& stream, PartitionNo partition, std::int64_t offset) {
+    if (rules_.needed_bytes() == 0 && rules_.growth_bytes() == 0) return;
+    const Backlogs backlogs = sink_backlogs(parts_.objects.all());
+    const auto backlog = backlogs.find(stream.def->id);
+    if (backlog != backlogs.end() && needs_offsets_below(backlog->second, partition, offset))
+        note_freed(stream, partition, offset);
+}
+
+void Applier::DiskCuts::note_cut(Stream& stream, PartitionNo partition, std::int64_t offset) {
+    note_freed(stream, partition, offset);
     const log::PartitionLog& partition_log = stream.partition(partition);
     std::int64_t newest_ms = INT64_MIN, least_ms = INT64_MAX, greatest_ms = INT64_MIN;
     for (const log::SegmentState& segment : partition_log.state().stated_segments()) {
@@ -247,9 +268,6 @@ void Applier::DiskCuts::note_cut(Stream& stream, PartitionNo partition, std::int
         least_ms = std::min(least_ms, segment.min_time_ms);
         greatest_ms = std::max(greatest_ms, segment.max_time_ms);
     }
-    for (const log::SegmentState& segment : partition_log.state().segments)
-        if (segment.base_offset < offset)
-            rules_.note_cut(last_cut_, segment.plain_bytes(), stored_bytes({&stream, partition, segment}));
     if (partition == dead_letter_partition) return;
     // As with MAX, their ids are still needed, and can no longer be rebuilt from them.
     stream.cut_by_max_ms = std::max(stream.cut_by_max_ms, newest_ms);

@@ -1,4 +1,5 @@
-// Retention by the disk's free space, for streams with MIN. Private to the room.
+// Retention by the disk's free space, for streams with MIN and for the expired events that sinks hold. Private to the
+// room.
 //
 // Each node measures its own shortfall, and the leader proposes Retain entries for the oldest segments of all such
 // streams, as CutRules says (cut_rules.h). Every node applies those alike, whatever its disk has.
@@ -48,7 +49,9 @@ class Applier::DiskCuts {
     // Returns the entry as it may be applied now: no cut for the disk reaches beyond MIN.
     log::Retain within_min(log::Retain retain) const;
     void note_cut(Stream& stream, PartitionNo partition, std::int64_t offset);  // before its start moves there
-    void note_removed(const std::vector<std::string>& paths);                   // they are about to be unlinked
+    // The same for a cut by RETAIN. It was for the disk if it takes events that a sink has not written.
+    void note_expiry(Stream& stream, PartitionNo partition, std::int64_t offset);
+    void note_removed(const std::vector<std::string>& paths);  // they are about to be unlinked
 
   private:
     // The files that one entry has removed. Their space counts as free, although the disk does not show it yet.
@@ -65,11 +68,12 @@ class Applier::DiskCuts {
         bool is_held = false;  // by a lossless sink
     };
 
+    void note_freed(Stream& stream, PartitionNo partition, std::int64_t offset);
     std::uint64_t removed_bytes();
     std::vector<std::string> list_copies() const;
     CutRules::Own measure_own(bool with_stored_bytes);
     std::uint64_t measure_segments();
-    std::vector<Segment> older_than_min(std::int64_t now_ms) const;  // the oldest first
+    std::vector<Segment> cuttable_segments(std::int64_t now_ms) const;  // the oldest first
     std::uint64_t stored_bytes(const Segment& segment) const;
     std::vector<DiskCut> cuts_of(const std::vector<Segment>& segments, const std::vector<std::size_t>& chosen) const;
     void log_cut(const record::Stream& stream);

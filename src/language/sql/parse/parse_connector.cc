@@ -418,6 +418,7 @@ Result<ChangeConnector> parse_connector(Cursor& cursor) {
     change.is_optional = change.verb == Verb::drop && cursor.accept({"IF", "EXISTS"});
     change.name = TRY(cursor.name("a name"));
     if (change.verb == Verb::resume) TRY(parse_resume_clauses(cursor, change));
+    if (change.verb == Verb::drop && !change.is_source) change.skips = cursor.accept({"ACCEPT", "LOSS"});
     return change;
 }
 

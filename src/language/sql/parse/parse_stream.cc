@@ -121,6 +121,7 @@ class StreamParser {
     Result<CreateStream> parse(bool is_table, bool or_replace) {
         stream_.is_table = is_table;
         stream_.or_replace = or_replace;
+        stream_.omitted = {.retain = true, .max = true, .min = true, .partitions = true, .clocks = true};
         std::tie(stream_.name, stream_.if_not_exists) =
             TRY(parse_new_name(cursor_, is_table ? "TABLE" : "STREAM", or_replace));
         if (cursor_.sees({"SHARD"}))
@@ -486,9 +487,9 @@ class StreamParser {
             if (std::exchange(stream_.customers, *customers).is_said())
                 return cursor_.error(where, "a statement can have only one PER CUSTOMER or FOR ALL CUSTOMERS");
         } else if (TRY(cursor_.accept_once({"MAX"}))) {
-            stream_.retain_bytes = TRY(parse_size(cursor_));
+            stream_.retain_bytes = cursor_.accept({"NONE"}) ? -1 : TRY(parse_size(cursor_));
         } else if (TRY(cursor_.accept_once({"MIN"}))) {
-            stream_.retain_min_ms = TRY(cursor_.duration("MIN"));
+            stream_.retain_min_ms = cursor_.accept({"NONE"}) ? -1 : TRY(cursor_.duration("MIN"));
         } else if (TRY(cursor_.accept_once({"WITH"}))) {
             with_token_ = cursor_.at();
             configs_ = TRY(parse_configs(cursor_));
@@ -626,8 +627,15 @@ class StreamParser {
         const std::int64_t retain_ms = std::exchange(stream_.retain_ms, defaults.retain_ms);
         const std::int64_t retain_bytes = std::exchange(stream_.retain_bytes, defaults.retain_bytes);
         configure(stream_, configs_);
-        stream_.states_retain =
-            cursor_.has_had("RETAIN") || std::ranges::count(configs_, "retention.ms", &ConfigChange::name) > 0;
+        const auto has_config = [this](std::string_view name) {
+            return std::ranges::count(configs_, name, &ConfigChange::name) > 0;
+        };
+        stream_.has_max_per_partition = has_config("retention.bytes") && !cursor_.has_had("MAX");
+        stream_.omitted = {.retain = !cursor_.has_had("RETAIN") && !has_config("retention.ms"),
+                           .max = !cursor_.has_had("MAX") && !has_config("retention.bytes"),
+                           .min = !cursor_.has_had("MIN"),
+                           .partitions = !cursor_.has_had("PARTITIONS"),
+                           .clocks = !cursor_.has_had("CLOCKS")};
         for (const ConfigChange& config : configs_) {
             const bool is_twice = (cursor_.has_had("RETAIN") && config.name == "retention.ms") ||
                                   (cursor_.has_had("MAX") && config.name == "retention.bytes") ||
@@ -638,8 +646,6 @@ class StreamParser {
         }
         if (cursor_.has_had("RETAIN")) stream_.retain_ms = retain_ms;
         if (cursor_.has_had("MAX")) stream_.retain_bytes = retain_bytes;
-        if (stream_.retain_min_ms >= 0 && !stream_.states_retain && !stream_.schema.needs_keys())
-            return Error{Errc::invalid_argument, "MIN needs a RETAIN, as in RETAIN 30d MIN 3d"};
         TRY(check_retain_min(stream_));
         return check_topic_clauses(stream_);
     }
@@ -693,11 +699,11 @@ class StreamParser {
             schema().dedup_key.push_back(index);
         }
         TRY(resolve_configs());
-        if (!dedup_key_.empty() && schema().dedup_within_ms > stream_.retain_ms && !schema().lenient)
-            return cursor_.error(
-                within_token_,
-                concat("DEDUP WITHIN ", record::format_duration(schema().dedup_within_ms), " may not exceed RETAIN ",
-                       record::format_duration(stream_.retain_ms), cursor_.has_had("RETAIN") ? "" : " (the default)"));
+        if (!dedup_key_.empty() && schema().dedup_within_ms > stream_.retain_ms && !schema().lenient &&
+            !stream_.omitted.retain)
+            return cursor_.error(within_token_,
+                                 concat("DEDUP WITHIN ", record::format_duration(schema().dedup_within_ms),
+                                        " may not exceed RETAIN ", record::format_duration(stream_.retain_ms)));
         TRY(check_defaults());
         if (untyped_ != nullptr && !stream_.query && !schema().keeps_all())
             return cursor_.error(*untyped_, "ANY is the type of a computed column: declare this one as JSON");

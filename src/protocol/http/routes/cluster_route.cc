@@ -6,6 +6,7 @@
 #include "http/detail/read_wait.h"
 #include "record/time.h"
 #include "shard/copy.h"
+#include "sql/stream_defaults.h"
 #include "statement/freshness.h"
 
 #include <algorithm>
@@ -137,7 +138,8 @@ Result<Answer> handle_cluster(const RouteContext& context, const Call& call, con
     append_members(out, {{"node", context.options.node_id}, {"leader", state.leader}});
     append_members(out, {{"highly_available", is_highly_available}, {"outlook", outlook_of_all(shards)}});
     if (shards.size() > 1) append_member(out, "id", context.options.shards->home_id());
-    append_member(out, "default_retain", record::format_duration(context.parts.catalog.default_retain_ms()));
+    append_member(out, "default_retain",
+                  record::format_duration(sql::stream_retain_ms(context.parts.catalog.retain_setting_ms())));
     append_member(out, "format", static_cast<std::int64_t>(state.format));
     if (!state.format_waits_for.empty()) append_member(out, "format_waits_for", state.format_waits_for);
     std::vector<std::string> waiting = state.waiting;

@@ -9,6 +9,7 @@
 #include "login/keyring.h"
 #include "record/time.h"
 #include "statement/customers.h"
+#include "statement/public_keys.h"
 
 #include <string>
 #include <utility>
@@ -145,6 +146,7 @@ Result<Answer> handle_add_key(const RouteContext& context, const Call& call, con
     std::string secret, warning;
     if (is_public) {
         auth::PublicKey wanted = TRY(public_key_of(key, parameters));
+        TRY(statement::check_public_key(context.statements, call.caller, key.streams));
         secret = TRY(keyring.add_public_key(call.caller, std::move(wanted), expires_at_ms));
     } else {
         secret = TRY(keyring.add_key(call.caller, key, expires_at_ms));

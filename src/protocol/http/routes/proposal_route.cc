@@ -10,6 +10,7 @@
 #include "http/detail/read_wait.h"
 #include "record/path.h"
 #include "record/proposal.h"
+#include "record/time.h"
 #include "record/time_math.h"
 #include "sql/statement.h"
 
@@ -77,6 +78,8 @@ Result<record::Sample> sample_of(const Call& call, const Parameters& parameters)
     }
     return sample;
 }
+
+constexpr std::int64_t followed_log_kept_ms = 30LL * 86'400'000;
 
 // Leaves a year of room for the next file, or a day if the times may only lack their zone. SQL takes 100 years.
 std::string max_future_of(const ProposedColumn& column) {
@@ -170,7 +173,12 @@ Result<Answer> handle_proposal(const RouteContext& context, const Call& call, co
     if (context.parts.clock.monotonic_us() >= call.query_deadline_us)
         return Error{Errc::overloaded, "all threads for queries were busy; try again"};
     record::Sample sample = TRY(sample_of(call, parameters));
-    const std::string_view retain = TRY(flag_parameter(parameters, "follow")) ? "30d" : "FOREVER";
+    const bool follows = TRY(flag_parameter(parameters, "follow"));
+    const std::optional<std::int64_t> setting_ms = context.parts.catalog.retain_setting_ms();
+    // A setting does not shorten what is proposed, because the proposed DEDUP WITHIN must fit.
+    const std::string retain = record::format_duration(
+        follows && setting_ms ? std::max(*setting_ms, followed_log_kept_ms) : record::retain_forever_ms);
+    const std::string min = follows && !setting_ms ? " MIN " + record::format_duration(followed_log_kept_ms) : "";
     const auto snapshot = context.parts.catalog.snapshot();
     const record::StreamPtr stream = snapshot->stream(snapshot->declared_name(call.parameter));
     if (stream != nullptr) sample.present = stream->schema.columns;
@@ -188,7 +196,7 @@ Result<Answer> handle_proposal(const RouteContext& context, const Call& call, co
     const std::string repeated_id =
         json_object({{"column", name_of(proposal.repeated_id)}, {"count", proposal.repeated_ids}});
     const std::string statement =
-        proposed_statement(sample, proposal, retain, parameter(parameters, "text_column").value_or(""));
+        proposed_statement(sample, proposal, retain + min, parameter(parameters, "text_column").value_or(""));
     return json_answer(
         {{"rows", proposal.rows},
          {"content_type", proposal.layout      ? "text/csv"

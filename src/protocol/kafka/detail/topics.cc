@@ -7,6 +7,7 @@
 #include "planner/protection.h"
 #include "sql/settle_stream.h"
 #include "sql/statement.h"
+#include "sql/stream_defaults.h"
 #include "statement/execute.h"
 #include "statement/other_shards.h"
 
@@ -46,8 +47,9 @@ Status check_companion_names(const Call& call, std::string_view name) {
 Status create_stream_of(const Call& call, const NewTopic& topic) {
     catalog::Catalog& names = call.broker.parts.catalog;
     const auto configs = sql::with_explicit_defaults(topic.configs, record::Schema());
-    auto create =
-        TRY(topic_statement<sql::CreateStream>(call, sql::create_topic_sql(topic.name, topic.partitions, configs)));
+    const std::int64_t retain_ms = sql::topic_retain_ms(names.retain_setting_ms());
+    auto create = TRY(topic_statement<sql::CreateStream>(
+        call, sql::create_topic_sql(topic.name, topic.partitions, configs, retain_ms)));
     TRY(sql::settle_stream(create, nullptr, names.snapshot()->format));
     if (names.home().disk_full()) return Error{Errc::disk_full, "the disk is full: free space, then try again"};
     if (topic.only_checks) return {};

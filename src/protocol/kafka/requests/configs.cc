@@ -3,6 +3,7 @@
 #include "kafka/detail/broker.h"
 #include "kafka/detail/topics.h"
 #include "kafka/requests/readers.h"
+#include "sql/stream_defaults.h"
 
 #include <algorithm>
 #include <memory>
@@ -25,7 +26,7 @@ std::vector<sql::TopicConfig> broker_configs(const Call& call) {
         return sql::TopicConfig{name, std::move(value), "", type, false};
     };
     const std::size_t nodes = broker.brokers(*call.client).replicas.size();
-    const std::int64_t retain_ms = broker.parts.catalog.default_retain_ms();
+    const std::int64_t retain_ms = sql::topic_retain_ms(broker.parts.catalog.retain_setting_ms());
     return {config("auto.create.topics.enable", Type::boolean, broker.options.undeclared_streams ? "true" : "false"),
             config("broker.id", Type::integer, std::to_string(broker.node_number())),
             config("default.replication.factor", Type::integer, std::to_string(nodes)),

@@ -565,7 +565,8 @@ Findings check_retention(const Health& health, const State&) {
         const std::string percent = std::to_string(static_cast<int>(std::min(one.retain_used, 1.0) * 100));
         found.push_back(consumer_finding(
             one, concat(" is about to miss events: its backlog is ", percent, " % of what ", one.relation,
-                        " keeps. Raise RETAIN or MAX to gain time, or add disk space if it has MIN.")));
+                        " keeps. Raise ", kind == Consumer::Kind::sink ? "MAX" : "RETAIN or MAX",
+                        " to gain time, or add disk space if it has MIN.")));
     }
     return found;
 }
@@ -620,7 +621,13 @@ Findings check_sink_missed(const Health& health, const State&) {
 Findings check_held_events(const Health& health, const State&) {
     Found found;
     for (const Consumer& one : health.consumers) {
-        const bool is_healthy = !one.is_paused && one.error.empty() && one.held_bytes < one.held_limit / 2;
+        const bool is_running = !one.is_paused && one.error.empty();
+        if (!one.is_lossless && one.held_ms > 0 && (!is_running || one.lag_ms > health.reloadable.settings.lag_ms))
+            found.push_back(consumer_finding(one, concat(" holds expired events of ", one.relation,
+                                                         ": its backlog reaches back ", duration_words(one.held_ms),
+                                                         " beyond RETAIN. They stay until it has written them, unless "
+                                                         "MAX, MIN or a nearly full disk removes them.")));
+        const bool is_healthy = is_running && one.held_bytes < one.held_limit / 2;
         if (one.held_bytes == 0 || is_healthy) continue;
         const std::string limit = people_bytes(static_cast<double>(one.held_limit));
         found.push_back(consumer_finding(
@@ -792,7 +799,7 @@ constexpr std::array all_built_in{
     BuiltIn{"sys.sink_retention", "A sink is about to miss events", Subject::server, Screen::connector,
             check_retention<Consumer::Kind::sink>},
     BuiltIn{"sys.sink_missed", "A sink has missed events", Subject::server, Screen::connector, check_sink_missed},
-    BuiltIn{"sys.sink_holds_events", "A lossless sink holds expired events", Subject::server, Screen::connector,
+    BuiltIn{"sys.sink_holds_events", "A sink holds expired events", Subject::server, Screen::connector,
             check_held_events, Onset::at_once},
     BuiltIn{"sys.sink_dead_letters", "A sink's target has refused rows", Subject::server, Screen::connector,
             check_sink_dead_letters, Onset::at_once},

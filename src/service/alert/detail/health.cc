@@ -4,6 +4,7 @@
 #include "base/limits.h"
 #include "base/text.h"
 #include "catalog/growing_views.h"
+#include "catalog/public_streams.h"
 #include "cluster/shards.h"
 #include "cluster/token_secrets.h"
 #include "definitions/archive_objects.h"
@@ -215,8 +216,8 @@ Status measure_against_disk(const Parts& parts, store::Reader& reader, const std
     std::map<std::string, std::int64_t> ages_ms;
     for (Consumer& one : health.consumers) {
         const record::StreamPtr stream = present->stream(one.relation);
-        // `retain_used` is 0 for a source and for a lossless sink.
-        if (stream == nullptr || stream->retain_min_ms < 0 || one.retain_used == 0) continue;
+        if (stream == nullptr || stream->retain_min_ms < 0 || one.kind == Consumer::Kind::source || one.is_lossless)
+            continue;
         if (const auto cut = health.shortened.find(one.relation); cut != health.shortened.end())
             one.retain_used = std::max(one.retain_used, share_of(one.lag_ms, cut->second.kept_ms));
         if (!is_measured || one.lag_ms <= stream->retain_min_ms / 2) continue;
@@ -303,8 +304,10 @@ void add_connectors(const query::ServerTable& table, Consumer::Kind kind, const 
                            cell("retain_used").real};
         // A sink of files waits for its EVERY on purpose.
         const Result<sql::Statement> parsed = sql::parse(cell("statement").text);
-        if (const auto* said = parsed ? std::get_if<sql::ChangeConnector>(&parsed.value()) : nullptr)
+        if (const auto* said = parsed ? std::get_if<sql::ChangeConnector>(&parsed.value()) : nullptr) {
             connector.lag_ms -= said->every_ms;
+            connector.is_lossless = said->is_lossless;
+        }
         const std::string state = cell("state").text;
         if (const auto known = parse_enum<apply::ConnectorState>(state); known && apply::is_failing(*known))
             connector.error = state + ": " + cell("error").text;
@@ -314,6 +317,7 @@ void add_connectors(const query::ServerTable& table, Consumer::Kind kind, const 
         connector.missed = cell("missed").integer;
         connector.errors = cell("errors").integer;
         connector.held_bytes = cell("held_bytes").integer;
+        connector.held_ms = cell("held_ms").integer;
         connector.held_limit = cell("held_limit").integer;
         connector.is_paused = parse_enum<apply::ConnectorState>(state) == apply::ConnectorState::paused;
         connector.slot_bytes = cell("slot_bytes").integer;
@@ -397,9 +401,13 @@ std::map<std::string, std::string> exposed_streams(const apply::Definitions& pre
             std::ranges::find_if(public_keys, [&](const auth::ApiKey& each) { return each.streams.has(stream.name); });
         const apply::ViewPtr flow = present.flow(stream.name);
         if (key == public_keys.end() || (flow != nullptr && !stream.is_table())) continue;
-        if (const std::string risk = catalog::growing_views_warning(present, stream); !risk.empty())
-            exposed[stream.name] =
-                concat("Anybody can write to ", stream.name, " with the public key ", key->name, ", and ", risk, '.');
+        std::vector<std::string> risks{
+            catalog::growing_views_warning(present, stream),
+            catalog::grows_without_limit(stream) ? catalog::unlimited_growth_text(stream.name) : ""};
+        std::erase(risks, "");
+        if (!risks.empty())
+            exposed[stream.name] = concat("Anybody can write to ", stream.name, " with the public key ", key->name,
+                                          ", and ", join_with(risks, ". Also, "), '.');
     }
     return exposed;
 }

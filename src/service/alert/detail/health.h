@@ -75,6 +75,8 @@ struct Consumer {
     std::int64_t missed = 0;   // the records that were removed before a group committed them, or a sink wrote them
     std::int64_t skipped = 0;  // see query::GroupPosition
     std::vector<std::string> fills = {};  // of a source: its streams and tables
+    std::int64_t held_ms = 0;             // how far a sink's backlog reaches back beyond RETAIN
+    bool is_lossless = false;
 };
 
 inline constexpr std::int64_t old_transaction_ms = 15 * 60'000;

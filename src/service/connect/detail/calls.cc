@@ -37,19 +37,20 @@ std::string cycle_text(const Definition& sink) {
 
 Result<ObjectId> create_answer_stream(const Parts& parts, const record::Stream& input, const std::string& name) {
     const record::Schema& schema = input.schema;
-    const std::string text =
-        concat("CREATE STREAM ", sql::quoted_if_needed(name),
-               " (event_time TIMESTAMP, input JSON, status INTEGER, answer JSON, EVENT TIME event_time DELAY ",
-               record::format_duration(schema.delay_ms),
-               schema.idle_after_ms < 0 ? "" : " IDLE AFTER " + record::format_duration(schema.idle_after_ms),
-               " MAX FUTURE ", record::format_duration(schema.future_allowed_ms()),
-               schema.trusts_clocks ? "" : " CLOCKS UNTRUSTED", ") PARTITIONS ", schema.partitions, " RETAIN ",
-               input.retain_ms == record::retain_forever_ms ? "FOREVER" : record::format_duration(input.retain_ms));
+    const std::string text = concat(
+        "CREATE STREAM ", sql::quoted_if_needed(name),
+        " (event_time TIMESTAMP, input JSON, status INTEGER, answer JSON, EVENT TIME event_time DELAY ",
+        record::format_duration(schema.delay_ms),
+        schema.idle_after_ms < 0 ? "" : " IDLE AFTER " + record::format_duration(schema.idle_after_ms), " MAX FUTURE ",
+        record::format_duration(schema.future_allowed_ms()),
+        schema.trusts_clocks ? " CLOCKS TRUSTED" : " CLOCKS UNTRUSTED", ") PARTITIONS ", schema.partitions, " RETAIN ",
+        input.retain_ms == record::retain_forever_ms ? "FOREVER" : record::format_duration(input.retain_ms));
     const Format format = parts.catalog.snapshot()->format;
     TRY(sql::check_name(name));
     auto create = std::get<sql::CreateStream>(TRY(sql::parse(text)));
     create.sent.text = text;
     create.retain_bytes = input.retain_bytes;
+    create.retain_min_ms = input.retain_min_ms;
     TRY(sql::settle_stream(create, nullptr, format));
     const Result<catalog::Changed> created = parts.catalog.create(create);
     if (created) return created.value().id;

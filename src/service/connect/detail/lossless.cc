@@ -2,6 +2,8 @@
 
 #include "adapters/record_lines.h"
 #include "base/text.h"
+#include "binder/tokens.h"
+#include "definitions/sink_holds.h"
 #include "query/events.h"
 
 #include <algorithm>
@@ -33,7 +35,7 @@ Result<std::int64_t> count_unwritten(const Parts& parts, const Definition& sink,
                 count += batch.to_offset - batch.from_offset;
         walk.cursor = plan.page.next;
         walk.at = plan.page.at;
-        is_at_end = plan.page.at_end;
+        is_at_end = plan.page.at_end || (!plan.batches.empty() && plan.batches.back().append_time_ms >= before_ms);
     }
     return count;
 }
@@ -100,6 +102,30 @@ Result<std::int64_t> count_removed(store::Reader& reader, const Definition& sink
     reader.end_snapshot();
     TRY(counted);
     return std::max<std::int64_t>(passed - progress.position.passed, 0);
+}
+
+Status check_drop_loses_nothing(const Parts& parts, const Definition& sink) {
+    const auto present = parts.catalog.snapshot();
+    const record::StreamPtr stream = present->stream(sink.said.relation);
+    if (!sink.holds_backlog() || parts.is_trial || stream == nullptr || stream->id.packed() != sink.relation_id)
+        return {};
+    Progress progress = decode_progress(find_state(*present->objects, sink.id, progress_part).text);
+    if (progress.epoch != sink.epoch) progress = {};
+    const std::int64_t now_ms = std::max(parts.catalog.home().append_clock_ms(), parts.clock.wall_ms());
+    Result<std::int64_t> expired = std::int64_t{0};
+    if (stream->retain_ms < now_ms) expired = count_unwritten(parts, sink, progress, now_ms - stream->retain_ms);
+    // A lossless sink also holds events against MAX and MIN.
+    const apply::StreamHolds holds = apply::stream_holds(*present->objects);
+    const bool holds_bytes = holds.contains(stream->id) && holds.at(stream->id).sink == sink.said.name &&
+                             parts.spared_bytes && parts.spared_bytes(stream->id) > 0;
+    if (expired && expired.value() == 0 && !holds_bytes) return {};
+    return make_error(
+        Errc::conflict, "sink ", sink.said.name, expired ? " holds " : " may hold ",
+        expired && expired.value() > 0 ? people_count_of(expired.value(), "expired event") : "expired events", " of ",
+        stream->name,
+        " that it has not written, and a DROP would let the server delete them. Let the sink catch up, raise "
+        "the stream's retention, or run DROP SINK ",
+        sql::quoted_if_needed(sink.said.name), " ACCEPT LOSS");
 }
 
 std::vector<std::string> warnings_of_given_up(const Parts& parts, const sql::ChangeConnector& statement,

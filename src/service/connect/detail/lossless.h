@@ -1,4 +1,4 @@
-// Sinks with LOSSLESS: where the clause is allowed, and how many events a statement about such a sink gives up.
+// Where LOSSLESS is allowed, and how many events a statement about a sink gives up.
 // The code that makes retention wait is in definitions/sink_holds.h.
 #pragma once
 
@@ -20,6 +20,9 @@ std::vector<std::string> warnings_of_lossless_format(const Definition& sink);  /
 
 // Counts the events that were removed although the sink had not written them, as by Kafka's DeleteRecords.
 Result<std::int64_t> count_removed(store::Reader& reader, const Definition& sink, const Progress& progress);
+
+// For a DROP without ACCEPT LOSS. Errors: conflict, while the sink holds expired events.
+Status check_drop_loses_nothing(const Parts& parts, const Definition& sink);
 
 // Returns a warning if `statement` lets events expire that the sink has not written. Call it before the change.
 std::vector<std::string> warnings_of_given_up(const Parts& parts, const sql::ChangeConnector& statement,

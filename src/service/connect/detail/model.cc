@@ -333,7 +333,7 @@ std::string encode_definition(const Definition& definition) {
     Json json;
     members_of_definition(definition, PutMember{json});
     if (definition.makes_calls()) members_of_calls(definition, PutMember{json});
-    if (definition.said.is_lossless) members_of_lossless(definition, PutMember{json});
+    if (definition.said.is_lossless || definition.is_detached) members_of_lossless(definition, PutMember{json});
     if (!call_clauses_text(definition.said.call).empty()) members_of_call_limits(definition.said.call, PutMember{json});
     for (const FoundTable& table : definition.tables)
         members_of_first_table(table, PutMember{json["tables"].emplace_back()});

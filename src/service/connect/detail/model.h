@@ -142,7 +142,8 @@ struct Definition {
     bool follows_tombstones() const {
         return said.deletes_on_tombstone || (!said.key.empty() && created_in >= since::sinks_follow_tombstones);
     }
-    bool holds_events() const { return said.is_lossless && !is_detached; }
+    bool holds_events() const { return said.is_lossless && !is_detached; }               // against every cut
+    bool holds_backlog() const { return !said.is_source && !is_keyed && !is_detached; }  // at least against RETAIN
     std::string noun() const { return said.is_source ? "source" : "sink"; }
     bool makes_calls() const { return !said.call.stream.empty(); }
     bool has_into() const { return said.tables.empty(); }

@@ -8,6 +8,7 @@
 #include "os/bell.h"
 #include "sql/settle_stream.h"
 #include "sql/statement.h"
+#include "sql/stream_defaults.h"
 
 #include <algorithm>
 #include <chrono>
@@ -76,6 +77,7 @@ Result<std::vector<std::string>> prepare_mqtt_source(const Parts& parts, Definit
     const std::string text = filter.stream_statement(source.said.relation);
     auto create = TRY(sql::parse_as<sql::CreateStream>(text));
     create.sent.text = text;
+    create.retain_min_ms = sql::telemetry_min_ms(parts.catalog.retain_setting_ms());
     create.if_not_exists = true;  // if another shard has just taken the name, the statement goes there
     TRY(sql::settle_stream(create, nullptr, present->format));
     TRY(parts.catalog.create(create));

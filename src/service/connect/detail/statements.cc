@@ -5,6 +5,7 @@
 #include "base/format_rules.h"
 #include "binder/tokens.h"
 #include "catalog/mirrored_topics.h"
+#include "catalog/pasts.h"
 #include "connect/detail/calls.h"
 #include "connect/detail/circles.h"
 #include "connect/detail/dead_letter.h"
@@ -341,6 +342,19 @@ Status check_on_migration(const Parts& parts, bool has_tables, const Change& sai
         "ON MIGRATION is for a source of PostgreSQL with INTO a stream. A mirror is always copied when it needs that");
 }
 
+// A stream may have years of events, and a request cannot be taken back.
+Status check_first_request(const Parts& parts, const Definition& sink) {
+    if (sink.is_keyed || sink.said.from != Change::From::unsaid) return {};
+    const catalog::Pasts pasts =
+        TRY(catalog::read_pasts(parts.is_trial ? *parts.running : parts.catalog.home(), parts.clock));
+    const apply::Past past = catalog::find_in(pasts)(ObjectId::from_packed(sink.relation_id));
+    if (past.start_offsets == past.end_offsets) return {};
+    return invalid_connector(concat(sink.said.relation, " already has events, so say which of them sink ",
+                                    sink.said.name,
+                                    " sends: add FROM NOW for none, FROM BEGINNING for all, or FROM 'time' for those "
+                                    "that have arrived since then"));
+}
+
 Result<Definition> new_definition(const Parts& parts, const AskWorker& ask, const Change& said,
                                   std::vector<std::string>& warnings) {
     const Kind kind = TRY(kind_of_endpoint(parts, said));
@@ -361,6 +375,7 @@ Result<Definition> new_definition(const Parts& parts, const AskWorker& ask, cons
     TRY(bind_relation(parts, ask, kind, definition, warnings));
     if (definition.makes_calls()) TRY(bind_call_clauses(parts, kind, definition));
     TRY(check_call_limits(definition, kind));
+    if (!said.is_source && kind == Kind::webhook) TRY(check_first_request(parts, definition));
     if (said.is_source || kind == Kind::webhook) return definition;
     if (kind == Kind::postgresql) TRY(adapters::check_postgres_names(said.target, definition.columns));
     definition.checks_target = !said.overwrites;
@@ -703,6 +718,7 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskWorker& a
         warnings = TRY(alter_source(parts, ask, statement, definition));
         if (!before.has_into()) mark_created_mirrors(parts, before, &definition.said);
     } else if (statement.verb == Change::Verb::drop) {
+        if (!statement.skips) TRY(check_drop_loses_nothing(parts, definition));
         mark_created_mirrors(parts, definition, nullptr);
         catalog::Changed dropped =
             TRY(parts.catalog.drop_object(*apply::find_catalog_kind(definition_kind), statement.name));

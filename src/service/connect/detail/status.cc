@@ -41,7 +41,8 @@ struct ConnectorStatus {
     std::int64_t dead_letters = 0;
     std::int64_t errors = 0;  // that nobody has accepted yet
     std::optional<std::int64_t> stopped_tables = {};
-    std::optional<std::int64_t> held_bytes = {}, held_limit = {};  // while retention waits for it
+    std::optional<std::int64_t> held_bytes = {}, held_limit = {};  // of a lossless sink
+    std::optional<std::int64_t> held_ms = {};                      // how far its backlog reaches back beyond RETAIN
 
     std::int64_t misfits() const {
         std::int64_t count = 0;
@@ -117,8 +118,11 @@ Status measure_lag(const Parts& parts, std::unique_ptr<store::Reader>& reader, c
     if (status.missed > 0 && status.progress.state != ConnectorState::stopped)  // its error has the count
         append_all(warning, warning.empty() ? "" : "; ", "the stream has lost ",
                    people_count_of(*status.missed, "event"), " that the sink had not recorded as written");
+    const bool holds_backlog = status.definition.holds_backlog();
+    if (holds_backlog) status.held_ms = std::max<std::int64_t>(lag_ms - stream.retain_ms, 0);
     if (status.definition.holds_events()) return {};
-    const double used = std::max(share(lag_ms, stream.retain_ms), share(lag, kept) * share(bytes, stream.retain_bytes));
+    const double used = std::max(holds_backlog ? 0 : share(lag_ms, stream.retain_ms),
+                                 share(lag, kept) * share(bytes, stream.retain_bytes));
     status.retain_used = lag > kept ? 1 : std::min(used, 1.0);
     return {};
 }
@@ -360,7 +364,7 @@ query::ServerTable status_table(const Parts& parts, bool of_sources) {
                      "errors INTEGER, repeated INTEGER, retain_used REAL"
                    : "retain_used REAL, error TEXT, statement TEXT, dead_letters INTEGER, warning TEXT, health TEXT, "
                      "health_since TIMESTAMP, health_message TEXT, column_types JSON, left_out TEXT, held_bytes "
-                     "INTEGER, held_limit INTEGER, nulled INTEGER, missed INTEGER");
+                     "INTEGER, held_limit INTEGER, nulled INTEGER, missed INTEGER, held_ms INTEGER");
     const auto rows_within = [parts, of_sources](const sql::StreamScope& scope) {
         const auto visible = catalog::within(parts.catalog.snapshot(), scope);
         const catalog::HealthReport::Ptr health = parts.catalog.health();
@@ -382,10 +386,11 @@ query::ServerTable status_table(const Parts& parts, bool of_sources) {
             if (!of_sources) row.insert(row.end(), {number_or_null(one.dead_letters), text_or_null(progress.warning)});
             if (!of_sources) add_health(health->shown_to(scope, health->worst_of(said.relation)), scope, row);
             if (!of_sources)
-                row.insert(row.end(), {text_or_null(column_types_json(*visible, one)),
-                                       text_or_null(join_with(left_out_fields(parts, one.definition), ", ")),
-                                       number_or_null(one.held_bytes), number_or_null(one.held_limit),
-                                       number_or_null(one.misfits()), number_or_null(one.missed)});
+                row.insert(row.end(),
+                           {text_or_null(column_types_json(*visible, one)),
+                            text_or_null(join_with(left_out_fields(parts, one.definition), ", ")),
+                            number_or_null(one.held_bytes), number_or_null(one.held_limit),
+                            number_or_null(one.misfits()), number_or_null(one.missed), number_or_null(one.held_ms)});
             if (of_sources)
                 row.insert(row.end(), {text_or_null(progress.warning), text_or_null(one.definition.slot),
                                        number_or_null(one.of_slot(progress.slot.bytes)),
@@ -729,8 +734,11 @@ void register_connector_metrics(const Parts& parts) {
         [](const ConnectorStatus& s) { return Sampled(s.held_bytes); });
     add(false, "held_limit_bytes", "The held bytes at which a lossless sink's stream refuses events.",
         [](const ConnectorStatus& s) { return Sampled(s.held_limit); });
-    add(false, "retain_used_ratio",
-        "Share of the stream's RETAIN or MAX that the backlog has used; at 1, events are lost.",
+    add(false, "held_seconds", "How far the sink's backlog reaches back beyond the stream's RETAIN.",
+        [](const ConnectorStatus& s) {
+            return s.held_ms ? Sampled(static_cast<double>(*s.held_ms) / 1000) : Sampled();
+        });
+    add(false, "retain_used_ratio", "Share of the stream's MAX that the backlog has used; at 1, events are lost.",
         [](const ConnectorStatus& s) { return s.retain_used; });
 }
 

@@ -14,6 +14,7 @@
 #include "query/partition_reads.h"
 #include "sql/settle_stream.h"
 #include "sql/statement.h"
+#include "sql/stream_defaults.h"
 #include "sql/topic.h"
 
 #include <algorithm>
@@ -151,7 +152,8 @@ Status open_topic_stream(const Parts& parts, const Definition& source, MirroredT
         topic.stream_id = stream->id.packed();
         return {};
     }
-    const std::string text = sql::create_topic_sql(topic.name, topic.partitions, config_changes({}, topic));
+    const std::string text = sql::create_topic_sql(topic.name, topic.partitions, config_changes({}, topic),
+                                                   sql::topic_retain_ms(parts.catalog.retain_setting_ms()));
     auto create = TRY(sql::parse_as<sql::CreateStream>(text));
     create.sent.text = text;
     TRY(sql::settle_stream(create, nullptr, present->format));

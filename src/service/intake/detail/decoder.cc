@@ -333,9 +333,10 @@ Step Decoder::find_stream(Work& work) {
         work.first = look_at_first_event(work.shape, work.json(), name);
         if (work.plan.has_documents) prefer_document_members(work.json(), work.first);
         work.first.is_sample = work.plan.content_type == samples_content_type;
-        work.first.is_log_line = work.plan.content_type == log_lines_content_type;
     }
     work.first.owner = work.plan.owner;
+    // Only the routes of telemetry and the TCP ports may pass events on.
+    work.first.is_telemetry = work.plan.may_pass || work.plan.content_type == followed_log_content_type;
     work.creates_stream = !work.plan.dry_run && !is_view;
     if (work.creates_stream) return Step::wants_stream;
     if (!names_known) return end_with(work, home.not_ready());

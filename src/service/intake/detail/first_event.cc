@@ -5,6 +5,7 @@
 #include "base/limits.h"
 #include "record/log_layout.h"
 #include "record/time.h"
+#include "sql/stream_defaults.h"
 #include "sql/stream_statements.h"
 
 #include <algorithm>
@@ -105,7 +106,6 @@ void use_members(const FirstEvent& first, record::Schema& schema) {
     read_column_from(first.time, schema.event_time, schema);
     read_column_from(first.id, schema.dedup_key.back(), schema);
     if (first.is_sample) schema.dedup_within_ms = 3'600'000;
-    if (first.is_log_line) schema.partitions = 1;
 }
 
 }  // namespace
@@ -143,12 +143,13 @@ void prefer_document_members(std::string_view body, FirstEvent& first) {
 
 Result<record::StreamPtr> ensure_stream(catalog::Catalog& catalog, std::string_view name, const FirstEvent& first) {
     const bool is_special =
-        !first.time.empty() || !first.id.empty() || !first.owner.empty() || first.is_sample || first.is_log_line;
+        !first.time.empty() || !first.id.empty() || !first.owner.empty() || first.is_sample || first.is_telemetry;
     if (is_special && catalog.snapshot()->view(name) == nullptr && !catalog.home().disk_full()) {
         sql::CreateStream statement = catalog::undeclared_stream(name, first.kind);
         statement.if_not_exists = true;
         statement.sent.owner = first.owner;
         use_members(first, statement.schema);
+        if (first.is_telemetry) statement.retain_min_ms = sql::telemetry_min_ms(catalog.retain_setting_ms());
         TRY(catalog.create(statement));
     }
     return catalog.ensure_stream(name, first.kind);

@@ -20,8 +20,8 @@ struct FirstEvent {
     std::string id{};     // the member that has the id; empty: as `kind` says
     std::string owner{};  // Plan::owner
     bool has_time_in_message = false;
-    bool is_sample = false;    // see samples_content_type
-    bool is_log_line = false;  // see log_lines_content_type
+    bool is_sample = false;     // see samples_content_type
+    bool is_telemetry = false;  // or a followed log: see sql::telemetry_min_ms()
 };
 
 // So much of a body is searched for an id that occurs twice.

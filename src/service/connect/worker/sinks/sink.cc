@@ -61,6 +61,8 @@ bool is_refusal(Errc code) {
     return is_bad_data(code) || code == Errc::forbidden;
 }
 
+constexpr std::int64_t note_every_us = 1'000'000, note_pause_factor = 50;
+
 class SinkRun {
   public:
     SinkRun(Job& job, const FileReaders& readers)
@@ -101,6 +103,7 @@ class SinkRun {
             TRY(note_offsets());
             TRY(job_.save_progress());
         }
+        if (progress_.offsets.empty()) TRY(note_offsets());
         const Definition& definition = job_.definition;
         sink_ = {.connection = job_.connection,
                  .target = definition.said.target,
@@ -157,8 +160,19 @@ class SinkRun {
 
     // Retention keeps the events from these offsets on (definitions/sink_holds.h).
     Status note_offsets() {
-        if (job_.definition.said.is_lossless) progress_.offsets = TRY(reader_->offsets_at(progress_.position));
+        if (job_.definition.is_keyed) return {};
+        const std::int64_t began_us = job_.clock.monotonic_us();
+        progress_.offsets = TRY(reader_->offsets_at(progress_.position));
+        const std::int64_t now_us = job_.clock.monotonic_us();
+        noted_passed_ = progress_.position.passed;
+        next_note_us_ = now_us + std::max(note_every_us, note_pause_factor * (now_us - began_us));
         return {};
+    }
+
+    // Finding the offsets can mean a walk through the whole backlog. Older ones only keep more events.
+    Status note_offsets_if_due() {
+        const bool is_due = job_.definition.said.is_lossless || job_.clock.monotonic_us() >= next_note_us_;
+        return is_due && noted_passed_ != progress_.position.passed ? note_offsets() : Status();
     }
 
     Status save_known_columns() {
@@ -530,7 +544,8 @@ class SinkRun {
     // The target has everything up to position_.
     Status settle() {
         if (is_uncommitted_) return job_.report();
-        if (std::exchange(progress_.position, position_).passed != position_.passed) TRY(note_offsets());
+        progress_.position = position_;
+        TRY(note_offsets_if_due());
         TRY(target_->maintain());
         TRY(save_known_columns());
         if (losses_) losses_->look_if_due();
@@ -980,8 +995,9 @@ class SinkRun {
 
     Job& job_;
     const FileReaders& readers_;
-    std::int64_t idle_ms_ = 0;                        // asked to wait since the last row
-    std::int64_t idle_since_us_ = 0, looked_us_ = 0;  // for look_for_restore()
+    std::int64_t noted_passed_ = -1, next_note_us_ = 0;  // of note_offsets()
+    std::int64_t idle_ms_ = 0;                           // asked to wait since the last row
+    std::int64_t idle_since_us_ = 0, looked_us_ = 0;     // for look_for_restore()
     Progress& progress_;
     const adapters::Traits traits_;
     std::unique_ptr<RowReader> reader_;
