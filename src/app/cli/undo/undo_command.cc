@@ -200,15 +200,6 @@ class UndoCommand {
     Status check_replacements(Undoing& undo, const record::Stream& object, const FetchedMoment& fetched) {
         const std::string advice = concat("--as ", options_.object, "_before");
         if (undo.is_of_last_removal() && fetched.erased && TRY(count_replacements(undo, object, *fetched.erased)) > 0) {
-            // Ordinary upserts also replace rows, and then the undo is right. So a script is only warned.
-            if (!call_.console.err_is_terminal) {
-                call_.console.say(
-                    "warning: rows were replaced after the last DELETE, and this undo brings back the "
-                    "rows that it erased. If the mistake was an import, delete those rows again, and get "
-                    "the replaced ones with --to TIME ",
-                    advice);
-                return {};
-            }
             ObjectMarks marks = TRY(marks_of(*reader_, history_));
             Error refusal = refuse_to_guess(marks, "rows were replaced after the last DELETE");
             append_all(refusal.detail, ". To get the replaced rows, add --to TIME ", advice);
