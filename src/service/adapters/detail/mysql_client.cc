@@ -80,7 +80,8 @@ Status Client::connect(const connection::Connection& to) {
     const auto set = [this](mysql_option option, const void* value) { CLIENT(mysql_options)(link_, option, value); };
     const std::string tls = to.parts.option("tls");
     const my_bool verifies = tls == "true" || (tls.empty() && !to.ca_file.empty()) ? 1 : 0;
-    const my_bool encrypts = verifies != 0 || tls == "unverified" ? 1 : 0;
+    const bool needs_tls = verifies != 0 || tls == "unverified";
+    const my_bool encrypts = tls != "false" ? 1 : 0;  // without `verifies`, only if the server offers it
     const unsigned tcp = MYSQL_PROTOCOL_TCP, off = 0;
     set(MYSQL_OPT_PROTOCOL, &tcp);
     set(MYSQL_OPT_LOCAL_INFILE, &off);  // or the server could ask for any file of this machine
@@ -100,11 +101,15 @@ Status Client::connect(const connection::Connection& to) {
         if (port == 0) return Error{Errc::io, "the port in its URL must be a number from 1 to 65535"};
         host.resize(colon);
     }
+    constexpr unsigned tls_failure = 2026;  // CR_SSL_CONNECTION_ERROR
     std::erase_if(host, [](char c) { return c == '[' || c == ']'; });
     if (CLIENT(mysql_real_connect)(link_, host.c_str(), to.parts.user.c_str(), to.secret.c_str(), nullptr, port,
                                    nullptr, 0) == nullptr)
-        return Error{Errc::io, failure().detail};
-    if (encrypts != 0 && CLIENT(mysql_get_ssl_cipher)(link_) == nullptr)
+        return make_error(Errc::io, failure().detail,
+                          !needs_tls && CLIENT(mysql_errno)(link_) == tls_failure
+                              ? ". To connect without TLS, add ?tls=false to the URL"
+                              : "");
+    if (needs_tls && CLIENT(mysql_get_ssl_cipher)(link_) == nullptr)
         return Error{Errc::io, "MySQL does not offer TLS. Switch it on there, or remove tls from the URL"};
     return prepare_session();
 }
