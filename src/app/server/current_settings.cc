@@ -50,6 +50,7 @@ Result<http::Reloaded> CurrentSettings::take(const LoadedSettings& read, std::in
                      "want that, restart the server"};
     }
     TRY(check_outbound_allow(read.settings.outbound_allow, now.insecure));  // `insecure` stays until the next start
+    TRY(check_proxy_settings(read.settings.door, now.insecure));
     // Switching TLS on or off changes the server's URL, which takes a restart.
     const bool tls_reloads = (now.door.tls == nullptr) == (read.settings.door.tls == nullptr);
     if (tls_reloads && certificate_of(now) != certificate_of(read.settings)) {
@@ -71,6 +72,7 @@ Result<http::Reloaded> CurrentSettings::take(const LoadedSettings& read, std::in
     }
     const tls::ContextPtr old_tls = now.door.tls;
     now.door = read.settings.door;
+    now.door.is_insecure = now.insecure;
     if (tls_reloads) {
         now.tls_cert_file = read.settings.tls_cert_file;
         now.tls_key_file = read.settings.tls_key_file;

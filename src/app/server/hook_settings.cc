@@ -139,6 +139,14 @@ Status apply_proxies(const SettingInput& input, Settings& settings) {
     return {};
 }
 
+Status check_proxy_settings(const http::AccessRules& door, bool is_insecure) {
+    if (is_insecure || !door.keys.empty() || (door.hosts.empty() && door.proxies.empty())) return {};
+    return make_error(Errc::invalid_argument, door.hosts.empty() ? "http.proxies" : "http.hosts",
+                      " is for clients on other machines, and there are no API keys, so anybody could read and drop "
+                      "everything. Set auth.keys, or start with insecure = true (--insecure, WEIR_INSECURE=true) if "
+                      "the network is trusted or the proxy authenticates its clients");
+}
+
 std::string show_proxies(const Settings& settings) {
     std::vector<std::string> shown;
     shown.reserve(settings.door.proxies.size());

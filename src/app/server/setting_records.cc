@@ -270,6 +270,14 @@ Status apply_hosts(const SettingInput& input, Settings& settings) {
     return {};
 }
 
+Status apply_plaintext_ports(const SettingInput& input, Settings& settings) {
+    for (std::size_t i = 0; i < input.items.size(); ++i)
+        if (input.items[i] != "kafka" && input.items[i] != "postgres")
+            return not_allowed("", static_cast<std::int64_t>(i));
+    settings.plaintext_ports = input.items;
+    return {};
+}
+
 Status apply_origins(const SettingInput& input, Settings& settings) {
     for (std::size_t i = 0; i < input.items.size(); ++i) {
         const std::string& origin = input.items[i];
@@ -489,7 +497,7 @@ constexpr std::array records{
                   "HTTP address; port 0 picks one", "an address such as 127.0.0.1:8080 or [::1]:8080",
                   apply_text<is_address, &Settings::http_listen>, [](const Settings& s) { return s.http_listen; }},
     switch_record<&Settings::insecure>("", "insecure", "--insecure", "false",
-                                       "allow a non-loopback address without API keys"),
+                                       "allow a non-loopback address or a proxy without API keys"),
     switch_record<&Settings::is_careful>("", "careful", "", "false",
                                          "refuse changes, definitions and tokens' queries that have a doubt"),
     SettingRecord{"http", "hosts", SettingType::list, "", "", "",
@@ -511,6 +519,9 @@ constexpr std::array records{
         "tls", "cert_file", "", "certificate chain of the server; switches HTTP to HTTPS", "a PEM file", true),
     text_record<is_path, &Settings::tls_key_file>("tls", "key_file", "", "private key of the certificate",
                                                   "a PEM file without a passphrase", true),
+    SettingRecord{"tls", "plaintext_ports", SettingType::list, "", "", "",
+                  "ports that may take API keys without TLS although there is a certificate", "kafka or postgres",
+                  apply_plaintext_ports, [](const Settings& s) { return list_text(s.plaintext_ports); }},
     SettingRecord{"tcp", "listeners", SettingType::listeners, "", "", "[]",
                   "ports that take lines of JSON or syslog, each for one stream",
                   R"(listeners such as [{ address = "127.0.0.1:5514", stream = "logs", format = "syslog" }])",

@@ -278,6 +278,9 @@ class Loader {
         }
         settle_tls();
         settle_listener();
+        settings.door.is_insecure = settings.insecure;
+        if (const Status safe = check_proxy_settings(settings.door, settings.insecure); !safe && mistakes_.empty())
+            add(safe.error().detail);
         settle_kafka();
         settle_postgres();
         settle_cluster();
@@ -385,7 +388,7 @@ class Loader {
             add(where +
                 ": other machines can reach this address and there are no API keys, so anybody could read and drop "
                 "everything. Set auth.keys ([auth] keys in the file of --config, or WEIR_AUTH_KEYS), listen on "
-                "127.0.0.1 (behind a proxy that authenticates), or set insecure = true (--insecure, "
+                "127.0.0.1, or set insecure = true (--insecure, "
                 "WEIR_INSECURE=true) if the network is trusted");
         }
     }
@@ -398,22 +401,28 @@ class Loader {
             add(place_of("kafka.tls") + " needs tls.cert_file and tls.key_file");
         if (port.group_heartbeat_interval_ms >= port.group_session_timeout_ms)
             add(place_of("kafka.group_heartbeat_interval") + " must be shorter than kafka.group_session_timeout");
-        settle_port("kafka.listen", *port.address, port.uses_tls ? "" : "kafka.tls", "topic");
+        settle_port("kafka", *port.address, port.uses_tls ? "" : "kafka.tls", "topic");
     }
 
     void settle_postgres() {
         const postgres::Listener& port = loaded_.settings.postgres;
         const bool has_certificate = !loaded_.settings.tls_cert_file.empty();
         const char* missing = !has_certificate ? "tls.cert_file and tls.key_file" : port.uses_tls ? "" : "postgres.tls";
-        if (port.address) settle_port("postgres.listen", *port.address, port.uses_scram ? "" : missing, "stream");
+        if (port.address) settle_port("postgres", *port.address, port.uses_scram ? "" : missing, "stream");
     }
 
     // `missing`: the settings that would switch TLS on; empty: no key travels in the clear.
-    void settle_port(const char* key, const os::HostPort& address, const std::string& missing, const char* noun) {
+    void settle_port(const std::string& port, const os::HostPort& address, const std::string& missing,
+                     const char* noun) {
         const Settings& settings = loaded_.settings;
         if (os::is_loopback(address.host)) return;
-        const std::string where = place_of(key) + " = " + address.text();
-        if (!settings.door.keys.empty() && !missing.empty()) {
+        const std::string where = place_of(port + ".listen") + " = " + address.text();
+        if (!settings.door.keys.empty() && !missing.empty() && !settings.tls_cert_file.empty()) {
+            if (std::ranges::count(settings.plaintext_ports, port) == 0)
+                add(concat(where, ": the server has a certificate, but this port would take API keys unencrypted. Set ",
+                           missing, " = true and switch its clients to TLS, or set tls.plaintext_ports = [\"", port,
+                           "\"] if the network is trusted"));
+        } else if (!settings.door.keys.empty() && !missing.empty()) {
             loaded_.warnings.push_back(
                 where + ": API keys are sent to this address unencrypted; unless the network is trusted, set " +
                 missing);

@@ -53,10 +53,11 @@ struct Settings {
     // Its keys are those that count: auth_keys, and the root key's. None: everybody is an admin.
     http::AccessRules door;
     AuthMode auth_mode = AuthMode::automatic;
-    std::vector<auth::ApiKey> auth_keys;      // as configured
-    std::vector<std::string> all_customers;   // see auth::grant_all_customers()
-    std::string root_key_file;                // "" none
-    std::string tls_cert_file, tls_key_file;  // "" none; door.tls is loaded from them
+    std::vector<auth::ApiKey> auth_keys;       // as configured
+    std::vector<std::string> all_customers;    // see auth::grant_all_customers()
+    std::string root_key_file;                 // "" none
+    std::string tls_cert_file, tls_key_file;   // "" none; door.tls is loaded from them
+    std::vector<std::string> plaintext_ports;  // "kafka", "postgres"
     std::vector<tcp::Listener> tcp_listeners;
     std::shared_ptr<const connection::Connections> connections;  // never null once the settings are loaded
     std::vector<std::string> outbound_allow;                     // see connection/outbound.h

@@ -34,6 +34,7 @@ std::vector<Error> unknown_names(const ConfigFile& file);
 
 // connection_settings.cc: outbound.allow, the tables [connections.NAME], and the variable that says the same.
 Status apply_outbound_allow(const SettingInput& input, Settings& settings);
+Status check_proxy_settings(const http::AccessRules& door, bool is_insecure);
 Status check_outbound_allow(const std::vector<std::string>& allow, bool is_insecure);
 // The secrets are not read yet, and no error repeats a URL.
 Status apply_connections(const SettingInput& input, Settings& settings);

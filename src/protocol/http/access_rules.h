@@ -35,6 +35,7 @@ struct AccessRules {
     std::vector<auth::Hook> hooks = {};
     std::vector<os::Network> proxies = {};                  // whose X-Forwarded-For is trusted
     std::string token_secret_file = {}, token_secret = {};  // "": ServerOptions::own_token_secret counts
+    bool is_insecure = false;  // without keys, it also serves requests that have come through a proxy
 };
 
 // sys.hooks reads these two.

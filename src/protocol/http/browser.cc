@@ -131,6 +131,20 @@ std::optional<Problem> check_browser(const AccessRules& rules, const RequestHead
     return p;
 }
 
+std::optional<Problem> check_forwarded(const AccessRules& rules, const RequestHead& head, const Route* route) {
+    if (!head.is_forwarded || !rules.keys.empty() || rules.is_insecure) return std::nullopt;
+    // These prove themselves by a signature or a token, or say only whether the server is up.
+    constexpr std::array exempt{RouteId::hook,        RouteId::livez,     RouteId::readyz,
+                                RouteId::influx_ping, RouteId::first_key, RouteId::first_key_offer};
+    if (route != nullptr && std::ranges::count(exempt, route->id) > 0) return std::nullopt;
+    const bool is_sender = route != nullptr && route->place == Place::ingest;  // it keeps its events, and retries
+    return problem_of({is_sender ? Errc::recovering : Errc::forbidden,
+                       "this request came through a proxy, and the server has no API keys, so anybody could read and "
+                       "drop everything; nothing was changed. Create a key with `weir key add ops --role admin "
+                       "--token-file DATA_DIR/weir.token`, or restart with insecure = true (--insecure) if the proxy "
+                       "authenticates its clients"});
+}
+
 std::vector<std::string_view> cookies_named(std::string_view field, std::string_view name) {
     constexpr std::size_t tried_max = 16;
     std::vector<std::string_view> values;

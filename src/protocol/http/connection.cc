@@ -240,6 +240,8 @@ void Loop::on_head(Connection& c, std::int64_t now_us) {
     const std::string_view path = head.path();
     Match match = match_route(head.method, path);
     c.foreign = ForeignRequest::of(match.route, head);
+    if (auto problem = is_guest ? std::nullopt : check_forwarded(*rules_, head, match.route))
+        return refuse(c, *problem, Refusal::forbidden);
     if (is_open_ingest(match.route)) return on_open_head(c, match);
     const bool is_lost = match.route == nullptr && match.allow.empty() && is_page_address(head, path);
     const RouteId id = match.route != nullptr ? match.route->id : RouteId::none;

@@ -168,6 +168,12 @@ constexpr std::pair<std::string_view, std::string_view RequestHead::*> plain_fie
     {"traceparent", &RequestHead::traceparent},
     {"last-event-id", &RequestHead::last_event_id}};
 
+bool is_forwarding_field(std::string_view name) {
+    constexpr std::string_view others[] = {"forwarded", "via", "x-real-ip", "cf-connecting-ip", "true-client-ip"};
+    return starts_with_text(name, "x-forwarded-") ||
+           std::ranges::any_of(others, [name](std::string_view other) { return same_text(name, other); });
+}
+
 Problem bad_request(std::string detail) {
     return {400, "bad_request", std::move(detail)};
 }
@@ -288,6 +294,7 @@ void RequestParser::State::read_head() {
 // Each version of Beast has numbers for more fields, so "unknown" does not tell which fields to look for here.
 void RequestParser::State::read_by_name(std::string_view name, std::string_view value) {
     if (same_text(name, "weir-page")) head.has_page_mark = true;
+    if (is_forwarding_field(name)) head.is_forwarded = true;
     if (name.size() > 3 && same_text(name.substr(0, 3), "ce-")) head.cloud_fields.emplace_back(name.substr(3), value);
     if (same_text(name, "idempotency-key")) {
         head.idempotency_key_twice = head.idempotency_key.data() != nullptr;

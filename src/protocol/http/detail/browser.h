@@ -14,6 +14,8 @@
 
 namespace weir::http {
 
+struct Route;
+
 // What a page of a configured origin is told with each answer: that it may read it, and which of its fields.
 std::string cors_fields(std::string_view origin);
 // The fields that such a page may send, for its preflight, which asked for `requested`: a CloudEvent has an attribute
@@ -27,6 +29,8 @@ inline bool is_browser(const RequestHead& head) {
 
 // `is_page`: the request is for the page itself, to which other sites may link.
 std::optional<Problem> check_browser(const AccessRules& rules, const RequestHead& head, bool is_page);
+// A proxy makes a server on loopback reachable from anywhere. `route`: null if there is none.
+std::optional<Problem> check_forwarded(const AccessRules& rules, const RequestHead& head, const Route* route);
 bool allows_origin(const AccessRules& rules, std::string_view origin);  // configured: it gets CORS fields
 bool allows_host(const AccessRules& rules, std::string_view host);      // host[:port]
 

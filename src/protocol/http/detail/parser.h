@@ -48,6 +48,7 @@ struct RequestHead {
     std::string_view sec_fetch_mode;
     std::optional<std::uint64_t> content_length;
     bool has_user_agent = false;
+    bool is_forwarded = false;   // it has a header that proxies add
     bool has_page_mark = false;  // Weir-Page
     bool chunked = false;
     bool http10 = false;
