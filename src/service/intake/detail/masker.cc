@@ -109,32 +109,39 @@ Status Masker::add_event(std::string_view event) {
     Masks masks;
     masks.reserve(schema_.masks.size());
     for (const record::Mask& mask : schema_.masks)
-        masks.push_back(&mask);
+        masks.push_back({&mask, 0});
     event_ = event;
     copied_ = 0;
-    walk(in, masks, 0);
+    walk(in, masks);
     out_ += event.substr(copied_);
     return out_.size() > limits::body_bytes_max ? Status(too_much_masked()) : Status();
 }
 
-// Over one value, to which the first `depth` steps of all `masks` lead. It recurses no deeper than a path is long.
-void Masker::walk(JsonCursor& in, const Masks& masks, std::size_t depth) {
-    for (const record::Mask* mask : masks)
-        if (mask->path.size() == depth) return replace(in, *mask);
-    const bool is_object = in.peek() == '{';
+// Moves over one value. It recurses no deeper than record::is_json() allows.
+void Masker::walk(JsonCursor& in, Masks& masks) {
+    const bool is_object = in.peek() == '{', is_array = in.peek() == '[';
+    const record::Mask* ended = nullptr;
+    for (auto& [mask, steps] : masks) {
+        while (!is_array && steps < mask->path.size() && mask->path[steps].index == record::PathStep::any_index)
+            ++steps;
+        if (steps == mask->path.size() && ended == nullptr) ended = mask;
+    }
+    if (ended != nullptr) return replace(in, *ended);
     if (masks.empty() || !in.take(is_object ? '{' : '[')) return (void)in.skip();
     Masks inner;
     for (std::int32_t index = 0; !in.take(is_object ? '}' : ']') && !in.at_end(); ++index) {
         if (out_.size() > limits::body_bytes_max) return in.seek(event_.size());
         const std::string_view name = is_object ? in.name().value_or("") : "";
         inner.clear();
-        for (const record::Mask* mask : masks) {
-            const record::PathStep& step = mask->path[depth];
-            if (is_object ? step.index == -1 && same_text(step.name, name)
-                          : step.index == index || step.index == record::PathStep::any_index)
-                inner.push_back(mask);
+        for (const auto& [mask, steps] : masks) {
+            const record::PathStep& step = mask->path[steps];
+            if (is_array && step.index == -1)
+                inner.push_back({mask, steps});
+            else if (is_object ? step.index == -1 && same_text(step.name, name)
+                               : step.index == index || step.index == record::PathStep::any_index)
+                inner.push_back({mask, steps + 1});
         }
-        walk(in, inner, depth + 1);
+        walk(in, inner);
         (void)in.take(',');
     }
 }

@@ -1,6 +1,8 @@
 // MASK: replaces values in events before they are decoded, so nothing that is logged or stored has them. All other
 // bytes stay. Masking an event again changes nothing, so resends, INSERT and released transactions need no exception.
 //
+// A path passes through arrays: a member's step applies to each element, and [*] also to a value that is no array.
+//
 // No path can be followed in what is not a JSON object. All of it is replaced with `unmaskable`, which the decoder
 // rejects; its dead letter is then kept without bytes.
 #pragma once
@@ -37,10 +39,15 @@ class Masker {
     static void forget_bytes(record::Rejection& rejection);  // of an event that could not be masked
 
   private:
-    using Masks = std::vector<const record::Mask*>;
+    // A mask whose first `steps` lead to the present value.
+    struct Reached {
+        const record::Mask* mask = nullptr;
+        std::size_t steps = 0;
+    };
+    using Masks = std::vector<Reached>;
     Status add_event(std::string_view event);
     bool add_elements(std::string_view array, Status& status);
-    void walk(JsonCursor& in, const Masks& masks, std::size_t depth);
+    void walk(JsonCursor& in, Masks& masks);
     void replace(JsonCursor& in, const record::Mask& mask);
 
     const record::Schema& schema_;
