@@ -472,7 +472,11 @@ void ClusterMember::attach(shard::LocalShard& shard) {
     leader_proxy_->attach(shard);
     if (shard.id() != ShardId()) {
         names_.set_claims({[this](const apply::Claim& wanted) { return shards_->claim(wanted); },
-                           [this](const std::vector<apply::Claim>& dropped) { (void)shards_->release(dropped); }});
+                           [this](const std::vector<apply::Claim>& dropped) { (void)shards_->release(dropped); },
+                           [this](const std::string& stream) { return shards_->former_masks(stream); },
+                           [this](const std::string& stream, const std::string& masks) {
+                               return shards_->set_former_masks(stream, masks);
+                           }});
     }
     shard_ = &shard;
 }

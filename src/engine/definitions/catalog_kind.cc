@@ -19,7 +19,7 @@ std::span<const CatalogKind> catalog_kinds() {
         for (const CatalogKinds& some :
              {saved_query_kinds(), dashboard_kinds(), registry_kinds(), revised_kinds(), directory_kinds(),
               plain_view_kinds(), key_kinds(), deletion_kinds(), archive_kinds(), undo_kinds(), refresh_kinds(),
-              customer_access_kinds(), connection_kinds()})
+              customer_access_kinds(), connection_kinds(), masked_name_kinds()})
             all.insert(all.end(), some.begin(), some.end());
         return all;
     }();

@@ -44,6 +44,10 @@ class AlterParser {
         alter_.is_swap = cursor_.accept({"SWAP", "WITH"});
         if (alter_.is_swap || cursor_.accept({"RENAME", "TO"})) {
             alter_.new_name = TRY(parse_new_name(cursor_, alter_.is_swap ? "SWAP WITH" : "RENAME TO")).first;
+            if (cursor_.peek().is(",") && cursor_.peek(1).is_word("DROP") && cursor_.peek(2).is_word("MASK")) {
+                cursor_.next();
+                if (!TRY(parse_mask_change(cursor_, alter_))) return cursor_.unexpected({"DROP MASK and a path"});
+            }
             return std::move(alter_);
         }
         do {
@@ -55,6 +59,7 @@ class AlterParser {
   private:
     Status action() {
         const Token& where = cursor_.peek();
+        if (TRY(parse_mask_change(cursor_, alter_))) return {};
         if (cursor_.accept({"ADD"})) return add_column();
         if (cursor_.sees({"RENAME", "TO"}) || where.is_word("SWAP"))
             return cursor_.error(where, "RENAME TO and SWAP WITH need a statement of their own");
@@ -440,7 +445,7 @@ Result<CreateStream> altered(CreateStream stream, const AlterStream& as_written)
     if (std::ranges::mismatch(before.columns, schema.columns, stays).in1 != before.columns.end() || has_new_key)
         ++schema.revision;
     TRY(extend_masks(schema));
-    if (statement.masks) TRY(set_masks(stream, *statement.masks));
+    TRY(change_masks(stream, before, statement));
     TRY(check_masks(stream));
     TRY(rewrite_checks(stream, changes_columns ? 0 : columns_before, true));
     for (record::Column& column : schema.columns) {
@@ -543,7 +548,8 @@ Status check_change(const CreateStream& from, const CreateStream& to, bool chang
                           ". If that is intended, use ALTER ", from.is_table ? "TABLE " : "STREAM ",
                           quoted_if_needed(from.name), clause);
     };
-    if (!changes_columns && old.masks != now.masks) return needs_alter("its MASK would change", " SET MASK");
+    if (!changes_columns && old.masks != now.masks)
+        return needs_alter("its MASK would change", " ADD MASK or DROP MASK");
     for (std::size_t c = 0; !changes_columns && c < kept; ++c) {
         const std::string& name = old.columns[c].name;
         if (now.column(name) < 0) return needs_alter("column " + name + " is missing", " DROP COLUMN");

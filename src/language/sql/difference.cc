@@ -10,6 +10,7 @@
 #include "sql/column_paths.h"
 #include "sql/customer_clause.h"
 #include "sql/definition_text.h"
+#include "sql/masks.h"
 #include "sql/parse/parsers.h"
 #include "sql/same_sql.h"
 #include "sql/stream_defaults.h"
@@ -310,8 +311,15 @@ class StreamComparison {
     void propose_masks() {
         const std::string lost = lost_masks(stored_.schema, wanted_.schema);
         if (lost.empty() && lost_masks(wanted_.schema, stored_.schema).empty()) return;
-        propose({wanted_.schema.masks.empty() ? "SET MASK NONE" : "SET" + masks_text(wanted_.schema.masks)},
-                lost.empty() ? "" : concat("the MASK of ", lost, " would be removed or weakened"));
+        const std::vector<record::Mask>& wanted = wanted_.schema.masks;
+        std::vector<record::Mask> omitted = stored_.schema.masks;
+        std::erase_if(omitted, [&wanted](const record::Mask& mask) {
+            return std::ranges::count(wanted, mask.path, &record::Mask::path) > 0;
+        });
+        std::vector<std::string> clauses;
+        if (!omitted.empty()) clauses.push_back(drop_masks_text(omitted));
+        if (!wanted.empty()) clauses.push_back("SET" + masks_text(wanted));
+        propose(clauses, lost.empty() ? "" : concat("the MASK of ", lost, " would be removed or weakened"));
     }
 
     void propose_drops() {
@@ -365,13 +373,8 @@ Result<Difference> difference(const CreateStream& stored, const CreateStream& wa
 
 std::string lost_masks(const record::Schema& from, const record::Schema& to) {
     std::string paths;
-    for (const record::Mask& mask : from.masks) {
-        const auto covers = [&mask](const record::Mask& other) {
-            return other.path == mask.path && (other.kind == record::Mask::Kind::null ||
-                                               (other.kind == mask.kind && other.characters <= mask.characters));
-        };
-        if (std::ranges::none_of(to.masks, covers)) append_all(paths, paths.empty() ? "" : ", ", mask.path_text);
-    }
+    for (const record::Mask& mask : missing_masks(from.masks, to.masks))
+        append_all(paths, paths.empty() ? "" : ", ", mask.path_text);
     return paths;
 }
 

@@ -1,4 +1,9 @@
-// MASK: its syntax, and which columns a mask may cover.
+// MASK: its syntax, which columns a mask may cover, and how ALTER changes the list.
+#include "sql/masks.h"
+
+#include "base/check.h"
+#include "base/text.h"
+#include "binder/tokens.h"
 #include "record/members.h"
 #include "record/path.h"
 #include "sql/column_paths.h"
@@ -71,15 +76,19 @@ std::string mask_fault(const CreateStream& stream, const Mask& mask, std::size_t
     return takes_text ? "" : "is " + column.declared_type() + ", but HASH and LAST give text: make it TEXT";
 }
 
-Result<Mask> parse_mask(Cursor& cursor) {
+Result<record::ColumnPath> parse_mask_path(Cursor& cursor) {
     const Token& token = cursor.peek();
-    Mask mask;
-    mask.path_text = TRY(cursor.string("a JSON path in quotes, such as '$.password'"));
-    auto steps = record::parse_path(mask.path_text, true);
+    std::string text = TRY(cursor.string("a JSON path in quotes, such as '$.password'"));
+    auto steps = record::parse_path(text, true);
     if (!steps) return cursor.error(token, "MASK: " + steps.error().detail);
-    mask.path = std::move(steps).value();
-    if (mask.path.empty() || mask.path[0].index != -1)
+    if (steps.value().empty() || steps.value()[0].index != -1)
         return cursor.error(token, "MASK needs the path of a member, such as '$.password'");
+    return record::ColumnPath{std::move(steps).value(), std::move(text)};
+}
+
+Result<Mask> parse_mask(Cursor& cursor) {
+    record::ColumnPath path = TRY(parse_mask_path(cursor));
+    Mask mask{std::move(path.steps), std::move(path.text)};
     TRY(cursor.expect({"AS"}));
     if (cursor.accept({"NULL"})) return mask;
     mask.kind = Mask::Kind::hash;
@@ -90,7 +99,94 @@ Result<Mask> parse_mask(Cursor& cursor) {
     return mask;
 }
 
+bool has_mask_at(const std::vector<Mask>& masks, const std::vector<record::PathStep>& path) {
+    return std::ranges::count(masks, path, &Mask::path) > 0;
+}
+
+std::string alter_text(const CreateStream& stream) {
+    return concat(stream.is_table ? "ALTER TABLE " : "ALTER STREAM ", quoted_if_needed(stream.name), ' ');
+}
+
+Status drop_masks(CreateStream& stream, const std::vector<record::ColumnPath>& paths) {
+    std::vector<Mask>& masks = stream.schema.masks;
+    for (const record::ColumnPath& path : paths)
+        if (!has_mask_at(masks, path.steps))
+            return make_error(Errc::invalid_argument, stream.name, " has no mask of ", quote_string(path.text),
+                              masks.empty() ? "" : "; it has", masks_text(masks));
+    for (const record::ColumnPath& path : paths)
+        std::erase_if(masks, [&path](const Mask& mask) { return mask.path == path.steps; });
+    return {};
+}
+
+Status set_masks(CreateStream& stream, const std::vector<Mask>& masks) {
+    std::vector<Mask> omitted = std::exchange(stream.schema.masks, masks);
+    TRY(extend_masks(stream.schema));
+    std::erase_if(omitted, [&stream](const Mask& mask) { return has_mask_at(stream.schema.masks, mask.path); });
+    if (omitted.empty()) return {};
+    return make_error(Errc::conflict, "SET MASK leaves out", masks_text(omitted), " of ", stream.name,
+                      ", so those values would be stored in clear text. Use ADD MASK to add a path. To end those "
+                      "masks, run ",
+                      alter_text(stream), drop_masks_text(omitted));
+}
+
+Status add_masks(CreateStream& stream, const std::vector<Mask>& added) {
+    std::vector<Mask>& masks = stream.schema.masks;
+    for (const Mask& mask : added) {
+        const auto same = std::ranges::find(masks, mask.path, &Mask::path);
+        if (same == masks.end())
+            masks.push_back(mask);
+        else if (same->kind != mask.kind || same->characters != mask.characters)
+            return make_error(Errc::conflict, stream.name, " already has", masks_text({*same}), ". To replace it, run ",
+                              alter_text(stream), drop_masks_text({mask}), ", ADD", masks_text({mask}));
+    }
+    return {};
+}
+
+// SET FROM says that a column's values are now at another path.
+void follow_new_sources(record::Schema& schema, const record::Schema& before) {
+    for (const record::Column& old : before.columns) {
+        const int index = schema.numbered(old.number);
+        if (index < 0 || old.source != record::ColumnSource::value || old.path.empty()) continue;
+        const record::Column& now = schema.columns[static_cast<std::size_t>(index)];
+        if (now.source == record::ColumnSource::value && !paths_overlap(old.path, now.path))
+            copy_masks(schema.masks, {old.path, old.path_text}, {now.path, now.path_text});
+    }
+}
+
+// extend_masks() gives a dropped mask back if another path of its column still has it.
+Status check_dropped(const CreateStream& stream, const AlterStream& statement) {
+    for (const record::ColumnPath& path : statement.dropped_masks) {
+        const bool is_replaced = has_mask_at(statement.added_masks, path.steps) ||
+                                 (statement.masks && has_mask_at(*statement.masks, path.steps));
+        if (!is_replaced && has_mask_at(stream.schema.masks, path.steps))
+            return make_error(Errc::conflict, "a column reads ", quote_string(path.text),
+                              " and another masked path, and all paths of a column have the same mask. Name them all "
+                              "in DROP MASK. ",
+                              stream.name, " has", masks_text(stream.schema.masks));
+    }
+    return {};
+}
+
 }  // namespace
+
+Result<bool> parse_mask_change(Cursor& cursor, AlterStream& alter) {
+    // Otherwise it is about a column with the name `mask`.
+    const bool has_list = cursor.peek(2).is("(");
+    if (!has_list && cursor.peek(2).kind != TokenKind::string) return false;
+    const bool adds = cursor.accept({"ADD", "MASK"});
+    if (!adds && !cursor.accept({"DROP", "MASK"})) return false;
+    if (has_list) cursor.next();
+    do {
+        if (adds)
+            alter.added_masks.push_back(TRY(parse_mask(cursor)));
+        else
+            alter.dropped_masks.push_back(TRY(parse_mask_path(cursor)));
+        if (std::max(alter.added_masks.size(), alter.dropped_masks.size()) > masks_max)
+            return cursor.error(cursor.previous(), "a MASK has at most 64 paths");
+    } while (has_list && cursor.accept_op(","));
+    if (has_list) TRY(cursor.expect_op(")", "the paths of MASK"));
+    return true;
+}
 
 Result<std::vector<Mask>> parse_masks(Cursor& cursor) {
     std::vector<Mask> masks;
@@ -174,19 +270,51 @@ bool has_other_mask(const std::vector<Mask>& masks, const record::ColumnPath& pa
     });
 }
 
-Status set_masks(CreateStream& stream, std::vector<Mask> masks) {
-    const std::vector<Mask> before = std::exchange(stream.schema.masks, std::move(masks));
+Status change_masks(CreateStream& stream, const record::Schema& before, const AlterStream& statement) {
+    const std::vector<Mask> earlier = stream.schema.masks;
+    TRY(drop_masks(stream, statement.dropped_masks));
+    if (statement.masks) TRY(set_masks(stream, *statement.masks));
+    TRY(add_masks(stream, statement.added_masks));
+    follow_new_sources(stream.schema, before);
     TRY(extend_masks(stream.schema));
+    TRY(check_dropped(stream, statement));
     for (std::size_t c = 0; c < stream.schema.columns.size(); ++c) {
         const record::Column& column = stream.schema.columns[c];
         const auto covers = [&column](const Mask& mask) { return is_masked({mask}, column); };
         if (is_key_column(stream, c) &&
-            std::ranges::count_if(before, covers) != std::ranges::count_if(stream.schema.masks, covers))
+            std::ranges::count_if(earlier, covers) != std::ranges::count_if(stream.schema.masks, covers))
             return make_error(Errc::conflict, "column ", column.name,
                               " is part of a key, so its mask must stay as it is: the same value would "
                               "get another key. Create a second stream, and SWAP them");
     }
     return {};
+}
+
+std::vector<Mask> missing_masks(const std::vector<Mask>& from, const std::vector<Mask>& to,
+                                const std::vector<record::ColumnPath>& dropped) {
+    std::vector<Mask> missing;
+    for (const Mask& mask : from) {
+        const auto covers = [&mask](const Mask& other) {
+            return other.path == mask.path &&
+                   (other.kind == Mask::Kind::null || (other.kind == mask.kind && other.characters <= mask.characters));
+        };
+        if (std::ranges::none_of(to, covers) && std::ranges::count(dropped, mask.path, &record::ColumnPath::steps) == 0)
+            missing.push_back(mask);
+    }
+    return missing;
+}
+
+std::string drop_masks_text(const std::vector<Mask>& masks) {
+    CHECK(!masks.empty());
+    std::string paths;
+    for (const Mask& mask : masks)
+        append_all(paths, paths.empty() ? "" : ", ", quote_string(mask.path_text));
+    return concat("DROP MASK (", paths, ')');
+}
+
+Result<std::vector<Mask>> masks_of_text(std::string_view text) {
+    if (text.empty()) return std::vector<Mask>();
+    return TRY(parse_as<AlterStream>(concat("ALTER STREAM s ADD", text))).added_masks;
 }
 
 }  // namespace weir::sql

@@ -46,6 +46,8 @@ struct CreateStream {
     // FOLLOW MIGRATIONS: a source may alter this table. If it is not said, only the source that has created it may.
     std::optional<bool> follows_migrations = {};
     bool is_protected = false;
+    // It may take the name of a former masked stream without its masks (definitions/masked_names.h). It is not stored.
+    bool may_unmask_name = false;
     std::int64_t retain_min_ms = -1;  // MIN; -1: none
     CustomerClause customers = {};
 };
@@ -109,7 +111,11 @@ struct AlterStream {
     std::vector<ConfigChange> configs = {};
     std::optional<std::string> subject = {};  // of SET SCHEMA; "": NONE
     std::vector<ColumnChange> changes = {};   // in this order, and before `columns` are added
+    // DROP MASK, SET MASK and ADD MASK apply in this order. With RENAME TO or SWAP WITH, DROP MASK lists the masks that
+    // a name may lose.
+    std::vector<record::ColumnPath> dropped_masks = {};
     std::optional<std::vector<record::Mask>> masks = {};
+    std::vector<record::Mask> added_masks = {};
     std::string new_name = {};  // of RENAME TO or SWAP WITH, which stand alone
     bool is_swap = false;
     bool compacts = false;  // COMPACT, which stands alone too

@@ -24,6 +24,9 @@ constexpr Format variables_beyond_ascii = Format::v11;  // in their names
 // Format 11: duplicates.
 constexpr Format dedup_if_identical = Format::v11;  // this clause of a DEDUP KEY
 
+// Format 11: masks.
+constexpr Format masked_names = Format::v11;  // the name of a masked stream stays reserved after its DROP or RENAME
+
 // Formats up to 10. Only a replay, or something that was stored then, can meet their absence.
 
 // Up to 10: sinks and sources, by the format that they were created in.

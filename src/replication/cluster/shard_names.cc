@@ -1,7 +1,9 @@
 // The part of ShardSet that changes the directory in shard 0: claims, and the record of this node's shard.
+#include "base/format_rules.h"
 #include "base/message.h"
 #include "base/reason.h"
 #include "cluster/shard_set.h"
+#include "definitions/masked_names.h"
 #include "obs/log.h"
 
 #include <algorithm>
@@ -64,7 +66,9 @@ void ShardSet::answer_change(const std::string& bytes, const Done& reply) {
     while (in.ok() && !in.at_end())
         put.body.emplace_back(in.bytes());
     // An entry that apply cannot read would stop every node of this shard.
-    const bool is_known = put.kind == apply::claim_kind_name || put.kind == apply::shard_kind_name;
+    const bool is_known =
+        put.kind == apply::claim_kind_name || put.kind == apply::shard_kind_name ||
+        (put.kind == apply::masked_name_kind_name && definitions_.get()->format >= since::masked_names);
     if (!in.ok() || own() != ShardId() || !is_known ||
         put.body.size() != apply::find_catalog_kind(put.kind)->members.size())
         return reply(make_error(Errc::unsupported, options_.node, " cannot make this change to the directory"));
@@ -98,6 +102,25 @@ Status ShardSet::release(const std::vector<apply::Claim>& dropped) {
         if (!present.contains(one.key())) TRY(put_at_home(one.release()));
     }
     return {};
+}
+
+// The directory is asked first, because a shard 0 of the last release does not know the call.
+Result<std::string> ShardSet::former_masks(std::string_view stream) {
+    TRY(Shards::refresh());
+    if (!directory()->objects.contains(apply::masked_name_of(stream))) return std::string();
+    const Result<std::string> masks = ask(ShardId(), ShardCall::former_masks, std::string(stream), directory_call_max);
+    if (masks && !masks.value().empty()) return masks.value();
+    return make_error(Errc::not_leader, "shard 0 has not said which masks ", stream,
+                      " had; nothing was changed: try again");
+}
+
+Status ShardSet::set_former_masks(std::string_view stream, const std::string& masks) {
+    const Status stored = put_at_home(apply::put_former_masks(stream, masks));
+    if (stored) return {};
+    if (stored.error().code == Errc::unsupported)
+        return require_format(format_served_min, since::masked_names, "in shard 0, the name of a masked stream");
+    return make_error(Errc::not_leader, "shard 0 must reserve the name of the masked stream ", stream,
+                      ", and is not available (", stored.error().detail, "); nothing was changed: try again later");
 }
 
 // The shard is ready once all its voters vote. A restored shard 0 may not know it at all.

@@ -3,6 +3,7 @@
 #include "base/limits.h"
 #include "base/reason.h"
 #include "base/wire.h"
+#include "definitions/masked_names.h"
 #include "os/thread.h"
 #include "record/fingerprint.h"
 #include "shard/copy.h"
@@ -76,6 +77,9 @@ void ShardSet::attach(shard::Handle& port, Controller& controller, ClusterIdenti
            [this](const std::string&, const std::string& known, const Done& reply) { answer_directory(known, reply); });
     handle(ShardCall::change,
            [this](const std::string&, const std::string& bytes, const Done& reply) { answer_change(bytes, reply); });
+    handle(ShardCall::former_masks, [this](const std::string&, const std::string& stream, const Done& reply) {
+        reply(apply::former_masks_in(*definitions_.get()->objects, stream));
+    });
     handle(ShardCall::copy, [this](const std::string&, const std::string& bytes, const Done& reply) {
         if (!tasks_.post([this, bytes, reply] { answer_copy(bytes, reply); })) reply(stopping());
         refreshes_.interrupt();
@@ -85,7 +89,7 @@ void ShardSet::attach(shard::Handle& port, Controller& controller, ClusterIdenti
 
 void ShardSet::stop() {
     stopping_ = true;
-    for (const ShardCall kind : {ShardCall::directory, ShardCall::change, ShardCall::copy})
+    for (const ShardCall kind : {ShardCall::directory, ShardCall::change, ShardCall::former_masks, ShardCall::copy})
         handle(kind, nullptr);
     tasks_.close();
     refreshes_.close();

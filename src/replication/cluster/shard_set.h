@@ -93,6 +93,9 @@ class ShardSet final : public Shards {
     // For the catalog of a shard other than 0. Both block. Errors: those of Claim::take(), not_leader.
     Status claim(const apply::Claim& wanted);
     Status release(const std::vector<apply::Claim>& dropped);
+    // These read and write shard 0's objects of definitions/masked_names.h, and block. Errors: not_leader, recovering.
+    Result<std::string> former_masks(std::string_view stream);
+    Status set_former_masks(std::string_view stream, const std::string& masks);
 
     Result<std::string> run(const Command& command);  // see RunCommand
 

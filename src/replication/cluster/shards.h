@@ -39,6 +39,7 @@ enum class ShardCall : std::uint8_t {
     insert,        // with a session's zone, or in two steps
     connections,   // these two: server/requested_connections.cc
     connection_files,
+    former_masks,  // to shard 0, and answered by this room
 };
 
 // Thread-safe.

@@ -20,6 +20,7 @@
 #include "definitions/archive_objects.h"
 #include "definitions/plain_view.h"
 #include "definitions/registry.h"
+#include "durable/checkpoint.h"
 #include "log/entry.h"
 #include "obs/log.h"
 #include "os/clock.h"
@@ -39,9 +40,11 @@
 #include "record/time_rule.h"
 #include "sql/alter_columns.h"
 #include "sql/alter_view.h"
+#include "sql/column_paths.h"
 #include "sql/customer_clause.h"
 #include "sql/flow_reads.h"
 #include "sql/flow_searches.h"
+#include "sql/masks.h"
 #include "sql/protection.h"
 #include "sql/removal.h"
 #include "sql/row_plan.h"
@@ -429,6 +432,14 @@ bool outdates_a_stream(const log::Section& section) {
            std::holds_alternative<log::DropStream>(section) || std::holds_alternative<log::Undo>(section);
 }
 
+// Nothing: it is a flow that is built again, or a step that apply will refuse.
+std::optional<sql::CreateStream> restored_definition(const apply::UndoShow& show) {
+    const Result<apply::StreamRecord> record = apply::StreamRecord::decode(show.stream);
+    if (!record) return std::nullopt;
+    Result<sql::CreateStream> create = sql::parse_as<sql::CreateStream>(record.value().statement);
+    return create ? std::optional(std::move(create).value()) : std::nullopt;
+}
+
 Error server_is_stopping() {
     return {Errc::shutting_down, "the server is stopping"};
 }
@@ -702,12 +713,14 @@ Result<Changed> LocalCatalog::create(const sql::CreateStream& as_written) {
         TRY(apply::check_customers(*present, settled));
         TRY(sql::check_key_of_customers(nullptr, settled));
         TRY(check_shard(*present, statement));
+        const Warnings of_masks = TRY(check_masked_name(settled));
         const apply::NameType type = settled.is_table ? apply::NameType::table : apply::NameType::stream;
         const std::uint64_t epoch = TRY(claim({{}, settled.name, type}, false, statement.if_not_exists));
         auto changed =
             create_object({log::ObjectKind::stream, settled.name, sql::canonical(settled), epoch, settled.sent.owner},
                           {}, settled.sent);
         if (has_lapsed(changed, epoch)) continue;
+        if (changed) add_all(changed.value().warnings, of_masks);
         if (changed && settled.query) TRY(wait_built(changed.value().id, settled.name));
         if (changed || !statement.if_not_exists || changed.error().code != Errc::already_exists) return changed;
     }
@@ -814,6 +827,16 @@ Result<Changed> LocalCatalog::rename(const record::Stream& stream, const sql::Al
     }
     if (entry.name == stream.name) return Changed{false, stream.id, shard_->visible()};
     TRY(check_public_name(stream, entry.name));
+    if (before->streams.find(entry.name) == nullptr && before->views.find(entry.name) == nullptr) {
+        const auto lost = TRY(masks_lost_by(entry.name, stream.schema.masks, statement.dropped_masks));
+        if (!lost.empty())
+            return make_error(
+                Errc::conflict, "the name ", entry.name, " had", sql::masks_text(lost), ", which ", stream.name,
+                " lacks, so those values would be stored in clear text. First run ALTER STREAM ",
+                sql::quoted_if_needed(stream.name), " ADD", sql::masks_text(lost),
+                ". To end those masks instead, put this after the new name: , ", sql::drop_masks_text(lost));
+        TRY(reserve_masked_name(stream));
+    }
     for (;;) {  // again after each DROP that comes between
         const bool is_present =
             before->streams.find(entry.name) != nullptr || before->views.find(entry.name) != nullptr;
@@ -1116,6 +1139,7 @@ Result<Changed> LocalCatalog::drop(const sql::DropObject& statement) {
                                Error{Errc::conflict, sql::depends_text(statement.name, std::move(names),
                                                                        statement.is_table, are_all_views)});
     }
+    if (!statement.is_view) TRY(reserve_masked_name(*stream));
     // Which views CASCADE drops the entry decides, where it stands in the log.
     log::Section section = log::DropStream{id, statement.cascade};
     const auto reads_it = [id](const auto& other) { return std::ranges::count(other.value->sources, id) > 0; };
@@ -1188,6 +1212,13 @@ Result<Changed> LocalCatalog::undo(const std::string& step, const std::string& k
     log::Undo section{.step = step};
     if (const auto* resend = std::get_if<apply::UndoResend>(&decoded.body)) section.appends_to = resend->stream;
     if (show == nullptr) return change(section);
+    if (const std::optional<sql::CreateStream> restored = restored_definition(*show); restored && !restored->query) {
+        const std::vector<record::Mask> lost = TRY(masks_lost_by(decoded.name, restored->schema.masks));
+        if (!lost.empty())
+            return make_error(Errc::conflict, "the name ", decoded.name, " last had", sql::masks_text(lost),
+                              ", which this older definition lacks, so new values would be stored in clear text. "
+                              "Restore a later moment, or use another name with --as");
+    }
     section.author = {key,
                       concat("-- restored by an undo, as of index ", shard_->id().value, ':', decoded.moment.value)};
     for (;;) {  // again after each DROP that comes between

@@ -20,10 +20,13 @@
 
 namespace weir::catalog {
 
-// How a shard other than 0 gets names and gives them back (definitions/claims.h). Both block.
+// How a shard other than 0 gets names and gives them back (definitions/claims.h). All of these block.
 struct Claims {
     std::function<Status(const apply::Claim&)> take;
     std::function<void(const std::vector<apply::Claim>&)> release;  // what it fails to do is made up for later
+    // The masks that a name has had (definitions/masked_names.h).
+    std::function<Result<std::string>(const std::string& stream)> former_masks = {};
+    std::function<Status(const std::string& stream, const std::string& masks)> set_former_masks = {};
 };
 
 class LocalCatalog final : public Catalog {
@@ -80,6 +83,12 @@ class LocalCatalog final : public Catalog {
     Status check_shard(const CatalogSnapshot& present, const sql::CreateStream& statement) const;
     Result<std::uint64_t> claim(apply::Claim wanted, bool is_present, bool is_optional);
     void release_dropped(const CatalogSnapshot& before);
+    // These three are in masked_names.cc. The first is called before `stream` gives up its name, and the others before
+    // a stream takes a free one. `dropped`: the masks that the statement gives up by name.
+    Status reserve_masked_name(const record::Stream& stream);
+    Result<std::vector<record::Mask>> masks_lost_by(const std::string& name, const std::vector<record::Mask>& masks,
+                                                    const std::vector<record::ColumnPath>& dropped = {}) const;
+    Result<Warnings> check_masked_name(const sql::CreateStream& statement) const;
     // Waits for propose_step(). `mark`: see mark_for_archive(). Errors: those of its answer.
     Result<Changed> change(const log::Section& section, ObjectId id = {}, const Next& next = {},
                            const std::string& mark = {});

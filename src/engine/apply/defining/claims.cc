@@ -5,6 +5,7 @@
 #include "apply/applier.h"
 #include "apply/detail/state.h"
 #include "base/number_text.h"
+#include "definitions/masked_names.h"
 #include "definitions/plain_view.h"
 #include "sql/stream_statements.h"
 
@@ -51,6 +52,11 @@ Status Applier::put_object(const log::ObjectPut& put, std::int64_t append_ms) {
     if (put.kind == epoch_kind_name &&
         (put.body.empty() || leading_number<std::uint64_t>(put.body[0]) <= epoch_in(objects_.all())))
         return {};
+    if (put.kind == masked_name_kind_name && !put.body.empty()) {
+        if (const std::optional<ObjectName> removed = removed_masked_name(objects_.all(), put))
+            TRY(change_objects(objects_.drop({removed->first, removed->second})));
+        if (put.body[0].empty()) return {};
+    }
     const CatalogKind* kind = find_catalog_kind(put.kind);
     if (kind != nullptr && kind->is_claimed && body_in(objects_.all(), put.kind, put.name) == nullptr)
         TRY(check_new_name(put.kind, put.name, put.claim_epoch));

@@ -63,6 +63,8 @@ Status change_column(CreateStream& stream, const AlterStream::ColumnChange& chan
 bool reads_alike(const record::Column& a, const record::Column& b);
 // masks.cc. ('$.path' AS HASH, ...)
 Result<std::vector<record::Mask>> parse_masks(Cursor& cursor);
+// Reads an ADD MASK or a DROP MASK into `alter`. False: neither is at the cursor.
+Result<bool> parse_mask_change(Cursor& cursor, AlterStream& alter);
 // Gives each path of a column the masks of its other paths. Errors: too_large.
 Status extend_masks(record::Schema& schema);
 // Whether something at `path` is masked, and not in the same way as in the column.
@@ -70,7 +72,9 @@ bool has_other_mask(const std::vector<record::Mask>& masks, const record::Column
                     const record::Column& column);
 // Whether the columns can read what the masks leave. Errors: invalid_argument.
 Status check_masks(const CreateStream& stream);
-Status set_masks(CreateStream& stream, std::vector<record::Mask> masks);  // errors: conflict
+// Applies the statement's clauses about masks, and gives a masked column of `before` its masks at a new path.
+// Errors: conflict, invalid_argument, too_large.
+Status change_masks(CreateStream& stream, const record::Schema& before, const AlterStream& statement);
 // topic.cc. ('name' = 'value', 'other' = DEFAULT)
 Result<std::vector<ConfigChange>> parse_configs(Cursor& cursor);
 // Stores checked topic configs, or turns them into the clauses that they stand for (topic.h).

@@ -3,6 +3,7 @@
 #include "auth/activity.h"
 #include "binder/tokens.h"
 #include "definitions/claims.h"
+#include "definitions/masked_names.h"
 #include "kafka/detail/broker.h"
 #include "planner/protection.h"
 #include "sql/settle_stream.h"
@@ -44,6 +45,18 @@ Status check_companion_names(const Call& call, std::string_view name) {
     return apply::check_companions(std::string(name), apply::companions_of(apply::NameType::stream), find);
 }
 
+// The catalog checks this too, but its error is final, and in another shard the request arrives as an admin's CREATE.
+Status check_not_masked(const Call& call, std::string_view name) {
+    bool is_masked = !apply::former_masks_in(*call.broker.parts.catalog.snapshot()->objects, name).empty();
+    if (call.survey) {
+        cluster::Shards& shards = *call.broker.options.shards;
+        TRY(shards.refresh());
+        const auto directory = shards.directory();
+        is_masked = directory->objects.contains(apply::masked_name_of(name)) && directory->owner(name) == nullptr;
+    }
+    return is_masked ? apply::masked_name_error(name) : Status();
+}
+
 Status create_stream_of(const Call& call, const NewTopic& topic) {
     catalog::Catalog& names = call.broker.parts.catalog;
     const auto configs = sql::with_explicit_defaults(topic.configs, record::Schema());
@@ -52,10 +65,10 @@ Status create_stream_of(const Call& call, const NewTopic& topic) {
         call, sql::create_topic_sql(topic.name, topic.partitions, configs, retain_ms)));
     TRY(sql::settle_stream(create, nullptr, names.snapshot()->format));
     if (names.home().disk_full()) return Error{Errc::disk_full, "the disk is full: free space, then try again"};
+    TRY(check_not_masked(call, topic.name));  // this also refreshes the directory
     if (topic.only_checks) return {};
     if (call.survey) {
         cluster::Shards& shards = *call.broker.options.shards;
-        TRY(shards.refresh());
         const ShardId shard = TRY(shards.place(topic.name, {}));
         if (shard != shards.own()) return change_elsewhere(call, shard, create.sent.text);
     }

@@ -13,6 +13,7 @@
 #include "catalog/undo.h"
 #include "cluster/shard_calls.h"
 #include "definitions/archive_objects.h"
+#include "definitions/masked_names.h"
 #include "intake/detail/masker.h"
 #include "intake/detail/request_member.h"
 #include "intake/plan.h"
@@ -310,6 +311,10 @@ Step Decoder::find_stream(Work& work) {
     const bool is_view = snapshot->view(name) != nullptr;
     if (work.plan.may_pass && !work.is_placed && !is_view && cluster::is_sharded(parts_.shards))
         return Step::wants_shard;
+    // The catalog checks this too, after it has caught up with the leader or asked shard 0.
+    const bool is_final = home.knows_read_index() || !work.plan.request_fields.empty();
+    if (is_final && !is_view && !apply::former_masks_in(*snapshot->objects, name).empty())
+        return end_with(work, apply::masked_name_error(name));
     if (!work.plan.request_fields.empty())
         return end_with(work, names_known
                                   ? make_error(Errc::not_found, "there is no stream ", name, "; CREATE STREAM it first")

@@ -277,7 +277,8 @@ Status check_rewrites(const Run& run, const sql::AlterStream& alter) {
     const record::StreamPtr stream = run.context.catalog.snapshot()->stream(alter.name);
     if (stream == nullptr) return {};
     const std::string subject = alter.subject.value_or(stream->schema.subject);
-    if ((alter.masks || alter.subject) && !alter.masks.value_or(stream->schema.masks).empty())
+    const bool keeps_masks = alter.subject && stream->schema.masks.size() > alter.dropped_masks.size();
+    if (keeps_masks || !alter.added_masks.empty() || (alter.masks && !alter.masks->empty()))
         TRY(check_takes_json(run, "MASK", alter.name, subject));
     bool writes_time = alter.subject && record::has_now_defaults(stream->schema);
     for (const sql::AlterStream::NewColumn& added : alter.columns)
@@ -342,10 +343,11 @@ std::string running_sender_warning(const Run& run, const std::string& name) {
     const Result<catalog::Pasts> pasts = catalog::read_pasts(home, run.context.clock);
     const std::int64_t now_ms = std::max(home.append_clock_ms(), run.context.clock.wall_ms());
     if (!pasts || catalog::find_in(pasts.value())(stream->id).last_arrival_ms < now_ms - recent_ms) return {};
-    return concat(name,
-                  " got events in the last 5 minutes, so stop its senders. Unless streams.undeclared is deny, "
-                  "the next event creates an undeclared stream with the default RETAIN",
-                  stream->schema.masks.empty() ? "" : " and without the MASK, which stores those values in clear text");
+    return concat(
+        name, " got events in the last 5 minutes, so stop its senders. ",
+        stream->schema.masks.empty()
+            ? "Unless streams.undeclared is deny, the next event creates an undeclared stream with the default RETAIN"
+            : "It had a MASK, so they get an error until an admin creates it again");
 }
 
 // Returns the warnings for the DROP of a stream whose lossless sinks are behind. A limited key learns no sink's name.
@@ -407,6 +409,8 @@ Outcome perform(const Run& run, const sql::CreateStream& as_written) {
     if (!create.schema.masks.empty()) TRY(check_takes_json(run, "MASK", create.name, create.schema.subject));
     if (!create.query && record::has_now_defaults(create.schema))
         TRY(check_takes_json(run, "DEFAULT now()", create.name, create.schema.subject));
+    // Programs send IF NOT EXISTS and OR REPLACE without knowing what has had the name.
+    create.may_unmask_name = !create.if_not_exists && !create.or_replace;
     Outcome outcome = changed(run, catalog.create(create));
     if (const record::StreamPtr made = catalog.snapshot()->stream(create.name); made != nullptr && outcome.has_changed)
         std::ranges::move(warnings_of_columns(create, *made), std::back_inserter(outcome.summary.value().warnings));
@@ -544,12 +548,12 @@ Outcome perform(const Run& run, const sql::AlterStream& as_written) {
                            : check_dependents(run, alter.name, "changing the columns of "))
         return std::move(*refused);
     Warnings warnings = warnings_of_new_paths(run, alter);
-    std::ranges::move(add_paths_of_new_names(run, alter), std::back_inserter(warnings));
+    add_all(warnings, TRY(add_paths_of_new_names(run, alter)));
     Result<Warnings> checked = check_column_changes(run, alter);
     if (!checked) return {checked.error(), checked.error().code == Errc::forbidden ? Cause::access : Cause::statement};
     std::ranges::move(checked.value(), std::back_inserter(warnings));
     std::ranges::move(warnings_of_missed_values(run, alter), std::back_inserter(warnings));
-    if (alter.is_swap) warnings = swap_warnings(run, alter);
+    if (alter.is_swap) warnings = TRY(check_swap(run, alter));
     TRY(check_doubts(run.context, run.caller, SqlUse::definition, warnings));
     const record::StreamPtr before = run.context.catalog.snapshot()->stream(alter.name);
     if (alter.dedup_key) {

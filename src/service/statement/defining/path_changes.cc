@@ -76,6 +76,13 @@ class StoredPaths {
     std::string json_ = "iif(json_valid(_value), _value, NULL)";
 };
 
+std::ptrdiff_t count_masks_at(const record::Schema& schema, const record::ColumnPath& path) {
+    record::Column reader;
+    reader.path = path.steps;
+    const auto covers = [&reader](const record::Mask& mask) { return sql::is_masked({mask}, reader); };
+    return std::ranges::count_if(schema.masks, covers);
+}
+
 // Returns why a renamed column does not get `path`, and what to do. Empty: it gets it.
 std::string obstacle_to_path(const Run& run, const record::Stream& stream, const record::Schema& next,
                              const record::Column& column, const record::ColumnPath& path) {
@@ -88,10 +95,11 @@ std::string obstacle_to_path(const Run& run, const record::Stream& stream, const
                 return concat("column ", other.name, " reads ", read.text);
     const Result<bool> is_stored = StoredPaths(run, stream).has_value(path);
     if (is_stored && !is_stored.value()) return {};
-    return concat(is_stored
-                      ? "stored events have that member"
-                      : "the stored events could not be searched for that member (" + is_stored.error().detail + ")",
-                  ". If it is the same field, run ALTER ", stream.is_table() ? "TABLE " : "STREAM ",
+    const std::string why =
+        is_stored ? "stored events have that member"
+                  : "the stored events could not be searched for that member (" + is_stored.error().detail + ")";
+    if (sql::is_masked(next.masks, column) && count_masks_at(next, path) == 0) return why;  // the RENAME is refused
+    return concat(why, ". If it is the same field, run ALTER ", stream.is_table() ? "TABLE " : "STREAM ",
                   sql::quoted_if_needed(stream.name), " ALTER COLUMN ", sql::quoted_if_needed(column.name),
                   " ADD FROM ", sql::quote_string(path.text));
 }
@@ -100,11 +108,20 @@ std::string stored_values_text(std::int64_t count) {
     return concat(count, count == 1 ? " stored value" : " stored values");
 }
 
-std::ptrdiff_t count_masks_at(const record::Schema& schema, const record::ColumnPath& path) {
-    record::Column reader;
-    reader.path = path.steps;
-    const auto covers = [&reader](const record::Mask& mask) { return sql::is_masked({mask}, reader); };
-    return std::ranges::count_if(schema.masks, covers);
+// `why`: the renamed column does not get the path of its new name.
+Error unmasked_name_error(const record::Stream& stream, const record::Schema& next, const record::Column& column,
+                          std::string_view why) {
+    const record::ColumnPath path = sql::member_path(column.name);
+    std::vector<record::Mask> masks = next.masks;
+    sql::copy_masks(masks, {column.path, column.path_text}, path);
+    masks.erase(masks.begin(), masks.begin() + std::ssize(next.masks));
+    return make_error(Errc::conflict, "column ",
+                      stream.schema.columns[static_cast<std::size_t>(stream.schema.numbered(column.number))].name,
+                      " has a MASK, and values that are sent under its new name would be stored in clear text. It does "
+                      "not get the path ",
+                      sql::quote_string(path.text), ", because ", why, ". Choose another name, or first run ALTER ",
+                      stream.is_table() ? "TABLE " : "STREAM ", sql::quoted_if_needed(stream.name), " ADD",
+                      sql::masks_text(masks));
 }
 
 // A mask applies when an event arrives, so a path that gets one now may have clear values in stored events.
@@ -181,13 +198,13 @@ bool is_mirror(const Run& run, const record::Stream& table) {
     return sources && sources.value() > 0;
 }
 
-Warnings add_paths_of_new_names(const Run& run, sql::AlterStream& alter) {
+Result<Warnings> add_paths_of_new_names(const Run& run, sql::AlterStream& alter) {
     const auto present = run.context.catalog.snapshot();
     const record::StreamPtr stream = present->stream(alter.name);
     if (stream == nullptr || std::ranges::count(alter.changes, PathChange::Kind::name, &PathChange::kind) == 0)
-        return {};
+        return Warnings();
     const std::optional<record::Schema> next = schema_after(*stream, alter);
-    if (!next) return {};
+    if (!next) return Warnings();
     Warnings warnings;
     for (const record::Column& column : next->columns) {
         const int old = stream->schema.numbered(column.number);
@@ -200,11 +217,7 @@ Warnings add_paths_of_new_names(const Run& run, sql::AlterStream& alter) {
                                   concat("column ", column.name, " goes on reading ", sql::source_text(column),
                                          ", and not ", sql::quote_string(path.text), ", because ", why));
             if (sql::is_masked(next->masks, column) && count_masks_at(*next, path) == 0 && !is_mirror(run, *stream))
-                warnings.emplace_back(
-                    WarningCode::unmasked_values,
-                    concat("the MASK of column ", column.name, " does not cover ", sql::quote_string(path.text),
-                           ", so values that are sent under the new name are stored in clear text. To "
-                           "mask them, add that path with ADD FROM, or list it in SET MASK"));
+                return unmasked_name_error(*stream, *next, column, why);
             continue;
         }
         PathChange& added = alter.changes.emplace_back(PathChange{PathChange::Kind::path, column.name});

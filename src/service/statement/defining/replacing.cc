@@ -8,6 +8,7 @@
 #include "sql/alter_view.h"
 #include "sql/column_paths.h"
 #include "sql/difference.h"
+#include "sql/masks.h"
 #include "statement/plans/pipeline.h"
 
 #include <algorithm>
@@ -126,15 +127,22 @@ void warn_of_columns(const record::Stream& target, const std::string& source, co
                                  sql::quoted_if_needed(target.name)));
 }
 
+// `next` takes the name of `old`.
+Status check_swapped_masks(const record::Stream& old, const record::Stream& next, const sql::AlterStream& alter) {
+    const std::vector<record::Mask> lost = sql::missing_masks(old.schema.masks, next.schema.masks, alter.dropped_masks);
+    if (lost.empty()) return {};
+    return make_error(
+        Errc::conflict, old.name, " has", sql::masks_text(lost), ", which ", next.name, " lacks, so the senders of ",
+        old.name, " would store those values in clear text. First run ALTER STREAM ", sql::quoted_if_needed(next.name),
+        " ADD", sql::masks_text(lost), ". To end those masks for the name ", old.name,
+        " instead, put this after the SWAP: , ", sql::drop_masks_text(lost));
+}
+
 Warnings warnings_of_swap(const Run& run, const record::Stream& first, const record::Stream& second) {
     Warnings warnings;
     const bool is_first_used = may_have_events(run, first), is_second_used = may_have_events(run, second);
     // Senders use the name of the stream that has events.
     const auto check_name = [&](const record::Stream& old, const record::Stream& next, bool is_old_used) {
-        if (const std::string paths = sql::lost_masks(old.schema, next.schema); !paths.empty())
-            warnings.emplace_back(WarningCode::unmasked_values,
-                                  concat("the stream that is now named ", old.name, " lacks the MASK of ", paths,
-                                         ", so new events are stored with these values; add it with ALTER STREAM"));
         if (is_old_used && next.schema.needs_keys())
             warnings.emplace_back(
                 WarningCode::changed_values,
@@ -221,11 +229,16 @@ Warnings replaced_view_warnings(const Run& run, const std::string& name) {
                     "rows written again, create a sink with another target")}};
 }
 
-Warnings swap_warnings(const Run& run, const sql::AlterStream& alter) {
+Result<Warnings> check_swap(const Run& run, const sql::AlterStream& alter) {
     const auto present = run.context.catalog.snapshot();
     const record::StreamPtr stream = present->stream(alter.name);
     const record::StreamPtr other = present->stream(present->declared_name(alter.new_name));
-    return stream == nullptr || other == nullptr ? Warnings() : warnings_of_swap(run, *stream, *other);
+    if (stream == nullptr || other == nullptr) return Warnings();
+    TRY(check_swapped_masks(*stream, *other, alter));
+    // The second stream may have been created to give the first name a mask. Without events, it has no senders.
+    if (const Status kept = check_swapped_masks(*other, *stream, alter); !kept && may_have_events(run, *other))
+        return kept.error();
+    return warnings_of_swap(run, *stream, *other);
 }
 
 Warnings partial_column_warnings(const Run& run, const sql::AlterView& alter) {

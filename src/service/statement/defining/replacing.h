@@ -16,7 +16,8 @@ namespace weir::statement {
 Warnings copy_warnings(const Run& run, const record::Stream& target, const std::string& source,
                        const std::vector<query::QueryColumn>& shown);
 
-Warnings swap_warnings(const Run& run, const sql::AlterStream& alter);
+// Errors: conflict, if a name would lose a mask that the statement does not drop.
+Result<Warnings> check_swap(const Run& run, const sql::AlterStream& alter);
 
 Warnings replaced_view_warnings(const Run& run, const std::string& name);
 

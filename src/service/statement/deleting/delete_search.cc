@@ -141,7 +141,7 @@ bool DeleteSearch::reads(const record::Mask& mask, const record::Schema& schema)
            paths_.contains(mask.path_text) || values_.contains(mask.path_text);
 }
 
-// SET MASK leaves stored events as they are, so a stream that was altered may have a value in both forms.
+// A change of MASK leaves stored events as they are, so a stream that was altered may have a value in both forms.
 Result<std::string> DeleteSearch::mask_note(const record::Stream& stream, bool found_none) {
     constexpr std::string_view use_both = ". Compare with both: IN ('...', mask_hash('...'))";
     const auto is_hash = [&](const record::Mask& mask) {
@@ -159,7 +159,7 @@ Result<std::string> DeleteSearch::mask_note(const record::Stream& stream, bool f
         return std::string();
     bool has_changed = false;
     TRY(look(concat("SELECT 1 FROM sys.changes WHERE stream = ", sql::quote_string(stream.name),
-                    " AND statement LIKE '%ALTER%SET%MASK%'"),
+                    " AND statement LIKE '%ALTER%MASK%'"),
              [&has_changed](const Values&) { has_changed = true; }));
     if (!has_changed) return std::string();
     return concat("not reached: events ",
