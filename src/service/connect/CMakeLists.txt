@@ -11,7 +11,7 @@ room(connect LEVEL 12
           worker/calls/call.cc worker/calls/call_queue.cc worker/calls/call_sink.cc worker/calls/webhook_batches.cc
           worker/mirrors/change_events.cc worker/mirrors/migration_plan.cc worker/mirrors/mirror.cc worker/mirrors/mirror_columns.cc
           worker/mirrors/mirror_copy.cc worker/mirrors/mirror_masks.cc worker/mirrors/mirror_rows.cc worker/mirrors/database_source.cc
-          worker/mirrors/change_store.cc worker/mirrors/source_tables.cc
+          worker/mirrors/change_masks.cc worker/mirrors/change_store.cc worker/mirrors/source_tables.cc
           worker/mirrors/mysql/cascades.cc worker/mirrors/mysql/database.cc worker/mirrors/mysql/source.cc
           worker/mirrors/mysql/columns.cc worker/mirrors/mysql/unlogged_changes.cc
           worker/mirrors/postgres/database.cc worker/mirrors/postgres/source.cc

@@ -6,8 +6,10 @@
 #include "binder/tokens.h"
 #include "connect/detail/source_lists.h"
 #include "connect/detail/source_readers.h"
+#include "definitions/masked_names.h"
 #include "planner/protection.h"
 #include "query/view_rows.h"
+#include "sql/column_paths.h"
 #include "sql/settle_stream.h"
 #include "sql/statement.h"
 
@@ -123,6 +125,23 @@ Status open_first_mirrors(const Parts& parts, const Definition& source, std::vec
             TRY(skip(*table, created.error().code == Errc::already_exists
                                  ? Error{Errc::conflict, created.error().detail}
                                  : created.error()));
+    }
+    return {};
+}
+
+// A new table may be a copy of a masked one, such as a backup or the next table of an online migration.
+Status check_no_masked_mirror(const catalog::CatalogSnapshot& present, const Definition& source,
+                              const FoundTable& table) {
+    for (const SourceTable& other : tables_of(*present.objects, source)) {
+        const record::StreamPtr mirror = present.stream(other.relation);
+        // A dropped mirror has left its name reserved.
+        const bool is_masked = mirror != nullptr ? !mirror->schema.masks.empty()
+                                                 : !apply::former_masks_in(*present.objects, other.relation).empty();
+        if (!is_masked || other.target.empty() || other.target == table.target) continue;
+        return make_error(Errc::conflict, "it is new, and may have the masked values of ", other.relation,
+                          ". Create its mirror yourself, with a MASK if it needs one, and then RESUME SOURCE ",
+                          sql::quoted_if_needed(source.said.name), ": CREATE TABLE ",
+                          sql::quoted_if_needed(table.relation), ' ', table.columns, " FOLLOW MIGRATIONS ON");
     }
     return {};
 }
@@ -279,6 +298,7 @@ Result<ObjectId> open_later_mirror(const Parts& parts, const Definition& source,
     FoundTable opened = table;
     const auto owners = mirrors_of_others(*parts.catalog.snapshot()->objects, source);
     if (auto create = TRY(plan_mirror(parts, source, opened, owners, false))) {
+        TRY(check_no_masked_mirror(*parts.catalog.snapshot(), source, table));
         create->shard = -1;  // it is created where the source runs
         create->shard_of.clear();
         TRY(create_mirror(parts, std::move(*create), opened, false));

@@ -413,6 +413,7 @@ std::string encode_source_table(const SourceTable& table) {
     if (table.rebuilt_s != 0) json["rebuilt_s"] = table.rebuilt_s;
     if (!table.planned_columns.empty()) json["planned_version"] = table.planned_version;
     if (table.masks != MaskHistory()) members_of_mask_history(table.masks, PutMember{json});
+    if (!table.known_names.empty()) PutMember{json}("known_names", table.known_names);
     put_mirrored_columns(json, "columns", table.columns);
     put_mirrored_columns(json, "planned_columns", table.planned_columns);
     return json_text(json);
@@ -428,6 +429,7 @@ SourceTable decode_source_table(std::string_view text) {
     GetMember{json}("rebuilt_s", table.rebuilt_s);
     GetMember{json}("planned_version", table.planned_version);
     members_of_mask_history(table.masks, GetMember{json});
+    GetMember{json}("known_names", table.known_names);
     table.columns = get_mirrored_columns(json, "columns");
     table.planned_columns = get_mirrored_columns(json, "planned_columns");
     return table;

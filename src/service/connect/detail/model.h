@@ -266,6 +266,9 @@ struct SourceTable {
     std::vector<MirroredColumn> planned_columns = {};
     std::uint64_t planned_version = 0;
     MaskHistory masks = {};
+    // Of a masked stream of changes: the names that it may store, each with its column's number (change_masks.h).
+    using KnownNames = std::vector<std::pair<std::string, std::int64_t>>;
+    KnownNames known_names = {};
 
     const std::string& current_target() const { return later_targets.empty() ? target : later_targets.back(); }
     bool operator==(const SourceTable&) const = default;

@@ -2,9 +2,12 @@
 
 #include "base/limits.h"
 #include "base/text.h"
+#include "binder/tokens.h"
 #include "connect/detail/change_keys.h"
+#include "connect/worker/mirrors/change_masks.h"
 #include "connect/worker/mirrors/mirror.h"
 #include "record/json_string.h"
+#include "sql/column_paths.h"
 
 #include <algorithm>
 #include <array>
@@ -44,6 +47,7 @@ std::vector<std::string> key_names_among(const std::vector<const adapters::Datab
 Status ChangeEvents::inspect(std::shared_ptr<const adapters::DatabaseTable> now) {
     table_.source = std::move(now);
     has_fields_ = false;
+    TRY(follow_masks());
     std::uint32_t& copied = table_.job.progress.slot.copied;
     if (copied != 0 && needs_copy() &&
         (!table_.job.definition.said.copies_migrated.value_or(true) || TRY(is_mere_rename())))
@@ -51,6 +55,30 @@ Status ChangeEvents::inspect(std::shared_ptr<const adapters::DatabaseTable> now)
     table_.state.columns.clear();
     for (const adapters::DatabaseColumn& column : table_.source->columns)
         table_.state.columns.push_back({column.number, column.name, column.type_id, "", ""});
+    return {};
+}
+
+// The names are stored only after their masks, so a run that ends in between adds those again.
+Status ChangeEvents::follow_masks() {
+    SourceTable::KnownNames known = table_.state.known_names;
+    const record::StreamPtr stream = table_.stream;
+    const std::vector<record::Mask> added =
+        follow_masked_names(*stream, known, table_.state.columns, table_.source->columns);
+    if (!added.empty()) {
+        const std::string alter =
+            concat("ALTER STREAM ", sql::quoted_if_needed(stream->name), " ADD", sql::masks_text(added));
+        const message::MirrorChange answer = TRY(table_.job.ask(message::AlterMirror{alter, {}, false}));
+        if (answer.may_pass) return Error{Errc::recovering, answer.refusal};
+        if (!answer.refusal.empty())
+            return make_error(Errc::unsupported, "a masked column of ", table_.source->name,
+                              " was renamed, and its mask cannot follow: ", answer.refusal,
+                              ". Change that, and then RESUME SOURCE ",
+                              sql::quoted_if_needed(table_.job.definition.said.name));
+        record::StreamPtr altered = TRY(table_.job.in_snapshot([&] { return table_.job.find_stream(stream->name); }));
+        if (altered == nullptr || altered->id != stream->id) return Error{Errc::recovering, "the stream was dropped"};
+        table_.stream = std::move(altered);
+    }
+    table_.state.known_names = std::move(known);
     return {};
 }
 
@@ -127,6 +155,9 @@ Status ChangeEvents::use_columns(const std::vector<adapters::DatabaseColumn>& co
     std::vector<const adapters::DatabaseColumn*> sent;
     for (const adapters::DatabaseColumn& column : columns)
         if (std::ranges::count(table_.source->generated, column.name) == 0) sent.push_back(&column);
+    std::vector<std::string> names(sent.size());
+    std::ranges::transform(sent, names.begin(), &adapters::DatabaseColumn::name);
+    TRY(check_masked_names(*table_.stream, table_.state, names, table_.job.definition.said.name));
     key_columns_ = key_names_among(sent, *table_.source);
     for (const adapters::DatabaseColumn* column : sent) {
         Field field{static_cast<std::size_t>(column - columns.data()), "", TRY(parts_.database.form_of(*column)),

@@ -49,6 +49,7 @@ class ChangeEvents {
         bool is_key = false;
     };
 
+    Status follow_masks();
     std::uint32_t version() const;
     Result<bool> is_mere_rename() const;
     bool partitions_by_key() const;

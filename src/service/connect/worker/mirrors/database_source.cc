@@ -493,18 +493,24 @@ Status DatabaseSource::take_relation(const LogMessage& message, std::uint32_t tr
     const auto found = by_id_.find(message.tables[0]);
     if (found == by_id_.end()) return {};
     Table& table = *found->second;
-    if (table.events) {
-        table.events->forget_logged_columns();
-        return {};
-    }
-    table.mirror->forget_logged_columns();
-    if (skips_transaction_ || table.mirror->has_columns(message.columns)) return {};
+    table.events ? table.events->forget_logged_columns() : table.mirror->forget_logged_columns();
+    if (skips_transaction_) return {};
+    // A masked column may have taken the name and the type of another one, which only its number shows.
+    const record::StreamPtr latest = TRY(job_.in_snapshot([&] { return job_.find_stream(table.at.state.relation); }));
+    const bool is_masked = latest != nullptr && !latest->schema.masks.empty();
+    if (!is_masked && (table.events || table.mirror->has_columns(message.columns))) return {};
     // An inspection that misses a DROP COLUMN takes these changes for older ones, and fills the wrong columns.
-    if (!TRY(becomes_visible(parts_.database, transaction))) table.mirror->need_copy();
+    if (!TRY(becomes_visible(parts_.database, transaction))) {
+        if (table.events) return Error{Errc::recovering, "a commit is not visible to other sessions yet"};
+        table.mirror->need_copy();
+    }
     SoughtTables sought{{adapters::table_pattern(table.at.state.target)}, {}};
     sought.add(table.at.state);
     const std::vector<ListedTable> listed = TRY(parts_.database.list(sought.patterns, sought.ids));
     const Status inspected = inspect_table(table, locate(table, listed), listing);
+    // A stream cannot leave its changes to a copy.
+    if (!inspected && table.events && inspected.error().code == Errc::overloaded)
+        return Error{Errc::io, inspected.error().detail};
     return inspected ? inspected : absorb(table, inspected);
 }
 

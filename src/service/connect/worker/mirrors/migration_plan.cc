@@ -11,6 +11,7 @@
 #include "sql/column_paths.h"
 #include "sql/customer_clause.h"
 #include "sql/flow.h"
+#include "sql/masks.h"
 #include "sql/row_plan.h"
 #include "sql/statement.h"
 
@@ -126,6 +127,7 @@ class MirrorPlanner {
         changes_key_ = !has_key;
         for (Pair& pair : pairs_)
             TRY(pair.own != nullptr ? follow_type(pair) : follow_addition(pair));
+        if (!undecided_.empty()) return undecided_columns();
         return finish();
     }
 
@@ -245,7 +247,7 @@ class MirrorPlanner {
         return make_error(Errc::conflict, "column ", pair.source.name, " of ", now_.name,
                           " has the name of a masked column, and the MASK cannot apply because ", why,
                           ". Change that, rename the column in the database, or remove the masks of ",
-                          join_with(paths, ", "), " with SET MASK. Then ", resume_source_text(table_),
+                          join_with(paths, ", "), " with DROP MASK. Then ", resume_source_text(table_),
                           options_.obstacle.empty() ? "" : ". ", options_.obstacle);
     }
 
@@ -333,6 +335,9 @@ class MirrorPlanner {
         const bool is_new = pair.old == nullptr || pair.old->is_staged();
         if (is_needed && (!options_.adds || is_taken(pair.name))) return misfit("it lacks the key column " + pair.name);
         if (!options_.adds || !(is_new || is_needed) || is_taken(pair.name)) return {};
+        const bool was_planned = pair.old != nullptr && pair.old->is_staged();
+        if (!mirror_.schema.masks.empty() && !was_planned && masks_.paths_of(pair.source.name).empty())
+            undecided_.push_back(&pair);
         // A DEFAULT passes no MASK.
         if (options_.adds_defaults && table_.state.is_filled && !changes_key_ && !options_.stages_new_columns &&
             !pair.is_replaced && mirror_.schema.masks.empty())
@@ -342,6 +347,24 @@ class MirrorPlanner {
         pair.change = has_values && table_.state.is_filled && !changes_key_ ? Pair::Change::stage : Pair::Change::add;
         plan_.lacks_values |= has_values;
         return {};
+    }
+
+    // Nothing shows whether a new column gets the values of a masked one, as the first step of a rename often does.
+    Error undecided_columns() {
+        std::vector<std::string> names, additions;
+        for (const Pair* pair : undecided_) {
+            const std::string path = new_path(*pair);
+            names.push_back(pair->source.name);
+            additions.push_back(
+                concat("ADD COLUMN ", sql::quoted_if_needed(pair->name), ' ', pair->type,
+                       path == pair->name ? "" : " FROM " + sql::quote_string(sql::member_path(path).text)));
+        }
+        const std::string alter = concat("ALTER TABLE ", sql::quoted_if_needed(mirror_.name), ' ');
+        return make_error(Errc::conflict, now_.name, " has the new ", names.size() == 1 ? "column " : "columns ",
+                          join_with(names, ", "), ", which may get masked values. To mask one, run ", alter,
+                          "ADD MASK (", sql::quote_string(sql::member_path(undecided_[0]->name).text),
+                          " AS HASH). For clear text, run ", alter, join_with(additions, ", "), ". Then ",
+                          resume_source_text(table_));
     }
 
     // Returns a path that no other column has, and that has no mask of another name.
@@ -453,8 +476,8 @@ class MirrorPlanner {
             plan_.columns.back().former_names = former_names(pair);
             TRY(write_change(pair, plan_.columns.size() - 1));
         }
-        if (masks_.masks() != mirror_.schema.masks)
-            plan_.final_clauses.push_back(plan_.clauses.emplace_back("SET" + sql::masks_text(masks_.masks())));
+        if (const auto added = sql::missing_masks(masks_.masks(), mirror_.schema.masks); !added.empty())
+            plan_.final_clauses.push_back(plan_.clauses.emplace_back("ADD" + sql::masks_text(added)));
         plan_.masks = masks_.history();
         // Sinks leave out the staging columns at a table's end.
         plan_.clauses.insert(plan_.clauses.end(), staging_clauses_.begin(), staging_clauses_.end());
@@ -475,6 +498,7 @@ class MirrorPlanner {
     std::vector<Pair> pairs_;                             // one for each column of now_
     std::map<const record::Column*, std::string> names_;  // the mirror's columns that stay, with their next names
     std::vector<MirroredColumn> kept_;                    // dropped there, but not here
+    std::vector<const Pair*> undecided_;                  // new columns of a masked mirror that no statement has named
     std::vector<std::string> new_paths_, staging_clauses_;
     bool changes_key_ = false;
     MigrationPlan plan_;

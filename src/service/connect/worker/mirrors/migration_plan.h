@@ -58,7 +58,8 @@ struct MigrationPlan {
 };
 
 // Every plan sets the masks of mirror_masks.h, whatever its options.
-// Errors: unsupported (the mirror would not fit), conflict (a MASK cannot apply, so no other plan may be tried).
+// Errors: unsupported (the mirror would not fit), conflict (a MASK cannot apply, or a masked mirror would get an
+// unmasked column; no other plan may be tried).
 Result<MigrationPlan> plan_migration(const PlannedMirror& table, const adapters::DatabaseTable& now,
                                      const MigrationOptions& options);
 

@@ -136,6 +136,14 @@ Status check_may_remove_rows(FollowedTable& table, std::string_view removal) {
 }
 
 void match_columns_by_name(SourceTable& state, const adapters::DatabaseTable& now) {
+    SourceTable::KnownNames known;
+    for (const DatabaseColumn& column : now.columns) {
+        const auto old = std::ranges::find(state.columns, column.name, &MirroredColumn::name);
+        if (old != state.columns.end() &&
+            std::ranges::count(state.known_names, SourceTable::KnownNames::value_type(old->name, old->number)) > 0)
+            known.emplace_back(column.name, column.number);
+    }
+    state.known_names = std::move(known);
     for (MirroredColumn& column : state.columns) {
         const auto found = std::ranges::find(now.columns, column.name, &DatabaseColumn::name);
         column.number = column.is_dropped || found == now.columns.end() ? 0 : found->number;

@@ -2,7 +2,7 @@
 // column with another path. So a column that has the name of a masked one gets that mask at its own path.
 //
 // The masks themselves are only in the mirror's definition, and MaskHistory refers to their paths. So a name is
-// forgotten once SET MASK has removed its masks. Pure functions.
+// forgotten once DROP MASK has removed its masks. Pure functions.
 #pragma once
 
 #include "adapters/database_rows.h"
@@ -20,7 +20,7 @@ class MirrorMasks {
     MirrorMasks(std::vector<record::Mask> masks, MaskHistory history, std::int64_t now_ms);
 
     // Notes what has happened to the database's columns. `follows`: new columns arrive in the mirror. Returns
-    // whether SET MASK has just covered an added column, whose present rows are still clear.
+    // whether ADD MASK has just covered an added column, whose present rows are still clear.
     bool compare(const std::vector<MirroredColumn>& before, const std::vector<adapters::DatabaseColumn>& now,
                  bool follows);
 
