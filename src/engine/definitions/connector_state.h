@@ -25,10 +25,11 @@ constexpr auto enum_names(MirrorState /*unused*/) {
     return std::array{"copying", "running", "stopped", "skipped", "retired"};
 }
 
-// Of the last ALTER ... VERIFY. It is waiting until a run has begun it.
-enum class VerificationState : std::uint8_t { waiting, running, equal, different, failed };
+// Of the last ALTER ... VERIFY. It is waiting until a run has begun it. A sink's is `unchecked` if it has found no
+// difference, but could not compare all rows. That state is only shown, and stored as `equal`.
+enum class VerificationState : std::uint8_t { waiting, running, equal, different, failed, unchecked };
 constexpr auto enum_names(VerificationState /*unused*/) {
-    return std::array{"waiting", "running", "equal", "different", "failed"};
+    return std::array{"waiting", "running", "equal", "different", "failed", "unchecked"};
 }
 
 }  // namespace weir::apply

@@ -54,6 +54,10 @@ std::string RangeName::id() const {
     return concat(origin, '-', epoch, '-', from, '-', until, token.empty() ? "" : "-", token);
 }
 
+bool RangeName::follows_a_file() const {
+    return token.starts_with(later_token_mark);
+}
+
 std::string RangeGap::offsets_text() const {
     return concat("offsets ", from, " to ", until - 1);
 }
@@ -83,7 +87,7 @@ std::vector<RangeGap> find_gaps(std::vector<RangeFile> files) {
             const auto [end, has_token] = *std::prev(later);
             gap.kind = has_token && !range.token.empty() ? RangeGap::Kind::lost : RangeGap::Kind::maybe_deleted;
             gap.from = end;
-        } else if (range.token.starts_with(later_token_mark)) {  // nothing says where its epoch began
+        } else if (range.follows_a_file()) {  // nothing says where its epoch began
             const auto other = all_ends.lower_bound(range.from);
             gap.kind = RangeGap::Kind::lost;
             gap.from = other == all_ends.begin() ? files[0].range.from : *std::prev(other);

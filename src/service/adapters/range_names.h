@@ -25,6 +25,7 @@ struct RangeName {
     static std::string new_token(bool is_first, std::uint64_t random);
     std::string id() const;  // without the position and the extension
     std::string_view stream() const { return std::string_view(origin).substr(0, origin.find('-')); }
+    bool follows_a_file() const;  // its token says that its epoch has written an earlier one
     bool overlaps(const RangeName& other) const { return from < other.until && other.from < until; }
     bool operator==(const RangeName&) const = default;
 };

@@ -125,8 +125,8 @@ Exit run_sink_discard(const Asking& ask, const std::string& name) {
     return print_object(ask.console, json_object({{"discarded", before->kept}}), ask.format);
 }
 
-// Waits for as long as the connector runs. Exit::partial: there are differences, or unchecked rows if `is_strict`.
-Exit run_verify(const Asking& ask, const std::string& noun, const std::string& name, bool is_strict) {
+// Waits for as long as the connector runs. Exit::partial: there are differences, or a sink has unchecked rows.
+Exit run_verify(const Asking& ask, const std::string& noun, const std::string& name) {
     ConnectorCommand connector(ask, noun, name);
     auto before = connector.verification();
     if (!before || !connector.alter("VERIFY")) return connector.failure;
@@ -164,7 +164,8 @@ Exit run_verify(const Asking& ask, const std::string& noun, const std::string& n
             is_json ? totals[list].push_back(line) : ask.console.say(printable(line));
     }
     print_object(ask.console, to_text(totals), ask.format);
-    if (is_strict && totals["unchecked"] != 0) return Exit::partial;
+    if (outcome == VerificationState::unchecked && !is_json)
+        ask.console.say("no difference was found, but some rows could not be checked");
     return outcome == VerificationState::equal ? Exit::ok : Exit::partial;
 }
 
@@ -172,26 +173,23 @@ Exit run_verify(const Asking& ask, const std::string& noun, const std::string& n
 
 void declare_sink(Command& weir) {
     Command& sink = weir.add("sink", "verify a target, or resend refused rows");
-    sink.help = {"verify [--strict] NAME | resend NAME | discard NAME",
+    sink.help = {"verify NAME | resend NAME | discard NAME",
                  "  weir sink verify orders_pg\n"
                  "  weir sql 'SELECT sink, data, error FROM sys.sink_dead_letters'\n"
                  "  weir sink resend orders_pg\n",
                  "Sinks are created and listed in SQL: weir sql 'SHOW SINKS'. For a view or table, resend writes the\n"
                  "current row of each key. Exit code 7: some rows were refused again, or still wait; they are kept.\n"
-                 "After verify, it means that the target differs.\n"};
+                 "After verify, it means that the target differs, or that some rows could not be checked.\n"};
     sink.is_minor = true;
     auto& name = sink.keep<std::string>();
-    auto& is_strict = sink.keep<bool>();
 
     const auto add = [&](const char* part, const char* summary, Effect effect, auto run) {
         Command& command = sink.add(part, summary, effect);
         command.required("NAME", &name, "name of the sink");
         command.with_output().asks([&name, run](const Asking& ask) { return run(ask, name); });
-        return &command;
     };
     add("verify", "compare a sink's target with its stream, view or table", Effect::write,
-        [&is_strict](const Asking& ask, const std::string& of) { return run_verify(ask, "sink", of, is_strict); })
-        ->flag("--strict", &is_strict, "also exit with 7 if rows were unchecked");
+        [](const Asking& ask, const std::string& of) { return run_verify(ask, "sink", of); });
     add("resend", "write a sink's dead letters to its target again", Effect::write, run_sink_resend);
     add("discard", "delete a sink's dead letters", Effect::destroy, run_sink_discard);
 }
@@ -207,7 +205,7 @@ void declare_source(Command& weir) {
     Command& verify =
         source.add("verify", "compare a source's mirrors with their tables in PostgreSQL or MySQL", Effect::write);
     verify.required("NAME", &name, "name of the source");
-    verify.with_output().asks([&name](const Asking& ask) { return run_verify(ask, "source", name, false); });
+    verify.with_output().asks([&name](const Asking& ask) { return run_verify(ask, "source", name); });
 }
 
 }  // namespace weir::cli

@@ -144,6 +144,8 @@ struct Definition {
     }
     bool holds_events() const { return said.is_lossless && !is_detached; }               // against every cut
     bool holds_backlog() const { return !said.is_source && !is_keyed && !is_detached; }  // at least against RETAIN
+    bool holds_events() const { return said.is_lossless && !is_detached; }
+    bool has_lossless_parquet() const { return said.is_lossless && file_format() == adapters::FileFormat::parquet; }
     std::string noun() const { return said.is_source ? "source" : "sink"; }
     bool makes_calls() const { return !said.call.stream.empty(); }
     bool has_into() const { return said.tables.empty(); }
@@ -242,6 +244,8 @@ struct SourceTable {
     bool is_filled = false;     // a copy has ended, in any epoch
     std::int64_t copies = 0, copied_rows = 0, estimated_rows = 0;
     std::int64_t refused = 0;  // since the last whole copy began
+    // The time of the last of those, by the number of the mirror's column. 0 stands for rows that were left out.
+    std::map<std::uint32_t, std::int64_t> refused_ms = {};
     // The database's table at the last inspection.
     std::string database = {};  // as in adapters::DatabaseTable; empty: it is not known
     std::uint32_t id = 0;

@@ -509,8 +509,11 @@ Result<catalog::Changed> request_verification(const Parts& parts, const Definiti
 Result<catalog::Changed> accept_errors(const Parts& parts, const Definition& source) {
     const auto objects = parts.catalog.snapshot()->objects;
     std::int64_t last = last_error_number(decode_refusals(find_state(*objects, source.id, errors_part).text));
-    for (const SourceTable& table : tables_of(*objects, source))  // such a source does not number its refusals
+    for (const SourceTable& table : tables_of(*objects, source)) {  // such a source does not number its refusals
         last = std::max(last, last_mask_warning_ms(table.masks));
+        for (const auto& [column, ms] : table.refused_ms)
+            last = std::max(last, ms);
+    }
     return put_revised(parts.catalog, state_kind, state_name(source.id, accepted_part),
                        {find_state(*objects, source.id, accepted_part).revision + 1, source.id, std::to_string(last)});
 }
@@ -530,10 +533,13 @@ Status alter_file_source(const Parts& parts, const Change& statement, Definition
 
 // RESEND or DISCARD MISSING EVENTS.
 Status request_missing(const Parts& parts, const Change& statement, Definition& sink) {
-    if (sink.is_keyed || !sink.said.key.empty() || !sink.traits(TRY(kind_of_endpoint(parts, sink.said))).finds_missing)
+    const bool finds_missing = sink.traits(TRY(kind_of_endpoint(parts, sink.said))).finds_missing;
+    if (sink.has_lossless_parquet())
+        TRY(require_format(parts.catalog.snapshot()->format, since::repaired_files, "MISSING EVENTS for files"));
+    else if (sink.is_keyed || !sink.said.key.empty() || !finds_missing)
         return invalid_connector(
             concat("MISSING EVENTS is for a stream's sink without KEY, into PostgreSQL, ClickHouse or "
-                   "Iceberg. To write all rows again: RESUME SINK ",
+                   "Iceberg, and for a lossless sink of Parquet. To write all rows again: RESUME SINK ",
                    sql::quoted_if_needed(sink.said.name), " FROM BEGINNING"));
     sink.missing_revision = sink.revision + 1;
     sink.resends_missing = statement.verb == Change::Verb::resend;

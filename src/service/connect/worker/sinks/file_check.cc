@@ -57,16 +57,17 @@ class FileCheck {
         TRY(list_files());
         check_names();
         TRY(read_files());
-        // A source of RECORDS skips repeated events, but a reader of Parquet does not.
-        if (repeated_ > 0 && !has_lines_)
-            out_.notes.push_back(concat("the files repeat ", people_count_of(repeated_, "event"),
-                                        ", as after RESUME SINK ... FROM. Read only one row for each _partition and "
-                                        "_offset"));
         for (std::int32_t p = 0; p < std::ssize(partitions_); p++)
             TRY(report_partition(p));
         out_.differences.resize(std::min(out_.differences.size(), differences_listed_max));
         out_.notes.resize(std::min(out_.notes.size(), differences_listed_max));
         return {};
+    }
+
+    // After run().
+    Result<UnfiledEvents> take_unfiled() {
+        if (has_unread_files_) return Error{Errc::forbidden, "some of the sink's files cannot be read"};
+        return std::move(unfiled_);
     }
 
   private:
@@ -79,8 +80,14 @@ class FileCheck {
     };
     struct ListedFile {
         adapters::StoredFile stored;
-        std::optional<adapters::RangeName> range;  // nullopt: the file holds resent dead letters
+        std::optional<adapters::RangeName> range;  // nullopt: the file holds resent dead letters or missing events
         std::int64_t until() const { return range ? range->until : INT64_MAX; }
+    };
+
+    struct FileBeingRead {
+        bool has_range = false;
+        bool has_gone_events = false;
+        std::int64_t repeated = 0;  // events that another file also has
     };
 
     ObjectId stream() const { return ObjectId::from_packed(plan_.sink.relation_id); }
@@ -106,7 +113,12 @@ class FileCheck {
             std::optional<adapters::RangeName> range = adapters::RangeName::of_path(file.path);
             const bool is_new =
                 range && range->epoch == plan_.sink.epoch && range->from >= plan_.progress.filed_until();
-            const bool is_own = range ? is_of_stream(range->stream()) : file.path.find(resent) != std::string::npos;
+            const std::string_view name = std::string_view(file.path).substr(file.path.rfind('/') + 1);
+            const bool is_repair = !range && name.find(missing_file_mark) != std::string_view::npos &&
+                                   is_of_stream(name.substr(0, name.find('-')));
+            has_repairs_ = has_repairs_ || is_repair;
+            const bool is_own =
+                range ? is_of_stream(range->stream()) : is_repair || name.find(resent) != std::string_view::npos;
             if (is_own && !is_new && file.path.ends_with(extension)) files_.push_back({file, std::move(range)});
             if (files_.size() <= checked_files_max) return {};
             return make_error(Errc::too_large, "the target has more than ", people_count(checked_files_max), " files");
@@ -128,22 +140,35 @@ class FileCheck {
                 {"the sink's next file",
                  {plan_.sink.origin(), plan_.sink.epoch, end, end + 1, adapters::RangeName::new_token(false, 0)}});
         }
+        check_oldest_name(names);
         const bool had_deletions = std::ranges::any_of(log_.gaps, [](const auto& one) { return one.second.below > 0; });
         for (const adapters::RangeGap& gap : adapters::find_gaps(std::move(names))) {
             using enum adapters::RangeGap::Kind;
             const std::string place = concat(gap.offsets_text(), " before ", gap.next_path);
             // The comparison counts the events that the stream still has.
             const std::int64_t gone = std::max<std::int64_t>(std::min(gap.until, expired_) - gap.from, 0);
-            if (gap.kind == lost || (gap.kind == maybe_deleted && !had_deletions)) {
+            if (!has_repairs_ && (gap.kind == lost || (gap.kind == maybe_deleted && !had_deletions))) {
                 out_.missing += gone;
                 out_.differences.push_back("missing a file with the " + place);
             } else if (gap.kind == between_epochs || gone > 0) {
                 out_.unchecked += gap.kind == between_epochs ? gap.until - gap.from : gone;
-                out_.notes.push_back(
-                    concat("no file has the ", place, ". They may have been ",
-                           gap.kind == between_epochs ? "given up when a sink began anew" : "deleted"));
+                out_.notes.push_back(concat("no file has the ", place, ". They may have been ",
+                                            gap.kind == between_epochs ? "given up when a sink began anew"
+                                            : has_repairs_ ? "deleted, or written again by RESEND MISSING EVENTS"
+                                                           : "deleted"));
             }
         }
+    }
+
+    // A lifecycle rule may have removed the oldest files on purpose, so their expired events are only unchecked.
+    void check_oldest_name(const std::vector<adapters::RangeFile>& names) {
+        const auto oldest = std::ranges::min_element(names, {}, [](const auto& one) { return one.range.from; });
+        if (oldest == names.end() || !oldest->range.follows_a_file()) return;
+        const std::int64_t gone = std::min(oldest->range.from, expired_) - plan_.progress.start->passed;
+        if (gone <= 0) return;
+        out_.unchecked += gone;
+        out_.notes.push_back(concat("the files before ", oldest->path, " are gone, and so are ",
+                                    people_count_of(gone, "offset"), " of theirs in the stream"));
     }
 
     // Reads the files, newest first. Partitions expire unevenly, so reading continues as long as the files have events
@@ -158,7 +183,9 @@ class FileCheck {
                 (std::ranges::none_of(partitions_, is_unfinished) || (at > 0 && found_until != files_[at - 1].until())))
                 break;
             const std::int64_t before = compared_;
+            reading_ = {.has_range = files_[at].range.has_value()};
             TRY(read_file(files_[at].stored));
+            report_repeats(files_[at].stored.path);
             if (compared_ > before) found_until = until;
         }
         if (!has_lines_ && at > 0)
@@ -174,6 +201,16 @@ class FileCheck {
             counted_from = std::min(counted_from, range.from);
         }
         return {};
+    }
+
+    // A source of RECORDS skips repeated events, but a reader of Parquet counts them twice.
+    void report_repeats(const std::string& path) {
+        if (reading_.repeated == 0 || has_lines_) return;
+        out_.extra += reading_.repeated;
+        if (out_.differences.size() >= differences_listed_max) return;
+        out_.differences.push_back(
+            concat("repeated ", people_count_of(reading_.repeated, "event"), " in ", path,
+                   reading_.has_gone_events ? ", which also has events that the stream no longer has" : ""));
     }
 
     Status read_file(const adapters::StoredFile& file) {
@@ -231,7 +268,8 @@ class FileCheck {
         out_.target_rows++;
         if (p < 0 || p >= std::ssize(partitions_)) return {};
         Partition& partition = partitions_[static_cast<std::size_t>(p)];
-        partition.lowest_read = std::min(partition.lowest_read, offset);
+        if (reading_.has_range) partition.lowest_read = std::min(partition.lowest_read, offset);
+        reading_.has_gone_events = reading_.has_gone_events || offset < partition.first;
         if (offset < partition.first || offset >= partition.end) return {};
         compared_++;
         const record::Record* const event = TRY(first_event(p, offset, offset + 1));
@@ -247,7 +285,7 @@ class FileCheck {
         TRY(has_lines_ ? adapters::append_record_line(text_, row) : adapters::append_parquet_record(text_, row));
         const bool is_equal = text_ == content;
         const auto at = static_cast<std::size_t>(offset - partition.first);
-        if (is_equal && partition.are_equal[at]) repeated_++;
+        if (is_equal && partition.are_equal[at]) reading_.repeated++;
         (is_equal ? partition.are_equal : partition.are_different)[at] = true;
         if (!is_equal && differing_files_.size() < differing_places_max) differing_files_.emplace(place, path);
         return {};
@@ -258,6 +296,8 @@ class FileCheck {
         const auto number = static_cast<std::size_t>(p);
         const Partition& partition = partitions_[number];
         const std::int64_t due_from = number < plan_.first_offsets.size() ? plan_.first_offsets[number] : 0;
+        unfiled_.firsts.push_back(partition.first);
+        std::vector<bool>& are_missing = unfiled_.are_missing.emplace_back(partition.are_equal.size());
         std::string kind;  // of the run of offsets that is being collected
         std::int64_t run_first = 0, run_last = 0;
         const auto end_run = [&] {
@@ -280,6 +320,7 @@ class FileCheck {
                 continue;
             }
             (is_different ? out_.changed : out_.missing)++;
+            are_missing[at] = !is_different;
             if (const char* const now = is_different ? "changed" : "missing"; kind != now || offset != run_last + 1) {
                 end_run();
                 kind = now;
@@ -302,10 +343,12 @@ class FileCheck {
     std::vector<Partition> partitions_;
     std::int64_t expired_ = 0;       // expired offsets, summed over all partitions
     std::int64_t compared_ = 0;      // records of files whose offsets the stream has
-    std::int64_t repeated_ = 0;      // those of them that another file also has
     std::vector<ListedFile> files_;  // the newest first
     std::map<adapters::EventPlace, std::string> differing_files_;
     bool has_unread_files_ = false, has_older_files_ = false;
+    bool has_repairs_ = false;  // RESEND MISSING EVENTS has written files, whose names have no range
+    FileBeingRead reading_;
+    UnfiledEvents unfiled_;
     std::string text_;
 };
 
@@ -313,6 +356,21 @@ class FileCheck {
 
 Status check_sink_files(const FileCheckPlan& plan, const std::atomic<bool>& is_cancelled, Verification& out) {
     return FileCheck(plan, is_cancelled, out).run();
+}
+
+bool UnfiledEvents::has(const adapters::Row& row) const {
+    const auto p = static_cast<std::size_t>(row.partition);
+    if (p >= firsts.size() || row.offset < firsts[p]) return false;
+    const auto at = static_cast<std::size_t>(row.offset - firsts[p]);
+    return at < are_missing[p].size() && are_missing[p][at];
+}
+
+Result<UnfiledEvents> find_unfiled_events(const FileCheckPlan& plan) {
+    const std::atomic<bool> is_cancelled{false};
+    Verification counts;
+    FileCheck check(plan, is_cancelled, counts);
+    TRY(check.run());
+    return check.take_unfiled();
 }
 
 }  // namespace weir::connect

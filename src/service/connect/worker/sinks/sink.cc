@@ -192,10 +192,14 @@ class SinkRun {
         return unaltered.error();
     }
 
+    Result<FileCheckPlan> file_check_plan() {
+        std::vector<std::int64_t> first_offsets = TRY(reader_->offsets_at(*progress_.start));
+        return FileCheckPlan{job_.connection,          job_.definition, progress_,
+                             std::move(first_offsets), job_.shard_dir,  readers_};
+    }
+
     Status verify_stream() {
-        if (has_whole_files())
-            return verifier_.begin_file_check({job_.connection, job_.definition, progress_,
-                                               TRY(reader_->offsets_at(*progress_.start)), job_.shard_dir, readers_});
+        if (has_whole_files()) return verifier_.begin_file_check(TRY(file_check_plan()));
         TRY(verifier_.verify(sink_, *target_, position_));
         return {};
     }
@@ -462,7 +466,7 @@ class SinkRun {
     // RESEND or DISCARD MISSING EVENTS. After a crash it begins again, with what the table lacks then.
     Status settle_missing() {
         const Definition& definition = job_.definition;
-        if (!losses_ || definition.missing_revision <= progress_.missing_revision) return {};
+        if (!(losses_ || has_whole_files()) || definition.missing_revision <= progress_.missing_revision) return {};
         progress_.batch_ends.clear();
         if (const Status sent = definition.resends_missing ? resend_missing() : Status(); !sent) {
             if (sent.error().reason == Reason::position_lost) return Error{Errc::recovering, "events have expired"};
@@ -471,14 +475,22 @@ class SinkRun {
                               " DISCARD MISSING EVENTS");
         }
         if (traits_.collects_files) TRY(target_->commit(missing_id(), position_));
-        losses_->forget();
+        if (losses_) losses_->forget();
         progress_.missing_revision = definition.missing_revision;
         TRY(settle());
         return job_.save_progress();
     }
 
     Status resend_missing() {
+        if (has_whole_files()) {
+            const UnfiledEvents unfiled = TRY(find_unfiled_events(TRY(file_check_plan())));
+            return resend_unless([&unfiled](const adapters::Row& row) { return !unfiled.has(row); });
+        }
         const PresentEvents present = TRY(PresentEvents::read(*target_));
+        return resend_unless([&present](const adapters::Row& row) { return present.has(row); });
+    }
+
+    Status resend_unless(const std::function<bool(const adapters::Row&)>& is_present) {
         const Position start = TRY(reader_->start());
         TRY(reader_->seek(start));
         reader_->stop_at(position_.passed);
@@ -487,9 +499,8 @@ class SinkRun {
             const std::size_t bytes_max = TRY(batch_bytes());
             TRY(reader_->read(traits_.rows_max, bytes_max, rows_));
             if (rows_.end.passed == passed) break;
-            if (losses_ && !rows_.rows.empty() && present.has(rows_.rows.back()))
-                losses_->note_batch(rows_.rows.back());
-            std::erase_if(rows_.rows, [&](const adapters::Row& row) { return present.has(row) || letters_.has(row); });
+            if (losses_ && !rows_.rows.empty() && is_present(rows_.rows.back())) losses_->note_batch(rows_.rows.back());
+            std::erase_if(rows_.rows, [&](const adapters::Row& row) { return is_present(row) || letters_.has(row); });
             TRY(write());
             if (target_->is_full() || target_->held_bytes() > allowed_bytes_ / 2)
                 TRY(target_->commit(missing_id(), position_));
@@ -498,7 +509,9 @@ class SinkRun {
         return {};
     }
 
-    std::string missing_id() { return concat(sink_.origin, '-', sink_.epoch, "-missing-", job_.run, '-', ++messages_); }
+    std::string missing_id() {
+        return concat(sink_.origin, '-', sink_.epoch, missing_file_mark, job_.run, '-', ++messages_);
+    }
 
     bool is_full() const { return rows_.rows.size() >= traits_.rows_max || rows_.bytes >= traits_.bytes_max; }
 
