@@ -16,6 +16,7 @@ constexpr Format sinks_follow_tombstones = Format::v11;   // with KEY. Before, o
 // Format 11: customers.
 constexpr Format customer_consents = Format::v11;  // KEY UNIQUE ACROSS CUSTOMERS and IGNORING
 constexpr Format suspended_copies = Format::v11;   // the reason of a SUSPENDED clause also names an undo's copy
+
 // Format 11: health.
 constexpr Format stored_allow_stale = Format::v11;  // in a saved query, a tile or an alert
 constexpr Format faults_that_warn = Format::v11;    // a logged or sent health says which statements it fails

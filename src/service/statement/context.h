@@ -48,6 +48,8 @@ struct Declared {
     struct CreatedTable {
         std::string name;
         bool is_altered = false;  // a new source would create it differently
+        // A column was dropped here. A new source would bring it back if the table followed migrations.
+        bool lacks_column = false;
     };
     std::string statement;                          // its CREATE
     std::vector<CreatedTable> created_tables = {};  // by a source, which also keeps their columns current

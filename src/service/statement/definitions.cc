@@ -61,18 +61,19 @@ std::string view_text(const catalog::CatalogSnapshot& present, sql::CreateView s
 Result<std::vector<Definition>> definitions_of(const Context& context, const std::string& name) {
     const std::vector<PipelineObject> objects = TRY(stored_objects(context));
     const auto present = context.catalog.snapshot();
-    std::map<std::string, bool> is_altered;  // by the keys of all mirrors
+    std::map<std::string, Declared::CreatedTable> mirrors;  // by their keys
     for (const PipelineObject& object : objects)
         for (const Declared::CreatedTable& table : object.declared.created_tables)
-            is_altered[relation_key(table.name)] = table.is_altered;
+            mirrors[relation_key(table.name)] = table;
     std::vector<Definition> all;
     for (const PipelineObject& object : objects) {
         if (!name.empty() && !same_text(name, object.name)) continue;
-        if (is_altered.contains(object.key())) {
+        if (const auto found = mirrors.find(object.key()); found != mirrors.end()) {
+            const Declared::CreatedTable& created = found->second;
             // On another server, the source would create it without its MASK, its customer clause and its changes.
-            if (!name.empty() || !(object.restricts_readers() || is_altered.at(object.key()))) continue;
+            if (!name.empty() || !(object.restricts_readers() || created.is_altered || created.lacks_column)) continue;
             sql::CreateStream mirror = *object.as<sql::CreateStream>();
-            if (mirror.is_table) mirror.follows_migrations = true;
+            if (mirror.is_table) mirror.follows_migrations = !created.lacks_column;
             all.push_back({object.name, object.kind(), TRY(lasting_text(mirror))});
             continue;
         }
@@ -85,7 +86,8 @@ Result<std::vector<Definition>> definitions_of(const Context& context, const std
     for (const PipelineObject& source : objects)
         for (const auto& [key, warning] : source.declared.warnings)
             for (Definition& one : all)
-                if (one.kind == "table" && relation_key(one.name) == key) one.warnings.push_back(warning);
+                if ((one.kind == "table" || one.kind == "stream") && relation_key(one.name) == key)
+                    one.warnings.push_back(warning);
     return all;
 }
 

@@ -394,7 +394,7 @@ class Planner {
         const auto present = context_.catalog.snapshot();
         const std::string name = present->declared_name(object.name);
         if (const auto mirror = mirrors_.find(object.key()); mirror != mirrors_.end())
-            return propose_for_mirror(goal, *present, mirror->second->name);
+            return propose_for_mirror(goal, *present, *mirror->second);
         if (const record::StreamPtr stream = present->stream(name); stream && object.as<sql::CreateStream>() != nullptr)
             return propose_for_stream(goal, *present, *stream, with_default_values(*object.as<sql::CreateStream>()));
         const catalog::ViewPtr flow = present->flow(name);
@@ -463,11 +463,18 @@ class Planner {
 
     // The columns and settings of a mirror belong to the source that has created it, so an older file still applies.
     Result<std::vector<Proposal>> propose_for_mirror(Goal& goal, const catalog::CatalogSnapshot& present,
-                                                     const std::string& source) const {
-        const std::string owner = concat("source ", source, " has created this table, and keeps its columns current");
+                                                     const PipelineObject& source) const {
+        const std::string owner =
+            concat("source ", source.name, " has created this table, and keeps its columns current");
         const record::StreamPtr mirror = present.stream(present.declared_name(goal.object->name));
+        // As `weir definitions` prints the mirror.
+        std::optional<bool> follows;
+        for (const Declared::CreatedTable& table : source.declared.created_tables)
+            if (mirror != nullptr && mirror->is_table() && table.name == mirror->name) follows = !table.lacks_column;
+        const auto is_as_printed = [&follows](std::optional<bool> said) { return said == follows || said == true; };
         if (mirror == nullptr || !goal.object->takes_events() ||
-            !(goal.object->restricts_readers() || goal.object->as<sql::CreateStream>()->follows_migrations == true))
+            !(goal.object->restricts_readers() ||
+              is_as_printed(goal.object->as<sql::CreateStream>()->follows_migrations)))
             return make_error(Errc::conflict, owner, ": leave it out of the file");
         const sql::CreateStream listed = with_default_values(*goal.object->as<sql::CreateStream>());
         auto wanted = std::get<sql::CreateStream>(TRY(sql::parse(mirror->statement)));
@@ -475,7 +482,7 @@ class Planner {
         wanted.customers = listed.customers;
         wanted.is_protected = listed.is_protected;
         std::vector<Proposal> proposals = TRY(propose_for_stream(goal, present, *mirror, wanted));
-        wanted.follows_migrations = true;
+        wanted.follows_migrations = listed.follows_migrations == true ? true : follows;
         const auto rest = sql::difference(wanted, listed, is_staging);
         if (rest && rest.value().alterations.empty()) return proposals;
         goal.notes.push_back(owner + ", so the file's other columns or settings are not applied");

@@ -212,9 +212,8 @@ class ApplyCommand {
     bool has_waited_ = false;
 };
 
-Exit run_definitions(const Asking& ask, std::int64_t shard, bool with_saved) {
-    const Client::Outcome outcome =
-        ask.client.get(concat("/v1/definitions?shard=", shard, with_saved ? "&saved=true" : ""));
+Exit run_definitions(const Asking& ask, std::int64_t shard) {
+    const Client::Outcome outcome = ask.client.get(concat("/v1/definitions?shard=", shard));
     if (!outcome.ok()) return report(ask.console, outcome.problem);
     const Json answer = parse_or_null(outcome.answer.body);
     if (!member(answer, "definitions").is_array())
@@ -244,9 +243,7 @@ void declare_definitions(Command& weir) {
     definitions.is_minor = true;
     auto& shard = definitions.keep<std::int64_t>();
     definitions.option("--shard", &shard, "N", "the shard to print (default 0)").between(0, UINT16_MAX);
-    auto& with_saved = definitions.keep<bool>();
-    definitions.flag("--saved", &with_saved, "also print saved queries and dashboards");
-    definitions.asks([&shard, &with_saved](const Asking& ask) { return run_definitions(ask, shard, with_saved); });
+    definitions.asks([&shard](const Asking& ask) { return run_definitions(ask, shard); });
 }
 
 void declare_apply(Command& weir) {

@@ -53,7 +53,7 @@ Result<Answer> handle_definitions(const RouteContext& context, const Call&, cons
     std::string list = "[";
     const std::string name(parameter(parameters, "name").value_or(""));
     std::vector<statement::Definition> all = TRY(statement::definitions_of(context.statements, name));
-    if (TRY(flag_parameter(parameters, "saved")))
+    if (!parameter(parameters, "saved") || TRY(flag_parameter(parameters, "saved")))
         std::ranges::move(statement::saved_definitions(context.statements, name), std::back_inserter(all));
     for (const statement::Definition& one : all)
         append_object(list,

@@ -8,6 +8,7 @@
 #include "connect/detail/model.h"
 #include "connect/detail/source_lists.h"
 #include "connect/detail/source_readers.h"
+#include "connect/detail/topic_mirrors.h"
 #include "connect/worker/mirrors/migration_plan.h"
 #include "record/time.h"
 #include "sql/definition_text.h"
@@ -66,6 +67,15 @@ bool is_altered_mirror(const record::Stream& mirror, const SourceTable& table) {
     return !fresh || sql::written_text(fresh.value(), true) != sql::written_text(own, true);
 }
 
+// Returns the first column of the database that its mirror does not have, or null.
+const MirroredColumn* lacking_column(const record::Stream& mirror, const SourceTable& table) {
+    if (!mirror.is_table()) return nullptr;
+    const auto found = std::ranges::find_if(table.columns, [&mirror](const MirroredColumn& one) {
+        return !one.is_dropped && one.number != 0 && column_at(mirror, one.path) == nullptr;
+    });
+    return found == table.columns.end() ? nullptr : &*found;
+}
+
 // A table that somebody has dropped and created again is not the source's any more.
 std::vector<statement::Declared::CreatedTable> created_tables_of(const catalog::CatalogSnapshot& present,
                                                                  const Definition& source) {
@@ -74,12 +84,13 @@ std::vector<statement::Declared::CreatedTable> created_tables_of(const catalog::
         const record::StreamPtr mirror = present.stream(present.declared_name(table.relation));
         if (table.is_created && mirror != nullptr && mirror->id.packed() == table.relation_id &&
             follows_migrations(*mirror, true))
-            created.push_back({mirror->name, is_altered_mirror(*mirror, table)});
+            created.push_back(
+                {mirror->name, is_altered_mirror(*mirror, table), lacking_column(*mirror, table) != nullptr});
     };
     for (const MirroredTopic& topic : topics_of(*present.objects, source))
         if (const record::StreamPtr stream = present.stream(topic.name);
             stream && stream->id.packed() == topic.stream_id && topic.is_created)
-            created.push_back({topic.name});
+            created.push_back({topic.name, is_altered_topic(*stream, topic, present.format)});
     for (const auto* found : {&source.tables, &source.added_tables})
         for (const FoundTable& table : *found)
             add_created(first_state_of(table));
@@ -173,6 +184,30 @@ void warn_of_renamed_columns(const catalog::CatalogSnapshot& present, const Defi
     }
 }
 
+// Says where a new server differs, although the file has the changed mirror.
+void warn_of_changed_mirrors(const catalog::CatalogSnapshot& present, const Definition& source,
+                             statement::Declared& declared) {
+    for (const SourceTable& table : tables_of(*present.objects, source)) {
+        const record::StreamPtr mirror = present.stream(present.declared_name(table.relation));
+        if (mirror == nullptr || !table.is_created || !follows_migrations(*mirror, true)) continue;
+        if (const MirroredColumn* column = lacking_column(*mirror, table))
+            declared.warnings.emplace_back(
+                '/' + lower_ascii(mirror->name),
+                concat(mirror->name,
+                       " is printed with FOLLOW MIGRATIONS OFF, so that a new server does not copy its "
+                       "dropped column ",
+                       column->name, ". There, it gets no new columns by itself"));
+    }
+    for (const MirroredTopic& topic : topics_of(*present.objects, source)) {
+        const record::StreamPtr stream = present.stream(topic.name);
+        if (stream == nullptr || stream->id.packed() != topic.stream_id) continue;
+        if (const std::string alter = own_configs_statement(*stream, topic); !alter.empty())
+            declared.warnings.emplace_back('/' + lower_ascii(stream->name),
+                                           concat("on a new server, the source gives ", stream->name,
+                                                  " the settings of its topic. Once it has, run there: ", alter));
+    }
+}
+
 }  // namespace
 
 std::string connection_of_object(const std::string& kind, const std::vector<std::string>& body) {
@@ -193,6 +228,7 @@ std::vector<statement::Declared> declared_connectors(const catalog::CatalogSnaps
                        warnings_of_repeated_rows(present, definition)});
         warn_of_renamed_masks(present, definition, all.back());
         warn_of_renamed_columns(present, definition, all.back());
+        warn_of_changed_mirrors(present, definition, all.back());
     }
     return all;
 }

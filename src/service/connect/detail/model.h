@@ -144,7 +144,6 @@ struct Definition {
     }
     bool holds_events() const { return said.is_lossless && !is_detached; }               // against every cut
     bool holds_backlog() const { return !said.is_source && !is_keyed && !is_detached; }  // at least against RETAIN
-    bool holds_events() const { return said.is_lossless && !is_detached; }
     bool has_lossless_parquet() const { return said.is_lossless && file_format() == adapters::FileFormat::parquet; }
     std::string noun() const { return said.is_source ? "source" : "sink"; }
     bool makes_calls() const { return !said.call.stream.empty(); }

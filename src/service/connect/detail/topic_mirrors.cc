@@ -12,6 +12,7 @@
 #include "definitions/kept_offsets.h"
 #include "os/bell.h"
 #include "query/partition_reads.h"
+#include "sql/definition_text.h"
 #include "sql/settle_stream.h"
 #include "sql/statement.h"
 #include "sql/stream_defaults.h"
@@ -136,6 +137,14 @@ Status follow_topic(const Parts& parts, const record::Stream& stream, const Mirr
     return {};
 }
 
+Result<sql::CreateStream> new_topic_stream(const MirroredTopic& topic, std::int64_t retain_ms, Format format) {
+    const std::string text = sql::create_topic_sql(topic.name, topic.partitions, config_changes({}, topic), retain_ms);
+    auto create = TRY(sql::parse_as<sql::CreateStream>(text));
+    create.sent.text = text;
+    TRY(sql::settle_stream(create, nullptr, format));
+    return create;
+}
+
 Status open_topic_stream(const Parts& parts, const Definition& source, MirroredTopic& topic) {
     const auto present = parts.catalog.snapshot();
     const record::StreamPtr stream = present->stream(topic.name);
@@ -152,11 +161,8 @@ Status open_topic_stream(const Parts& parts, const Definition& source, MirroredT
         topic.stream_id = stream->id.packed();
         return {};
     }
-    const std::string text = sql::create_topic_sql(topic.name, topic.partitions, config_changes({}, topic),
-                                                   sql::topic_retain_ms(parts.catalog.retain_setting_ms()));
-    auto create = TRY(sql::parse_as<sql::CreateStream>(text));
-    create.sent.text = text;
-    TRY(sql::settle_stream(create, nullptr, present->format));
+    const std::int64_t retain_ms = sql::topic_retain_ms(parts.catalog.retain_setting_ms());
+    const sql::CreateStream create = TRY(new_topic_stream(topic, retain_ms, present->format));
     topic.stream_id = TRY(parts.catalog.create(create)).id.packed();
     return {};
 }
@@ -177,6 +183,21 @@ std::string skipped_topic_text(const MirroredTopic& topic) {
 }
 
 }  // namespace
+
+bool is_altered_topic(const record::Stream& stream, const MirroredTopic& topic, Format format) {
+    const auto stored = sql::parse_as<sql::CreateStream>(stream.statement);
+    const Result<sql::CreateStream> fresh = new_topic_stream(topic, sql::topic_retain_ms({}), format);
+    return !stored || !fresh || sql::written_text(stored.value(), true) != sql::written_text(fresh.value(), true);
+}
+
+std::string own_configs_statement(const record::Stream& stream, const MirroredTopic& topic) {
+    std::vector<sql::ConfigChange> changes;
+    for (const sql::TopicConfig& own : sql::topic_configs(stream))
+        if (const auto there = topic.configs.find(std::string(own.name));
+            there != topic.configs.end() && there->second != own.value)
+            changes.push_back({there->first, own.value});
+    return changes.empty() ? "" : sql::alter_topic_sql(topic.name, changes);
+}
 
 bool matches_topic(const std::vector<std::string>& patterns, const std::string& topic) {
     return std::ranges::any_of(

@@ -35,6 +35,11 @@ std::vector<std::string> warnings_of_unfinished_move(const apply::ObjectMap& obj
 // Logs a topic's TopicCopyEnd. Call it before the topic is opened for writes. Errors: the catalog's transient ones.
 Status note_copy_end(const Parts& parts, const Definition& source, const std::string& topic);
 
+// Whether a new source would create another stream for the topic.
+bool is_altered_topic(const record::Stream& stream, const MirroredTopic& topic, Format format);
+// Returns the ALTER that sets again those of Kafka's configs that were changed here, or "" if there are none.
+std::string own_configs_statement(const record::Stream& stream, const MirroredTopic& topic);
+
 // Gives the topic its stream, with its partitions, its configs and its mark. A lasting obstacle becomes the topic's
 // error. Errors: those of the catalog that may pass.
 Status open_topic(const Parts& parts, const Definition& source, MirroredTopic& topic);
