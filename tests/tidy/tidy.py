@@ -221,6 +221,7 @@ def check_files(cmake):
 TOKENIZERS = {
     "language/syntax/tokens.cc": "is the tokenizer",
     "language/syntax/parser.cc": "parses queries and expressions",
+    "language/syntax/stale_clause.cc": "finds the last two words of a query that may not parse",
     "language/sql/parse/parse.cc": "parses statements",
     "language/sql/script.cc": "cuts scripts into statements",
     "language/sql/refresh.cc": "parses a refused view again, as one with REFRESH EVERY",

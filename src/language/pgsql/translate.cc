@@ -7,6 +7,7 @@
 #include "pgsql/detail/translator.h"
 #include "pgsql/reasons.h"
 #include "syntax/parser.h"
+#include "syntax/stale_clause.h"
 
 #include <algorithm>
 #include <type_traits>
@@ -60,6 +61,7 @@ Translation translate_text(std::string_view text, bool is_change, const Session&
         Translation out = has_learned ? detail::Translator(tree, session, typed, shows_keys).run(root) : first;
         if constexpr (std::is_same_v<decltype(root), const syntax::Query&>)
             if (!out.error) detail::note_divided_sums(tree, root, session, typed, out.notices);
+        if (!out.error && syntax::ends_with_allow_stale(tree.tokens)) out.sql += " ALLOW STALE";
         return out;
     });
 }
@@ -231,6 +233,8 @@ Translation translate_change(std::string_view text, const Session& session, std:
 Translation translate_view(std::string_view text, Session session) {
     session.time_zone = "UTC";
     return with_tree(text, false, [&](const syntax::Tree& tree, const auto& root) {
+        if (syntax::ends_with_allow_stale(tree.tokens))
+            return Translation{Problem{"0A000", std::string(syntax::misplaced_allow_stale)}};
         if constexpr (std::is_same_v<decltype(root), const syntax::Query&>)
             return detail::Translator(tree, session, {}).run_view(root, text);
         else

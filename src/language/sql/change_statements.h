@@ -60,6 +60,7 @@ struct RowChange {
     std::vector<ReturnedItem> returning = {};
     std::optional<Selection> selection = {};        // the statement changes nothing
     std::vector<WrittenParameter> parameters = {};  // in the order of the text
+    bool allows_stale = false;                      // ALLOW STALE: what it reads may have any health
 
     const std::string& qualifier() const { return alias.empty() ? name : alias; }
 };
@@ -97,7 +98,6 @@ struct DeleteRows : RowChange {
     bool cascade = false;
     bool is_explained = false;   // EXPLAIN DELETE only counts
     bool forgets_ids = false;    // FORGET IDS: the events can be sent again
-    bool allows_stale = false;   // ALLOW STALE: what it reads may have any health
     bool keeps_history = false;  // KEEP HISTORY: it changes rows, and erases nothing
 };
 

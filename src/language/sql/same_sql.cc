@@ -5,6 +5,7 @@
 #include "binder/tokens.h"
 #include "record/time_math.h"
 #include "syntax/parser.h"
+#include "syntax/stale_clause.h"
 #include "types/type.h"
 
 #include <algorithm>
@@ -333,7 +334,8 @@ bool is_same_expression(std::string_view a, std::string_view b, SqlReading readi
 }
 
 bool is_same_query(std::string_view a, std::string_view b, SqlReading reading) {
-    return has_same_tree(a, b, reading, syntax::read_query);
+    return syntax::ends_with_allow_stale(a) == syntax::ends_with_allow_stale(b) &&
+           has_same_tree(a, b, reading, syntax::read_query);
 }
 
 bool may_have_collation(std::string_view query) {

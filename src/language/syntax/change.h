@@ -6,6 +6,8 @@
 //       [KEEP HISTORY] [RETURNING items]
 //   TRUNCATE target [CASCADE]
 //   SELECT items FROM target [alias] [WHERE condition] [ORDER BY ...] [LIMIT ...] FOR UPDATE
+//
+// Each of them can end with ALLOW STALE.
 #pragma once
 
 #include "base/result.h"
@@ -48,6 +50,7 @@ struct Change {
     std::vector<Item> returning = {};  // also the items of a SELECT
     std::size_t returning_token = 0;   // where RETURNING stands, or would
     const Query* query = nullptr;      // all of a SELECT, or the source of an INSERT that has no `rows`
+    bool allows_stale = false;
     // Of an INSERT:
     std::vector<std::string> columns = {};
     std::vector<InsertedRow> rows = {};  // if its source is only VALUES
@@ -55,7 +58,7 @@ struct Change {
     OnConflict on_conflict = OnConflict::unsaid;
     std::vector<std::string> conflict_key = {};
     // Of a DELETE:
-    bool is_explained = false, cascades = false, forgets_ids = false, allows_stale = false, keeps_history = false;
+    bool is_explained = false, cascades = false, forgets_ids = false, keeps_history = false;
 };
 
 // Skipped rows have only their spans. That is enough to divide an INSERT that is too long for one tree.

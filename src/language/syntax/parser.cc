@@ -165,6 +165,7 @@ class Parser {
 
     Result<const Query*> whole_query() {
         const Query* whole = query();
+        if (has_additions_) take_both("ALLOW", "STALE");
         const bool has_semicolon = sees(";");
         while (take(";")) {
         }
@@ -195,6 +196,7 @@ class Parser {
             truncation(out);
         else
             select_for_update(out);
+        take_allow_stale(out);
         while (take(";")) {
         }
         if (peek().kind != TokenKind::end) expected("the end of the statement");
@@ -413,6 +415,8 @@ class Parser {
         out.where = expression();
     }
 
+    void take_allow_stale(Change& out) { out.allows_stale = take_both("ALLOW", "STALE") || out.allows_stale; }
+
     void returning(Change& out) {
         out.returning_token = at_;
         if (take("RETURNING")) out.returning = several(&Parser::item);
@@ -507,7 +511,7 @@ class Parser {
         for (std::size_t before = 0; std::exchange(before, at_) != at_;) {
             out.cascades = out.cascades || take("CASCADE");
             out.forgets_ids = out.forgets_ids || take_both("FORGET", "IDS");
-            out.allows_stale = out.allows_stale || take_both("ALLOW", "STALE");
+            take_allow_stale(out);
             out.keeps_history = out.keeps_history || take_both("KEEP", "HISTORY");
         }
         if (out.keeps_history && (out.cascades || out.forgets_ids))
@@ -542,6 +546,7 @@ class Parser {
         out.returning = only.items;
         const bool is_of_target = !take("OF") || concat(".", out.target.qualifier()).ends_with("." + name());
         if (is_postgres_) limits(whole);
+        take_allow_stale(out);
         if (!is_of_target || !sees_end()) unsupported(clause, only_locking_clause);
         out.returning_token = at_;
     }
@@ -710,6 +715,7 @@ class Parser {
     bool sees_our_clause() {
         if (is_postgres_ && (peek().is_one_of(query_tail_words) || peek().kind == TokenKind::string)) return true;
         if (may_lock_ && sees("FOR")) return true;
+        if (sees("ALLOW")) return sees("STALE", 1);
         if (sees("ASOF")) return sees_join(1);
         if (sees("OFFSET")) return peek(1).kind == TokenKind::number || peek(1).kind == TokenKind::parameter;
         if (sees_semi_or_anti(0) && sees_join(1)) {

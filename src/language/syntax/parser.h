@@ -25,7 +25,7 @@ enum class Grammar : std::uint8_t {
     postgres,
 };
 
-// The query that all tokens from `first` on make, apart from ';' at the end.
+// The query that all tokens from `first` on make, apart from ALLOW STALE and ';' at the end.
 Result<const Query*> parse_query(Tree& tree, Grammar grammar, std::size_t first = 0);
 // The expression that all tokens make.
 Result<const Expr*> parse_expression(Tree& tree, Grammar grammar);

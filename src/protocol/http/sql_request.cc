@@ -122,6 +122,9 @@ Status read_json(std::string_view body, SqlRequest& out) {
         } else if (name == "require_current") {
             if (!value.is_boolean()) return bad_input("require_current is true or false");
             out.requires_current = value.get<bool>();
+        } else if (name == "allow_stale") {
+            if (!value.is_boolean()) return bad_input("allow_stale is true or false");
+            out.allows_stale = value.get<bool>();
         } else if (name == "careful") {
             if (!value.is_boolean()) return bad_input("careful is true or false");
             out.careful = value.get<bool>();
@@ -134,7 +137,7 @@ Status read_json(std::string_view body, SqlRequest& out) {
         } else {
             return bad_input("unknown member " + name.substr(0, 100) +
                              "; known are query, params, parameters, range, tile, min_index, timeout_ms, max_rows, "
-                             "require_current, careful, time_zone, binding");
+                             "require_current, allow_stale, careful, time_zone, binding");
         }
     }
     if (!json.contains("query")) return bad_input("member query is missing");
@@ -183,6 +186,8 @@ Result<SqlRequest> read_sql_request(std::string_view content_type, std::string_v
             out.format = *format;
         } else if (name == "require_current") {
             out.requires_current |= TRY(flag_parameter(url, name));
+        } else if (name == "allow_stale") {
+            out.allows_stale |= TRY(flag_parameter(url, name));
         } else if (name == "customer") {
             out.customers.emplace_back(value);
         } else if (name == "careful") {

@@ -136,7 +136,7 @@ statement::Request request_for(const statement::Context& context, const Job& job
             .arrived_us = job.began_us,
             .committed = context.catalog.home().committed(),
             .has_own_limits = true,
-            .worst_health = job.requires_current ? catalog::Health::current : catalog::Health::stopped};
+            .worst_health = job.worst_health};
 }
 
 // Returns the warnings. `is_translated`: the request is a query whose text the client has not written.

@@ -31,9 +31,9 @@ struct Job {
     Budget& memory;
     std::int64_t began_us = 0, timeout_ms = 0;
     const std::atomic<bool>& is_cancelled;
-    const std::atomic<bool>& has_left;  // the client has closed its connection
-    bool requires_current = false;      // weir.require_current
-    bool is_strict = false;             // weir.strict
+    const std::atomic<bool>& has_left;                       // the client has closed its connection
+    catalog::Health worst_health = catalog::Health::behind;  // by weir.require_current and weir.allow_stale
+    bool is_strict = false;                                  // weir.strict
 };
 
 struct Answer {

@@ -389,7 +389,7 @@ Checked<Job> Session::begin_job(bool needs_turn) {
                timeout_ms(),
                backend_->is_cancelled,
                has_left,
-               variables_.is_on("weir.require_current"),
+               catalog::worst_accepted(variables_.is_on("weir.require_current"), variables_.is_on("weir.allow_stale")),
                variables_.is_on("weir.strict")};
 }
 

@@ -63,6 +63,7 @@ constexpr std::array known_variables{
     Variable{"transaction_deferrable", "", Rule::boolean},  // these three begin as their default_ is
     Variable{"transaction_isolation", "", Rule::isolation},
     Variable{"transaction_read_only", "", Rule::boolean},
+    Variable{"weir.allow_stale", "off", Rule::boolean},
     Variable{"weir.careful", "off", Rule::boolean},
     Variable{customer_variable, ""},
     Variable{"weir.require_current", "off", Rule::boolean},

@@ -1,6 +1,7 @@
 #include "catalog/health.h"
 
 #include "base/ascii.h"
+#include "base/format_rules.h"
 #include "binder/reads.h"
 #include "catalog/flow_faults.h"
 #include "catalog/refresh_faults.h"
@@ -34,7 +35,8 @@ std::string oversized_reason(const std::string& view, const apply::OversizedColu
 void own_faults(const apply::Definitions& present, std::vector<Fault>& faults) {
     for (const auto& [name, flow] : present.views) {
         for (const apply::OversizedColumn& column : flow->oversized)
-            faults.push_back(lost_column(name, column.name, column.since_ms, oversized_reason(name, column)));
+            faults.push_back(
+                lost_column(name, column.name, column.since_ms, oversized_reason(name, column), Fails::deletes));
         if (!flow->state.is_stopped()) continue;
         faults.push_back(
             {.relation = name,
@@ -71,9 +73,11 @@ bool is_affected(const apply::Definitions& present, const apply::ViewDefinition&
     });
 }
 
-// Keeps the worst fault of each column, and of the whole relation.
+// Keeps the worst fault of each column, and of the whole relation. One that only warns can last long, so it must not
+// hide that the relation is behind.
 void add_fault(std::vector<Fault>& faults, Fault fault) {
-    const auto known = std::ranges::find(faults, fault.column, &Fault::column);
+    const auto known = std::ranges::find_if(
+        faults, [&fault](const Fault& one) { return one.column == fault.column && one.fails == fault.fails; });
     if (known == faults.end()) {
         faults.push_back(std::move(fault));
     } else {
@@ -106,12 +110,26 @@ std::string Fault::anonymous_message() const {
                   '\'', since_text(since_ms), ". An administrator can see the cause in sys.health");
 }
 
-Fault lost_column(std::string relation, std::string column, std::int64_t since_ms, std::string why) {
-    return {std::move(relation), Health::incomplete, since_ms, std::move(why), std::move(column)};
+Fault lost_column(std::string relation, std::string column, std::int64_t since_ms, std::string why, Fails fails) {
+    Fault fault{std::move(relation), Health::incomplete, since_ms, std::move(why), std::move(column)};
+    fault.fails = fails;
+    return fault;
+}
+
+std::uint8_t packed_health(const Fault& fault, Format format) {
+    if (format < since::faults_that_warn)
+        return static_cast<std::uint8_t>(fault.fails == Fails::none ? Health::behind : fault.health);
+    return static_cast<std::uint8_t>(static_cast<unsigned>(fault.health) | static_cast<unsigned>(fault.fails) << 4U);
+}
+
+void unpack_health(std::uint8_t packed, Fault& fault) {
+    fault.health = std::min(static_cast<Health>(packed & 0xFU), Health::stopped);
+    fault.fails = std::min(static_cast<Fails>(packed >> 4U), Fails::none);
 }
 
 bool is_worse(const Fault& a, const Fault& b) {
     if (a.health != b.health) return a.health > b.health;
+    if (a.fails != b.fails) return a.fails < b.fails;
     if (a.has_no_rows != b.has_no_rows) return a.has_no_rows;
     if (a.since_ms != b.since_ms) return a.since_ms < b.since_ms;
     // A flow stops in the same entry as the one that it reads, and that one has the cause.
@@ -170,7 +188,8 @@ HealthReport::ByRelation HealthReport::follow_lineage(const apply::Definitions& 
                                                   .since_ms = fault.since_ms,
                                                   .why = fault.why,
                                                   .origin = fault.origin.empty() ? fault.relation : fault.origin,
-                                                  .is_copying = fault.is_copying});
+                                                  .is_copying = fault.is_copying,
+                                                  .fails = fault.fails});
         }
     };
     // Links have no place in the order of flows, so each round may pass only one of them.

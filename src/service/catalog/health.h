@@ -8,6 +8,7 @@
 #pragma once
 
 #include "base/enum_names.h"
+#include "base/format.h"
 #include "base/name_map.h"
 #include "definitions/definitions.h"
 #include "sql/stream_scope.h"
@@ -29,6 +30,18 @@ constexpr auto enum_names(Health /*unused*/) {
     return std::array{"current", "behind", "incomplete", "stopped"};
 }
 
+// The worst health that a user's statement accepts. `require_current` wins over `allow_stale`.
+constexpr Health worst_accepted(bool requires_current, bool allows_stale) {
+    return requires_current ? Health::current : allows_stale ? Health::stopped : Health::behind;
+}
+
+// Which statements fail by default if they read incomplete rows. The others get a warning. Nodes store these numbers.
+enum class Fails : std::uint8_t {
+    all,
+    deletes,  // single events can cause the fault, and one sender must not stop all readers
+    none,     // a source has skipped some data, which its own alert reports
+};
+
 // Why the rows of a relation are not current.
 struct Fault {
     std::string relation = {};
@@ -40,6 +53,7 @@ struct Fault {
     bool has_no_rows = false;   // a view that stopped before its first build had ended
     bool is_copying = false;    // a source has not copied all of it yet. Other shards are not told
     bool is_expected = false;   // nobody has to act, so HealthReport::count() leaves it out
+    Fails fails = Fails::all;
 
     std::string message() const;  // "revenue has been behind since TIME, because ..."
     // The same without any name or cause, for limited keys and shared dashboards.
@@ -51,9 +65,14 @@ struct Fault {
 };
 
 // A column whose values have lost their meaning. Queries and flows that read it are incomplete, and no others.
-Fault lost_column(std::string relation, std::string column, std::int64_t since_ms, std::string why);
+Fault lost_column(std::string relation, std::string column, std::int64_t since_ms, std::string why,
+                  Fails fails = Fails::all);
 
-// Of two faults with the same health, the older one is worse.
+// A fault's `health` and `fails` as one byte, for the log and for other nodes. Any byte can be unpacked.
+std::uint8_t packed_health(const Fault& fault, Format format);
+void unpack_health(std::uint8_t packed, Fault& fault);
+
+// Of two faults with the same health, the one that fails more statements is worse, and then the older one.
 bool is_worse(const Fault& a, const Fault& b);
 
 // Returns the relation whose rows a table of a query shows: the name without the suffix of changes or late events.
@@ -86,7 +105,7 @@ class HealthReport {
     const std::shared_ptr<const apply::Definitions>& definitions() const { return present_; }
     const SchemaFaults& schemas() const { return *schemas_; }
     bool is_all_current() const { return by_relation_ == nullptr; }
-    // The worst comes first. At most one of them has no column. The name may be in any letter case.
+    // The worst comes first. A column has at most one for each value of `fails`. The name may be in any letter case.
     std::span<const Fault> faults_of(std::string_view relation) const;
     // For a reader of all columns. Its health is `current` if there is no fault.
     Fault worst_of(std::string_view relation) const;

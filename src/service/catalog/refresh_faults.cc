@@ -27,10 +27,10 @@ void add_refresh_faults(const apply::Definitions& present, const apply::ViewDefi
     // A cut leaves the view's health `current`, so nothing refuses its rows. Its readers get the warning cut_events.
     const bool is_cut = input.health == 0;
     faults.push_back({.relation = name,
-                      .health = std::min(static_cast<Health>(input.health), Health::stopped),
                       .since_ms = input.since_ms,
                       .why = concat("at the last refresh of ", name, ", ", is_cut ? input.origin : input.why),
                       .origin = is_cut ? name : input.origin});
+    unpack_health(input.health, faults.back());
 }
 
 }  // namespace weir::catalog

@@ -64,7 +64,7 @@ void add_misfit_faults(const apply::Definitions& present, const record::Stream& 
     if (index < 0) return;
     const record::Column& column = stream.schema.columns[static_cast<std::size_t>(index)];
     if (misfit.kind == ColumnMisfit::Kind::unplaced) {
-        faults.push_back(lost_column(stream.name, "", misfit.since_ms, unplaced_text(stream, column)));
+        faults.push_back(lost_column(stream.name, "", misfit.since_ms, unplaced_text(stream, column), Fails::deletes));
         return;
     }
     const std::string change = schema_change_text(misfit, subject, concat(column.name, " of ", stream.name));
@@ -84,7 +84,10 @@ void add_misfit_faults(const apply::Definitions& present, const record::Stream& 
         if (misfit.kind == ColumnMisfit::Kind::expired)
             why = concat(name, " has read records of ", stream.name,
                          " that expired before they were decoded. To keep its rows, run ", accept_statement(stream));
-        faults.push_back({name, Health::incomplete, misfit.since_ms, std::move(why)});
+        const bool is_by_records =
+            misfit.kind == ColumnMisfit::Kind::undecoded || misfit.kind == ColumnMisfit::Kind::expired;
+        faults.push_back(
+            lost_column(name, "", misfit.since_ms, std::move(why), is_by_records ? Fails::deletes : Fails::all));
     }
 }
 
@@ -138,8 +141,9 @@ void add_undecoded_faults(const apply::Definitions& present, const record::Strea
     for (const record::Column& column : stream.schema.columns) {
         if (!column.needs_value()) continue;
         const std::string lost = apply::affects_all_readers(stream.schema, column) ? "" : column.name;
-        faults.push_back(is_note && !lost.empty() ? Fault{.relation = stream.name, .why = why, .column = column.name}
-                                                  : lost_column(stream.name, lost, binding.undecoded[0].since_ms, why));
+        faults.push_back(is_note && !lost.empty()
+                             ? Fault{.relation = stream.name, .why = why, .column = column.name}
+                             : lost_column(stream.name, lost, binding.undecoded[0].since_ms, why, Fails::deletes));
     }
 }
 

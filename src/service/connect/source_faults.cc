@@ -1,5 +1,6 @@
 #include "connect/source_faults.h"
 
+#include "base/number_text.h"
 #include "binder/tokens.h"
 #include "catalog/mirrored_topics.h"
 #include "connect/detail/model.h"
@@ -12,6 +13,7 @@
 namespace weir::connect {
 namespace {
 
+using catalog::Fails;
 using catalog::Fault;
 using catalog::Health;
 using ObjectPtr = std::shared_ptr<const apply::CatalogObject>;
@@ -125,6 +127,28 @@ void add_dropped_columns(const Definition& source, const SourceTable& table, con
     }
 }
 
+std::string skipped_data_advice(const Definition& source) {
+    return concat(". See sys.source_errors. When that is corrected or does not matter, run ALTER SOURCE ",
+                  sql::quoted_if_needed(source.said.name), " ACCEPT ERRORS");
+}
+
+// `accepted_ms`: the time up to which ACCEPT ERRORS has accepted them.
+void add_refused_values(const Definition& source, const SourceTable& table, const record::Stream& mirror,
+                        std::int64_t accepted_ms, std::vector<Fault>& faults) {
+    for (const auto& [number, ms] : table.refused_ms) {
+        const int place = number == 0 ? -1 : mirror.schema.numbered(number);
+        if (ms <= accepted_ms || (number != 0 && place < 0)) continue;
+        const std::string column = place < 0 ? "" : mirror.schema.columns[static_cast<std::size_t>(place)].name;
+        const std::string what =
+            column.empty() ? " lacks rows or values that it cannot hold"
+                           : concat(" has replaced values that its column ", column, " cannot hold, usually with NULL");
+        // It has no time, because only that of the last refusal is known.
+        faults.push_back(catalog::lost_column(mirror.name, column, 0,
+                                              concat("the mirror ", mirror.name, what, skipped_data_advice(source)),
+                                              Fails::none));
+    }
+}
+
 // By id, because the name may be somebody else's by now.
 const record::Stream* filled_relation(const catalog::CatalogSnapshot& present, const std::string& name,
                                       std::uint64_t id) {
@@ -152,6 +176,8 @@ std::int64_t waiting_time(const Progress& next, const Progress& before, std::int
 struct SourceFaults::Connector {
     DecodedObject<Definition> definition;
     DecodedObject<Progress> progress = {};
+    DecodedObject<std::vector<Refusal>> refusals = {};  // not read for a source with tables
+    std::int64_t accepted = 0;                          // as accepted_part has it
     std::vector<DecodedObject<SourceTable>> tables = {};
     std::vector<DecodedObject<MirroredTopic>> topics = {};
 
@@ -164,6 +190,11 @@ struct SourceFaults::Connector {
             if (now.epoch != source.epoch) now = {};
             progress = {std::move(object), std::make_shared<const Progress>(std::move(now))};
         }
+        accepted = leading_number<std::int64_t>(find_state(objects, source.id, accepted_part).text);
+        if (ObjectPtr object = state_object(objects, source, errors_part);
+            source.said.is_source && !source.has_tables() && object != refusals.object)
+            refusals = {std::move(object), std::make_shared<const std::vector<Refusal>>(
+                                               decode_refusals(find_state(objects, source.id, errors_part).text))};
         const auto stored = catalog::states_with_prefix(objects, state_name(source.id, topic_part("")));
         topics.resize(stored.size());
         for (std::size_t at = 0; at < stored.size(); at++)
@@ -177,6 +208,20 @@ struct SourceFaults::Connector {
             if (index == tables.size()) tables.emplace_back();
             tables[index] = {std::move(object), std::make_shared<const SourceTable>(std::move(*table))};
         }
+    }
+
+    // The files and records that the source has given up on since the last ACCEPT ERRORS.
+    void add_skipped_data(const record::Stream& filled, std::vector<Fault>& faults) const {
+        if (!refusals.value) return;
+        const auto first =
+            std::ranges::find_if(*refusals.value, [this](const Refusal& one) { return one.number > accepted; });
+        if (first == refusals.value->end()) return;
+        const Definition& source = *definition.value;
+        faults.push_back(
+            catalog::lost_column(filled.name, "", first->time_ms,
+                                 concat("source ", sql::quoted_if_needed(source.said.name), ", which fills ",
+                                        filled.name, ", has skipped data", skipped_data_advice(source)),
+                                 Fails::none));
     }
 
     void add_faults(const catalog::CatalogSnapshot& present, std::int64_t lag_ms_max, std::uint32_t log,
@@ -196,7 +241,9 @@ struct SourceFaults::Connector {
         const auto add = [&](const record::Stream* filled, const SourceTable* table) {
             if (filled == nullptr) return;
             if (std::optional<Fault> fault = fault_of_source(view, *filled, table)) faults.push_back(std::move(*fault));
+            add_skipped_data(*filled, faults);
             if (table == nullptr || !filled->is_table()) return;
+            add_refused_values(source, *table, *filled, accepted, faults);
             add_dropped_columns(source, *table, *filled, faults);
             add_taken_names(present, source, *table, *filled, faults);
         };
@@ -206,10 +253,13 @@ struct SourceFaults::Connector {
             add(filled_relation(present, source.said.relation, source.relation_id), nullptr);
         for (const DecodedObject<SourceTable>& table : tables)
             add(filled_relation(present, table.value->relation, table.value->relation_id), table.value.get());
-        for (const DecodedObject<MirroredTopic>& topic : topics)
-            if (const auto* const filled = filled_relation(present, topic.value->name, topic.value->stream_id))
-                if (std::optional<Fault> fault = fault_of_topic(view, *filled, *topic.value))
-                    faults.push_back(std::move(*fault));
+        for (const DecodedObject<MirroredTopic>& topic : topics) {
+            const auto* const filled = filled_relation(present, topic.value->name, topic.value->stream_id);
+            if (filled == nullptr) continue;
+            if (std::optional<Fault> fault = fault_of_topic(view, *filled, *topic.value))
+                faults.push_back(std::move(*fault));
+            if (topic.value->lost > 0) add_skipped_data(*filled, faults);
+        }
     }
 };
 

@@ -18,6 +18,7 @@
 #include "statement/reading/query_health.h"
 #include "statement/refreshing/refreshed_views.h"
 #include "statement/row_fate.h"
+#include "statement/stored_sql.h"
 #include "statement/warnings/doubts.h"
 #include "statement/warnings/source_warnings.h"
 #include "statement/warnings/wait_warning.h"
@@ -222,6 +223,7 @@ Outcome execute(const Context& context, const auth::Caller& caller, const Reques
     std::optional<Request> own = with_rules_of_health(request, parsed);
     if (inserts_only_values(request, parsed)) {
         own.emplace(request).needs_only_definitions = true;
+        allow_stale(*own);  // it reads only the keys of its own target
         use_known_stream(context, *own, std::get<sql::Insert>(parsed).name);
     }
     if (request.rows_max != limits::sql_rows_all && !sql::is_read(parsed))  // it would cut what a change looks up
@@ -234,6 +236,7 @@ Outcome execute(const Context& context, const auth::Caller& caller, const Reques
     if (auto elsewhere = check_shard(run, parsed)) return std::move(*elsewhere);
     TRY(check_names_current(run, parsed));
     TRY(check_ignored_columns(context, caller.streams, parsed));
+    if (const auto* alert = std::get_if<sql::ChangeAlert>(&parsed)) TRY(check_storable(context, alert->query));
     const std::int64_t began_us = context.clock.monotonic_us();
     const Warnings doubts = TRY(check_definition(run, parsed));
     TRY(try_definition(run, parsed));

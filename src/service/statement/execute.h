@@ -84,6 +84,7 @@ struct Request {
     const HeldRows* earlier = nullptr;        // what the transaction holds for the same table; an edit sees these rows
     const query::TableRows* table = nullptr;  // an extra table that the statement's queries may read
     // A query fails if what it reads has a worse health, and warns if that is not current. Nothing: it does neither.
+    // The default suits the server's own queries. For a user's statement, ask catalog::worst_accepted().
     std::optional<catalog::Health> worst_health = catalog::Health::stopped;
     bool hides_causes = false;                  // it is told only the health and its time, as a limited key is
     std::string query_zone = {};                // of what the statement reads (binder/typing/time_zone.h); empty: UTC

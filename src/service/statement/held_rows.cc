@@ -26,6 +26,7 @@ struct InsertCall {
     HeldRows rows = {};
     bool holds_edits = false;
     bool requires_current = false, refuses_failed_casts = false;
+    bool allows_stale = false;
 };
 
 void held_fields(auto& wire, auto& rows, auto& holds_edits) {
@@ -56,6 +57,7 @@ Result<query::QuerySummary> send_insert(cluster::Shards& shards, ShardId shard, 
     write_caller(out, caller);
     out(call.step);
     insert_call_fields(out, call);
+    if (call.allows_stale) out(call.allows_stale);  // version 0.9 refuses a longer call
     const std::string answer = TRY(ask_to_insert(shards, shard, bytes));
     MessageReader in(answer);
     query::QuerySummary summary;
@@ -103,6 +105,7 @@ Result<query::QuerySummary> change_rows_in_shard(const Context& context, ShardId
                     .holds_edits = request.holds_edits,
                     .requires_current = request.worst_health == catalog::Health::current,
                     .refuses_failed_casts = request.refuses_failed_casts};
+    call.allows_stale = request.worst_health == catalog::Health::stopped;
     if (call.holds_edits && request.earlier != nullptr) call.rows = *request.earlier;
     HeldRows none;
     return send_insert(*context.shards, shard, caller, call, request.held != nullptr ? *request.held : none);
@@ -115,6 +118,7 @@ Result<std::string> answer_insert(const Context& context, std::string_view bytes
     in(call.step);
     if (call.step == InsertStep::copy) return answer_copy(context, caller, in);
     insert_call_fields(in, call);
+    if (in.goes_on()) in(call.allows_stale);
     if (!in.is_whole() || call.step > InsertStep::store) return malformed_call();
     HeldRows held;
     const Request request{.text = std::move(call.text),
@@ -127,7 +131,7 @@ Result<std::string> answer_insert(const Context& context, std::string_view bytes
                           .held = call.step == InsertStep::hold ? &held : nullptr,
                           .holds_edits = call.holds_edits,
                           .earlier = call.step == InsertStep::hold ? &call.rows : nullptr,
-                          .worst_health = call.requires_current ? catalog::Health::current : catalog::Health::stopped,
+                          .worst_health = catalog::worst_accepted(call.requires_current, call.allows_stale),
                           .refuses_failed_casts = call.refuses_failed_casts};
     EachRow none;
     const query::QuerySummary summary =

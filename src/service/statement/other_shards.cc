@@ -38,6 +38,7 @@ Result<std::string> answer_change(const Context& context, std::string_view bytes
         request.parameters.push_back(query::own(value));
     }
     request.has_no_rows = true;
+    request.worst_health = catalog::Health::behind;
     request.arrived_us = context.clock.monotonic_us();
     request.committed = context.catalog.home().committed();
     NoRows sink;

@@ -2,6 +2,7 @@
 
 #include "base/ascii.h"
 #include "base/crc32c.h"
+#include "base/format_rules.h"
 #include "base/text.h"
 #include "binder/staging_columns.h"
 #include "cluster/shard_calls.h"
@@ -10,6 +11,7 @@
 #include "sql/script.h"
 #include "statement/freshness.h"
 #include "statement/plans/sql_check.h"
+#include "syntax/stale_clause.h"
 
 #include <algorithm>
 #include <utility>
@@ -90,6 +92,13 @@ Result<Warnings> doubts_of_checks(SqlCheck& check, const std::string& parameters
 
 }  // namespace
 
+Status check_storable(const Context& context, const std::string& text) {
+    for (const sql::ScriptStatement& statement : sql::statements_of(text))
+        if (syntax::ends_with_allow_stale(statement.text))
+            return require_format(context.catalog.snapshot()->format, since::stored_allow_stale, "storing ALLOW STALE");
+    return {};
+}
+
 Result<catalog::Changed> save_sql(const Context& context, const apply::CatalogKind& kind, const std::string& name,
                                   apply::ObjectBody body) {
     body.resize(kind.members.size());
@@ -104,6 +113,7 @@ Result<catalog::Changed> save_sql(const Context& context, const apply::CatalogKi
     Warnings warnings;
     for (std::size_t i = 0; i < next.texts.size(); ++i) {
         apply::StoredText& text = next.texts[i];
+        TRY(check_storable(context, text.bound.sql));
         const std::string where = title_of(next, text);
         const auto [same, version] = old.version_like(text.bound);
         const std::optional<sql::Drift> drift = same != nullptr ? check.relations.drift(*version) : std::nullopt;

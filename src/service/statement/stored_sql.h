@@ -21,6 +21,9 @@ namespace weir::statement {
 Result<catalog::Changed> save_sql(const Context& context, const apply::CatalogKind& kind, const std::string& name,
                                   apply::ObjectBody body);
 
+// Checks that all nodes can read this SQL. Errors: as require_format().
+Status check_storable(const Context& context, const std::string& text);
+
 struct SqlReview {
     std::map<std::string, std::string> faults;  // why an object fails, by its title
     std::vector<log::ObjectPut> rebindings;     // for those with names that have only now got a meaning

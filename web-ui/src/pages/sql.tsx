@@ -30,6 +30,7 @@ import { Choice, Pick, plainly } from "../ui/choice.tsx";
 import { cliOf, CopyAs, curlOf, shell } from "../ui/copy.tsx";
 import { Danger } from "../ui/danger.tsx";
 import { Dialog } from "../ui/dialog.tsx";
+import { type Health, HealthBanner } from "../ui/health.tsx";
 import { Icon } from "../ui/icons.tsx";
 import { Failed, Shown } from "../ui/states.tsx";
 import { Name, Status } from "../ui/values.tsx";
@@ -412,7 +413,8 @@ function Answer({ now, located }: { now: Result; located: boolean }) {
         </p>
       )}
       {now.notice && <p class="sql-note">{now.notice}</p>}
-      {now.warnings?.map((warning) => (
+      {now.health && <HealthBanner health={now.health as Health}>{now.warnings?.[0]}</HealthBanner>}
+      {now.warnings?.slice(now.health ? 1 : 0).map((warning) => (
         <p class="sql-note warn" key={warning}>
           <Icon name="warn" /> {warning}
         </p>

@@ -255,6 +255,8 @@ export function answerTo(
   { params, parameters, range, isTile, timeoutMs, maxRows, zone, binding, customer, signal: abort }: How,
 ) {
   const query = /^\s*(select|with|explain)\b/i.test(statement) ? `${pageMark} ${statement}` : statement;
+  // The page shows stopped or incomplete rows under a banner, but it never stores them unasked.
+  const isRead = !changeStart.test(statement);
   return text(sqlApi(customer), {
     body: JSON.stringify({
       query,
@@ -266,11 +268,12 @@ export function answerTo(
       max_rows: maxRows,
       time_zone: zone,
       binding,
+      allow_stale: isRead,
     }),
     type: "application/json",
     signal: abort,
     timeoutMs,
-    isRead: !changeStart.test(statement),
+    isRead,
   });
 }
 

@@ -5,6 +5,7 @@ import { bytes, withUnit } from "../base/format.ts";
 import type { Column } from "../base/schema.ts";
 import { ask, type Parameter, Problem, sqlApi } from "../server/api.ts";
 import { AnswerReader } from "./answer.ts";
+import { onlyReads } from "./lex.ts";
 
 export interface Result {
   statement: string;
@@ -17,6 +18,7 @@ export interface Result {
   rows: string[]; // each as JSON, `[1,"a",null]`
   truncated: boolean;
   warnings?: string[];
+  health?: string; // absent while the rows are current; the first warning says why
   notice?: string; // what a change has done to the rows
   appliedIndex: string;
   serverMs: number | undefined;
@@ -51,6 +53,7 @@ async function readAnswer(statement: string, limits: Limits, rows: string[], hea
     max_rows: limits.maxRows,
     timeout_ms: limits.timeoutMs,
     time_zone: limits.zone,
+    allow_stale: onlyReads(statement),
   });
   const answer = new AnswerReader(rows, head);
   const timeoutMs = /\bREFRESH\s+MATERIALIZED\b/i.test(statement) ? refreshMsMost : limits.timeoutMs;
@@ -118,6 +121,7 @@ export async function run(statement: string, source: string, offset: number, lim
       state: "done",
       truncated: end.truncated,
       warnings: end.warnings,
+      health: end.health,
       notice: end.notice,
       appliedIndex: end.applied_index,
       serverMs: end.elapsed_ms,

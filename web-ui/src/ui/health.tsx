@@ -1,4 +1,5 @@
 // Whether the rows of a stream, table or view can be trusted, as sys.health says it.
+import type { ComponentChildren } from "preact";
 import { Link } from "../base/router.tsx";
 import { rows, useResource } from "../server/api.ts";
 import { Says, Time } from "./values.tsx";
@@ -13,6 +14,15 @@ interface Fault {
   message: string | null;
 } // a limited key gets no cause
 
+// `children` say why, without a final full stop.
+export const HealthBanner = ({ health, children }: { health: Health; children: ComponentChildren }) => (
+  <Says tone={health === "stopped" ? "err" : "warn"} head={`These rows are ${healthWord(health)}.`}>
+    {children}
+    {children && ". "}
+    <Link to="/manual/health">What this means</Link>
+  </Says>
+);
+
 // Shows nothing while the relation is current. `saysOwn`: the screen already tells why the relation itself has stopped.
 export function HealthNotice({ name, saysOwn = false }: { name: string; saysOwn?: boolean }) {
   const load = (signal: AbortSignal) =>
@@ -20,15 +30,13 @@ export function HealthNotice({ name, saysOwn = false }: { name: string; saysOwn?
   const fault = useResource(load, 5_000).data.value?.[0];
   if (!fault || (saysOwn && (fault.cause ?? name) === name)) return null;
   return (
-    <Says tone={fault.health === "stopped" ? "err" : "warn"} head={`These rows are ${healthWord(fault.health)}.`}>
+    <HealthBanner health={fault.health}>
       {fault.message ??
         (fault.since && (
           <>
             That has been so since <Time at={fault.since} />
           </>
         ))}
-      {(fault.message ?? fault.since) && ". "}
-      <Link to="/manual/health">What this means</Link>
-    </Says>
+    </HealthBanner>
   );
 }

@@ -60,6 +60,7 @@ Exit run_with_arguments(const Console& console, Client& client, const std::strin
         append_all(path, std::exchange(separator, '&'), percent_encoded(key), '=', percent_encoded(value));
     };
     if (options.requires_current) add("require_current", "true");
+    if (options.allows_stale) add("allow_stale", "true");
     if (options.timeout_ms > 0) add("weir.timeout_ms", std::to_string(options.timeout_ms));
     // A token has a row limit of its own, and takes no other.
     const bool is_token = client.choice().api_key.starts_with(auth::token_prefix);

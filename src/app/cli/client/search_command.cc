@@ -33,7 +33,7 @@ struct SearchOptions {
     std::string stream, from, to, timeout = "60s";
     std::vector<std::string> words;
     std::int64_t count = 100;
-    bool follows = false;
+    bool follows = false, allows_stale = false;
 };
 
 // Returns the SQL for a time or an age. Empty: the option is not given.
@@ -55,7 +55,7 @@ class SearchRun {
           client_(client),
           options_(options),
           output_(std::move(output)),
-          limits_{.timeout_ms = timeout_ms},
+          limits_{.timeout_ms = timeout_ms, .allows_stale = options.allows_stale},
           path_("/v1/streams/" + percent_encoded(options.stream)) {}
 
     Exit run(const std::string& from, const std::string& to, int stop_fd) {
@@ -272,6 +272,7 @@ void declare_search(Command& weir) {
     search.option("-n", &options.count, "N", "number of matches (default 100, at most 10000)")
         .between(0, limits::sql_first_rows);
     search.flag("-f,--follow", &options.follows, "keep printing new matches until Ctrl-C");
+    search.flag("--allow-stale", &options.allows_stale, "also search a stopped or incomplete stream");
     search.option("--timeout", &options.timeout, "DURATION", "the time limit of the search (default 60s)");
     search.with_output("log (default), raw, json, ndjson, csv");
     search.with_server().action = [&](const Call& call) { return do_search(call, options); };

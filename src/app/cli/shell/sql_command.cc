@@ -221,6 +221,7 @@ std::string sql_request(const std::string& statement, const SqlOptions& options)
     if (options.timeout_ms > 0) request["timeout_ms"] = options.timeout_ms;
     if (options.rows_max > 0) request["max_rows"] = options.rows_max;
     if (options.requires_current) request["require_current"] = true;
+    if (options.allows_stale) request["allow_stale"] = true;
     if (options.is_careful) request["careful"] = true;
     if (!options.time_zone.empty()) request["time_zone"] = options.time_zone;
     if (!options.binding.empty()) request["binding"] = options.binding;
@@ -303,7 +304,8 @@ void add_query_limits(Command& command, SqlOptions& options, std::string& timeou
     command.option("--timeout", &timeout, "TIME", "time limit, such as 30s; default 10s, or 1m for a long result");
     command.option("--max-rows", &options.rows_max, "N", "maximum number of rows; default all, or 10000 on a terminal")
         .between(1, 0x1p40);
-    command.flag("--require-current", &options.requires_current, "fail instead of warning if the rows are not current");
+    command.flag("--require-current", &options.requires_current, "also fail if the rows are only behind");
+    command.flag("--allow-stale", &options.allows_stale, "read stopped or incomplete rows, with a warning");
     command.option("--time-zone", &options.time_zone, "ZONE", "for days and hours, such as Europe/Berlin; default UTC");
 }
 

@@ -21,6 +21,7 @@ struct SqlOptions {
     std::int64_t timeout_ms = 0;  // 0: the server's default
     std::int64_t rows_max = 0;    // 0: all rows, except where rows_to_print() says otherwise
     bool requires_current = false;
+    bool allows_stale = false;
     bool is_careful = false;
     std::string time_zone{};  // "": UTC
     std::string binding{};    // of a saved query
@@ -28,7 +29,7 @@ struct SqlOptions {
 
 struct Asking;
 struct Command;
-// --timeout, --max-rows, --require-current and --time-zone.
+// --timeout, --max-rows, --require-current, --allow-stale and --time-zone.
 void add_query_limits(Command& command, SqlOptions& options, std::string& timeout);
 
 // A syntax error in a script, if a statement before it would change something. Then none of the script is sent.

@@ -9,6 +9,7 @@
 #include "sql/parse/row_change.h"
 #include "sql/statement.h"
 #include "syntax/advice.h"
+#include "syntax/stale_clause.h"
 
 #include <algorithm>
 
@@ -78,6 +79,8 @@ bool is_ksql_table(const Cursor& cursor) {
 Result<Statement> parse_create(Cursor& cursor) {
     const bool or_replace = cursor.accept({"OR", "REPLACE"});
     if (!or_replace && cursor.accept({"OR"})) return cursor.unexpected({"REPLACE"});
+    if (syntax::ends_with_allow_stale(cursor.tokens()))
+        return cursor.unsupported(std::string(syntax::misplaced_allow_stale));
     const Token& where = cursor.peek();
     const bool is_view = is_ksql_table(cursor);
     if (!is_view && (cursor.accept({"STREAM"}) || cursor.accept({"TABLE"}))) {

@@ -68,6 +68,7 @@ class RowChangeReader {
         out.name = change_.target.name;
         out.alias = change_.target.alias.value_or("");
         out.from = written(change_.from_span);
+        out.allows_stale = change_.allows_stale;
         if (change_.verb != Verb::insert) out.where = written(change_.where);
         for (const syntax::Item& item : change_.returning)
             if (!change_.is_explained) out.returning.push_back(returned(item));
@@ -153,7 +154,6 @@ class RowChangeReader {
         out.cascade = change_.cascades;
         out.is_explained = change_.is_explained;
         out.forgets_ids = change_.forgets_ids;
-        out.allows_stale = change_.allows_stale;
         out.keeps_history = change_.keeps_history || (change_.is_explained && !change_.returning.empty());
         return out;
     }

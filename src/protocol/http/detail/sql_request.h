@@ -26,7 +26,7 @@ struct SqlRequest {
     bool has_timeout = false;  // the client has chosen it
     std::int64_t rows_max = limits::sql_rows_all;
     ResultFormat format = ResultFormat::rows;
-    bool requires_current = false;
+    bool requires_current = false, allows_stale = false;
     std::optional<bool> careful;         // as in auth::Caller
     std::string time_zone;               // empty: UTC
     std::string binding;                 // as in a statement::Request

@@ -253,7 +253,7 @@ Result<Answer> answer_sql(const RouteContext& context, const Call& call, SqlRequ
         .may_pass = !is_tile,
         .was_passed = call.was_passed,
         .time_zone = asked.time_zone,
-        .worst_health = asked.requires_current ? catalog::Health::current : catalog::Health::stopped,
+        .worst_health = catalog::worst_accepted(asked.requires_current, asked.allows_stale || is_tile),
         .hides_causes = is_shared_tile,
         .query_zone = asked.time_zone,
         .wants_buckets = true,

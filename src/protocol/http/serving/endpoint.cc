@@ -183,10 +183,14 @@ Result<BoundQuery> bind_call(std::shared_ptr<const Endpoint> endpoint, const Cal
     if (!format || *format == ResultFormat::parquet || formats > 1)
         return bad_input("parameter format must be ndjson, csv, excel or JSON, and be given once");
     BoundQuery bound{.endpoint = std::move(endpoint), .format = *format};
-    if (!bound.endpoint->uses("require_current")) {  // a query's own parameter comes first
-        bound.requires_current = TRY(flag_parameter(url, "require_current"));
-        std::erase_if(url, [](const auto& given) { return given.first == "require_current"; });
-    }
+    const auto take_flag = [&](const char* name) -> Result<bool> {
+        if (bound.endpoint->uses(name)) return false;  // a query's own parameter comes first
+        const bool is_set = TRY(flag_parameter(url, name));
+        std::erase_if(url, [name](const auto& given) { return given.first == name; });
+        return is_set;
+    };
+    bound.requires_current = TRY(take_flag("require_current"));
+    bound.allows_stale = TRY(take_flag("allow_stale"));
     const auto is_option = [](const auto& given) { return given.first.starts_with("weir."); };
     if (call.grant == nullptr && std::ranges::any_of(url, is_option)) TRY(take_run_options(url, bound));
     if (call.grant == nullptr && parameter(url, "customer") && !bound.endpoint->uses("customer"))

@@ -42,7 +42,7 @@ struct BoundQuery {
     ResultFormat format = ResultFormat::rows;
     std::string time_zone = {};
     bool is_tile = false;  // see tiles.h. The page shows that its result was cut, and needs its columns' time buckets
-    bool requires_current = false;
+    bool requires_current = false, allows_stale = false;
     std::int64_t timeout_ms = 0;  // instead of the endpoint's; 0: the caller has not asked
     std::int64_t rows_max = 0;    // the result is cut there; 0: it is whole, or it fails
     // The customers whose rows an API key previews. A token's customers are in its caller's scope instead.
@@ -59,7 +59,8 @@ Result<std::vector<query::OwnedValue>> bind_values(const Endpoint& endpoint, con
 std::uint64_t amount_parameters(const BoundQuery& query, const auth::Grant* grant);
 // Returns values for a query that is only described: the defaults, and else NULL.
 std::vector<query::OwnedValue> default_values(const Endpoint& endpoint);
-// As bind_values(), for a call of /v1/queries/{query}/rows, which also has `format` and `require_current`.
+// As bind_values(), for a call of /v1/queries/{query}/rows, which also has `format`, `require_current` and
+// `allow_stale`.
 // Errors: also as check_target().
 Result<BoundQuery> bind_call(std::shared_ptr<const Endpoint> endpoint, const Call& call, Parameters url);
 

@@ -209,7 +209,7 @@ Answer run_bound(const RouteContext& context, const Call& call, const BoundQuery
         .committed = call.committed,
         .on_read = [&read](const statement::Freshness& freshness, std::int64_t) { read = freshness; },
         .logged_text = concat("/* ", call.parameter, is_holder ? ", with a token */ " : " */ ", query.endpoint->sql),
-        .worst_health = query.requires_current ? catalog::Health::current : catalog::Health::stopped,
+        .worst_health = catalog::worst_accepted(query.requires_current, query.allows_stale || query.is_tile),
         .hides_causes = is_holder,
         .query_zone = query.time_zone,
         .wants_buckets = query.is_tile,

@@ -38,6 +38,7 @@ std::string name_of_run(const Call& call, std::uint64_t access_changes) {
     out.u8(call.grant != nullptr ? 1 : 0);
     out.u8(static_cast<std::uint8_t>(query.format));
     out.u8(query.requires_current ? 1 : 0);
+    out.u8(query.allows_stale ? 1 : 0);
     out.i64(query.timeout_ms);
     out.i64(query.rows_max);
     out.bytes(query.time_zone);

@@ -45,6 +45,13 @@ bool needs_action(const catalog::Fault& fault) {
     return fault.health != catalog::Health::current && !fault.is_expected;
 }
 
+// Leaves out what a source has skipped, because the source has its own condition.
+catalog::Fault worst_unreported(const catalog::HealthReport& report, std::string_view relation) {
+    for (const catalog::Fault& fault : report.faults_of(relation))
+        if (fault.fails != catalog::Fails::none) return fault;
+    return {};
+}
+
 }  // namespace
 
 std::vector<Condition> conditions_without_alerts(const std::vector<Condition>& alerted, const Health& health,
@@ -58,9 +65,9 @@ std::vector<Condition> conditions_without_alerts(const std::vector<Condition>& a
     const std::set<std::string> explained = explained_relations(alerted, health);
     const auto is_visible = [&visible](std::string_view name) { return visible.stream(name) || visible.flow(name); };
     const auto add = [&](const std::string& name) {
-        const catalog::Fault fault = report.worst_of(name);
+        const catalog::Fault fault = worst_unreported(report, name);
         const bool is_inherited =
-            fault.origin != name && is_visible(fault.origin) && needs_action(report.worst_of(fault.origin));
+            fault.origin != name && is_visible(fault.origin) && needs_action(worst_unreported(report, fault.origin));
         if (!needs_action(fault) || is_inherited || explained.contains(name)) return;
         const std::string text = scope.is_limited() ? concat(name, ": ", fault.anonymous_message()) : fault.message();
         found.push_back({not_current_condition.name,

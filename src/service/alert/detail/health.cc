@@ -102,7 +102,8 @@ std::vector<catalog::Fault> incomplete_relations(const catalog::HealthReport& re
     if (report.is_all_current()) return faults;
     const auto add = [&](const std::string& name) {
         catalog::Fault fault = report.worst_of(name);
-        if (fault.health == catalog::Health::incomplete && fault.origin.empty() && !fault.is_expected)
+        if (fault.health == catalog::Health::incomplete && fault.origin.empty() && !fault.is_expected &&
+            fault.fails != catalog::Fails::none)
             faults.push_back(std::move(fault));
     };
     for (const auto& [name, stream] : report.definitions()->streams)

@@ -6,6 +6,7 @@
 #include "binder/tokens.h"
 #include "sql/result_key.h"
 #include "statement/execute.h"
+#include "syntax/stale_clause.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -51,6 +52,7 @@ Grouping grouping_of(const Parts& parts, const Definition& definition) {
 // Returns the warnings of a run without rows. The others quote values of events, which an alert must not keep.
 Warnings warnings_about_text(const Parts& parts, Definition definition, query::Pool& pool) {
     definition.binding.clear();
+    syntax::remove_allow_stale(definition.said.query);
     ResultRows sink({}, parts.statements.stopping);
     const auto summary =
         run_as_author(parts, definition, concat("SELECT 1 FROM (", definition.said.query, "\n) LIMIT 0"), pool, sink);

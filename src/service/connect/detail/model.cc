@@ -408,6 +408,7 @@ std::string encode_source_table(const SourceTable& table) {
     Json json;
     members_of_source_table(table, PutMember{json});
     if (!table.logged_target.empty()) json["logged_target"] = table.logged_target;
+    if (!table.refused_ms.empty()) json["refused_ms"] = table.refused_ms;
     if (table.has_unread_rows) json["has_unread_rows"] = true;
     if (table.created_s != 0) json["created_s"] = table.created_s;
     if (table.rebuilt_s != 0) json["rebuilt_s"] = table.rebuilt_s;
@@ -424,6 +425,8 @@ SourceTable decode_source_table(std::string_view text) {
     const Json json = Json::parse(text, nullptr, false);
     members_of_source_table(table, GetMember{json});
     GetMember{json}("logged_target", table.logged_target);
+    GetMember{json}("refused_ms", table.refused_ms);
+    if (table.refused > 0 && table.refused_ms.empty()) table.refused_ms[0] = 1;  // version 0.9 only counted them
     table.has_unread_rows = json.contains("has_unread_rows");
     GetMember{json}("created_s", table.created_s);
     GetMember{json}("rebuilt_s", table.rebuilt_s);

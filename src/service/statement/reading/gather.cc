@@ -35,9 +35,15 @@ void rows_call_fields(auto& wire, auto& is_system, auto& wants_faults, auto& is_
     wire.list(min_index, [&](auto& wanted) { wire(wanted.shard, wanted.index); });
 }
 
+struct SentFault {
+    catalog::Fault fault = {};
+    std::uint8_t health = 0;  // see catalog::packed_health()
+};
+
 void fault_fields(auto& wire, auto& faults) {
-    wire.list(faults, [&](auto& fault) {
-        wire(fault.relation, fault.health, fault.since_ms, fault.why, fault.column, fault.origin, fault.has_no_rows);
+    wire.list(faults, [&](auto& sent) {
+        auto& fault = sent.fault;
+        wire(fault.relation, sent.health, fault.since_ms, fault.why, fault.column, fault.origin, fault.has_no_rows);
     });
 }
 
@@ -118,9 +124,10 @@ class Gatherer {
         freshness_.is_behind |= in.u8() != 0;
         if (const std::int64_t stale_ms = in.i64(); stale_ms >= 0)
             freshness_.stale_ms = std::max(freshness_.stale_ms.value_or(0), stale_ms);
-        if (has_faults) fault_fields(in, freshness_.faults);
-        for (const catalog::Fault& fault : freshness_.faults)
-            in.require(fault.health <= catalog::Health::stopped);
+        std::vector<SentFault> faults;
+        if (has_faults) fault_fields(in, faults);
+        for (SentFault& sent : faults)
+            catalog::unpack_health(sent.health, freshness_.faults.emplace_back(std::move(sent.fault)));
         if (!in.ok()) return malformed_call();
         answer.value().erase(0, answer.value().size() - in.left());
         return answer;
@@ -243,7 +250,9 @@ Result<std::string> answer_rows(const Context& context, std::string_view bytes) 
     MessageWriter out(answer);
     out(freshness.is_behind, freshness.stale_ms.value_or(-1));
     if (wants_faults) {
-        const std::vector<catalog::Fault> faults = faults_of_query(context, query);
+        std::vector<SentFault> faults;
+        for (const catalog::Fault& fault : faults_of_query(context, query))
+            faults.push_back({fault, catalog::packed_health(fault, context.catalog.snapshot()->format)});
         fault_fields(out, faults);
     }
     out.raw(TRY(query::run_to_bytes(is_system ? context.own_queries : context.queries, query)));

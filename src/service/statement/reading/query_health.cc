@@ -3,6 +3,7 @@
 #include "base/ascii.h"
 #include "base/reason.h"
 #include "binder/reads.h"
+#include "binder/tokens.h"
 #include "catalog/pasts.h"
 #include "catalog/schema_faults.h"
 #include "catalog/wrong_results.h"
@@ -66,14 +67,23 @@ Error not_current(std::string why) {
     return with_reason(Reason::not_current, {Errc::conflict, std::move(why)});
 }
 
+// Everything apart from `require_current` accepts any health then.
+Health with_stale_allowed(Health worst) {
+    return worst == Health::current ? worst : Health::stopped;
+}
+
 // A DELETE cannot be taken back, so it must not decide by a relation that lacks rows. Its own target may have any
 // health, because deleting from it is often the cure.
-Status check_fault(const Run& run, const Fault& fault, Warnings& warnings) {
+Status check_fault(const Run& run, const Fault& fault, Health worst, Warnings& warnings) {
     const sql::DeleteRows* deletion = run.request.deletion;
     if (deletion != nullptr && same_text(catalog::relation_of_table(deletion->name), fault.relation)) return {};
-    if (fault.has_no_rows || fault.health > run.request.worst_health) return not_current(message_for(run, fault));
-    if (deletion == nullptr || deletion->allows_stale || (fault.health <= Health::behind && !fault.is_copying))
-        return {};
+    if (fault.has_no_rows || (worst == Health::current && fault.health > worst))
+        return not_current(message_for(run, fault));
+    if (fault.health > worst && fault.fails == catalog::Fails::all)
+        return not_current(message_for(run, fault) +
+                           ". To read the rows as they are, end the statement with ALLOW STALE, or set allow_stale");
+    const bool lacks_rows = fault.is_copying || (fault.health > Health::behind && fault.fails != catalog::Fails::none);
+    if (deletion == nullptr || deletion->allows_stale || !lacks_rows) return {};
     const std::string why =
         concat(message_for(run, fault), ". To delete by its rows as they are, add ALLOW STALE after the condition");
     if (!deletion->is_explained) return not_current("nothing was deleted: " + why);
@@ -112,30 +122,37 @@ std::vector<Fault> faults_of_query(const Context& context, const query::QueryReq
 }
 
 std::optional<Request> with_rules_of_health(const Request& request, const sql::Statement& statement) {
-    if (std::holds_alternative<sql::Select>(statement) || std::holds_alternative<sql::Insert>(statement) ||
-        std::holds_alternative<sql::Update>(statement))
+    const sql::RowChange* change = std::get_if<sql::Insert>(&statement);
+    if (change == nullptr) change = std::get_if<sql::Update>(&statement);
+    if (std::holds_alternative<sql::Select>(statement) || (change != nullptr && !change->allows_stale))
         return std::nullopt;
     Request own = request;
     own.deletion = std::get_if<sql::DeleteRows>(&statement);
     // SHOW and definitions are how a fault is found and cured.
-    if (own.deletion == nullptr) own.worst_health.reset();
+    if (change == nullptr && own.deletion == nullptr) own.worst_health.reset();
+    allow_stale(own);
     return own;
 }
 
-Status check_health(const Run& run, const query::QueryRequest& query, Freshness& freshness) {
+void allow_stale(Request& request) {
+    if (request.worst_health) request.worst_health = with_stale_allowed(*request.worst_health);
+}
+
+Status check_health(const Run& run, const query::QueryRequest& query, bool allows_stale, Freshness& freshness) {
     if (!run.request.worst_health) return {};
+    Health worst = *run.request.worst_health;
+    if (allows_stale || sql::same_word(sql::first_word(query.sql), "EXPLAIN")) worst = with_stale_allowed(worst);
     std::vector<Fault>& faults = freshness.faults;
     if (!faults.empty()) keep_columns_read(*run.context.catalog.snapshot(), query, faults);
     std::ranges::move(faults_of_query(run.context, query), std::back_inserter(faults));
     std::ranges::stable_sort(faults, catalog::is_worse);
     for (const Fault& fault : faults)
-        TRY(check_fault(run, fault, freshness.warnings));
-    if (run.request.worst_health == Health::current && !freshness.is_current())
+        TRY(check_fault(run, fault, worst, freshness.warnings));
+    if (worst == Health::current && !freshness.is_current())
         return not_current(
             "this node is behind, so the result may lack the newest events; send the query again, or to another node");
     const Warnings doubts = TRY(outdated_view_doubts(run, query.sql));
-    if (run.request.worst_health == Health::current && !doubts.empty())
-        return not_current("nothing was changed: " + doubts.front().text);
+    if (worst == Health::current && !doubts.empty()) return not_current("nothing was changed: " + doubts.front().text);
     for (const Fault& fault : faults) {
         if (fault.health == Health::current && !fault.column.empty() && run.request.hides_causes) continue;
         std::string message = message_for(run, fault);

@@ -19,10 +19,13 @@ std::vector<catalog::Fault> faults_of_query(const Context& context, const query:
 // Every query of a statement is checked, by the rules in its request. This returns the request of a statement whose
 // rules are not those of a SELECT.
 std::optional<Request> with_rules_of_health(const Request& request, const sql::Statement& statement);
+// Makes the request accept any health, unless it requires current rows.
+void allow_stale(Request& request);
 
 // Adds this shard's faults to those that other shards have put into `freshness`, and words the warnings.
 // Errors: conflict, if a view has no rows to show, or the request does not accept this health.
-Status check_health(const Run& run, const query::QueryRequest& query, Freshness& freshness);
+// `allows_stale`: the query's text had that clause.
+Status check_health(const Run& run, const query::QueryRequest& query, bool allows_stale, Freshness& freshness);
 
 // After the CREATE of a flow: warns if it, or something that it reads, has stopped.
 void warn_if_stopped(const Run& run, const std::string& name, Outcome& outcome);

@@ -11,6 +11,7 @@
 #include "statement/reading/query_health.h"
 #include "statement/tokens/token_conditions.h"
 #include "statement/warnings/keyless_records.h"
+#include "syntax/stale_clause.h"
 
 #include <algorithm>
 #include <chrono>
@@ -76,6 +77,7 @@ Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::st
     const std::int64_t left_ms = (run.request.deadline_us() - began_us) / 1000;
     if (left_ms <= 0) return Error{Errc::deadline, "the query ran out of time while it waited for its turn"};
     Freshness freshness = TRY(wait_for_writes(context, run.request, left_ms));
+    const bool allows_stale = syntax::remove_allow_stale(text);
     query::QueryRequest query;
     const std::optional<ExpandedQuery> expanded = TRY(ExpandedQuery::make(run, text, candidate));
     query.sql = std::move(text);
@@ -116,7 +118,7 @@ Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::st
         result = TRY(std::move(gathered));
         query.timeout_ms = std::max<std::int64_t>(1, (deadline_us - clock.monotonic_us()) / 1000);
     }
-    TRY(check_health(run, query, freshness));
+    TRY(check_health(run, query, allows_stale, freshness));
     if (!freshness.is_current() && (run.request.worst_health || run.shows))
         freshness.warnings.emplace_back(WarningCode::behind, behind_text(run, freshness));
     const std::int64_t last_us = deadline_us + (query.extends_timeout ? limits::sql_long_result_ms * 1000 : 0);

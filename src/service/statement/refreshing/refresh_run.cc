@@ -116,10 +116,10 @@ Result<bool> compute_refresh(const Context& context, query::Pool& worker, const 
     const auth::Caller caller{.peer = "view " + view.name, .name = {}, .only_reads = true};
     Request request = refresh_request(context, view);
     request.binding = apply::encode_binding(apply::binding_of_refreshed(view));
-    request.on_read = [&entry](const Freshness& freshness, std::int64_t) {
+    request.on_read = [&](const Freshness& freshness, std::int64_t) {
         if (freshness.faults.empty()) return;
         const catalog::Fault& worst = freshness.faults.front();
-        entry.inherited = {static_cast<std::uint8_t>(worst.health), worst.since_ms,
+        entry.inherited = {catalog::packed_health(worst, context.catalog.snapshot()->format), worst.since_ms,
                            worst.origin.empty() ? worst.relation : worst.origin,
                            std::string(cut_utf8(worst.why, refresh_reason_bytes_max))};
     };

@@ -18,14 +18,16 @@ namespace {
 
 constexpr std::int64_t commit_ms_max = 10'000;  // from an event's append time until a run can see it
 
-// Whether the query's result decides what an INSERT, UPDATE or DELETE does. ALLOW STALE exempts a DELETE.
+// Whether the query's result decides what an INSERT, UPDATE or DELETE does. ALLOW STALE exempts each of them.
 bool decides_a_change(const Request& request) {
     if (request.deletion != nullptr) return !request.deletion->allows_stale;
     if (sql::same_word(sql::first_word(request.text), "SELECT")) return false;
     const Result<sql::Statement> parsed = sql::parse(request.text);
     if (!parsed) return false;
     const auto* const update = std::get_if<sql::Update>(&parsed.value());
-    return update != nullptr ? !update->selection : std::holds_alternative<sql::Insert>(parsed.value());
+    if (update != nullptr) return !update->selection && !update->allows_stale;
+    const auto* const insert = std::get_if<sql::Insert>(&parsed.value());
+    return insert != nullptr && !insert->allows_stale;
 }
 
 // Adds what these relations are computed from. `flows` has each flow before its sources.

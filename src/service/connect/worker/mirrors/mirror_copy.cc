@@ -95,7 +95,9 @@ Status MirrorCopy::begin_noting() {
     if (!writes_) return {};
     table_.state.copies++;
     table_.state.copied_rows = 0;
-    if (request_.partitions.empty()) table_.state.refused = 0;
+    if (!request_.partitions.empty()) return {};
+    table_.state.refused = 0;
+    table_.state.refused_ms.clear();
     return {};
 }
 

@@ -213,7 +213,8 @@ bool MirrorRows::replace_value(Members& members, const record::Rejection& reject
     std::string value = is_time ? end_of_time(column, value_of(at) == R"("-infinity")") : "";
     if (value.empty() || value == value_of(at)) value = "null";
     members[at] = fields_[at].label + value;
-    fitted_.faults.push_back(concat("column ", column.name, " became ", value, ": ", rejection.message));
+    fitted_.faults.push_back(
+        {column.number, concat("column ", column.name, " became ", value, ": ", rejection.message)});
     return true;
 }
 
@@ -227,7 +228,7 @@ Result<const MirrorRows::Fitted*> MirrorRows::fit(Members& members) {
         if (rejection == nullptr) return &fitted_;
         if (fitted_.faults.empty()) fitted_.first_rejection = rejection->message;
         if (replace_value(members, *rejection)) continue;
-        fitted_.faults = {"the row was left out: " + fitted_.first_rejection};
+        fitted_.faults = {{0, "the row was left out: " + fitted_.first_rejection}};
         fitted_.line.clear();
         fitted_.stored_key.clear();
         return &fitted_;
@@ -249,10 +250,11 @@ Status MirrorRows::report(const std::string& key, const Fitted& row) {
         return make_error(Errc::unsupported, "table ", mirror_->name, " rejects a row: ", row.first_rejection,
                           ". Its key is ", shown_key(key), ". Correct the row or the table, then RESUME SOURCE ",
                           sql::quoted_if_needed(job.definition.said.name), ", or add ON ERROR CONTINUE to that");
-    for (const std::string& fault : row.faults) {
+    for (const Fitted::Fault& fault : row.faults) {
         job.progress.position.refused++;
         table_.state.refused++;
-        TRY(job.refuse({0, -1, 0, concat(table_.state.target, ' ', shown_key(key)), fault}));
+        table_.state.refused_ms[fault.column] = job.clock.wall_ms();
+        TRY(job.refuse({0, -1, 0, concat(table_.state.target, ' ', shown_key(key)), fault.text}));
     }
     return {};
 }

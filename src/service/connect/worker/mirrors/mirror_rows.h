@@ -54,9 +54,13 @@ class MirrorRows {
 
     // A row as the mirror takes it.
     struct Fitted {
-        std::string line;                 // empty: it is left out
-        std::string stored_key;           // as in view.db
-        std::vector<std::string> faults;  // what did not fit, and what became of it
+        std::string line;        // empty: it is left out
+        std::string stored_key;  // as in view.db
+        struct Fault {
+            std::uint32_t column = 0;  // its number; 0: the whole row
+            std::string text;          // what did not fit, and what became of it
+        };
+        std::vector<Fault> faults;
         std::string first_rejection;
     };
     // Replaces the members that the mirror rejects. The result is valid until the next call of these two.
