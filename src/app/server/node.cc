@@ -501,6 +501,7 @@ void Node::make_services(const Opening& opening) {
     statements_->decode = [this](const record::StreamPtr& stream, std::string lines) {
         return intake::decode_lines({*catalog_, *metrics_, clock()}, stream, std::move(lines), true);
     };
+    catalog_->is_mirror = connect::is_mirror;
     statements_->connectors_of = [this](ObjectId id) { return connect::copies_in_connectors(*catalog_, id); };
     statements_->sinks_of = std::bind_front(connect::sink_states, connector_parts());
     statements_->cluster_state = [this] { return cluster_state(); };
@@ -517,6 +518,7 @@ void Node::make_services(const Opening& opening) {
         statement::Refresher::Parts{*statements_, *refresh_queries_, *shard_, *metrics_, watch});
     statements_->wake_refresher = [this] { refresher_->wake(); };
     statements_->make_trial = [this](statement::Context& trial) {
+        trial.catalog.is_mirror = connect::is_mirror;
         trial.change_connector = [this, &trial](const sql::ChangeConnector& change) {
             return connectors_->change(change, &trial.catalog);
         };

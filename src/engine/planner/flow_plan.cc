@@ -452,6 +452,8 @@ void take_whole_schema(record::Schema& schema, const record::Schema& source) {
     for (record::Column& column : schema.columns) {
         column.check_sql.clear();
         column.integer_bits = 0;
+        column.length_max = 0;
+        column.limits_digits = false;
         column.check_semantics = record::Column().check_semantics;
         if (column.is_exact() && column.keeps_places) column.precision = 0;  // it may be no key here
     }
@@ -540,7 +542,7 @@ Result<record::Stream> settle_selects(sql::CreateStream& statement, const sql::F
     bool keeps_bytes = !statement.is_table && query.event_time.sql.empty();
     for (const sql::FlowQuery* select : query.selects())
         keeps_bytes = keeps_bytes && select->is_whole_event() &&
-                      !sql::has_earlier_defaults(TRY(source_of(*select, find))->schema) &&
+                      !sql::has_history(TRY(source_of(*select, find))->schema) &&
                       (select == &query || have_one_layout(model.schema, TRY(source_of(*select, find))->schema));
     std::vector<bool> is_null;
     for (sql::FlowQuery* select : query.selects()) {

@@ -159,20 +159,23 @@ bool has_forced_default(const Column& column, const StoredEvent& event) {
     return first.is_forced && partition < first.end_offsets.size() && event.offset < first.end_offsets[partition];
 }
 
-// Returns the DEFAULT that the column had when the event was stored.
-const detail::DefaultValue& default_of_event(const Column& column, const PlannedColumn& planned,
-                                             const StoredEvent& event) {
+// Returns the place of the EarlierDefault or EarlierPaths that the event was stored under, or the number of all.
+std::size_t place_in_history(const auto& history, const StoredEvent& event) {
     const auto partition = static_cast<std::size_t>(event.partition);
-    for (std::size_t d = 0; d < planned.earlier_fallbacks.size(); ++d) {
-        const std::vector<std::int64_t>& ends = column.earlier_defaults[d].end_offsets;
-        if (partition < ends.size() && event.offset < ends[partition]) return planned.earlier_fallbacks[d];
-    }
-    return planned.fallback;
+    const auto has_event = [&](const auto& earlier) {
+        return partition < earlier.end_offsets.size() && event.offset < earlier.end_offsets[partition];
+    };
+    return static_cast<std::size_t>(std::ranges::find_if(history, has_event) - history.begin());
 }
 
 // A DEFAULT stands for what is absent. What cannot be read is null, which a NOT NULL column has no room for.
 bool takes_default(const Column& column, Read read, const Token& token) {
     return column.not_null || (read == Read::null && !(column.default_keeps_null && token.kind == Kind::null));
+}
+
+// A MASK may have made the value longer than it was sent.
+bool has_mask(const Schema& schema, const Column& column) {
+    return std::ranges::any_of(schema.masks, [&column](const Mask& mask) { return column.has_path(mask.path); });
 }
 
 void put_value(ColumnData& column, bool sliced, std::size_t row, const Cell& cell) {
@@ -906,7 +909,7 @@ bool JsonDecoder::State::take_columns(const char* begin, const char* end, std::u
             put_absent(batch, c, row, planned_column, planned_column.fallback, false);
             continue;
         }
-        if (!put_shared(batch, c, planned_column, row)) {
+        if (schema.columns[c].length_max != 0 || !put_shared(batch, c, planned_column, row)) {
             Cell cell;
             Read read = time_ms == event_time_is_append_time ? Read::null : Read::wrong_type;
             if (!is_event_time) {
@@ -919,6 +922,14 @@ bool JsonDecoder::State::take_columns(const char* begin, const char* end, std::u
                 read = read == Read::value ? Read::wrong_type : read;
             if (read == Read::value) {
                 put_value(batch.columns[c], is_sliced(planned_column.type), row, cell);
+                const Column& column = schema.columns[c];
+                const bool exceeds_limit = (cell.has_more_digits && column.limits_digits) ||
+                                           (column.length_max != 0 && column.is_too_long(batch.text(c, row)));
+                if (exceeds_limit && !call.forgives() && !has_mask(schema, column)) [[unlikely]] {
+                    reject(begin, end, index, Reject::check_failed, static_cast<std::int32_t>(c),
+                           detail::limit_message(column));
+                    return false;
+                }
                 if (cell.has_more_places || cell.has_more_digits) count_extra_digits(*call.out, c, cell);
                 continue;
             }
@@ -1122,18 +1133,32 @@ void JsonDecoder::State::take_stored(const Schema& schema, const StoredEvent& ev
         }
         if ((is_of_value && event.is_null) || put_shared(out, c, planned_column, row)) continue;
         Cell cell;
-        Read read = is_of_value ? read_value(planned_column, values.of(stored_scanner, planned_column), event.reader,
-                                             out.bytes, scratch, cell)
+        const Token* earlier = nullptr;
+        if (!planned_column.earlier_nodes.empty()) [[unlikely]] {
+            const std::size_t then = place_in_history(schema.columns[c].earlier_paths, event);
+            if (then < planned_column.earlier_nodes.size())
+                earlier = &stored_scanner.first_value(planned_column.earlier_nodes[then]);
+        }
+        Read read = is_of_value ? read_value(planned_column,
+                                             earlier != nullptr ? *earlier : values.of(stored_scanner, planned_column),
+                                             event.reader, out.bytes, scratch, cell)
                                 : parts.read(schema.columns[c], planned_column, event, out.bytes, cell);
         if (read == Read::value && detail::is_refused_time(schema, c, cell, event.time_ms)) read = Read::wrong_type;
         if (read == Read::value && schema.registered &&
             schema.registered->would_misread(event.bytes, schema.columns[c].number))
             read = Read::wrong_type;
-        if (read == Read::value)
+        if (read == Read::value) {
             put_value(column, sliced, row, cell);
-        else
-            put_absent(out, c, row, planned_column, default_of_event(schema.columns[c], planned_column, event),
-                       takes_default(schema.columns[c], read, stored_scanner.token(planned_column)) || !converts);
+            continue;
+        }
+        const std::vector<EarlierDefault>& defaults = schema.columns[c].earlier_defaults;
+        const std::size_t then = place_in_history(defaults, event);
+        const bool is_earlier = then < planned_column.earlier_fallbacks.size();
+        put_absent(out, c, row, planned_column,
+                   is_earlier ? planned_column.earlier_fallbacks[then] : planned_column.fallback,
+                   takes_default(schema.columns[c], read,
+                                 earlier != nullptr ? *earlier : stored_scanner.token(planned_column)) ||
+                       !converts || (is_earlier && defaults[then].replaces_null && read == Read::null));
     }
 }
 

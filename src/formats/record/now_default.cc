@@ -50,7 +50,12 @@ class NowWriter {
   private:
     // Several columns can read one member. Returns the first. Null: there is none.
     const Column* take_missing(std::string_view name) {
-        const auto reads_it = [name](const Column* column) { return column->path[0].name == name; };
+        const auto reads_it = [name](const Column* column) {
+            const auto is_it = [name](const ColumnPath& path) {
+                return path.steps.size() == 1 && path.steps[0].name == name;
+            };
+            return column->path[0].name == name || std::ranges::any_of(column->further_paths, is_it);
+        };
         const auto found = std::ranges::find_if(missing_, reads_it);
         const Column* first = found == missing_.end() ? nullptr : *found;
         std::erase_if(missing_, reads_it);

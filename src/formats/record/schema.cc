@@ -35,6 +35,12 @@ bool Column::has_path(const std::vector<PathStep>& steps) const {
            (path == steps || std::ranges::count(further_paths, steps, &ColumnPath::steps) > 0);
 }
 
+bool Column::is_too_long(std::string_view text) const {
+    const auto begins_character = [](char byte) { return (byte & 0xC0) != 0x80; };
+    return length_max != 0 && text.size() > length_max &&
+           std::ranges::count_if(text, begins_character) > std::ptrdiff_t{length_max};
+}
+
 void Column::make_exact() {
     if (subtype == Subtype::microseconds) {
         type = ColumnType::integer;

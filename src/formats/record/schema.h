@@ -91,7 +91,16 @@ struct EarlierDefault {
     std::vector<std::int64_t> end_offsets = {};
     // Those events have it even if they have a value, which may be that of a dropped column. Format 7.
     bool is_forced = false;
+    bool replaces_null = false;  // the column has got IF ABSENT only since. Format 11
     bool operator==(const EarlierDefault&) const = default;
+};
+
+// The paths that a column had until a name was given to it or taken from it. Stored events before these offsets are
+// still read by them. Format 11.
+struct EarlierPaths {
+    std::vector<ColumnPath> paths;               // none: those events have no value
+    std::vector<std::int64_t> end_offsets = {};  // as in EarlierDefault
+    bool operator==(const EarlierPaths&) const = default;
 };
 
 struct Column {
@@ -127,10 +136,15 @@ struct Column {
     bool default_keeps_null = false;  // DEFAULT ... IF ABSENT: an event's own null stays NULL
     std::uint8_t integer_bits = 0;    // INTEGER BITS 16 or 32: new events must be in that range. 0: it is not said
     LogRole log_role = LogRole::none;
-    std::string level_scale = {};  // of LOG LEVEL SCALE
+    std::string level_scale = {};                  // of LOG LEVEL SCALE
+    std::vector<EarlierPaths> earlier_paths = {};  // the oldest first
+    // These two limit new events, as `integer_bits` does. Format 11.
+    std::uint32_t length_max = 0;  // of VARCHAR(n), in characters. 0: it has no limit
+    bool limits_digits = false;    // CHECKED: a DECIMAL(p, s) rejects more digits before the point
 
     std::vector<ColumnPath> paths() const;  // `path` and the further ones; none if its source is not the value
     bool has_path(const std::vector<PathStep>& steps) const;
+    bool is_too_long(std::string_view text) const;  // for its VARCHAR(n)
     // Says whether it reads the record's value, which a tombstone lacks.
     bool needs_value() const { return source == ColumnSource::value || source == ColumnSource::match; }
     bool is_exact() const { return subtype == Subtype::exact_decimal; }

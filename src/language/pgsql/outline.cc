@@ -16,6 +16,7 @@ std::string without_public_schema(const std::string& name) {
 
 Outline outline_in(const Result<std::vector<syntax::Token>>& tokens, syntax::Grammar grammar) {
     using Verb = Outline::Verb;
+    using OnConflict = syntax::Change::OnConflict;
     if (!tokens) return {detail::syntax_problem(tokens.error())};
     syntax::Tree tree(tokens.value());
     const Result<syntax::Change> parsed = syntax::parse_change(tree, grammar, syntax::InsertedRows::skipped);
@@ -26,17 +27,19 @@ Outline outline_in(const Result<std::vector<syntax::Token>>& tokens, syntax::Gra
     const bool has_query = std::ranges::any_of(tree.tokens.subspan(change.target.span.last), [](const auto& token) {
         return token.is_one_of({"select", "table"});
     });
-    return {.verb = change.verb,
-            .table = table,
-            .alias = change.target.alias.value_or(table),
-            .is_explained = change.is_explained,
-            .has_values = !change.rows.empty(),
-            .reads_others = has_query || !change.from.empty(),
-            .has_conflict_clause = change.on_conflict != syntax::Change::OnConflict::unsaid,
-            .deletes_all = (change.verb == Verb::deletion || change.verb == Verb::truncate) && change.where == nullptr,
-            .must_erase = change.cascades || change.forgets_ids,
-            .returns_rows = (!change.returning.empty() && !change.is_explained) || change.verb == Verb::select,
-            .returning_position = tree.tokens[change.returning_token].position};
+    return {
+        .verb = change.verb,
+        .table = table,
+        .alias = change.target.alias.value_or(table),
+        .is_explained = change.is_explained,
+        .has_values = !change.rows.empty(),
+        .reads_others = has_query || !change.from.empty(),
+        .has_conflict_clause = change.on_conflict == OnConflict::nothing || change.on_conflict == OnConflict::update,
+        .replaces = change.on_conflict == OnConflict::replace,
+        .deletes_all = (change.verb == Verb::deletion || change.verb == Verb::truncate) && change.where == nullptr,
+        .must_erase = change.cascades || change.forgets_ids,
+        .returns_rows = (!change.returning.empty() && !change.is_explained) || change.verb == Verb::select,
+        .returning_position = tree.tokens[change.returning_token].position};
 }
 
 }  // namespace

@@ -23,6 +23,7 @@ struct Outline {
     bool has_values = false;    // INSERT ... VALUES
     bool reads_others = false;  // it has a query, FROM or USING
     bool has_conflict_clause = false;
+    bool replaces = false;     // INSERT OR REPLACE
     bool deletes_all = false;  // TRUNCATE, or DELETE without WHERE
     bool must_erase = false;   // CASCADE or FORGET IDS
     bool returns_rows = false;

@@ -36,6 +36,7 @@ constexpr ReasonRow reason_rows[] = {
     {Reason::invalid_utf8, "22021"},
     {Reason::numeric_overflow, "22003"},
     {Reason::decimal_overflow, "22003"},
+    {Reason::text_too_long, "22001"},
     {Reason::malformed_json, "22P02"},
     {Reason::bad_regex, "2201B"},
     {Reason::pattern_too_long, "54001"},

@@ -1,5 +1,6 @@
 // ALTER STREAM: its clauses, the definition that it makes, and which definition may follow which.
 #include "base/ascii.h"
+#include "base/format_rules.h"
 #include "base/limits.h"
 #include "base/reason.h"
 #include "base/semantics_rules.h"
@@ -52,6 +53,7 @@ class AlterParser {
         }
         do {
             TRY(action());
+            alter_.accepts_loss |= cursor_.accept({"ACCEPT", "LOSS"});
         } while (cursor_.accept_op(","));
         return std::move(alter_);
     }
@@ -67,7 +69,8 @@ class AlterParser {
         if (where.is_one_of({"ALTER", "RENAME", "DROP"})) {
             AlterStream::ColumnChange& change = alter_.changes.emplace_back(TRY(parse_column_change(cursor_)));
             const bool is_default = change.kind == AlterStream::ColumnChange::Kind::default_value;
-            change.from_now |= is_default && alter_.is_table;  // ALTER TABLE never changes stored values this way
+            if (is_default && alter_.is_table && !change.from_now)
+                return cursor_.unsupported(where, "FROM BEGINNING is for ALTER STREAM. In a table, UPDATE the rows");
             return is_default ? cursor_.once(where, "the DEFAULT of " + lower_ascii(change.name)) : Status();
         }
         (void)cursor_.accept({"SET"});
@@ -222,6 +225,7 @@ Status add(CreateStream& stream, const AlterStream::NewColumn& added) {
                         Errc::conflict);
     column.number = ++stream.schema.last_number;
     column.earlier_defaults.clear();
+    column.earlier_paths.assign(added.from_now ? 1 : 0, {});
     const std::ptrdiff_t behind = stream.is_table ? 1 : 0;  // _deleted stays the last
     stream.schema.columns.insert(stream.schema.columns.end() - behind, std::move(column));
     stream.check_places.insert(stream.check_places.end() - behind, added.check_places);
@@ -299,7 +303,7 @@ std::string partitions_fault(const record::Schema& schema, std::int32_t count) {
 
 bool same_column(const record::Column& a, const record::Column& b) {
     return a.name == b.name && a.not_null == b.not_null && a.integer_bits == b.integer_bits &&
-           log_role_text(a) == log_role_text(b) && a.check_sql == b.check_sql &&
+           a.length_max == b.length_max && log_role_text(a) == log_role_text(b) && a.check_sql == b.check_sql &&
            a.check_semantics == b.check_semantics && reads_alike(a, b) && !gains_paths(a, b);
 }
 
@@ -347,8 +351,16 @@ void settle_exactness(record::Column& column, const record::Column* before) {
 
 // A CREATE may leave out the paths that its columns have gained since, and the masks of those paths.
 Status keep_gained_paths(record::Schema& schema, const record::Schema& present) {
-    for (std::size_t c = 0; c < std::min(schema.columns.size(), present.columns.size()); ++c)
-        if (schema.columns[c].name == present.columns[c].name) (void)adopt_paths(schema.columns[c], present.columns[c]);
+    for (std::size_t c = 0; c < std::min(schema.columns.size(), present.columns.size()); ++c) {
+        record::Column& column = schema.columns[c];
+        const record::Column listed = column;
+        if (column.name != present.columns[c].name || !adopt_paths(column, present.columns[c])) continue;
+        for (const record::Column& added : schema.columns)
+            if (present.column(added.name) < 0 && added.path == default_path(added.name) &&
+                column.has_path(added.path) && !listed.has_path(added.path))
+                return make_error(Errc::conflict, "column ", column.name, " still reads ", added.path_text,
+                                  ": add column ", added.name, " with ALTER ... ADD COLUMN, which takes that member");
+    }
     TRY(extend_masks(schema));
     if (std::ranges::is_permutation(schema.masks, present.masks)) schema.masks = present.masks;
     return {};
@@ -358,6 +370,14 @@ Status settle_new_column(record::Column& column, Format in_force) {
     TRY(settle_time_rule(column, nullptr));
     settle_exactness(column, nullptr);
     return settle_check(column, in_force);
+}
+
+// `before`: the column so far, or null.
+void settle_limit(record::Column& column, const record::Column* before, Format in_force) {
+    const bool may_limit = in_force >= since::column_limits;
+    if (!may_limit || (before != nullptr && before->length_max == 0)) column.length_max = 0;
+    column.limits_digits =
+        may_limit && column.is_exact() && column.precision != 0 && (before == nullptr || before->limits_digits);
 }
 
 }  // namespace
@@ -390,6 +410,7 @@ Status settle_stream(CreateStream& statement, const record::Schema* present, For
         statement.schema.columns[c].check_sql = present->columns[c].check_sql;
         statement.schema.columns[c].check_semantics = present->columns[c].check_semantics;
     }
+    TRY(require_column_formats(statement.schema, in_force));
     for (const auto& [name, value] : statement.schema.topic_configs)
         if (present == nullptr || present->topic_config(name) != value) TRY(check_honoured(name, value));
     return {};
@@ -403,6 +424,25 @@ Status settle_stream(AlterStream& statement, Format in_force) {
     for (const ConfigChange& change : statement.configs)
         TRY(check_honoured(change.name, change.value.value_or("")));
     return {};
+}
+
+void settle_limits(CreateStream& statement, const record::Schema* present, Format in_force) {
+    for (record::Column& column : statement.schema.columns) {
+        const int before = present != nullptr ? present->column(column.name) : -1;
+        const record::Column unlimited;  // nothing checks the events of a SELECT
+        settle_limit(column,
+                     statement.query ? &unlimited
+                     : before < 0    ? nullptr
+                                     : &present->columns[static_cast<std::size_t>(before)],
+                     in_force);
+    }
+}
+
+void settle_limits(AlterStream& statement, Format in_force) {
+    for (AlterStream::ColumnChange& change : statement.changes)
+        settle_limit(change.to.column, nullptr, in_force);
+    for (AlterStream::NewColumn& added : statement.columns)
+        settle_limit(added.column, nullptr, in_force);
 }
 
 Result<AlterStream> parse_alter_stream(Cursor& cursor) {

@@ -6,7 +6,9 @@
 //
 // NUMBER is left out where it follows that of the column before. BEFORE has an offset for each partition, or is BEFORE
 // NOW in the entry that apply completes. ALWAYS before it marks a forced DEFAULT, whose value is left out if it is
-// still the present one.
+// still the present one. ALSO NULL marks one from before the column had IF ABSENT. Earlier paths have the same form:
+//
+//   distance INTEGER WAS FROM '$.km' OR '$.distance' BEFORE (40, 0), km INTEGER WAS FROM NULL BEFORE (40, 0)
 #include "sql/alter_columns.h"
 
 #include "base/format_rules.h"
@@ -121,7 +123,7 @@ std::string table_change_fault(const record::Column& column, const AlterStream::
                             "digits or more places",
                       ". For another type, add a column and send the rows again");
     }
-    if (change.kind == ChangeKind::source)
+    if (change.kind == ChangeKind::source && !change.from_now)
         return "the rows of a table are not read from their events again: use ADD FROM, or add a column with that FROM";
     if (change.kind == ChangeKind::nullable && column.stated_check().starts_with("_deleted IS TRUE OR "))
         return concat("the NOT NULL of column ", column.name, " is a part of its CHECK: use DROP CHECK or SET CHECK");
@@ -140,8 +142,9 @@ bool has_had_no_default(const record::Column& column) {
 bool reads_stored_alike(const record::Column& a, record::Column b) {
     if (!b.earlier_defaults.empty() && b.earlier_defaults != a.earlier_defaults) {
         b.default_sql = b.earlier_defaults.back().sql;
+        if (has_had_no_default(a) || b.earlier_defaults.back().replaces_null)
+            b.default_keeps_null = a.default_keeps_null;
         b.earlier_defaults = a.earlier_defaults;
-        if (has_had_no_default(a)) b.default_keeps_null = a.default_keeps_null;
     }
     return reads_alike(a, b) && a.rounds() == b.rounds();
 }
@@ -230,6 +233,59 @@ bool mentions(std::string_view text, std::string_view column) {
     return false;
 }
 
+Result<std::vector<std::int64_t>> parse_end_offsets(Cursor& cursor) {
+    std::vector<std::int64_t> offsets;
+    TRY(cursor.expect({"BEFORE"}));
+    if (cursor.accept({"NOW"})) return offsets;
+    TRY(cursor.expect_op("(", "BEFORE"));
+    do {
+        offsets.push_back(TRY(cursor.integer("BEFORE", 0, INT64_MAX)));
+    } while (cursor.accept_op(","));
+    TRY(cursor.expect_op(")", "the offsets after BEFORE"));
+    return offsets;
+}
+
+std::string end_offsets_text(const std::vector<std::int64_t>& offsets) {
+    std::string out = " BEFORE ";
+    for (const std::int64_t& offset : offsets)
+        append_all(out, &offset == offsets.data() ? "(" : ", ", offset);
+    return out + (offsets.empty() ? "NOW" : ")");
+}
+
+// Returns false if the last entry has its offsets already.
+template <class Earlier>
+bool end_last_entry(std::vector<Earlier>& all, std::vector<std::int64_t> covered,
+                    const std::vector<std::int64_t>& end_offsets) {
+    if (all.empty() || !all.back().end_offsets.empty()) return false;
+    all.back().end_offsets = end_offsets;
+    std::vector<Earlier> kept;
+    for (Earlier& earlier : all) {
+        bool has_events = &earlier == &all.back();  // that one shows the flows that stored events stay as they are
+        for (std::size_t p = 0; p < std::min(covered.size(), earlier.end_offsets.size()); ++p) {
+            has_events = has_events || earlier.end_offsets[p] > covered[p];
+            covered[p] = std::max(covered[p], earlier.end_offsets[p]);
+        }
+        if (has_events) kept.push_back(std::move(earlier));
+    }
+    all = std::move(kept);
+    return true;
+}
+
+void set_default(record::Column& column, const AlterStream::ColumnChange& change) {
+    const record::Column& to = change.to.column;
+    if (!change.from_now) {
+        column.earlier_defaults.clear();
+        column.default_keeps_null = to.default_keeps_null;
+    } else {
+        const bool has_replaced_null = !column.default_keeps_null && !has_had_no_default(column);
+        column.earlier_defaults.push_back({column.default_sql});
+        for (record::EarlierDefault& earlier : column.earlier_defaults)
+            earlier.replaces_null |= has_replaced_null && to.default_keeps_null;
+        column.default_keeps_null |= to.default_keeps_null;
+    }
+    column.default_sql = to.default_sql;
+}
+
 }  // namespace
 
 bool is_wider(const record::Column& from, const record::Column& to) {
@@ -272,18 +328,20 @@ Status parse_column_history(Cursor& cursor, record::Column& column) {
         column.number = static_cast<std::uint32_t>(TRY(cursor.integer("NUMBER", 1, INT32_MAX)));
         return {};
     }
+    if (cursor.accept({"FROM"})) {
+        record::EarlierPaths earlier;
+        if (!cursor.accept({"NULL"}))
+            earlier.paths = TRY(parse_column_part(cursor, ChangeKind::path, column.name)).column.paths();
+        earlier.end_offsets = TRY(parse_end_offsets(cursor));
+        column.earlier_paths.push_back(std::move(earlier));
+        return {};
+    }
     record::EarlierDefault earlier{column.default_sql};
     if (!cursor.sees({"ALWAYS"})) earlier.sql = cursor.text(TRY(cursor.parenthesised("WAS")));
     if (earlier.sql == "NULL") earlier.sql.clear();
     earlier.is_forced = cursor.accept({"ALWAYS"});
-    TRY(cursor.expect({"BEFORE"}));
-    if (!cursor.accept({"NOW"})) {
-        TRY(cursor.expect_op("(", "BEFORE"));
-        do {
-            earlier.end_offsets.push_back(TRY(cursor.integer("BEFORE", 0, INT64_MAX)));
-        } while (cursor.accept_op(","));
-        TRY(cursor.expect_op(")", "the offsets after BEFORE"));
-    }
+    earlier.replaces_null = cursor.accept({"ALSO", "NULL"});
+    earlier.end_offsets = TRY(parse_end_offsets(cursor));
     column.earlier_defaults.push_back(std::move(earlier));
     return {};
 }
@@ -295,10 +353,14 @@ std::string column_history_text(const record::Schema& schema, std::size_t column
         out += " WAS";
         if (!earlier.is_forced || earlier.sql != own.default_sql)
             append_all(out, " (", earlier.sql.empty() ? "NULL" : earlier.sql, ')');
-        out += earlier.is_forced ? " ALWAYS BEFORE " : " BEFORE ";
-        for (const std::int64_t& offset : earlier.end_offsets)
-            append_all(out, &offset == earlier.end_offsets.data() ? "(" : ", ", offset);
-        out += earlier.end_offsets.empty() ? "NOW" : ")";
+        append_all(out, earlier.is_forced ? " ALWAYS" : "", earlier.replaces_null ? " ALSO NULL" : "",
+                   end_offsets_text(earlier.end_offsets));
+    }
+    for (const record::EarlierPaths& earlier : own.earlier_paths) {
+        out += earlier.paths.empty() ? " WAS FROM NULL" : " WAS FROM ";
+        for (const record::ColumnPath& path : earlier.paths)
+            append_all(out, &path == earlier.paths.data() ? "" : " OR ", quote_string(path.text));
+        out += end_offsets_text(earlier.end_offsets);
     }
     const std::uint32_t next = column == 0 ? 1 : schema.columns[column - 1].number + 1;
     return own.number > next ? concat(out, " NUMBER ", own.number) : out;
@@ -309,8 +371,6 @@ Result<AlterStream> table_alteration(const CreateStream& table, AlterStream stat
     if (!statement.is_table)
         return error_at(statement.changes.empty() ? statement.columns[0].position : statement.changes[0].to.position,
                         table.name + " is a table: use ALTER TABLE to change its columns");
-    for (AlterStream::ColumnChange& change : statement.changes)
-        change.from_now = change.kind == ChangeKind::default_value;  // its rows keep their values
     return statement;
 }
 
@@ -329,7 +389,8 @@ Result<AlterStream::ColumnChange> parse_column_change(Cursor& cursor) {
         const bool has_value = !cursor.sees({"DROP"});
         change.kind = TRY(parse_change_kind(cursor));
         if (has_value) change.to = TRY(parse_column_part(cursor, change.kind, change.name));
-        change.from_now = change.kind == ChangeKind::default_value && cursor.accept({"FROM", "NOW"});
+        change.from_now = change.kind == ChangeKind::default_value &&
+                          (cursor.accept({"FROM", "NOW"}) || !cursor.accept({"FROM", "BEGINNING"}));
         change.from_now |= record::has_now_default(change.to.column);  // stored events cannot get it
     } else if (!cursor.accept({"CASCADE"})) {  // some tools always send it, so it must not drop a flow
         (void)cursor.accept({"RESTRICT"});
@@ -384,12 +445,9 @@ Status change_column(CreateStream& stream, const AlterStream::ColumnChange& chan
         return error_at(change.to.position, why, Errc::conflict);
     switch (change.kind) {
         case ChangeKind::type:
-            if (to.integer_bits != 0 && (column.integer_bits == 0 || column.integer_bits > to.integer_bits))
-                return error_at(change.to.position,
-                                concat("the stored values of column ", column.name, " may not fit ",
-                                       int{to.integer_bits}, " bits: use BIGINT, or add another column"),
-                                Errc::conflict);
             column.integer_bits = to.integer_bits;
+            column.length_max = to.length_max;
+            column.limits_digits = to.limits_digits;
             column.type = to.type;
             column.subtype = to.subtype;
             column.precision = to.precision;
@@ -399,6 +457,13 @@ Status change_column(CreateStream& stream, const AlterStream::ColumnChange& chan
             column.number_format = to.number_format;
             break;
         case ChangeKind::source:
+            if (change.from_now) {
+                for (const record::ColumnPath& path : to.paths())
+                    copy_masks(schema.masks, column.paths().front(), path);
+                set_later_paths(column, to.paths());
+                return {};
+            }
+            column.earlier_paths.clear();
             column.source = to.source;
             column.path = to.path;
             column.path_text = to.path_text;
@@ -412,17 +477,7 @@ Status change_column(CreateStream& stream, const AlterStream::ColumnChange& chan
                     return error_at(change.to.position, added.error().detail, added.error().code);
             break;
         case ChangeKind::default_value:
-            if (change.from_now)
-                column.earlier_defaults.push_back({column.default_sql});
-            else
-                column.earlier_defaults.clear();
-            column.default_sql = to.default_sql;
-            if (!change.from_now) column.default_keeps_null = to.default_keeps_null;
-            if (stream.is_table && has_had_no_default(before)) column.default_keeps_null |= to.default_keeps_null;
-            if (to.default_keeps_null && !column.default_keeps_null)
-                return error_at(change.to.position,
-                                "IF ABSENT also applies to the DEFAULTs of stored events, so it cannot be added by "
-                                "FROM NOW or in a table whose column has had a DEFAULT: add another column");
+            set_default(column, change);
             stream.default_places[c] = change.to.default_places;
             break;
         case ChangeKind::check:
@@ -506,42 +561,48 @@ void number_columns(record::Schema& schema, const record::Schema* present, bool 
         const bool is_new = present == nullptr || c + behind >= present->columns.size();
         column.number = is_new ? ++schema.last_number : present->columns[c].number;
         column.earlier_defaults.clear();
-        if (!is_new) column.earlier_defaults = present->columns[c].earlier_defaults;
+        column.earlier_paths.clear();
+        if (is_new) continue;
+        column.earlier_defaults = present->columns[c].earlier_defaults;
+        column.earlier_paths = present->columns[c].earlier_paths;
     }
 }
 
-Result<bool> end_earlier_defaults(record::Schema& schema, const std::vector<std::int64_t>& start_offsets,
-                                  const std::vector<std::int64_t>& end_offsets) {
+Result<bool> end_history(record::Schema& schema, const std::vector<std::int64_t>& start_offsets,
+                         const std::vector<std::int64_t>& end_offsets) {
     bool has_ended = false;
     for (record::Column& column : schema.columns) {
-        std::vector<record::EarlierDefault>& all = column.earlier_defaults;
-        if (all.empty() || !all.back().end_offsets.empty()) continue;
-        has_ended = true;
-        all.back().end_offsets = end_offsets;
-        std::vector<record::EarlierDefault> kept;
-        std::vector<std::int64_t> covered = start_offsets;
-        for (record::EarlierDefault& earlier : all) {
-            bool has_events = &earlier == &all.back();  // that one shows the flows that this is FROM NOW
-            for (std::size_t p = 0; p < std::min(covered.size(), earlier.end_offsets.size()); ++p) {
-                has_events = has_events || earlier.end_offsets[p] > covered[p];
-                covered[p] = std::max(covered[p], earlier.end_offsets[p]);
-            }
-            if (has_events) kept.push_back(std::move(earlier));
-        }
-        all = std::move(kept);
-        if (all.size() > earlier_defaults_max)
+        has_ended = end_last_entry(column.earlier_defaults, start_offsets, end_offsets) || has_ended;
+        has_ended = end_last_entry(column.earlier_paths, start_offsets, end_offsets) || has_ended;
+        const bool has_many_paths = column.earlier_paths.size() > earlier_defaults_max;
+        if (has_many_paths || column.earlier_defaults.size() > earlier_defaults_max)
             return make_error(Errc::too_large, "the stored events have ", earlier_defaults_max,
-                              " earlier DEFAULTs of column ", column.name,
-                              ", which is the limit: wait until RETAIN has removed the oldest");
+                              has_many_paths ? " earlier names" : " earlier DEFAULTs", " of column ", column.name,
+                              ", which is the limit: wait until RETAIN has removed the oldest, or add another column");
     }
     return has_ended;
 }
 
-bool has_earlier_defaults(const record::Schema& schema) {
-    for (const record::Column& column : schema.columns)
-        for (const record::EarlierDefault& earlier : column.earlier_defaults)
-            if (std::ranges::any_of(earlier.end_offsets, [](std::int64_t end) { return end > 0; })) return true;
-    return false;
+bool has_history(const record::Schema& schema) {
+    const auto has_events = [](const auto& earlier) {
+        return std::ranges::any_of(earlier.end_offsets, [](std::int64_t end) { return end > 0; });
+    };
+    return std::ranges::any_of(schema.columns, [&](const record::Column& column) {
+        return std::ranges::any_of(column.earlier_defaults, has_events) ||
+               std::ranges::any_of(column.earlier_paths, has_events);
+    });
+}
+
+Status require_column_formats(const record::Schema& schema, Format in_force) {
+    for (const record::Column& column : schema.columns) {
+        if (!column.earlier_paths.empty())
+            TRY(require_format(in_force, since::earlier_paths, "a column's name that stored events use otherwise"));
+        if (std::ranges::any_of(column.earlier_defaults, &record::EarlierDefault::replaces_null))
+            TRY(require_format(in_force, since::later_if_absent, "IF ABSENT for a column that has had a DEFAULT"));
+        if (record::has_now_default(column) && !column.further_paths.empty())
+            TRY(require_format(in_force, since::now_default_with_paths, "a second path of a DEFAULT now()"));
+    }
+    return {};
 }
 
 bool may_read_by_spelling(std::string_view statement, std::string_view column) {

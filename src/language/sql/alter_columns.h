@@ -16,7 +16,7 @@
 
 namespace weir::sql {
 
-constexpr std::size_t earlier_defaults_max = 16;  // of one column
+constexpr std::size_t earlier_defaults_max = 16;  // of one column, which can also have as many earlier lists of paths
 
 // Whether the other type is REAL for INTEGER, or an exact DECIMAL with more digits and the same scale.
 bool is_wider(const record::Column& from, const record::Column& to);
@@ -39,15 +39,18 @@ std::vector<ColumnFate> column_fates(const record::Schema& from, const record::S
 // Returns the columns that have another name in `to`.
 Renaming renaming_of(const record::Stream& from, const record::Schema& to);
 
-// Gives the columns of a CREATE the numbers and the earlier DEFAULTs that they have in `present`, or new numbers if
+// Gives the columns of a CREATE the numbers and the history that they have in `present`, or new numbers if
 // that is null or lacks them.
 void number_columns(record::Schema& schema, const record::Schema* present, bool is_table);
-// Gives the DEFAULTs that were just changed with FROM NOW the stream's end offsets, and forgets those that no stored
-// event has any more. False: there was no such change. Errors: too_large.
-Result<bool> end_earlier_defaults(record::Schema& schema, const std::vector<std::int64_t>& start_offsets,
-                                  const std::vector<std::int64_t>& end_offsets);
-// Whether some events have another DEFAULT than new ones, so that their bytes alone do not tell their values.
-bool has_earlier_defaults(const record::Schema& schema);
+// Gives the DEFAULTs and paths that were just changed the stream's end offsets, and forgets those that no stored event
+// has any more. False: there was no such change. Errors: too_large.
+Result<bool> end_history(record::Schema& schema, const std::vector<std::int64_t>& start_offsets,
+                         const std::vector<std::int64_t>& end_offsets);
+// Whether some events have another DEFAULT or other paths than new ones, so that their bytes alone do not tell their
+// values.
+bool has_history(const record::Schema& schema);
+// Errors: recovering, if the last release could not read one of the columns.
+Status require_column_formats(const record::Schema& schema, Format in_force);
 
 // Whether version 0.3 takes a flow's statement to read this column. It goes by the words. A replay before
 // since::numbered_columns must refuse the same changes, so this must never change.

@@ -53,7 +53,9 @@ std::string item_text(const CreateView& view, const ViewItem& item) {
 }
 
 std::string column_text(const record::Column& column) {
-    std::string out = quoted_if_needed(column.name) + " " + column.stored_type();
+    std::string out = quoted_if_needed(column.name) + " " +
+                      (column.length_max != 0 ? concat("VARCHAR(", column.length_max, ")") : column.stored_type());
+    if (column.limits_digits) out += " CHECKED";
     if (column.integer_bits != 0) append_all(out, " BITS ", int{column.integer_bits});
     if (const record::TimeRule* rule = column.time_rule.get()) {
         if (!rule->format().empty()) out += " FORMAT " + quote_string(rule->format());

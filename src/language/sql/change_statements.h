@@ -69,7 +69,6 @@ struct OnConflict {
     std::vector<std::string> key = {};         // empty: the clause names none
     std::vector<Assignment> assignments = {};  // none: DO NOTHING
     WrittenExpression condition = {};
-    bool fails = false;  // DO FAIL, which has nothing else
 };
 
 struct Insert : RowChange {
@@ -85,6 +84,7 @@ struct Insert : RowChange {
     // Set if it names no columns, and the query is no more than SELECT * FROM source [WHERE condition].
     std::string source, condition;
     std::optional<OnConflict> on_conflict;
+    bool replaces = false;  // OR REPLACE
 };
 
 // Also SELECT ... FOR UPDATE, which assigns nothing.

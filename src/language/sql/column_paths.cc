@@ -1,5 +1,6 @@
 #include "sql/column_paths.h"
 
+#include "base/check.h"
 #include "binder/tokens.h"
 #include "record/text_pattern.h"
 #include "sql/parse/parsers.h"
@@ -8,6 +9,19 @@
 #include <utility>
 
 namespace weir::sql {
+namespace {
+
+// Whether `to` comes from set_later_paths() of `from`.
+bool has_later_paths(const record::Column& from, const record::Column& to) {
+    return !to.earlier_paths.empty() && to.earlier_paths.back().paths == from.paths() && to.paths() != from.paths();
+}
+
+bool reads_in_all_events(const record::Column& column, const record::ColumnPath& path) {
+    const auto has_it = [&path](const record::EarlierPaths& one) { return std::ranges::count(one.paths, path) > 0; };
+    return column.has_path(path.steps) && std::ranges::all_of(column.earlier_paths, has_it);
+}
+
+}  // namespace
 
 std::string source_text(const record::Column& column) {
     if (column.source != record::ColumnSource::value) return column.path_text;
@@ -56,20 +70,43 @@ std::string further_path_fault(const record::Column& column, const record::Colum
 }
 
 Status add_path(record::Column& column, const record::ColumnPath& path, const std::vector<record::Mask>& masks) {
-    if (column.has_path(path.steps)) return {};
-    if (const std::string fault = further_path_fault(column, path, masks); !fault.empty())
-        return make_error(Errc::conflict, "column ", column.name, " cannot also read ", path.text, ", because ", fault);
-    column.further_paths.push_back(path);
-    return {};
+    const auto extend = [&](record::Column& own) -> Status {
+        if (own.has_path(path.steps)) return {};
+        if (const std::string fault = further_path_fault(own, path, masks); !fault.empty())
+            return make_error(Errc::conflict, "column ", own.name, " cannot also read ", path.text, ", because ",
+                              fault);
+        own.further_paths.push_back(path);
+        return {};
+    };
+    for (record::EarlierPaths& earlier : column.earlier_paths) {
+        record::Column then = column;
+        set_later_paths(then, earlier.paths.empty() ? std::vector{path} : earlier.paths);
+        TRY(extend(then));
+        earlier.paths = then.paths();
+    }
+    return extend(column);
+}
+
+void set_later_paths(record::Column& column, std::vector<record::ColumnPath> paths) {
+    CHECK(column.source == record::ColumnSource::value);
+    CHECK(!paths.empty());
+    column.earlier_paths.push_back({column.paths()});
+    column.path = std::move(paths.front().steps);
+    column.path_text = std::move(paths.front().text);
+    column.further_paths.assign(paths.begin() + 1, paths.end());
 }
 
 bool keeps_paths(const record::Column& from, const record::Column& to) {
-    return from.source == to.source && from.header == to.header && from.path == to.path &&
+    if (from.source != to.source || from.header != to.header) return false;
+    if (has_later_paths(from, to)) return true;
+    if (to.earlier_paths.empty() && !from.earlier_paths.empty()) return false;  // SET FROM
+    return from.path == to.path &&
            std::ranges::mismatch(from.further_paths, to.further_paths).in1 == from.further_paths.end();
 }
 
 bool gains_paths(const record::Column& from, const record::Column& to) {
-    return to.further_paths.size() > from.further_paths.size() && keeps_paths(from, to);
+    return (to.further_paths.size() > from.further_paths.size() || to.earlier_paths != from.earlier_paths) &&
+           keeps_paths(from, to);
 }
 
 bool adopt_paths(record::Column& wanted, const record::Column& stored) {
@@ -98,10 +135,11 @@ Result<bool> copy_gained_paths(CreateStream& copy, const record::Schema& before,
         if (index < 0 || own.path != old.path) continue;
         const record::Column& now = after.columns[static_cast<std::size_t>(index)];
         if (!gains_paths(old, now)) continue;
-        const std::size_t had = own.further_paths.size();
+        const record::Column had = own;
+        if (has_later_paths(old, now)) set_later_paths(own, now.paths());
         for (const record::ColumnPath& path : now.further_paths)
-            TRY(add_path(own, path, {}));
-        has_gained = has_gained || own.further_paths.size() > had;
+            if (reads_in_all_events(now, path)) TRY(add_path(own, path, {}));
+        has_gained = has_gained || gains_paths(had, own);
     }
     if (has_gained) ++copy.schema.revision;
     return has_gained;

@@ -3,6 +3,8 @@
 // A further path only gives a value to events that had none, so a column may gain one while flows read it. All paths of
 // a column have the same MASK.
 //
+// A name that stored events use otherwise is read only in later events. Those before keep the column's earlier paths.
+//
 // The last path may be '$', for an event that is a bare value such as 21.5. No MASK applies to that one.
 //
 // Derived streams that copy whole events gain the path in the same entry (apply/altering/gained_paths.cc).
@@ -39,12 +41,14 @@ void copy_masks(std::vector<record::Mask>& masks, const record::ColumnPath& from
 // Returns why the column cannot also read a path that it lacks. Empty: it can.
 std::string further_path_fault(const record::Column& column, const record::ColumnPath& path,
                                const std::vector<record::Mask>& masks);
-// Does nothing if the column has the path. Errors: conflict, with the text of further_path_fault().
+// Stored events are read by the path too. Errors: conflict, with the text of further_path_fault().
 Status add_path(record::Column& column, const record::ColumnPath& path, const std::vector<record::Mask>& masks);
+// Gives the column these paths for later events. Apply completes the change (alter_columns.h).
+void set_later_paths(record::Column& column, std::vector<record::ColumnPath> paths);
 
-// Whether `to` has the paths of `from` in their order, and perhaps more after them.
+// Whether stored events keep their values: `to` reads them by the paths of `from`, and perhaps by more after those.
 bool keeps_paths(const record::Column& from, const record::Column& to);
-// Whether it has more.
+// Whether it has more, or others for later events.
 bool gains_paths(const record::Column& from, const record::Column& to);
 
 // A definition need not list all paths that a column has got since. If `wanted` lists some paths of `stored` in their

@@ -116,6 +116,8 @@ record::Column as_written(record::Column column, bool is_of_table) {
     if (!column.check_sql.empty() && !column.check_as_written.empty()) column.check_sql = column.check_as_written;
     column.check_semantics = record::Column().check_semantics;
     column.earlier_defaults.clear();
+    column.earlier_paths.clear();
+    column.limits_digits = false;
     column.number = 0;
     if (column.names_uuid) column.subtype = record::Subtype::uuid;
     if (column.loses_digits() && !column.names_digits) column.make_exact();  // a bare DECIMAL is printed bare

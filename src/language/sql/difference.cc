@@ -28,6 +28,7 @@ bool has_same_source(const record::Column& stored, record::Column wanted) {
 
 // A column of version 0.3 has the type that it was declared with, although it is not exact.
 bool has_same_type(const record::Column& stored, record::Column wanted) {
+    if (stored.length_max == 0) wanted.length_max = 0;  // version 0.9 stored VARCHAR(n) as TEXT
     if (wanted.names_uuid) return stored.subtype == record::Subtype::uuid || stored.stored_type() == "TEXT";
     wanted.names_digits = wanted.names_digits || stored.loses_digits();
     return written_type(stored) == written_type(wanted);
@@ -50,7 +51,7 @@ class StreamComparison {
   public:
     StreamComparison(const CreateStream& stored, CreateStream wanted,
                      const std::function<bool(const record::Column&)>& is_kept)
-        : stored_(stored), wanted_(std::move(wanted)), is_kept_(is_kept) {}
+        : stored_(stored), listed_(wanted.schema.columns), wanted_(std::move(wanted)), is_kept_(is_kept) {}
 
     Result<Difference> run() {
         if (stored_.is_table != wanted_.is_table || stored_.query.has_value() != wanted_.query.has_value())
@@ -190,9 +191,15 @@ class StreamComparison {
 
     void propose_new_columns() {
         std::vector<std::string> clauses;
-        for (std::size_t w = 0; w < partners_.size(); ++w)
-            if (partners_[w] < 0)
-                clauses.push_back("ADD COLUMN " + written_column(wanted_.schema.columns[w], stored_.is_table));
+        for (std::size_t w = 0; w < partners_.size(); ++w) {
+            if (partners_[w] >= 0) continue;
+            const record::Column& column = wanted_.schema.columns[w];
+            clauses.push_back("ADD COLUMN " + written_column(column, stored_.is_table));
+            // Without FROM, it would take the member from a column that the file lets read it.
+            const auto reads_it = [&column](const record::Column& one) { return one.has_path(column.path); };
+            if (column.paths() == std::vector{member_path(column.name)} && std::ranges::count_if(listed_, reads_it) > 1)
+                clauses.back() += " FROM " + source_text(column);
+        }
         propose(clauses);
     }
 
@@ -208,6 +215,10 @@ class StreamComparison {
                                            ", because its field may have a wider type in a later schema"));
         } else if (!has_same_type(stored, wanted)) {
             clauses.push_back(alter + "TYPE " + written_type(wanted));
+        } else if (wanted.length_max != stored.length_max) {
+            result_.notes.push_back(concat("column ", stored.name,
+                                           " stays TEXT of any length; only an ALTER COLUMN ... TYPE VARCHAR(",
+                                           wanted.length_max, ") of your own limits it"));
         } else if (wanted.names_uuid && stored.subtype != record::Subtype::uuid) {
             result_.notes.push_back(concat("column ", stored.name,
                                            " stays TEXT, which is how version 0.3 stored a UUID; only an ALTER COLUMN "
@@ -222,8 +233,7 @@ class StreamComparison {
             (wanted.default_keeps_null && !stored.default_keeps_null))
             clauses.push_back(
                 concat(alter, wanted.default_sql.empty() ? "DROP DEFAULT" : "SET DEFAULT (" + wanted.default_sql + ")",
-                       wanted.default_keeps_null && !wanted.default_sql.empty() ? " IF ABSENT" : "",
-                       stored_.is_table ? "" : " FROM NOW"));
+                       wanted.default_keeps_null && !wanted.default_sql.empty() ? " IF ABSENT" : ""));
         // A CHECK of SEMANTICS 2 is stored as the parser has rewritten it.
         const SqlReading reading{stored.check_semantics, stored_.schema.column("payload") >= 0};
         const bool has_same_check = is_same_expression(check_text_of(stored), check_text_of(wanted), reading) ||
@@ -336,7 +346,8 @@ class StreamComparison {
     }
 
     const CreateStream& stored_;
-    CreateStream wanted_;  // its columns take the paths that they have gained since
+    const std::vector<record::Column> listed_;  // the wanted columns as they were written
+    CreateStream wanted_;                       // its columns take the paths that they have gained since
     const std::function<bool(const record::Column&)>& is_kept_;
     std::vector<int> partners_;  // by wanted column: the stored one; -1: it is new
     Difference result_;

@@ -45,7 +45,7 @@ Status check_conflict_in_stream(const OnConflict& clause, const record::Stream& 
 
 Result<ConflictAction> action_in_table(const OnConflict& clause, const Insert& insert, const record::Stream& table) {
     if (!clause.key.empty() || !clause.assignments.empty()) TRY(check_conflict_key(clause, table, table.primary_key));
-    if (find_named(insert.columns, deleted_column) != nullptr)
+    if (names_deleted_column(insert.columns))
         return Error{Errc::unsupported,
                      "ON CONFLICT cannot be combined with the column _deleted: leave the clause out"};
     std::set<int> covered(table.primary_key.begin(), table.primary_key.end());
@@ -65,11 +65,19 @@ Result<ConflictAction> action_in_table(const OnConflict& clause, const Insert& i
 
 }  // namespace
 
+bool names_deleted_column(const std::vector<std::string>& columns) {
+    return find_named(columns, deleted_column) != nullptr;
+}
+
 Result<ConflictAction> check_on_conflict(const Insert& insert, const record::Stream& target) {
-    if (!insert.on_conflict) return ConflictAction::none;
-    // A stream replaces no event, and a row with _deleted is meant for a key that exists.
-    if (insert.on_conflict->fails && (!target.is_table() || find_named(insert.columns, deleted_column) != nullptr))
-        return ConflictAction::none;
+    if (insert.replaces && !target.is_table())
+        return make_error(Errc::unsupported, "INSERT OR REPLACE needs a table, and ", target.name,
+                          " is a stream, whose events cannot be replaced: leave OR REPLACE out, or use CREATE TABLE "
+                          "with a PRIMARY KEY");
+    if (!insert.on_conflict && !target.is_table()) return ConflictAction::none;
+    if (!insert.on_conflict)
+        return insert.replaces || names_deleted_column(insert.columns) ? ConflictAction::replace_row
+                                                                       : ConflictAction::refuse;
     if (target.is_table()) return action_in_table(*insert.on_conflict, insert, target);
     TRY(check_conflict_in_stream(*insert.on_conflict, target));
     return ConflictAction::drop_duplicate;

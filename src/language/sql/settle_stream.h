@@ -13,6 +13,10 @@ namespace weir::sql {
 // Errors: invalid_argument (a FORMAT that is a mistake), recovering (it needs a newer format).
 Status settle_stream(CreateStream& statement, const record::Schema* present, Format in_force);
 Status settle_stream(AlterStream& statement, Format in_force);
+// After settle_stream(), for a user's statement: its new VARCHAR(n) and DECIMAL(p, s) columns reject what does not fit.
+// A column that was stored without a limit gets none, and neither does any while an older format is in force.
+void settle_limits(CreateStream& statement, const record::Schema* present, Format in_force);
+void settle_limits(AlterStream& statement, Format in_force);
 // Only an undeclared stream may remember ids for longer than it keeps events, because nobody chose its DEDUP WITHIN.
 bool ids_outlive_events(const CreateStream& stream);
 

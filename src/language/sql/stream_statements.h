@@ -72,6 +72,8 @@ struct AlterStream {
         bool if_not_exists = false;
         std::int64_t position = -1;
         Places check_places, default_places;
+        bool names_source = false;  // it has FROM
+        bool from_now = false;      // its member is another column's in the stored events, so it does not read those
     };
     struct ColumnChange {
         // A CHECK or DEFAULT is dropped by setting an empty one. `path` is ADD FROM.
@@ -89,7 +91,7 @@ struct AlterStream {
         std::string name;
         NewColumn to = {};  // has the part that `kind` names, and the position
         bool if_exists = false;
-        bool from_now = false;  // of a DEFAULT: stored events keep the one that they have
+        bool from_now = false;  // of a DEFAULT or a source: stored events keep the one that they have
     };
     struct Setting {
         std::int64_t value = 0;
@@ -134,6 +136,7 @@ struct AlterStream {
         bool is_dry_run = false;
     };
     std::optional<Migration> migration = {};
+    bool accepts_loss = false;          // ACCEPT LOSS: stored values need not fit the new types
     std::optional<bool> protects = {};  // SET PROTECTED, which stands alone
     // ACCEPT SCHEMA CHANGES or DECODE AGAIN, which stand alone (planner/undecoded.h).
     struct SchemaStep {

@@ -1,6 +1,6 @@
 // The tree of a statement that changes rows. parser.cc reads it, in our grammar and in PostgreSQL's.
 //
-//   INSERT INTO target [AS alias] [(columns)] rows or query [ON CONFLICT ...] [RETURNING items]
+//   INSERT [OR REPLACE] INTO target [AS alias] [(columns)] rows or query [ON CONFLICT ...] [RETURNING items]
 //   UPDATE target [alias] SET assignments [FROM tables] [WHERE condition] [RETURNING items]
 //   [EXPLAIN] DELETE FROM target [alias] [USING tables] [WHERE condition] [CASCADE] [FORGET IDS] [ALLOW STALE]
 //       [KEEP HISTORY] [RETURNING items]
@@ -39,7 +39,7 @@ struct InsertedRow {
 
 struct Change {
     enum class Verb : std::uint8_t { insert, update, deletion, truncate, select };
-    enum class OnConflict : std::uint8_t { unsaid, nothing, update, fail };
+    enum class OnConflict : std::uint8_t { unsaid, nothing, update, replace };
 
     Verb verb = Verb::insert;
     Table target = {};

@@ -425,6 +425,11 @@ class Parser {
     }
 
     void insertion(Change& out, InsertedRows rows) {
+        if (take_keyword("OR")) {
+            if (!take_keyword("REPLACE"))
+                unsupported(at_, "INSERT OR takes only REPLACE. To keep existing rows, use ON CONFLICT DO NOTHING");
+            out.on_conflict = Change::OnConflict::replace;
+        }
         expect("INTO");
         target(out.target);
         if (sees("(") && (!(sees_query() || sees("(", 1)) || sees(",", 2) || sees(")", 2)))
@@ -463,6 +468,8 @@ class Parser {
     }
 
     void on_conflict(Change& out) {
+        if (out.on_conflict == Change::OnConflict::replace)
+            unsupported(at_, "INSERT OR REPLACE cannot have ON CONFLICT: leave one of them out");
         if (sees("ON"))
             unsupported(at_,
                         "ON CONFLICT ON CONSTRAINT is not supported, because keys have no names: list the key's "
@@ -477,8 +484,6 @@ class Parser {
         expect("DO");
         if (take_keyword("NOTHING")) {
             out.on_conflict = Change::OnConflict::nothing;
-        } else if (out.conflict_key.empty() && take("FAIL")) {
-            out.on_conflict = Change::OnConflict::fail;
         } else {
             out.on_conflict = Change::OnConflict::update;
             if (!take_keyword("UPDATE") || !take_keyword("SET")) expected("DO NOTHING or DO UPDATE SET");

@@ -22,6 +22,12 @@ constexpr Format stored_allow_stale = Format::v11;  // in a saved query, a tile 
 constexpr Format faults_that_warn = Format::v11;    // a logged or sent health says which statements it fails
 constexpr Format repaired_files = Format::v11;      // RESEND MISSING EVENTS for a lossless sink of Parquet
 
+// Format 11: columns.
+constexpr Format column_limits = Format::v11;           // VARCHAR(n) and DECIMAL(p, s) reject what does not fit
+constexpr Format earlier_paths = Format::v11;           // stored events keep the paths that a column had
+constexpr Format later_if_absent = Format::v11;         // a DEFAULT gains IF ABSENT only for later events
+constexpr Format now_default_with_paths = Format::v11;  // a column with DEFAULT now() reads several members
+
 // Format 11: dashboards and alerts.
 constexpr Format link_with_choices = Format::v11;       // an older node would show the defaults, and so other rows
 constexpr Format variables_beyond_ascii = Format::v11;  // in their names

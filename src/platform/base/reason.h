@@ -52,7 +52,7 @@ enum class Reason : std::uint8_t {
     no_such_time_zone,
     null_violation,
     check_violation,
-    repeated_key,  // two rows of one upsert have the same key
+    repeated_key,  // a key that must be new is not, or two rows of one upsert have the same key
     out_of_memory,
 
     // Files.
@@ -89,6 +89,7 @@ enum class Reason : std::uint8_t {
     wrong_encoding,    // text is not valid in its encoding. Subject: the number of the line
 
     needs_customer,  // the caller names no customer, and may not read all of them. Subject: the table
+    text_too_long,  // for its VARCHAR(n)
 };
 
 // with_reason(Reason::no_such_table, make_error(Errc::not_found, "no such table: ", name), name)

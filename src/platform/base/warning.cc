@@ -117,8 +117,6 @@ DescribedCode described(WarningCode code) {
             return {"unknown_partner", WarningClass::doubt};
         case WarningCode::unequal_to_numbers:
             return {"unequal_to_numbers"};
-        case WarningCode::unseen_rows:
-            return {"unseen_rows", WarningClass::doubt};
         case WarningCode::customers:
             return {"customers", WarningClass::notice};
         case WarningCode::unknown_setting:

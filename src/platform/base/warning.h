@@ -67,7 +67,6 @@ enum class WarningCode : std::uint8_t {
     near_miss,
     unknown_partner,
     unequal_to_numbers,  // like not_a_number, but does not refuse a change. Clients see not_a_number
-    unseen_rows,
     cut_events,
     customers,
     unknown_setting,

@@ -53,11 +53,9 @@ std::vector<std::string> declaration_notices(const Command& command, const Varia
             "a table without a PRIMARY KEY is a stream with RETAIN FOREVER here. It takes INSERT and DELETE, but "
             "not UPDATE");
     if (command.tag == "CREATE TABLE" && !command.has_subquery && !variables.is_on("weir.strict"))
-        notices.push_back(
-            concat(command.declares_key && !variables.is_on("weir.unique_keys")
-                       ? "an INSERT of an existing key replaces its row here, and every integer is a bigint"
-                       : "every integer is a bigint here",
-                   ". For PostgreSQL's meaning, which ORMs need, SET weir.strict = on before CREATE TABLE"));
+        notices.emplace_back(
+            "every integer is reported as a bigint here. For the declared types, which ORMs need, SET weir.strict = "
+            "on");
     if (command.declares_timestamp)
         notices.emplace_back(
             "a timestamp column is a timestamptz here: it reads and shows times in the session's time zone");
@@ -272,11 +270,8 @@ Checked<pgsql::Translation> Session::with_our_meaning(const Command& command,
         out = TRY(engine_->translate(job, alone, dialect_session(), parameters));
         if (out.error) return Problem{out.error->state, "in RETURNING: " + out.error->message};
     }
-    const bool needs_new_keys =
-        command.is_insert() && !change.has_conflict_clause && variables_.is_on("weir.unique_keys");
     const std::string head = TRY(with_literals(command.text.substr(0, change.returning_position), parameters));
-    // The line break ends a comment.
-    out.sql = concat(head, needs_new_keys ? "\nON CONFLICT DO FAIL" : "", out.sql.substr(out.returning_position));
+    out.sql = head + out.sql.substr(out.returning_position);
     out.notices.push_back(
         concat("this statement has Weirhouse's meaning, in which LIKE ignores case and a condition's times are in "
                "UTC, because it has none in PostgreSQL: ",
@@ -346,7 +341,7 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
         if (!allowed) return Problem{portal.translation.error->state, allowed.error().detail};
     }
     notify("NOTICE", "00000", notices);
-    if (command.change.reads_others) TRY(check_sees_held_rows(engine, job, portal));
+    if (command.change.reads_others) TRY(check_sees_held_rows(engine, portal));
     const std::string zone = variables_.zone().name;
     const bool is_in_block = !savepoints_.empty();
     // Outside a block, an edit is stored at once if it can be, because only then can it be repeated after a conflict.
@@ -357,14 +352,16 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
         change.has_values || change.returns_rows || tag == "UPDATE" || (is_in_block && command.changes_rows());
     if (!may_hold && job.is_strict && tag == "DELETE" && !command.is_truncate() && !change.must_erase)
         may_hold = TRY(engine.is_declared_table(job, change.table));
-    const bool may_edit =
-        may_hold && (!command.is_insert() || change.has_conflict_clause || variables_.is_on("weir.unique_keys"));
+    // Such an INSERT reads the table's keys, as an edit reads its rows. A batch holds it, as it holds any INSERT.
+    const bool needs_new_keys = may_hold && command.is_insert() && !change.has_conflict_clause && !change.replaces &&
+                                TRY(engine.may_be_table(job, change.table));
+    const bool may_edit = may_hold && (!command.is_insert() || change.has_conflict_clause || needs_new_keys);
     HeldRows rows;
     OwnStatement own{.text = command.kind == Command::Kind::own_change ? portal.translation.sql : command.text,
                      .is_translated = command.is_translated && !portal.translation.error,
                      .time_zone = zone == "UTC" ? "" : zone,
                      .held = may_hold ? &rows : nullptr,
-                     .holds_edits = may_edit && holds_edits,
+                     .holds_edits = may_edit && (holds_edits || (needs_new_keys && !ends_batch_)),
                      .earlier = may_edit ? held_.find(change.table) : nullptr,
                      .reads_held = TRY(rows_of(portal.held))};
     own.translate_view = [&](const sql::CreateView& view) {
@@ -569,9 +566,8 @@ bool Session::misses_held_rows(const Engine& engine, const HeldReads& reads) con
     });
 }
 
-// Warns of or refuses a change that may not see its transaction's held rows, because it could remove or overwrite the
-// wrong rows.
-Checked<> Session::check_sees_held_rows(const Engine& engine, const Job& job, const Portal& portal) {
+// Refuses a change that may not see its transaction's held rows, because it could remove or overwrite the wrong rows.
+Checked<> Session::check_sees_held_rows(const Engine& engine, const Portal& portal) {
     const Command& command = portal.prepared->command;
     const bool is_constant = command.is_insert() && !portal.translation.error && !portal.translation.reads_streams;
     if (is_constant || !misses_held_rows(engine, portal.held)) return {};
@@ -579,16 +575,10 @@ Checked<> Session::check_sees_held_rows(const Engine& engine, const Job& job, co
         if (command.is_for_update()) notify_of_held_rows();
         return {};
     }
-    const Warning doubt(WarningCode::unseen_rows,
-                        "this statement may not see rows that its transaction has written, because it reads them "
-                        "through a flow or a view of a stream, with a DEDUP KEY or hidden columns, or in another "
-                        "shard, or because there are too many; "
-                        "COMMIT first, or read the table itself");
-    if (job.is_strict) return Problem{"0A000", doubt.text + ". Nothing was changed, because weir.strict is on"};
-    const Status allowed = statement::check_doubts(engine.context(), caller_, statement::SqlUse::change, {doubt});
-    if (!allowed) return Problem{"0A000", allowed.error().detail};
-    notify("NOTICE", "00000", {doubt});
-    return {};
+    return Problem{"0A000",
+                   "this statement may not see rows that its transaction has written, because it reads them through a "
+                   "flow or a view of a stream, with a DEDUP KEY or hidden columns, or in another shard, or because "
+                   "there are too many. Nothing was changed: COMMIT first, or read the table itself"};
 }
 
 void Session::notify_of_held_rows() {

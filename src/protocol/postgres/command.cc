@@ -172,15 +172,13 @@ class CommandParser {
         }
         if (command_.tag == "CREATE MATERIALIZED VIEW") find_refreshed_query();
         if (command_.tag == "CREATE VIEW") find_view_query();
-        for (int depth = 0; !in_.at_end(); in_.next()) {
-            command_.declares_key |= command_.tag == "CREATE TABLE" && depth > 0 && is_at("primary", "key");
+        for (; !in_.at_end(); in_.next()) {
             command_.has_subquery |= in_.is("select") && command_.query_end == 0;
             if (command_.tag.ends_with(" TABLE") && !command_.has_subquery && is_at_plain_timestamp())
                 command_.declares_timestamp = true;
             if ((command_.tag.ends_with(" TABLE") || command_.tag.ends_with(" STREAM")) && !command_.has_subquery &&
                 is_at_timestamp_without_precision())
                 command_.loses_microseconds = true;
-            depth += in_.is("(") ? 1 : in_.is(")") ? -1 : 0;
         }
         return {};
     }
@@ -509,6 +507,8 @@ class CommandParser {
                 options.quote = value[0];
             else if (name == "force_quote" && value == "*")
                 options.quotes_all = true;
+            else if (name == "on_conflict" && word == "replace" && is_input)
+                options.replaces = true;
             else if (const auto encoding = record::parse_text_encoding(word);
                      name == "encoding" && encoding && (is_input || encoding == record::TextEncoding::utf8))
                 options.encoding = *encoding;
@@ -645,7 +645,7 @@ void blank_out_default_casts(std::string& statement) {
 
 }  // namespace
 
-std::string with_column_clauses(const Command& command, ColumnClauses clauses) {
+std::string with_column_clauses(const Command& command, bool set_if_absent) {
     Words in(command.text);
     const bool has_actions = in.take("alter") && in.take("table");
     if (has_actions) {
@@ -665,9 +665,9 @@ std::string with_column_clauses(const Command& command, ColumnClauses clauses) {
         Words type = in;
         skip_to_type(type, has_actions);
         const bool is_small = type.take_any({"smallint", "int2"});
-        if (clauses.bits && (is_small || type.take_any({"integer", "int", "int4"})) && !type.is_any({"bits", "("}))
+        if ((is_small || type.take_any({"integer", "int", "int4"})) && !type.is_any({"bits", "("}))
             insert(type.position(), is_small ? "BITS 16" : "BITS 32");
-        const std::optional<std::size_t> end = end_of_nullable_default(in, clauses.set_if_absent);
+        const std::optional<std::size_t> end = end_of_nullable_default(in, set_if_absent);
         if (end && *end >= copied) insert(*end, "IF ABSENT");
     } while (in.take(","));
     return text + command.text.substr(copied);

@@ -27,6 +27,7 @@ struct CopyOptions {
     char delimiter = '\t', quote = '"', escape = '"';
     std::string null = "\\N";
     record::TextEncoding encoding = record::TextEncoding::utf8;  // only COPY FROM can have another
+    bool replaces = false;                                       // ON_CONFLICT replace, of COPY FROM
 };
 
 struct Command {
@@ -63,7 +64,6 @@ struct Command {
     bool declares_timestamp = false;  // CREATE or ALTER TABLE with a column that has no time zone in PostgreSQL
     bool loses_microseconds = false;  // it declares a column that has microseconds only in PostgreSQL
     bool is_keyless_table = false;    // CREATE TABLE without a key; `text` creates a stream instead
-    bool declares_key = false;        // CREATE TABLE with a PRIMARY KEY in its list of columns
     bool is_destructive = false;      // a ROLLBACK would be expected to bring something back
     bool is_translated = false;       // it is a change of rows, which `change` describes
     // Of a view with REFRESH EVERY: where its query is in `text`. Both are 0 in other statements.
@@ -100,12 +100,9 @@ std::size_t statement_size(std::string_view script);
 bool is_blank(std::string_view script);  // it has only white space, comments and semicolons
 Checked<Command> parse_command(std::string_view statement);
 
-// What the columns of a CREATE or ALTER TABLE need to mean what they mean in PostgreSQL.
-struct ColumnClauses {
-    bool set_if_absent = false;  // SET DEFAULT does not replace a NULL, just as a new column's DEFAULT
-    bool bits = false;           // `integer` and `smallint` have their ranges
-};
-std::string with_column_clauses(const Command& command, ColumnClauses clauses);
+// Adds what the columns of a CREATE or ALTER TABLE need to mean what they mean in PostgreSQL: the ranges of `integer`
+// and `smallint`, and IF ABSENT. With `set_if_absent`, SET DEFAULT gets that too, just as a new column's DEFAULT.
+std::string with_column_clauses(const Command& command, bool set_if_absent);
 // Puts blanks in the place of `public.` before each table of a query with our meaning for which `is_ours` says true.
 std::string without_public(std::string statement, const std::function<bool(const std::string&)>& is_ours);
 

@@ -19,8 +19,7 @@ constexpr std::int64_t copy_batch_rows = 50'000;
 
 }  // namespace
 
-Checked<std::vector<pgsql::Column>> Session::copied_columns(const Command& command) {
-    const Job job = TRY(begin_write(command.table));
+Checked<std::vector<pgsql::Column>> Session::copied_columns(const Job& job, const Command& command) {
     pgsql::Relation relation = TRY(engine_->relation(job, command.table));
     std::vector<pgsql::Column>& all = relation.columns;
     for (pgsql::Column& column : all)
@@ -43,19 +42,10 @@ Checked<> Session::begin_copy(const Command& command) {
     TRY(check_may_change(command));
     const std::string zone = variables_.zone().name;
     statement::CopyTarget target{.stream = command.table, .columns = {}, .time_zone = zone == "UTC" ? "" : zone};
-    std::vector<pgsql::Column> columns = TRY(copied_columns(command));
-    if (variables_.is_on("weir.unique_keys")) {
-        const auto snapshot = engine_->context().catalog.snapshot();
-        const record::StreamPtr here = snapshot->stream(snapshot->declared_name(command.table));
-        if (here && here->is_table())
-            return Problem{"0A000",
-                           "COPY cannot check that its keys are new: use INSERT, or SET weir.unique_keys = off"};
-        if (!here)
-            notify("WARNING", "01000",
-                   {Warning(WarningCode::postgres_difference,
-                            "weir.unique_keys does not apply to COPY, which replaces a table's rows")});
-    }
+    const Job job = TRY(begin_write(command.table));
+    std::vector<pgsql::Column> columns = TRY(copied_columns(job, command));
     const CopyOptions options = command.copy.value_or(CopyOptions());
+    target.needs_new_keys = !options.replaces && TRY(engine_->may_be_table(job, command.table));
     const bool is_binary_copy = options.format == CopyOptions::Format::binary;
     std::string body(1, is_binary_copy ? '\1' : '\0');
     put16(body, std::ssize(columns));

@@ -409,7 +409,7 @@ std::string Engine::own_text(const Job& job, const Command& command, bool set_if
     // CREATE OR REPLACE is our own statement, and cannot add IF ABSENT to a table's columns.
     const bool adds_columns =
         command.tag == "ALTER TABLE" || (command.tag == "CREATE TABLE" && !command.is_destructive);
-    if (adds_columns && !defines_query) return with_column_clauses(command, {set_if_absent, job.is_strict});
+    if (adds_columns && !defines_query) return with_column_clauses(command, set_if_absent);
     if (!defines_query) return command.text;
     return without_public(
         command.text, [&](const std::string& name) { return relation(job, name) && !relation(job, "public." + name); });
@@ -501,6 +501,12 @@ Checked<bool> Engine::is_declared_table(const Job& job, std::string_view name) {
     TRY(read_relations(job, false));
     const pgsql::Relation* known = sql::find_named(relations_, name, &pgsql::Relation::name);
     return known != nullptr && known->is_table;
+}
+
+Checked<bool> Engine::may_be_table(const Job& job, std::string_view name) {
+    const auto snapshot = context_.catalog.snapshot();
+    if (const record::StreamPtr here = snapshot->stream(snapshot->declared_name(name))) return here->is_table();
+    return !TRY(relation(job, name)).has_hidden_columns;
 }
 
 Checked<> Engine::check_deletes_all(const Job& job, const Command& command) {

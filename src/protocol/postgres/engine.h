@@ -78,7 +78,7 @@ class Engine {
     // For one of our own statements that contains a query: where its meaning is not PostgreSQL's.
     pgsql::FoundDifferences differences(const Job& job, const Command& command, pgsql::Session session);
     // Returns the text of one of our own statements. In the query of a CREATE, public.t becomes t, unless a relation
-    // has the former name. `set_if_absent` is as in ColumnClauses.
+    // has the former name. `set_if_absent` is as in with_column_clauses().
     std::string own_text(const Job& job, const Command& command, bool set_if_absent = true);
     // A quick engine gives up after a second, with an empty problem. `held` is as in statement::held_table().
     Checked<Answer> run_query(const Job& job, const std::string& text, const pgsql::Translation& translation,
@@ -87,6 +87,7 @@ class Engine {
     // Refuses Outline::deletes_all for anything but a table. One statement must not empty a stream by accident.
     Checked<> check_deletes_all(const Job& job, const Command& command);
     Checked<bool> is_declared_table(const Job& job, std::string_view name);
+    Checked<bool> may_be_table(const Job& job, std::string_view name);  // false: it is known to be a stream
     Checked<> check_held(const statement::HeldRows& rows) const;
     Checked<Answer> store_held(const Job& job, statement::HeldRows rows);
 

@@ -206,13 +206,13 @@ class Session {
     Checked<std::vector<const statement::HeldRows*>> rows_of(const HeldReads& reads) const;
     bool misses_held_rows(const Engine& engine, const HeldReads& reads) const;
     void notify_of_held_rows();  // for a statement that reads
-    Checked<> check_sees_held_rows(const Engine& engine, const Job& job, const Portal& portal);
+    Checked<> check_sees_held_rows(const Engine& engine, const Portal& portal);
     void note_done(const std::string& what, std::int64_t rows);
     std::string done_text() const;                     // for the end of an error's message
     void warn_of_changes_after(std::uint64_t number);  // for a ROLLBACK
 
     // copying.cc
-    Checked<std::vector<pgsql::Column>> copied_columns(const Command& command);
+    Checked<std::vector<pgsql::Column>> copied_columns(const Job& job, const Command& command);
     Checked<> begin_copy(const Command& command);
     // Handles the beginning of `bytes`, which is CopyData or a part of it. `size` gets how much that was.
     Checked<> on_copy_data(std::string_view bytes, std::size_t& size);

@@ -69,8 +69,7 @@ constexpr std::array known_variables{
     Variable{"weir.require_current", "off", Rule::boolean},
     Variable{"weir.strict", "off", Rule::boolean},
     Variable{"weir.text_parameters", "off", Rule::boolean},
-    Variable{"weir.unique_keys", "", Rule::boolean},  // this and the next follow weir.strict until they are set
-    Variable{"weir.uuid", "", Rule::boolean},
+    Variable{"weir.uuid", "", Rule::boolean},  // it follows weir.strict until it is set
     Variable{"work_mem", "4MB"},
 };
 
@@ -242,8 +241,7 @@ const std::string* Variables::find(std::string_view key) const {
 std::string Variables::value(std::string_view name) const {
     const std::string key = lower_ascii(name);
     const std::string* found = find(key);
-    if (is_among(key, {"weir.unique_keys", "weir.uuid"}) && (found == nullptr || found->empty()))
-        return value("weir.strict");
+    if (key == "weir.uuid" && (found == nullptr || found->empty())) return value("weir.strict");
     if (found != nullptr) return *found;
     if (key.starts_with("transaction_")) return value("default_" + key);
     const Variable* known = find_variable(key);

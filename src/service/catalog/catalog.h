@@ -16,6 +16,7 @@
 #include "sql/stream_scope.h"
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -71,6 +72,9 @@ class Catalog {
     virtual std::optional<std::int64_t> retain_setting_ms() const { return std::nullopt; }
     // The name of a public key that may write to a stream of this name, or "" (public_streams.h).
     virtual std::string public_key_of(std::string_view /*stream*/) const { return {}; }
+    // Says whether a source keeps the table as the mirror of one in a database. Only connect/ can read that from the
+    // snapshot, so the node sets this before any door opens. Any thread may call it. Empty: there are no sources.
+    std::function<bool(const CatalogSnapshot&, ObjectId table)> is_mirror;
 
     // Errors: already_exists, invalid_argument, conflict, not_found, timed_out, overloaded, recovering.
     virtual Result<Changed> create(const sql::CreateStream& statement) = 0;

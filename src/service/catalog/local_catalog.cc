@@ -247,9 +247,11 @@ std::string_view now_default_fault(const sql::CreateStream& statement, std::size
     if (column.written_type() != record::ColumnType::timestamp ||
         (column.time_rule && !column.time_rule->format().empty()))
         return "now() needs a TIMESTAMP column without FORMAT";
-    if (column.source != record::ColumnSource::value || column.path.size() != 1 || column.path[0].index >= 0 ||
-        !column.further_paths.empty())
-        return "now() is written into the event, so the column must read one top-level member";
+    const auto is_member = [](const record::ColumnPath& path) {
+        return path.steps.size() == 1 && path.steps[0].index < 0;
+    };
+    if (column.source != record::ColumnSource::value || !std::ranges::all_of(column.paths(), is_member))
+        return "now() is written into the event, so the column must read only top-level members";
     if (std::ranges::count(statement.primary_key, static_cast<int>(c)) > 0 ||
         std::ranges::count(statement.schema.dedup_key, static_cast<int>(c)) > 0)
         return "now() cannot be part of a key, because rows that arrive together get the same time. Send the value";
@@ -314,13 +316,18 @@ Status settle_defaults(sql::CreateStream& statement) {
 Status settle_earlier_defaults(sql::CreateStream& statement) {
     for (record::Column& column : statement.schema.columns) {
         std::vector<record::EarlierDefault>& all = column.earlier_defaults;
-        if (!all.empty() && all.back().end_offsets.empty() && all.back().sql == column.default_sql) all.pop_back();
+        if (!all.empty() && all.back().end_offsets.empty() && all.back().sql == column.default_sql &&
+            !all.back().replaces_null)
+            all.pop_back();
         for (record::EarlierDefault& earlier : all) {
             if (earlier.sql == record::now_default) continue;  // those events have their value
             sql::CreateStream then;
             then.schema.columns = {column};
             then.schema.columns[0].default_sql = earlier.sql;
-            TRY(prefixed<void>(settle_defaults(then), "stored events have an earlier "));
+            if (const Status fits = settle_defaults(then); !fits)
+                return make_error(
+                    fits.error().code, "stored events have an earlier ", fits.error().detail,
+                    statement.is_table ? "" : ". To give them another, add SET DEFAULT ... FROM BEGINNING");
             earlier.sql = then.schema.columns[0].default_sql;
         }
     }
@@ -876,6 +883,7 @@ Result<Changed> LocalCatalog::alter(const sql::AlterStream& as_written) {
         TRY(require_format(snapshot()->format, since::dedup_if_identical, "IF IDENTICAL"));
     TRY(settle_defaults(next));
     TRY(settle_earlier_defaults(next));
+    TRY(sql::require_column_formats(next.schema, present->format));
     TRY(check_checks(next));
     sql::CreateStream unrevised = next;
     unrevised.schema.revision = stream->schema.revision;

@@ -34,6 +34,13 @@ Status check_topic_is_open(const CatalogSnapshot& present, std::string_view topi
                       sql::quote_string(topic));
 }
 
+Status check_not_mirror(const Catalog& catalog, const record::Stream& stream) {
+    if (!stream.is_table() || !catalog.is_mirror || !catalog.is_mirror(*catalog.snapshot(), stream.id)) return {};
+    return make_error(Errc::conflict, stream.name,
+                      " is a mirror, so only its source writes to it: change the row in the source's database, or "
+                      "keep your own rows in another table");
+}
+
 const char* obstacle_to_mirroring(const record::Schema& schema) {
     if (!schema.keeps_all()) return "an ON ERROR other than KEEP";
     if (!schema.dedup_key.empty()) return "a DEDUP KEY";

@@ -38,6 +38,8 @@ std::vector<apply::NamedObject> states_with_prefix(const apply::ObjectMap& objec
 
 // Errors: recovering, which clients retry, while a source mirrors the topic.
 Status check_topic_is_open(const CatalogSnapshot& present, std::string_view topic);
+// The same for the mirror of a database's table. Errors: conflict.
+Status check_not_mirror(const Catalog& catalog, const record::Stream& stream);
 // Returns what makes a stream change or leave out records, such as "a MASK", or null if it stores them as they are.
 const char* obstacle_to_mirroring(const record::Schema& schema);
 

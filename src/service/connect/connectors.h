@@ -55,6 +55,9 @@ void register_connector_metrics(const Parts& parts);
 // For DELETE: the sinks that read a relation, and the sources that fill it.
 std::vector<statement::ConnectorCopies> copies_in_connectors(catalog::Catalog& catalog, ObjectId relation);
 
+// For Catalog::is_mirror.
+bool is_mirror(const catalog::CatalogSnapshot& present, ObjectId table);
+
 // For EXPLAIN EVENTS: the sinks that read the relation of this name.
 std::vector<statement::SinkState> sink_states(const Parts& parts, const std::string& relation);
 

@@ -4,12 +4,12 @@ room(statement LEVEL 11 SOURCES
   public_keys.cc
   detail/account.cc
   reading/gather.cc reading/placement.cc reading/plain_views.cc reading/query_health.cc reading/read.cc
-  writing/arrival_order.cc writing/composed_query.cc writing/insert.cc writing/returning.cc writing/row_events.cc
-  writing/table_edit.cc writing/table_rows.cc writing/update.cc
+  writing/arrival_order.cc writing/composed_query.cc writing/insert.cc writing/new_keys.cc writing/returning.cc
+  writing/row_events.cc writing/table_edit.cc writing/table_rows.cc writing/update.cc
   deleting/cascade.cc deleting/delete.cc deleting/delete_guard.cc deleting/delete_search.cc deleting/full_disk.cc
   deleting/lineage.cc deleting/missing_member.cc deleting/reach.cc
   defining/change.cc defining/column_changes.cc defining/copied_views.cc defining/field_view.cc
-  defining/id_changes.cc defining/path_changes.cc
+  defining/id_changes.cc defining/path_changes.cc defining/type_changes.cc
   defining/protection.cc defining/replacing.cc defining/schema_steps.cc defining/view_renames.cc
   refreshing/refresh_run.cc refreshing/refreshed_views.cc
   warnings/column_warnings.cc warnings/definition_doubts.cc warnings/keyless_records.cc warnings/name_doubts.cc

@@ -1,6 +1,6 @@
 // A batch is decoded in the shard of its stream. One without rows only looks the stream up.
 //
-//   call:    the caller | InsertStep::copy | the target | the values
+//   call:    the caller | InsertStep::copy or copy_new_keys | the target | the values
 //   answer:  the fields of CopiedBatch
 #include "statement/copy_in.h"
 
@@ -11,14 +11,17 @@
 #include "base/reason.h"
 #include "base/text.h"
 #include "binder/tokens.h"
+#include "catalog/mirrored_topics.h"
 #include "catalog/undo.h"
 #include "record/json_syntax.h"
 #include "record/rejection_reason.h"
+#include "sql/on_conflict.h"
 #include "statement/detail/run.h"
 #include "statement/known_streams.h"
 #include "statement/other_shards.h"
 #include "statement/packed_values.h"
 #include "statement/reading/placement.h"
+#include "statement/writing/new_keys.h"
 #include "statement/writing/row_events.h"
 
 #include <algorithm>
@@ -74,6 +77,7 @@ Result<std::string> events_of(const RowEvents& events, std::string_view values) 
             if (types[i].type.size() != type.size()) types[i].type = type;
         }
         if (!in.ok() || width == 0) return malformed_call();
+        TRY(events.check_nulls(row));
         events.append(lines, types, row);
     }
     return lines;
@@ -90,6 +94,7 @@ Result<CopiedBatch> copy_here(const Context& context, const auth::Caller& caller
         values.empty() ? TRY(writable_stream(context, caller, target.stream))
                        : catalog::within(context.catalog.snapshot(), caller.streams)->stream(target.stream);
     if (!values.empty() && (stream == nullptr || stream->id != target.id)) return lost_its_name(target.stream);
+    TRY(catalog::check_not_mirror(context.catalog, *stream));
     std::string lines = TRY(events_of(TRY(RowEvents::make(*stream, target.columns, target.time_zone)), values));
     CopiedBatch batch{.id = stream->id, .bytes = lines.size()};
     if (lines.empty()) return batch;
@@ -97,7 +102,14 @@ Result<CopiedBatch> copy_here(const Context& context, const auth::Caller& caller
     TRY(catalog::check_not_appending(*context.catalog.snapshot(), stream->name));
     if (stream->schema.on_error == record::OnError::reject) outcome = context.insert(stream, lines, {}, true);
     batch.is_refused = outcome.rejected > 0;
-    if (outcome.status && !batch.is_refused) outcome = context.insert(stream, std::move(lines), {}, false);
+    if (outcome.status && !batch.is_refused) {
+        const Request request{.text = {}};
+        EachRow none;
+        outcome = target.needs_new_keys && stream->is_table() && !sql::names_deleted_column(target.columns)
+                      ? insert_new_rows({context, caller, request, none}, stream, lines,
+                                        "To replace rows, add the option (ON_CONFLICT replace)")
+                      : context.insert(stream, std::move(lines), {}, false);
+    }
     if (!outcome.status && outcome.status.error().code != Errc::overloaded) return outcome.status.error();
     if (!outcome.status) batch.busy = outcome.status.error().detail;
     batch.stored = outcome.accepted;
@@ -119,7 +131,7 @@ Result<CopiedBatch> copy_in_shard(const Context& context, ShardId shard, const a
     std::string call;
     MessageWriter out(call);
     write_caller(out, caller);
-    out(InsertStep::copy);
+    out(target.needs_new_keys ? InsertStep::copy_new_keys : InsertStep::copy);
     copy_call_fields(out, target, values);
     const std::string answer = TRY(ask_to_insert(*context.shards, shard, call));
     MessageReader in(answer);
@@ -131,8 +143,10 @@ Result<CopiedBatch> copy_in_shard(const Context& context, ShardId shard, const a
 
 }  // namespace
 
-Result<std::string> answer_copy(const Context& context, const auth::Caller& caller, MessageReader& in) {
+Result<std::string> answer_copy(const Context& context, const auth::Caller& caller, InsertStep step,
+                                MessageReader& in) {
     CopyTarget target;
+    target.needs_new_keys = step == InsertStep::copy_new_keys;
     std::string values;
     copy_call_fields(in, target, values);
     if (!in.is_whole()) return malformed_call();
@@ -222,7 +236,7 @@ Result<Warnings> CopyIn::finish() {
 }
 
 void CopyIn::fail(Error error) {
-    if (!std::exchange(has_ended_, true)) (void)listed_.end(std::move(error));
+    if (!std::exchange(has_ended_, true)) (void)listed_.end(for_query_log(std::move(error)));
 }
 
 }  // namespace weir::statement

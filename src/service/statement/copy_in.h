@@ -20,8 +20,9 @@ namespace weir::statement {
 struct CopyTarget {
     std::string stream;
     std::vector<std::string> columns;
-    std::string time_zone = {};  // as in Request
-    ObjectId id = {};            // CopyIn finds it
+    std::string time_zone = {};   // as in Request
+    ObjectId id = {};             // CopyIn finds it
+    bool needs_new_keys = false;  // a row must not replace one of a table
 };
 
 class CopyIn {
@@ -33,7 +34,8 @@ class CopyIn {
     // Checks the caller's rights and the columns. Errors: those of an INSERT.
     Status open();
     // `values` has whole rows (packed_values.h). Errors: overloaded (nothing was stored, so try again later);
-    // invalid_argument (ON ERROR REJECT has refused a row, and so the batch); cancelled; those of ingest.
+    // invalid_argument (ON ERROR REJECT has refused a row, and so the batch); already_exists (so has a key that is not
+    // new); cancelled; those of ingest.
     Status store(const std::string& values);
     // Returns the warnings. Errors: invalid_argument (all rows were rejected).
     Result<Warnings> finish();

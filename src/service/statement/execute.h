@@ -77,9 +77,10 @@ struct Request {
     // Plain views run in it if there is no query_zone.
     std::string time_zone = {};  // empty: UTC
     // Gets the rows, which are then not stored, and the summary counts those that would be. It stays empty if the
-    // statement fails. A statement whose rows are all rejected still stores its dead letters.
+    // statement fails.
     HeldRows* held = nullptr;
-    // An edit (writing/table_edit.h) holds its rows only with this flag. Otherwise `held` gets only what it returns.
+    // An edit (writing/table_edit.h) and an INSERT of new keys (writing/new_keys.h) hold their rows only with this
+    // flag. Otherwise `held` gets only what they return.
     bool holds_edits = false;
     const HeldRows* earlier = nullptr;        // what the transaction holds for the same table; an edit sees these rows
     const query::TableRows* table = nullptr;  // an extra table that the statement's queries may read

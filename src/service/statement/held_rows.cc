@@ -116,7 +116,8 @@ Result<std::string> answer_insert(const Context& context, std::string_view bytes
     const auth::Caller caller = TRY(read_caller(in));
     InsertCall call;
     in(call.step);
-    if (call.step == InsertStep::copy) return answer_copy(context, caller, in);
+    if (call.step == InsertStep::copy || call.step == InsertStep::copy_new_keys)
+        return answer_copy(context, caller, call.step, in);
     insert_call_fields(in, call);
     if (in.goes_on()) in(call.allows_stale);
     if (!in.is_whole() || call.step > InsertStep::store) return malformed_call();

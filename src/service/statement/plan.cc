@@ -17,10 +17,12 @@
 #include "sql/protection.h"
 #include "sql/same_sql.h"
 #include "sql/script.h"
+#include "sql/settle_stream.h"
 #include "sql/translated_view.h"
 #include "statement/customers.h"
 #include "statement/defining/copied_views.h"
 #include "statement/defining/path_changes.h"
+#include "statement/defining/type_changes.h"
 #include "statement/detail/run.h"
 #include "statement/freshness.h"
 #include "statement/plans/pipeline.h"
@@ -491,6 +493,19 @@ class Planner {
         return proposals;
     }
 
+    // The trial has no events, so this reads the server's. Each round proposes the statement again.
+    const std::string& misfit_of(const record::Stream& stream, const std::string& statement) const {
+        const auto [known, is_new] = misfits_.try_emplace(statement);
+        if (!is_new) return known->second;
+        Result<sql::AlterStream> alter = sql::parse_as<sql::AlterStream>(statement);
+        const Format format = context_.catalog.snapshot()->format;
+        if (!alter || !sql::settle_stream(alter.value(), format)) return known->second;  // the attempt says why
+        sql::settle_limits(alter.value(), format);
+        const Request request = request_for(statement);
+        EachRow none;
+        return known->second = misfit_of_new_types({running_, caller_, request, none}, stream, alter.value());
+    }
+
     Result<std::vector<Proposal>> propose_for_stream(Goal& goal, const catalog::CatalogSnapshot& present,
                                                      const record::Stream& stream,
                                                      const sql::CreateStream& wanted) const {
@@ -507,6 +522,10 @@ class Planner {
         std::vector<Proposal> proposals;
         // A loss is refused before any other step is taken, because its message may advise a rename instead.
         for (sql::Alteration& alteration : difference.alterations) {
+            if (const std::string& misfit = misfit_of(stream, alteration.statement); !misfit.empty()) {
+                alteration.loss = misfit;
+                alteration.statement += " ACCEPT LOSS";
+            }
             if (!alteration.loss.empty() && !may_lose(object.name))
                 return std::vector<Proposal>{{"alter", std::move(alteration.statement), std::move(alteration.loss)}};
             proposals.push_back({"alter", std::move(alteration.statement), std::move(alteration.loss)});
@@ -665,6 +684,7 @@ class Planner {
     std::map<std::string, const PipelineObject*> stored_by_key_;
     std::map<std::string, const PipelineObject*> mirrors_;  // from a table's key to the source that has created it
     std::vector<Goal> goals_, unlisted_;
+    mutable std::map<std::string, std::string> misfits_;  // by statement
     std::vector<PlanStep> steps_, undroppable_;
 };
 

@@ -238,9 +238,9 @@ TEST_CASE("alter: an earlier DEFAULT is forgotten when no stored event has it") 
     CreateStream stream = stream_of(
         "CREATE STREAM s (n INTEGER DEFAULT 4 WAS (NULL) BEFORE (5, 0) WAS (1) BEFORE (5, 9) WAS (2) BEFORE (5, 9) "
         "WAS (3) BEFORE NOW) PARTITIONS 2");
-    CHECK(end_earlier_defaults(stream.schema, {5, 0}, {7, 9}).value());
+    CHECK(end_history(stream.schema, {5, 0}, {7, 9}).value());
     CHECK(definition(stream).find("DEFAULT (4) WAS (1) BEFORE (5, 9) WAS (3) BEFORE (7, 9))") != std::string::npos);
-    CHECK(!end_earlier_defaults(stream.schema, {5, 0}, {8, 9}).value());
+    CHECK(!end_history(stream.schema, {5, 0}, {8, 9}).value());
 }
 
 TEST_CASE("alter: before format 5, a flow reads each column that one of its words spells") {

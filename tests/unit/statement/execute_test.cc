@@ -80,7 +80,6 @@ TEST_CASE("which doubts refuse which statements") {
     f(WarningCode::unequal_to_numbers, SqlUse::change, false, true);
     f(WarningCode::almost_now, SqlUse::change, true, true);
     f(WarningCode::assumed_unit, SqlUse::change, false, true);
-    f(WarningCode::unseen_rows, SqlUse::change, false, true);
     f(WarningCode::self_comparison, SqlUse::token, true, true);
     f(WarningCode::behind, SqlUse::change, false, false);
 }

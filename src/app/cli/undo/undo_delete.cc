@@ -333,6 +333,9 @@ class DeleteUndo {
         const auto has_earlier_defaults = [](const record::Column& one) { return !one.earlier_defaults.empty(); };
         if (missing.count > 0 && std::ranges::any_of(now_.schema.columns, has_earlier_defaults))
             notes.emplace_back("they are read with the present DEFAULTs");
+        const auto has_earlier_paths = [](const record::Column& one) { return !one.earlier_paths.empty(); };
+        if (missing.count > 0 && std::ranges::any_of(now_.schema.columns, has_earlier_paths))
+            notes.emplace_back("they are read by the present names of the renamed columns");
         if (const sql::Loss loss = sql::loss_between(then_, now_); !loss.columns.empty())
             notes.push_back("these columns stay dropped: " + join_with(loss.columns, ", "));
         if (undo_.past.has_dead_letters(then_.id)) notes.emplace_back("deleted dead letters stay away");

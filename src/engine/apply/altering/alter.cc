@@ -155,7 +155,8 @@ Result<std::string> Applier::Flows::obstacle_in(const View& reader, const Altera
         if (reader.build && sql::gains_paths(before, after)) return is_being_built(reader.name);
         // A stored SELECT * keeps the bytes of events, and reads them by columns of its own.
         const bool is_copied = derived != nullptr && read.by == sql::ColumnRead::By::star;
-        if (is_copied && before.default_sql != after.default_sql)
+        if (is_copied &&
+            (before.default_sql != after.default_sql || before.default_keeps_null != after.default_keeps_null))
             return concat(reader.name, " copies whole events, and has its own DEFAULT for ", read.column);
         if (is_copied || is_restated || before.name == after.name) continue;
         return reader.build ? is_being_built(reader.name) : was_changed_meanwhile(reader.name);

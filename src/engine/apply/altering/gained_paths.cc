@@ -15,10 +15,12 @@ namespace {
 // `by_rename`: whether a column also counts if it has got another name.
 bool has_gained_path(const record::Schema& before, const record::Schema& after, bool by_rename) {
     return std::ranges::any_of(after.columns, [&](const record::Column& now) {
-        const int index = now.further_paths.empty() ? -1 : before.numbered(now.number);
+        const int index = now.further_paths.empty() && now.earlier_paths.empty() ? -1 : before.numbered(now.number);
         if (index < 0) return false;
         const record::Column& old = before.columns[static_cast<std::size_t>(index)];
-        return sql::gains_paths(old, now) && (by_rename || old.name == now.name);
+        // A column that gives its old name to another keeps its stored values too.
+        const bool is_rename = old.name != now.name || now.further_paths.size() < old.further_paths.size();
+        return sql::gains_paths(old, now) && (by_rename || !is_rename);
     });
 }
 

@@ -169,7 +169,7 @@ Status Applier::alter_stream(Stream& stream, const log::DefineStream& sent) {
         starts.push_back(partition->start_offset());
         ends.push_back(partition->end_offset());
     }
-    if (TRY(sql::end_earlier_defaults(create.schema, starts, ends))) {
+    if (TRY(sql::end_history(create.schema, starts, ends))) {
         define.statement = sql::definition(create);
         TRY(sql::check_length(define.statement, "with the offsets of its earlier DEFAULTs"));
     }

@@ -297,6 +297,12 @@ static std::string out_of_range_message(const Column& column) {
         concat(where(column), ": the value is out of range for an integer of ", int{column.integer_bits}, " bits"));
 }
 
+std::string limit_message(const Column& column) {
+    return within_limit(column.is_exact()
+                            ? concat(where(column), ": the value is out of range for ", column.declared_type())
+                            : concat(where(column), ": the value is too long for VARCHAR(", column.length_max, ")"));
+}
+
 std::string check_message(const Column& column, std::optional<std::string_view> value) {
     if (value && column.integer_bits != 0 &&
         !(column.integer_bits == 16 ? number_from<std::int16_t>(*value).has_value()
@@ -327,6 +333,9 @@ Reason reason_of_rejection(const Schema& schema, Reject reject, std::string_view
     const auto is_null = [message](const Column& column) { return message == detail::table_null_message(column); };
     const auto overflows = [message](const Column& column) { return message == detail::out_of_range_message(column); };
     if (std::ranges::any_of(schema.columns, overflows)) return Reason::numeric_overflow;
+    for (const Column& column : schema.columns)
+        if ((column.limits_digits || column.length_max != 0) && message == detail::limit_message(column))
+            return column.is_exact() ? Reason::numeric_overflow : Reason::text_too_long;
     return std::ranges::any_of(schema.columns, is_null) ? Reason::null_violation : Reason::check_violation;
 }
 

@@ -29,6 +29,7 @@ std::string future_message(const Column& column, std::int64_t time_ms, std::int6
 // "$.properties.status: expected INTEGER, got \"abc\""
 std::string wrong_type_message(const Column& column, const Token& token);
 std::string fitting_type(const Column& column, const Token& token);  // as SQL writes it
+std::string limit_message(const Column& column);  // a value does not fit its VARCHAR(n) or DECIMAL(p, s)
 // `value` is the column's value as text.
 std::string check_message(const Column& column, std::optional<std::string_view> value);
 

@@ -129,7 +129,8 @@ void Plan::build(const Schema& schema, const std::vector<bool>& want) {
     for (std::size_t c = 0; c < schema.columns.size(); ++c) {
         const Column& column = schema.columns[c];
         PlannedColumn& planned = columns_[c];
-        sources_.push_back({column.path, column.default_sql, column.earlier_defaults, column.further_paths});
+        sources_.push_back(
+            {column.path, column.default_sql, column.earlier_defaults, column.further_paths, column.earlier_paths});
         planned.type = column.type;
         planned.subtype = column.subtype;
         planned.time_rule = column.time_rule;
@@ -151,12 +152,17 @@ void Plan::build(const Schema& schema, const std::vector<bool>& want) {
         planned.node = place(column.path);
         for (const ColumnPath& path : column.further_paths)
             planned.further_nodes.push_back(place(path.steps));
-        if (column.is_exact()) continue;  // another scale gives another text
+        for (const EarlierPaths& earlier : column.earlier_paths) {
+            std::vector<std::uint32_t>& nodes = planned.earlier_nodes.emplace_back();
+            for (const ColumnPath& path : earlier.paths)
+                nodes.push_back(place(path.steps));
+        }
+        if (column.is_exact() || !column.earlier_paths.empty()) continue;  // another scale gives another text
         for (std::size_t earlier = 0; earlier < c && is_sliced(column.type) && planned.same_as < 0; ++earlier) {
             const PlannedColumn& other = columns_[earlier];
             if (other.node == planned.node && other.further_nodes == planned.further_nodes &&
                 other.type == planned.type && other.subtype == planned.subtype && other.match == nullptr &&
-                other.time_rule == planned.time_rule)
+                other.time_rule == planned.time_rule && other.earlier_nodes.empty())
                 planned.same_as = static_cast<int>(earlier);
         }
     }
@@ -170,6 +176,9 @@ void Plan::lay_out() {
         if (column.node != 0 && !std::exchange(nodes_[column.node].place, true)) ++places_;
         for (const std::uint32_t node : column.further_nodes)
             if (!std::exchange(nodes_[node].place, true)) ++places_;
+        for (const std::vector<std::uint32_t>& earlier : column.earlier_nodes)
+            for (const std::uint32_t node : earlier)
+                if (!std::exchange(nodes_[node].place, true)) ++places_;
     }
 
     elements_.clear();
@@ -216,7 +225,8 @@ bool Plan::fits(const Schema& schema) const {
             column.precision != planned.precision || column.scale != planned.scale ||
             column.rounds() != planned.rounds || column.path != sources_[c].path ||
             column.further_paths != sources_[c].further_paths || column.default_sql != sources_[c].default_sql ||
-            column.earlier_defaults != sources_[c].earlier_defaults)
+            column.earlier_defaults != sources_[c].earlier_defaults ||
+            column.earlier_paths != sources_[c].earlier_paths)
             return false;
     }
     return true;

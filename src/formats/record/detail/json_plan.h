@@ -50,8 +50,9 @@ struct PlannedColumn {
     bool rounds = false;
     std::shared_ptr<const TimeRule> time_rule;
     DefaultValue fallback;
-    std::vector<DefaultValue> earlier_fallbacks;  // of Column::earlier_defaults
-    std::vector<std::uint32_t> further_nodes;     // of Column::further_paths
+    std::vector<DefaultValue> earlier_fallbacks;            // of Column::earlier_defaults
+    std::vector<std::uint32_t> further_nodes;               // of Column::further_paths
+    std::vector<std::vector<std::uint32_t>> earlier_nodes;  // of Column::earlier_paths
 };
 
 class Plan {
@@ -109,6 +110,7 @@ class Plan {
         std::string default_sql;
         std::vector<EarlierDefault> earlier_defaults;
         std::vector<ColumnPath> further_paths;
+        std::vector<EarlierPaths> earlier_paths;
     };
     struct Edge {
         std::uint32_t parent = 0;

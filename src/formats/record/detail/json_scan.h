@@ -131,18 +131,23 @@ class Scanner {
     }
     // The value at the first of the column's paths that has one. If none has, it is null where any of them is.
     const Token& token(const PlannedColumn& column) const {
-        const Token* found = &token(column.node);
-        for (const std::uint32_t node : column.further_nodes) {
-            if (found->kind != Kind::absent && found->kind != Kind::null) break;
-            if (token(node).kind != Kind::absent) found = &token(node);
-        }
-        return *found;
+        return first_value(token(column.node), column.further_nodes);
     }
+    const Token& first_value(const std::vector<std::uint32_t>& nodes) const { return first_value(nothing, nodes); }
     Fault fault() const { return fault_; }
     const char* fault_at() const { return fault_at_; }
 
   private:
     static constexpr Token nothing{};
+
+    const Token& first_value(const Token& first, const std::vector<std::uint32_t>& further) const {
+        const Token* found = &first;
+        for (const std::uint32_t node : further) {
+            if (found->kind != Kind::absent && found->kind != Kind::null) break;
+            if (token(node).kind != Kind::absent) found = &token(node);
+        }
+        return *found;
+    }
 
     struct Frame {
         const char* begin;

@@ -209,13 +209,12 @@ std::string Translator::set_clause(const Change& change, const Relation& target,
 
 std::string Translator::conflict_clause(const Change& change, const Relation& target, Scope scope) {
     using OnConflict = Change::OnConflict;
-    if (change.on_conflict == OnConflict::unsaid && !is_on("weir.unique_keys")) return {};
+    if (change.on_conflict == OnConflict::unsaid || change.on_conflict == OnConflict::replace) return {};
     std::string key;
     for (const std::string& name : change.conflict_key)
         append_all(key, key.empty() ? " (" : ",", syntax::quoted_name(name));
     const std::string head = concat(" ON CONFLICT", key, key.empty() ? "" : ")", " DO ");
-    if (change.on_conflict != OnConflict::update)
-        return head + (change.on_conflict == OnConflict::nothing ? "NOTHING" : "FAIL");
+    if (change.on_conflict == OnConflict::nothing) return head + "NOTHING";
     kept_name_ = target.name;
     for (Field& field : fields_of(target, "excluded")) {
         field.table = "excluded";
@@ -226,7 +225,8 @@ std::string Translator::conflict_clause(const Change& change, const Relation& ta
 }
 
 std::string Translator::inserted_rows(const Change& change, const Relation& target) {
-    std::string head = "INSERT INTO " + syntax::quoted_name(target.name);
+    const bool replaces = change.on_conflict == Change::OnConflict::replace;
+    std::string head = concat(replaces ? "INSERT OR REPLACE INTO " : "INSERT INTO ", syntax::quoted_name(target.name));
     std::vector<Column> columns = change.columns.empty() ? target.columns : std::vector<Column>();
     for (const std::string& name : change.columns) {
         columns.push_back(column_named(target, name));
@@ -240,7 +240,7 @@ std::string Translator::inserted_rows(const Change& change, const Relation& targ
         Scope scope;
         const auto value_at = [&](const Expr* value, std::size_t i) -> std::string {
             if (value == nullptr) return "DEFAULT";
-            // The column rejects only this row, as in a COPY, and the other values keep PostgreSQL's meaning.
+            // The column rejects it, and says why.
             if (category_of(type_at(i)) == 'N' && is_nan_constant(*value, parameters_)) return "'NaN'";
             return assigned(expression(*value, scope), type_at(i));
         };
@@ -310,7 +310,7 @@ std::string Translator::assigned_constant(const Value& value, Type to) {
         const std::optional<Problem> lack_before = lack_;
         const Value typed = literal(text, to, value.token);
         lack_ = lack_before;
-        // What is no value of the type makes a dead letter.
+        // The column rejects what is no value of the type.
         return typed.type == to ? assigned(typed, to) : syntax::quote_string(text);
     }
     if (category == 'D' && value.type != Type::date && (to == Type::timestamptz || category_of(to) == 'S')) {

@@ -41,6 +41,7 @@ Status parse_decimal_digits(Cursor& cursor, record::Column& column) {
     column.precision = digits.precision;
     column.scale = digits.scale;
     if (cursor.accept({"EXACT"}) || only_pads) column.make_exact();
+    column.limits_digits = column.is_exact() && cursor.accept({"CHECKED"});
     return {};
 }
 
@@ -103,7 +104,8 @@ Status parse_column_type(Cursor& cursor, record::Column& column) {
     }
     const bool has_length = *type == types::Type::text || *type == types::Type::integer || *type == types::Type::real;
     if (!has_length || !cursor.accept_op("(")) return {};
-    TRY(cursor.integer(concat(name.text, "("), 1, INT32_MAX));  // it limits nothing
+    const std::int64_t length = TRY(cursor.integer(concat(name.text, "("), 1, INT32_MAX));
+    if (*type == types::Type::text && !column.names_uuid) column.length_max = static_cast<std::uint32_t>(length);
     return cursor.expect_op(")", "the type's length");
 }
 
@@ -155,12 +157,11 @@ class StreamParser {
         TRY(check_column_name(where, column.name));
         if (cursor_.sees({"ANY"})) untyped_ = &cursor_.peek();
         TRY(type(column));
-        bool has_path = false;
         while (true) {
             const Token& at = cursor_.peek();
             if (cursor_.accept({"FROM"})) {
-                if (has_path) return cursor_.error(at, "column " + column.name + " has a second FROM");
-                has_path = true;
+                if (made.names_source) return cursor_.error(at, "column " + column.name + " has a second FROM");
+                made.names_source = true;
                 TRY(source(column));
             } else if (cursor_.accept({"NOT", "NULL"})) {
                 column.not_null = true;
@@ -190,7 +191,7 @@ class StreamParser {
                 break;
             }
         }
-        if (!has_path) set_default_path(column);
+        if (!made.names_source) set_default_path(column);
         return made;
     }
 

@@ -138,9 +138,9 @@ class RowChangeReader {
             insert.source = copied->from[0].name;
             insert.condition = written(copied->where).text;
         }
-        if (change_.on_conflict != Action::unsaid)
-            insert.on_conflict = {change_.conflict_key, assignments(), written(change_.where),
-                                  change_.on_conflict == Action::fail};
+        insert.replaces = change_.on_conflict == Action::replace;
+        if (change_.on_conflict != Action::unsaid && !insert.replaces)
+            insert.on_conflict = {change_.conflict_key, assignments(), written(change_.where)};
         return insert;
     }
 

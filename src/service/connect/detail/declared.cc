@@ -14,7 +14,9 @@
 #include "sql/definition_text.h"
 
 #include <algorithm>
+#include <memory>
 #include <optional>
+#include <set>
 #include <utility>
 
 namespace weir::connect {
@@ -212,6 +214,20 @@ void warn_of_changed_mirrors(const catalog::CatalogSnapshot& present, const Defi
 
 std::string connection_of_object(const std::string& kind, const std::vector<std::string>& body) {
     return kind == definition_kind && body.size() > 2 ? decode_definition(body[2]).said.connection : "";
+}
+
+// Each request to a table asks, so a thread decodes the sources again only when the catalog's objects have changed.
+bool is_mirror(const catalog::CatalogSnapshot& present, ObjectId table) {
+    thread_local std::weak_ptr<const apply::ObjectMap> objects;
+    thread_local std::set<std::uint64_t> mirrors;
+    if (objects.lock() != present.objects) {
+        objects = present.objects;
+        mirrors.clear();
+        for (const Definition& source : definitions_in(*present.objects))
+            for (const SourceTable& one : tables_of(*present.objects, source))
+                if (!one.target.empty() && one.state != MirrorState::skipped) mirrors.insert(one.relation_id);
+    }
+    return mirrors.contains(table.packed());
 }
 
 std::vector<statement::Declared> declared_connectors(const catalog::CatalogSnapshot& present) {

@@ -284,6 +284,7 @@ Status bind_relation(const Parts& parts, const AskWorker& ask, Kind kind, Defini
         definition.relation_id = stream->value->id.packed();
         definition.is_keyed = stream->value->is_table() && !said.is_source;
         if (said.is_source && stream->value->is_derived) return apply::takes_no_events(*stream->value);
+        if (said.is_source && !definition.has_tables()) TRY(catalog::check_not_mirror(parts.catalog, *stream->value));
         if (definition.is_keyed && has_files(kind) && !is_iceberg)
             return invalid_connector("rows in files cannot change, so the table " + stream->name +
                                      " needs FORMAT ICEBERG");

@@ -143,7 +143,7 @@ Step Decoder::find_topic(Work& work) {
     const std::int32_t partition = work.plan.partition.value_or(0);
     if (stream == nullptr || partition < 0 || partition >= stream->schema.partitions)
         return end_with(work, {Errc::not_found, "there is no such topic or partition"});
-    return with_stream(work, std::move(stream));
+    return with_named_stream(work, std::move(stream));
 }
 
 Step Decoder::decode_batch(Work& work) {

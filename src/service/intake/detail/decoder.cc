@@ -307,7 +307,7 @@ Step Decoder::find_stream(Work& work) {
     work.plan.stream = snapshot->declared_name(work.plan.stream);
     const std::string& name = work.plan.stream;
     if (const Status open = catalog::check_not_appending(*snapshot, name); !open) return end_with(work, open.error());
-    if (auto stream = snapshot->stream(name)) return with_stream(work, std::move(stream));
+    if (auto stream = snapshot->stream(name)) return with_named_stream(work, std::move(stream));
     const bool is_view = snapshot->view(name) != nullptr;
     if (work.plan.may_pass && !work.is_placed && !is_view && cluster::is_sharded(parts_.shards))
         return Step::wants_shard;
@@ -347,6 +347,13 @@ Step Decoder::find_stream(Work& work) {
     if (!names_known) return end_with(work, home.not_ready());
     work.is_unmade = true;
     return with_stream(work, stream_to_be(*snapshot, name, work.first));
+}
+
+// A source does not name its stream, and so can write to its mirror. A public key must not learn what a table is.
+Step Decoder::with_named_stream(Work& work, record::StreamPtr stream) {
+    if (Status open = work.plan.is_public ? Status() : catalog::check_not_mirror(parts_.catalog, *stream); !open)
+        return end_with(work, std::move(open).error());
+    return with_stream(work, std::move(stream));
 }
 
 Step Decoder::with_stream(Work& work, Result<record::StreamPtr> stream) {

@@ -92,6 +92,7 @@ class Decoder {
     Step translate(Work& work);
     Step find_stream(Work& work);
     Step decode(Work& work);
+    Step with_named_stream(Work& work, record::StreamPtr stream);
     Step make_request(Work& work, record::EventsPtr events, shard::Handle& shard) const;
     std::string mark_of(const record::Stream& stream, const record::DecodedEvents& events) const;
     std::int64_t now_ms(const shard::Handle& shard) const;

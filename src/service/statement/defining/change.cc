@@ -18,6 +18,7 @@
 #include "statement/defining/path_changes.h"
 #include "statement/defining/replacing.h"
 #include "statement/defining/schema_steps.h"
+#include "statement/defining/type_changes.h"
 #include "statement/defining/view_renames.h"
 #include "statement/detail/run.h"
 #include "statement/doubts.h"
@@ -405,6 +406,7 @@ Outcome perform(const Run& run, const sql::CreateStream& as_written) {
     const Snapshot present = catalog.snapshot();
     const record::StreamPtr stream = present->stream(create.name);
     TRY(sql::settle_stream(create, stream ? &stream->schema : nullptr, present->format));
+    sql::settle_limits(create, stream ? &stream->schema : nullptr, present->format);
     if (const Status known = check_subject(run, create.schema.subject); writes && !known) return {known.error()};
     if (!create.schema.masks.empty()) TRY(check_takes_json(run, "MASK", create.name, create.schema.subject));
     if (!create.query && record::has_now_defaults(create.schema))
@@ -539,6 +541,7 @@ Outcome perform(const Run& run, const sql::AlterStream& as_written) {
     if (const record::StreamPtr named = run.context.catalog.snapshot()->stream(alter.name))
         alter.is_table = alter.is_table && named->is_table();  // on a stream, ALTER TABLE means ALTER STREAM
     TRY(sql::settle_stream(alter, run.context.catalog.snapshot()->format));
+    sql::settle_limits(alter, run.context.catalog.snapshot()->format);
     if (alter.schema_step) return perform_schema_step(run, std::move(alter));
     TRY(check_subject(run, alter.subject.value_or("")));
     TRY(check_rewrites(run, alter));
@@ -551,6 +554,7 @@ Outcome perform(const Run& run, const sql::AlterStream& as_written) {
     add_all(warnings, TRY(add_paths_of_new_names(run, alter)));
     Result<Warnings> checked = check_column_changes(run, alter);
     if (!checked) return {checked.error(), checked.error().code == Errc::forbidden ? Cause::access : Cause::statement};
+    TRY(check_new_types(run, alter));
     std::ranges::move(checked.value(), std::back_inserter(warnings));
     std::ranges::move(warnings_of_missed_values(run, alter), std::back_inserter(warnings));
     if (alter.is_swap) warnings = TRY(check_swap(run, alter));

@@ -38,7 +38,6 @@ class ColumnChangeCheck {
     }
 
     Result<Warnings> run() {
-        warn_of_defaults();
         warn_of_reused_names();
         std::vector<std::string> dropped;
         for (const sql::AlterStream::ColumnChange& change : alter_.changes)
@@ -134,16 +133,6 @@ class ColumnChangeCheck {
                                                   " stops, because its requests use column ", name,
                                                   ". Create the sink again without that column"));
             }
-        }
-    }
-
-    void warn_of_defaults() {
-        for (const sql::AlterStream::ColumnChange& change : alter_.changes) {
-            if (change.kind != ColumnChangeKind::default_value || change.from_now || stream_.is_table()) continue;
-            if (ask_for_warning("SELECT 'a', 'b' FROM " + sql::quoted_name(stream_.name) + " LIMIT 1").empty()) return;
-            warnings_.emplace_back(WarningCode::changed_values,
-                                   concat("this also changes the stored events that have no value for ", change.name,
-                                          ". With FROM NOW, a DEFAULT applies only to new events"));
         }
     }
 

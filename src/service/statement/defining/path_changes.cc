@@ -1,7 +1,9 @@
 #include "statement/defining/path_changes.h"
 
+#include "base/format_rules.h"
 #include "base/text.h"
 #include "binder/tokens.h"
+#include "catalog/mirrored_topics.h"
 #include "definitions/tables.h"
 #include "record/now_default.h"
 #include "sql/column_paths.h"
@@ -9,6 +11,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <iterator>
 #include <optional>
 #include <utility>
 #include <variant>
@@ -17,26 +20,6 @@ namespace weir::statement {
 namespace {
 
 using PathChange = sql::AlterStream::ColumnChange;
-
-// Returns nothing if the statement is wrong. The catalog then says why.
-std::optional<record::Schema> schema_after(const record::Stream& stream, const sql::AlterStream& alter) {
-    const Result<sql::Statement> stored = sql::parse(stream.statement);
-    const auto* create = stored ? std::get_if<sql::CreateStream>(&stored.value()) : nullptr;
-    if (create == nullptr) return std::nullopt;
-    Result<sql::CreateStream> next = sql::altered(*create, alter);
-    return next ? std::optional(std::move(next.value().schema)) : std::nullopt;
-}
-
-// Runs a query that gives one number.
-Result<std::int64_t> queried_number(const Run& run, const auth::Caller& caller, query::Pool& pool,
-                                    const std::string& text) {
-    std::int64_t number = 0;
-    EachRow rows([&number](const std::vector<store::Value>& row) { number = row.at(0).integer; });
-    const Request request{
-        .text = text, .arrived_us = run.context.clock.monotonic_us(), .committed = run.request.committed};
-    TRY(read_rows({run.context, caller, request, rows}, pool, text, rows));
-    return number;
-}
 
 // Builds SQL over the events of a stream, or over the changes of a table.
 class StoredPaths {
@@ -68,7 +51,12 @@ class StoredPaths {
 
   private:
     Result<std::int64_t> ask(const std::string& text) const {
-        return queried_number(run_, run_.caller, run_.context.queries, text);
+        std::int64_t number = 0;
+        EachRow rows([&number](const std::vector<store::Value>& row) { number = row.at(0).integer; });
+        const Request request{
+            .text = text, .arrived_us = run_.context.clock.monotonic_us(), .committed = run_.request.committed};
+        TRY(read_rows({run_.context, run_.caller, request, rows}, run_.context.queries, text, rows));
+        return number;
     }
 
     const Run& run_;
@@ -81,27 +69,6 @@ std::ptrdiff_t count_masks_at(const record::Schema& schema, const record::Column
     reader.path = path.steps;
     const auto covers = [&reader](const record::Mask& mask) { return sql::is_masked({mask}, reader); };
     return std::ranges::count_if(schema.masks, covers);
-}
-
-// Returns why a renamed column does not get `path`, and what to do. Empty: it gets it.
-std::string obstacle_to_path(const Run& run, const record::Stream& stream, const record::Schema& next,
-                             const record::Column& column, const record::ColumnPath& path) {
-    if (is_mirror(run, stream)) return "the table is a mirror, and its source goes on filling the column";
-    if (record::has_now_default(column)) return "a column with DEFAULT now() can read only one member";
-    if (std::string fault = sql::further_path_fault(column, path, next.masks); !fault.empty()) return fault;
-    for (const record::Column& other : next.columns)
-        for (const record::ColumnPath& read : other.paths())
-            if (!read.steps.empty() && sql::paths_overlap(read.steps, path.steps))
-                return concat("column ", other.name, " reads ", read.text);
-    const Result<bool> is_stored = StoredPaths(run, stream).has_value(path);
-    if (is_stored && !is_stored.value()) return {};
-    const std::string why =
-        is_stored ? "stored events have that member"
-                  : "the stored events could not be searched for that member (" + is_stored.error().detail + ")";
-    if (sql::is_masked(next.masks, column) && count_masks_at(next, path) == 0) return why;  // the RENAME is refused
-    return concat(why, ". If it is the same field, run ALTER ", stream.is_table() ? "TABLE " : "STREAM ",
-                  sql::quoted_if_needed(stream.name), " ALTER COLUMN ", sql::quoted_if_needed(column.name),
-                  " ADD FROM ", sql::quote_string(path.text));
 }
 
 std::string stored_values_text(std::int64_t count) {
@@ -165,65 +132,151 @@ std::string warning_of_revealed_values(const StoredPaths& stored, const record::
                   "MATERIALIZED VIEW ... REBUILD for a view, and create any other flow again");
 }
 
-// A renamed column goes on reading the member of its old name, and a new column of that name reads it too.
-Warnings warnings_of_shared_members(const record::Stream& stream, const sql::AlterStream& alter,
-                                    const record::Schema& next) {
-    Warnings warnings;
-    for (const sql::AlterStream::NewColumn& added : alter.columns) {
+// Decides which members the columns read after some of them have got new names.
+class NewNames {
+  public:
+    // `renamed` has the changes of `alter`, but not its new columns.
+    NewNames(const Run& run, const record::Stream& stream, record::Schema renamed, sql::AlterStream& alter)
+        : run_(run), stream_(stream), renamed_(std::move(renamed)), alter_(alter) {}
+
+    Result<Warnings> add_clauses() {
+        const bool is_mirror = !catalog::check_not_mirror(run_.context.catalog, stream_);
+        for (const record::Column& column : renamed_.columns) {
+            const int old = stream_.schema.numbered(column.number);
+            if (old < 0 || stream_.schema.columns[static_cast<std::size_t>(old)].name == column.name ||
+                column.path.empty() || column.has_path({}))
+                continue;
+            const record::ColumnPath path = sql::member_path(column.name);
+            const std::string why = column.has_path(path.steps) ? "" : obstacle(column, path, is_mirror);
+            if (why.empty())
+                claimants_.push_back(&column);
+            else
+                TRY(warn(column, why, is_mirror));
+        }
+        if (is_mirror) return std::move(warnings_);
+        for (const sql::AlterStream::NewColumn& added : alter_.columns)
+            if (!added.names_source && renamed_.column(added.column.name) < 0) new_names_.push_back(added.column.name);
+        while (TRY(drop_a_claim())) {
+        }
+        for (const record::Column& column : renamed_.columns)
+            add_clause(column);
+        for (sql::AlterStream::NewColumn& added : alter_.columns)
+            if (std::ranges::count(new_names_, added.column.name) > 0) settle_new_column(added);
+        return std::move(warnings_);
+    }
+
+  private:
+    std::string obstacle(const record::Column& column, const record::ColumnPath& path, bool is_mirror) const {
+        if (is_mirror) return "the table is a mirror, and its source goes on filling the column";
+        if (record::has_now_default(column) && run_.context.catalog.snapshot()->format < since::now_default_with_paths)
+            return "a column with DEFAULT now() can read only one member until the data format is raised";
+        return sql::further_path_fault(column, path, renamed_.masks);
+    }
+
+    Status warn(const record::Column& column, const std::string& why, bool is_mirror) {
+        const record::ColumnPath path = sql::member_path(column.name);
+        warnings_.emplace_back(WarningCode::changed_values,
+                               concat("column ", column.name, " goes on reading ", sql::source_text(column),
+                                      ", and not ", sql::quote_string(path.text), ", because ", why));
+        if (sql::is_masked(renamed_.masks, column) && count_masks_at(renamed_, path) == 0 && !is_mirror)
+            return unmasked_name_error(stream_, renamed_, column, why);
+        return {};
+    }
+
+    // A column that does not read its own name was declared with its FROM, so it gives up nothing.
+    std::vector<record::ColumnPath> later_paths(const record::Column& column) const {
+        std::vector<record::ColumnPath> paths = column.paths();
+        const record::ColumnPath own = sql::member_path(column.name);
+        if (std::ranges::count(claimants_, &column) > 0 && !column.has_path(own.steps)) paths.push_back(own);
+        if (std::ranges::count(paths, own) == 0) return paths;
+        for (const record::Column* other : claimants_)
+            if (other != &column) std::erase(paths, sql::member_path(other->name));
+        for (const std::string& name : new_names_)
+            std::erase(paths, sql::member_path(name));
+        return paths;
+    }
+
+    // Returns a column other than `own` that reads the member, or a part of it, in later events. Null: there is none.
+    const record::Column* other_reader(const record::ColumnPath& member, const record::Column* own) const {
+        for (const record::Column& other : renamed_.columns)
+            for (const record::ColumnPath& read : later_paths(other))
+                if (&other != own && !read.steps.empty() && sql::paths_overlap(read.steps, member.steps)) return &other;
+        return nullptr;
+    }
+
+    // That column then keeps its old name, which may end the claim of another. False: all claims hold.
+    Result<bool> drop_a_claim() {
+        for (const record::Column* column : claimants_) {
+            const record::ColumnPath path = sql::member_path(column->name);
+            const record::Column* other = column->has_path(path.steps) ? nullptr : other_reader(path, column);
+            if (other == nullptr) continue;
+            TRY(warn(*column, concat("column ", other->name, " reads ", sql::source_text(*other)), false));
+            std::erase(claimants_, column);
+            return true;
+        }
+        return false;
+    }
+
+    void add_clause(const record::Column& column) {
+        const std::vector<record::ColumnPath> had = column.paths(), paths = later_paths(column);
+        if (paths == had) return;
+        // Without earlier paths, the bytes of an event are still enough to read it, as copies need.
+        const Result<bool> is_stored =
+            paths.size() > had.size() ? StoredPaths(run_, stream_).has_value(paths.back()) : Result<bool>(true);
+        const bool from_now = !is_stored || is_stored.value();
+        PathChange& change = alter_.changes.emplace_back(
+            PathChange{from_now ? PathChange::Kind::source : PathChange::Kind::path, column.name});
+        change.from_now = from_now;
+        sql::set_later_paths(change.to.column, from_now ? paths : std::vector{paths.back()});
+    }
+
+    void settle_new_column(sql::AlterStream::NewColumn& added) {
         const record::ColumnPath path = sql::member_path(added.column.name);
-        if (stream.schema.column(added.column.name) >= 0 || !added.column.has_path(path.steps)) continue;
-        for (const record::Column& other : next.columns) {
-            if (other.name == added.column.name || !other.has_path(path.steps)) continue;
-            warnings.emplace_back(
-                WarningCode::changed_values,
-                concat("column ", added.column.name, " reads ", sql::quote_string(path.text), " as column ", other.name,
-                       " does, so both show the same values. For a separate column, run ALTER STREAM ",
-                       sql::quoted_if_needed(stream.name), " ALTER COLUMN ", sql::quoted_if_needed(added.column.name),
-                       " SET FROM '$.another_member'"));
-            break;
+        for (const record::Column& other : renamed_.columns) {
+            if (!other.has_path(path.steps)) continue;
+            if (std::ranges::count(later_paths(other), path) == 0)
+                added.from_now = true;
+            else if (!stream_.is_table())
+                warnings_.emplace_back(
+                    WarningCode::changed_values,
+                    concat("column ", added.column.name, " reads ", sql::quote_string(path.text), " as column ",
+                           other.name, " does, so both show the same values. For a separate column, run ALTER STREAM ",
+                           sql::quoted_if_needed(stream_.name), " ALTER COLUMN ",
+                           sql::quoted_if_needed(added.column.name), " SET FROM '$.another_member'"));
         }
     }
-    return warnings;
-}
+
+    const Run& run_;
+    const record::Stream& stream_;
+    const record::Schema renamed_;
+    sql::AlterStream& alter_;
+    std::vector<const record::Column*> claimants_;  // the renamed columns that read their names
+    std::vector<std::string> new_names_;            // of the new columns that do
+    Warnings warnings_;
+};
 
 }  // namespace
 
-bool is_mirror(const Run& run, const record::Stream& table) {
-    if (!table.is_table()) return false;
-    auth::Caller unlimited = run.caller;
-    unlimited.streams = {};
-    const Result<std::int64_t> sources =
-        queried_number(run, unlimited, run.context.own_queries,
-                       "SELECT count(*) FROM sys.source_tables WHERE relation = " + sql::quote_string(table.name));
-    return sources && sources.value() > 0;
+std::optional<record::Schema> schema_after(const record::Stream& stream, const sql::AlterStream& alter) {
+    const Result<sql::Statement> stored = sql::parse(stream.statement);
+    const auto* create = stored ? std::get_if<sql::CreateStream>(&stored.value()) : nullptr;
+    if (create == nullptr) return std::nullopt;
+    Result<sql::CreateStream> next = sql::altered(*create, alter);
+    return next ? std::optional(std::move(next.value().schema)) : std::nullopt;
 }
 
 Result<Warnings> add_paths_of_new_names(const Run& run, sql::AlterStream& alter) {
-    const auto present = run.context.catalog.snapshot();
-    const record::StreamPtr stream = present->stream(alter.name);
-    if (stream == nullptr || std::ranges::count(alter.changes, PathChange::Kind::name, &PathChange::kind) == 0)
-        return Warnings();
-    const std::optional<record::Schema> next = schema_after(*stream, alter);
-    if (!next) return Warnings();
-    Warnings warnings;
-    for (const record::Column& column : next->columns) {
-        const int old = stream->schema.numbered(column.number);
-        const record::ColumnPath path = sql::member_path(column.name);
-        if (old < 0 || stream->schema.columns[static_cast<std::size_t>(old)].name == column.name ||
-            column.path.empty() || column.has_path({}) || column.has_path(path.steps))
-            continue;
-        if (const std::string why = obstacle_to_path(run, *stream, *next, column, path); !why.empty()) {
-            warnings.emplace_back(WarningCode::changed_values,
-                                  concat("column ", column.name, " goes on reading ", sql::source_text(column),
-                                         ", and not ", sql::quote_string(path.text), ", because ", why));
-            if (sql::is_masked(next->masks, column) && count_masks_at(*next, path) == 0 && !is_mirror(run, *stream))
-                return unmasked_name_error(*stream, *next, column, why);
-            continue;
-        }
-        PathChange& added = alter.changes.emplace_back(PathChange{PathChange::Kind::path, column.name});
-        added.to.column = sql::member_column(column.name, std::nullopt);
-    }
-    return warnings;
+    const record::StreamPtr stream = run.context.catalog.snapshot()->stream(alter.name);
+    const bool renames = std::ranges::count(alter.changes, PathChange::Kind::name, &PathChange::kind) > 0;
+    if (stream == nullptr || stream->is_derived || (!renames && alter.columns.empty())) return Warnings();
+    sql::AlterStream changes;
+    changes.is_table = alter.is_table;
+    // A CHECK may need a new column, and changes no path.
+    std::ranges::copy_if(alter.changes, std::back_inserter(changes.changes),
+                         [](const PathChange& change) { return change.kind != PathChange::Kind::check; });
+    std::optional<record::Schema> renamed = schema_after(*stream, changes);
+    if (!renamed) return Warnings();
+    return NewNames(run, *stream, std::move(*renamed), alter).add_clauses();
 }
 
 Warnings warnings_of_new_paths(const Run& run, const sql::AlterStream& alter) {
@@ -232,12 +285,10 @@ Warnings warnings_of_new_paths(const Run& run, const sql::AlterStream& alter) {
     const auto changes_path = [](const PathChange& change) {
         return change.kind == PathChange::Kind::source || change.kind == PathChange::Kind::path;
     };
-    if (stream == nullptr || (alter.columns.empty() && std::ranges::none_of(alter.changes, changes_path))) return {};
+    if (stream == nullptr || std::ranges::none_of(alter.changes, changes_path)) return {};
     const std::optional<record::Schema> next = schema_after(*stream, alter);
     if (!next) return {};
     Warnings warnings;
-    if (!stream->is_table()) warnings = warnings_of_shared_members(*stream, alter, *next);
-    if (std::ranges::none_of(alter.changes, changes_path)) return warnings;
     const auto reads_it = [&stream](const auto& flow) {
         return std::ranges::count(flow.value->sources, stream->id) > 0;
     };

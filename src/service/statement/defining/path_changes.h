@@ -1,18 +1,21 @@
-// What the stored events mean for an ALTER that gives a column another path. Both functions run before the change.
+// What the stored events mean for an ALTER that gives a column another path. These functions run before the change.
 #pragma once
 
 #include "base/warning.h"
 #include "statement/detail/run.h"
 
+#include <optional>
 #include <string>
 #include <vector>
 
 namespace weir::statement {
 
-bool is_mirror(const Run& run, const record::Stream& table);  // a source keeps its rows current
+// Returns the columns after the ALTER, or nothing if the statement is wrong. The catalog then says why.
+std::optional<record::Schema> schema_after(const record::Stream& stream, const sql::AlterStream& alter);
 
-// Adds ADD FROM with the new name for each column that `alter` renames, so that senders can use either name. Returns a
-// warning for each column that does not get it. Errors: conflict, if that is a masked column.
+// Adds the clauses by which a renamed column also reads its new name, and stops reading an old name that another column
+// gets. Stored events keep their values. Returns a warning for each column that cannot read its name alone.
+// Errors: conflict, if that is a masked column.
 Result<Warnings> add_paths_of_new_names(const Run& run, sql::AlterStream& alter);
 
 // Counts the stored values that SET FROM hides, and those that ADD FROM reveals after flows have read their events.

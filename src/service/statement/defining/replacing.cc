@@ -65,7 +65,7 @@ bool reads_times_alike(const record::Column& a, const record::Column& b) {
 std::string default_text(const record::Column& column) {
     const std::string& now = column.default_sql;
     if (std::ranges::any_of(column.earlier_defaults, [&now](const auto& one) { return one.sql != now; }))
-        return "a DEFAULT that was changed with FROM NOW";
+        return "a DEFAULT that has changed";
     return now.empty() ? "no DEFAULT" : concat("DEFAULT ", now, column.default_keeps_null ? " IF ABSENT" : "");
 }
 
@@ -112,6 +112,11 @@ void warn_of_columns(const record::Stream& target, const std::string& source, co
             warnings.emplace_back(WarningCode::changed_values,
                                   concat(keeps, "the column ", column.name, " is FROM ", paths_text(*old), " in ",
                                          source, ", but FROM ", paths_text(column), " in ", target.name));
+        else if (old != nullptr && !old->earlier_paths.empty())
+            warnings.emplace_back(WarningCode::changed_values,
+                                  concat(keeps, "the older events of ", source, " have other members for the column ",
+                                         column.name, ". To copy the values, list the columns after INSERT INTO ",
+                                         sql::quoted_if_needed(target.name)));
         else if (old != nullptr && !reads_times_alike(column, *old))
             warnings.emplace_back(WarningCode::changed_values,
                                   concat(keeps, "the column ", column.name, " has another FORMAT or ZONE in ",

@@ -121,14 +121,15 @@ Result<record::StreamPtr> writable_stream(const Context& context, const auth::Ca
 Status check_rate_limit(const Run& run);                // overloaded
 Error lost_its_name(const std::string& stream);         // conflict
 std::string without_values(const sql::Insert& insert);  // for logs, which no MASK or DELETE covers
+Error for_query_log(Error error);                       // without the values of a refused row, for the same reason
 
 // update.cc. The caller is a writer. The result is one row: how many rows were changed.
 Outcome perform(const Run& run, const sql::Update& update);
 
 // held_rows.cc and copy_in.cc. A call to insert in another shard begins with the caller and a step.
-enum class InsertStep : std::uint8_t { run, hold, store, copy };
+enum class InsertStep : std::uint8_t { run, hold, store, copy, copy_new_keys };
 Result<std::string> ask_to_insert(cluster::Shards& shards, ShardId shard, const std::string& call);
-Result<std::string> answer_copy(const Context& context, const auth::Caller& caller, MessageReader& in);
+Result<std::string> answer_copy(const Context& context, const auth::Caller& caller, InsertStep step, MessageReader& in);
 
 // delete.cc
 Outcome perform(const Run& run, const sql::DeleteRows& deletion);

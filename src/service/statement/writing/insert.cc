@@ -1,5 +1,5 @@
 // INSERT INTO: a query's rows become events, and go through the intake like those of any sender. Each batch is
-// committed by itself, unless the rows are held (held_rows.h).
+// committed by itself. VALUES and held rows (held_rows.h) are one batch, which fails if a row is rejected.
 //
 // SELECT * of a stream is a copy instead. It reads the stored records, a range of offsets at a time, so that no single
 // query has to last long, and so that it also fits through a call to another shard.
@@ -12,6 +12,7 @@
 #include "binder/reads.h"
 #include "binder/rewrite.h"
 #include "binder/tokens.h"
+#include "catalog/mirrored_topics.h"
 #include "catalog/undo.h"
 #include "cluster/directory.h"
 #include "query/row_source.h"
@@ -25,6 +26,7 @@
 #include "statement/other_shards.h"
 #include "statement/warnings/doubts.h"
 #include "statement/writing/arrival_order.h"
+#include "statement/writing/new_keys.h"
 #include "statement/writing/returning.h"
 #include "statement/writing/row_events.h"
 #include "statement/writing/table_edit.h"
@@ -32,6 +34,7 @@
 #include "syntax/parser.h"
 
 #include <algorithm>
+#include <array>
 #include <deque>
 #include <functional>
 #include <memory>
@@ -51,6 +54,7 @@ using store::ValueType;
 constexpr std::size_t insert_batch_bytes = limits::mib, insert_batch_rows = 10'000;
 constexpr std::int64_t copy_page_ms = 60'000;
 constexpr std::int64_t leader_patience_us = 3'000'000;
+constexpr std::string_view replacing_advice = "To replace rows, use INSERT OR REPLACE or ON CONFLICT (...) DO UPDATE";
 
 // Reads what the column _headers has: [["name", "text"], ["name", null], ["name", "AAE=", "base64"]].
 std::vector<record::Header> headers_in(std::string_view json, std::deque<std::string>& texts) {
@@ -106,17 +110,13 @@ std::vector<std::size_t> microseconds_cast_places(std::string_view query,
     return places;
 }
 
-// PostgreSQL's upsert would store the NULL, and ours would store the DEFAULT.
-Status check_upsert_nulls(std::span<const record::Column* const> columns, const std::vector<Value>& row,
-                          const std::vector<std::size_t>& omitted) {
-    for (std::size_t c = 0; c < row.size(); ++c)
-        if (!std::ranges::binary_search(omitted, c) && row[c].type == ValueType::null &&
-            !columns[c]->default_sql.empty() && (!columns[c]->default_keeps_null || columns[c]->not_null))
-            return make_error(Errc::unsupported, "ON CONFLICT DO UPDATE cannot write NULL to column ", columns[c]->name,
-                              ", because its DEFAULT would replace a NULL. Give a value, or leave ",
-                              "the column out of the INSERT's column list to get the default. To store NULL, use ",
-                              "ALTER COLUMN ... DROP DEFAULT");
-    return {};
+Status check_none_is_rejected(const Context& context, const record::StreamPtr& stream, const std::string& lines) {
+    const std::optional<replica::IngestRequest> decoded = TRY(context.decode(stream, lines));
+    if (!decoded || decoded->events->rejected.empty()) return {};
+    const record::Rejection& first = decoded->events->rejected[0];
+    return with_reason(record::reason_of_rejection(stream->schema, first.reason, first.message),
+                       make_error(Errc::invalid_argument, "row ", first.index + 1, " does not fit ", stream->name,
+                                  ", so nothing was inserted: ", first.message));
 }
 
 // Refuses two rows with one key, as PostgreSQL's upsert does. Keys are compared as the table's columns read them.
@@ -138,7 +138,7 @@ Status check_upsert_keys(const Context& context, const record::StreamPtr& table,
                 Reason::repeated_key,
                 make_error(Errc::invalid_argument, "ON CONFLICT DO UPDATE cannot affect a row a second time: two ",
                            "rows of this INSERT have the same key of ", table->name,
-                           ". Send each key once, or leave the clause out so that the last row wins"));
+                           ". Send each key once, or use INSERT OR REPLACE so that the last row wins"));
     }
     return {};
 }
@@ -168,7 +168,7 @@ class Inserter {
                 .end(Error{Errc::unsupported,
                            "a copy of a stream is stored in batches, so it has no RETURNING: list the columns"})
                 .error();
-        const Status status = listed_.end(is_copy ? copy() : add_rows());
+        const Status status = end(is_copy ? copy() : add_rows());
         const bool is_for_leader = is_copy && !status && status.error().code == Errc::not_leader && done() == 0 &&
                                    run_.request.may_pass && run_.context.shards != nullptr;
         if (const std::string leader = is_for_leader ? wait_for_leader() : ""; !leader.empty())
@@ -186,15 +186,28 @@ class Inserter {
     }
 
   private:
+    Status end(const Status& status) {
+        if (status || listed_.is_cancelled()) return listed_.end(status);
+        (void)listed_.end(for_query_log(status.error()));
+        return status;
+    }
+
+    bool has_values() const { return sql::same_word(sql::first_word(insert_.query), "VALUES"); }
+    bool is_upsert() const {
+        return stream_->is_table() && insert_.on_conflict && !insert_.on_conflict->assignments.empty();
+    }
+    bool is_one_batch() const {
+        return has_values() || run_.request.held != nullptr || is_upsert() || action_ == sql::ConflictAction::merge;
+    }
+
     // A query's rows are stored while it runs, so this checks its doubts first. Some doubts, such as a failed cast,
     // appear only when the values are computed. So for a careful caller, the whole query first runs without storing.
     Status check_meaning() {
-        const bool has_values = sql::same_word(sql::first_word(insert_.query), "VALUES");
-        if (!has_values || action_ == sql::ConflictAction::merge ||
+        if (!has_values() || action_ == sql::ConflictAction::merge ||
             lower_ascii(insert_.query).find("select") != std::string::npos)
             doubts_ = TRY(change_doubts(run_));
         TRY(check_warnings(doubts_));
-        if (has_values) return {};
+        if (has_values()) return {};
         if (!is_careful(run_.context, run_.caller) || can_copy_from(insert_.source)) {
             RowTaker none = taker([](const std::vector<Value>&) { return Status(); });
             return read("DESCRIBE " + insert_.query, none, Purpose::description);
@@ -225,7 +238,9 @@ class Inserter {
             Error error = status.error();
             if (done() > 0 && !is_dry_run_) {
                 // A client would repeat a request that is merely refused, and store these events twice.
-                if (error.code != Errc::timed_out && error.code != Errc::cancelled) error.code = Errc::conflict;
+                if (error.code != Errc::timed_out && error.code != Errc::cancelled &&
+                    error.code != Errc::already_exists)
+                    error.code = Errc::conflict;
                 error.detail =
                     concat("INSERT stopped after ", people_count_of(done(), "row"), ", of which ", summary_.rows,
                            " were stored and stay: ", error.detail, ". ", advice_after_stored_rows());
@@ -240,9 +255,9 @@ class Inserter {
         if (rejected_ == 0) return {std::move(summary_), Cause::statement, has_changed};
         const std::string text =
             concat(people_count_of(rejected_, "row"), " of ", done(),
-                   are_kept() ? " went to " + stream_->name + "_dead_letters" : " could not be stored",
+                   are_kept() && !is_dry_run_ ? " went to " + stream_->name + "_dead_letters" : " could not be stored",
                    is_dry_run_ ? ", so none was" : "", ". The first: ", first_rejection_);
-        if (!are_kept() || rejected_ == done())
+        if (!are_kept() || is_dry_run_ || rejected_ == done())
             return {with_reason(first_reason_, {Errc::invalid_argument, text}), Cause::statement, has_changed};
         summary_.warnings.emplace_back(WarningCode::rejected_rows, text);
         return {std::move(summary_), Cause::statement, has_changed};
@@ -250,6 +265,8 @@ class Inserter {
 
     std::string advice_after_stored_rows() const {
         const bool can_repeat = stream_->is_table() || is_of_undo(insert_) || summary_.rows == 0;
+        if (action_ == sql::ConflictAction::refuse && summary_.rows > 0)
+            return "Before you send the INSERT again, DELETE the stored rows, leave them out, or add OR REPLACE";
         std::string advice = can_repeat ? "Correct the cause, and send the INSERT again"
                                         : "Before you send the INSERT again, DELETE the stored rows or leave them out. "
                                           "Without a DEDUP KEY, they would be stored twice";
@@ -345,7 +362,20 @@ class Inserter {
     Status add_rows() {
         std::string lines = TRY(read_lines());
         if (lines.empty()) return {};
-        return run_.request.held != nullptr ? hold(std::move(lines)) : store(std::move(lines));
+        if (is_one_batch()) TRY(check_none_is_rejected(run_.context, stream_, lines));
+        HeldRows* const held = run_.request.held;
+        if (held == nullptr) return store(std::move(lines));
+        if (action_ != sql::ConflictAction::refuse) return hold(std::move(lines));
+        std::string returned = TRY(returned_values(run_, stream_, lines, false));
+        if (run_.request.holds_edits) {
+            TRY(check_rate_limit(run_));
+            *held = TRY(hold_new_rows(run_, stream_, std::move(lines), replacing_advice));
+            summary_.rows = held->count;
+        } else {
+            TRY(store(std::move(lines)));
+        }
+        held->returned = std::move(returned);
+        return {};
     }
 
     // Stores full batches, unless the rows must stay together. Returns the events that it has not stored.
@@ -354,10 +384,7 @@ class Inserter {
         RowEvents events = TRY(RowEvents::make(*stream_, insert_.columns, run_.request.time_zone));
         events.find_days(run_.context, insert_.query);
         const std::size_t count = events.columns().size();
-        const bool is_upsert = stream_->is_table() && insert_.on_conflict && !insert_.on_conflict->assignments.empty();
-        const bool is_one_batch =
-            run_.request.held != nullptr || is_upsert || action_ == sql::ConflictAction::merge ||
-            (is_careful(run_.context, run_.caller) && sql::same_word(sql::first_word(insert_.query), "VALUES"));
+        const bool stays_together = is_one_batch();
         std::string lines;
         std::size_t waiting = 0;
         auto next_default = insert_.defaults.begin();
@@ -369,14 +396,15 @@ class Inserter {
             std::vector<std::size_t> omitted;  // an event gets a DEFAULT by lacking the member
             for (; next_default != insert_.defaults.end() && next_default->row == waiting; ++next_default)
                 omitted.push_back(next_default->column);
-            if (is_upsert) TRY(check_upsert_nulls(events.columns(), row, omitted));
+            TRY(events.check_nulls(row, omitted));
             events.append(lines, rows.described, row, omitted);
             ++waiting;
             if (is_rehearsal) lines.clear();
-            if (is_one_batch && lines.size() > HeldRows::bytes_max)
+            if (stays_together && lines.size() > HeldRows::bytes_max)
                 return make_error(Errc::too_large, "the rows of this INSERT have more than ",
                                   people_bytes(HeldRows::bytes_max), "; send fewer at once");
-            if (is_one_batch || is_rehearsal || (waiting % insert_batch_rows != 0 && lines.size() < insert_batch_bytes))
+            if (stays_together || is_rehearsal ||
+                (waiting % insert_batch_rows != 0 && lines.size() < insert_batch_bytes))
                 return {};
             return store(std::exchange(lines, {}));
         });
@@ -387,21 +415,17 @@ class Inserter {
         TRY(check_warnings(summary_.warnings));
         if (is_rehearsal) return lines;
         // RETURNING and ON CONFLICT must see the times that will be stored.
-        if (is_one_batch && record::has_now_defaults(stream_->schema))
+        if (stays_together && record::has_now_defaults(stream_->schema))
             lines = TRY(record::with_now_defaults(stream_->schema, record::BodyShape::ndjson, lines,
                                                   run_.context.clock.wall_ms(), HeldRows::bytes_max));
-        if (is_upsert && waiting > 1) TRY(check_upsert_keys(run_.context, stream_, lines));
+        if (is_upsert() && waiting > 1) TRY(check_upsert_keys(run_.context, stream_, lines));
         return lines;
     }
 
     // A dry run tells now whether the statement fails, while its transaction can still be dropped.
     Status hold(std::string lines) {
         TRY(store(lines, {}, true));
-        if (rejected_ == done()) {
-            rejected_ = 0;
-            return store(std::move(lines));
-        }
-        if (rejected_ > 0 && !are_kept()) return {};
+        if (rejected_ > 0) return {};  // the stream has just been altered
         std::string returned = TRY(returned_values(run_, stream_, lines, duplicates_ > 0));
         *run_.request.held = {stream_->name, stream_->id, std::move(lines), done(), std::move(returned)};
         return {};
@@ -516,7 +540,13 @@ class Inserter {
         const std::size_t bytes = body.size();
         if (!partitions.empty() && is_of_undo(insert_))
             return add_outcome(run_.context.append_once(now, std::move(body), partitions, batches_++), bytes, false);
-        return add_outcome(run_.context.insert(now, std::move(body), partitions, is_dry_run), bytes, is_dry_run);
+        if (action_ != sql::ConflictAction::refuse || !partitions.empty())
+            return add_outcome(run_.context.insert(now, std::move(body), partitions, is_dry_run), bytes, is_dry_run);
+        // While the query runs, it keeps one of the users' workers, which may be the last.
+        Request request{.text = {}, .pool = is_one_batch() ? run_.request.pool : &run_.context.own_queries};
+        return add_outcome(
+            insert_new_rows({run_.context, run_.caller, request, run_.sink}, now, body, replacing_advice), bytes,
+            false);
     }
 
     Status add_outcome(const replica::IngestOutcome& outcome, std::size_t bytes, bool is_dry_run) {
@@ -603,6 +633,13 @@ Outcome store_rows(const Run& run, HeldRows rows) {
     return outcome;
 }
 
+Error for_query_log(Error error) {
+    constexpr std::array of_rows = {Reason::invalid_value,   Reason::numeric_overflow, Reason::text_too_long,
+                                    Reason::check_violation, Reason::null_violation,   Reason::repeated_key};
+    if (std::ranges::count(of_rows, error.reason) > 0) error.detail = "a row was refused";
+    return error;
+}
+
 std::string without_values(const sql::Insert& insert) {
     if (insert.query.empty()) return concat("COMMIT of changes to rows of ", sql::quoted_if_needed(insert.name));
     const std::string head = "INSERT INTO " + sql::quoted_if_needed(insert.name) + " ";
@@ -617,6 +654,7 @@ Outcome perform(const Run& run, const sql::Insert& insert) {
     TRY(wait_for_writes(run.context, run.request, run.request.timeout_ms));
     record::StreamPtr stream = TRY(writable_stream(run.context, run.caller, insert.name));
     if (!is_of_undo(insert)) TRY(catalog::check_not_appending(*run.context.catalog.snapshot(), stream->name));
+    TRY(catalog::check_not_mirror(run.context.catalog, *stream));
     const sql::ConflictAction action = TRY(sql::check_on_conflict(insert, *stream));
     return with_result(run, insert, "inserted",
                        [&](const Run& writing) { return Inserter(writing, insert, stream, action).run(); });

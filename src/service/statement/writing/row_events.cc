@@ -1,11 +1,13 @@
 #include "statement/writing/row_events.h"
 
+#include "base/check.h"
 #include "base/encodings.h"
 #include "base/json_text.h"
 #include "base/reason.h"
 #include "binder/doubts.h"
 #include "binder/exact_types.h"
 #include "binder/rewrite.h"
+#include "binder/tokens.h"
 #include "record/exact_number.h"
 #include "record/json_look_up.h"
 #include "record/json_syntax.h"
@@ -13,6 +15,7 @@
 #include "record/time.h"
 #include "record/time_math.h"
 #include "record/time_rule.h"
+#include "sql/flow.h"
 #include "statement/plans/sql_check.h"
 
 #include <algorithm>
@@ -138,6 +141,7 @@ Result<RowEvents> RowEvents::make(const record::Stream& stream, const std::vecto
         events.columns_.push_back(&schema.columns[static_cast<std::size_t>(column)]);
         TRY(add_member(events.event_, *events.columns_.back(), i));
     }
+    events.alter_ = concat(stream.is_table() ? "ALTER TABLE " : "ALTER STREAM ", sql::quoted_if_needed(stream.name));
     if (!time_zone.empty()) events.zone_ = TRY(record::SessionZone::of(time_zone));
     return events;
 }
@@ -168,6 +172,33 @@ Warnings RowEvents::doubts(const std::vector<query::QueryColumn>& types, std::sp
             all.push_back(std::move(*doubt));
     }
     return all;
+}
+
+Status RowEvents::check_nulls(const std::vector<Value>& row, const std::vector<std::size_t>& omitted) const {
+    CHECK(row.size() == columns_.size());
+    const auto deletes = [&] {  // then only the key counts
+        const auto marker = std::ranges::find(columns_, sql::deleted_column, &record::Column::name);
+        if (marker == columns_.end()) return false;
+        const Value& value = row[static_cast<std::size_t>(marker - columns_.begin())];
+        return value.integer != 0 || value.text.starts_with('t');
+    };
+    for (std::size_t c = 0; c < row.size(); ++c) {
+        if (row[c].type != ValueType::null) continue;
+        const record::Column& column = *columns_[c];
+        if (column.default_sql.empty() || (column.default_keeps_null && !column.not_null) ||
+            std::ranges::binary_search(omitted, c) || deletes())
+            continue;
+        const std::string name = sql::quoted_if_needed(column.name);
+        return with_reason(
+            Reason::null_violation,
+            make_error(Errc::invalid_argument, "column ", name, " cannot take NULL, because ",
+                       column.not_null ? "it is NOT NULL" : "its DEFAULT would replace it",
+                       ". To get the default, write DEFAULT or leave the column out",
+                       column.not_null ? ""
+                                       : concat(". To store NULL, first run ", alter_, " ALTER COLUMN ", name,
+                                                " SET DEFAULT (", column.default_sql, ") IF ABSENT")));
+    }
+    return {};
 }
 
 void RowEvents::append(std::string& lines, const std::vector<query::QueryColumn>& types, const std::vector<Value>& row,

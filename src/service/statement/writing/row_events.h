@@ -39,6 +39,9 @@ class RowEvents {
                    const query::TableRows* brought = nullptr);
     // Returns the doubts about values of these types. `places`: as above.
     Warnings doubts(const std::vector<query::QueryColumn>& types, std::span<const std::size_t> places = {}) const;
+    // Refuses a NULL that its column's DEFAULT would replace, because PostgreSQL would store it or fail. `omitted`: as
+    // below, and in ascending order. Errors: invalid_argument, with Reason::null_violation.
+    Status check_nulls(const std::vector<store::Value>& row, const std::vector<std::size_t>& omitted = {}) const;
     // Appends a line of NDJSON. `types` and `row` have an entry for each column. The line has no members for the
     // places in `omitted`.
     void append(std::string& lines, const std::vector<query::QueryColumn>& types, const std::vector<store::Value>& row,
@@ -48,6 +51,7 @@ class RowEvents {
     EventMember event_;
     std::vector<const record::Column*> columns_;
     std::optional<record::SessionZone> zone_;
+    std::string alter_;              // ALTER STREAM name, for advice
     std::vector<std::size_t> days_;  // places in a row
 };
 

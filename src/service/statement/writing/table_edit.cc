@@ -217,9 +217,7 @@ class TableEditor {
             const std::string_view line = lines.substr(0, lines.find('\n') + 1);
             lines.remove_prefix(line.size());
             std::string key = packed_key(table_, borrowed_row(row));
-            const bool is_first = keys.insert(key).second;
-            if (!is_first && edit_.needs_new_keys) return refuse_duplicate("two rows of this INSERT have the same key");
-            if (!is_first) continue;  // with DO NOTHING, the first row of a key wins
+            if (!keys.insert(key).second) continue;  // with DO NOTHING, the first row of a key wins
             bring(std::move(row), std::ssize(proposals_));
             proposals_.push_back({line, std::move(key)});
         }
@@ -345,7 +343,6 @@ class TableEditor {
                 pack_value(inputs, value);
             intended_bytes_ += inputs.size();
         }
-        if (edit_.needs_new_keys) return refuse_duplicate("a row with this key already exists");
         if (edit_.kind == EditKind::merge) {
             proposals_.at(static_cast<std::size_t>(row[row.size() - 2].integer)).is_matched = true;
             if (row.back().integer == 0) return {};
@@ -458,13 +455,6 @@ class TableEditor {
         return {};
     }
 
-    Error refuse_duplicate(std::string_view why) const {
-        return with_reason(Reason::repeated_key,
-                           make_error(Errc::already_exists, "duplicate key value violates unique constraint \"",
-                                      table_.name, "_pkey\": ", why, ", so nothing was inserted. To replace the row, ",
-                                      "use ON CONFLICT (...) DO UPDATE"));
-    }
-
     Error refuse_new_key() const {
         return make_error(Errc::unsupported, "column ", assigned_keys_,
                           " cannot be updated, because it is part of the ", "PRIMARY KEY of ", table_.name,
@@ -485,7 +475,8 @@ class TableEditor {
         return make_error(
             Errc::unsupported, "the DEFAULT of column ", name,
             " would replace its NULL, so nothing was changed. Give it a value in SET, or use ALTER TABLE ",
-            sql::quoted_if_needed(table_.name), " ALTER COLUMN ", name, " DROP DEFAULT");
+            sql::quoted_if_needed(table_.name), " ALTER COLUMN ", name, " SET DEFAULT (", refusing.default_sql,
+            ") IF ABSENT");
     }
 
     struct Proposal {

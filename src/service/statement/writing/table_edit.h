@@ -18,7 +18,6 @@ struct TableEdit {
     std::vector<sql::Assignment> assignments = {};  // a merge without any leaves the present rows as they are
     sql::WrittenExpression condition = {};          // of a merge
     std::string proposed = {};                      // of a merge: the events of the INSERT
-    bool needs_new_keys = false;                    // a merge fails if a key is present or repeats
 };
 
 // table_edit.cc. Tries once. With Request::holds_edits, the caller holds the result, and otherwise it stores it.

@@ -4,9 +4,9 @@
 #include "base/reason.h"
 #include "base/utf8.h"
 #include "binder/tokens.h"
+#include "catalog/mirrored_topics.h"
 #include "catalog/undo.h"
 #include "definitions/archive_objects.h"
-#include "statement/defining/path_changes.h"
 #include "statement/defining/protection.h"
 #include "statement/warnings/doubts.h"
 #include "statement/writing/returning.h"
@@ -51,10 +51,7 @@ Result<record::StreamPtr> edited_table(const Run& run, const TableEdit& edit) {
 }
 
 Status check_can_edit(const Run& run, const record::Stream& table) {
-    if (is_mirror(run, table))
-        return make_error(
-            Errc::conflict, table.name,
-            " is a mirror, so its source would overwrite the change: change the row in the source's database");
+    TRY(catalog::check_not_mirror(run.context.catalog, table));
     TRY(catalog::check_not_appending(*run.context.catalog.snapshot(), table.name));
     return check_rate_limit(run);
 }
@@ -157,9 +154,8 @@ Outcome run_listed_edit(const Run& run, const TableEdit& edit) {
 Outcome merge_into_table(const Run& run, const sql::Insert& insert, std::string proposed,
                          query::QueryLog::Running& listed) {
     const sql::OnConflict clause = insert.on_conflict.value_or(sql::OnConflict());
-    return run_edit(
-        run, {TableEdit::Kind::merge, insert, clause.assignments, clause.condition, std::move(proposed), clause.fails},
-        listed);
+    return run_edit(run, {TableEdit::Kind::merge, insert, clause.assignments, clause.condition, std::move(proposed)},
+                    listed);
 }
 
 Outcome perform(const Run& run, const sql::Update& update) {

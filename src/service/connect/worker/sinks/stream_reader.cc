@@ -60,6 +60,7 @@ class ExactValues {
             if (column.source == record::ColumnSource::timestamp) token.type = column.type;
             token.path = column.path;
             token.further_paths = column.further_paths;
+            token.earlier_paths = column.earlier_paths;
             token.source = column.source;
             token.header = column.header;
         }
