@@ -113,7 +113,7 @@ export function SinkDialog({ connections: listed, ...rest }: Props) {
         folders !== "" && folders !== "DAY" && `PARTITION BY (${folders})`,
         field("lossless") && "LOSSLESS",
         field("inserts") && `EVERY ${field("inserts")}`,
-        field("start") && `FROM ${field("start")}`,
+        field("start") ? `FROM ${field("start")}` : isStream && kind === "webhook" && "FROM BEGINNING",
         field("key") &&
           `KEY (${field("key")
             .split(",")
@@ -144,7 +144,7 @@ export function SinkDialog({ connections: listed, ...rest }: Props) {
           {(target === "Folder" || kind === "iceberg") && (
             <Select label="A new file every" name="every" value={field("lossless") ? "10m" : "1m"} of={["10s", "1m", "10m", "1h"]} />
           )}
-          {isStream && <Select label="Begin with" name="start" of={starts} />}
+          {isStream && <Select key={kind === "webhook"} label="Begin with" name="start" value={kind === "webhook" ? "NOW" : ""} of={starts} />}
           {isStream && /^(postgresql|mongodb)$/.test(kind) && (
             <Field label="Replace rows by key" name="key" placeholder="none, or shop, id" />
           )}

@@ -41,6 +41,7 @@ interface Connector {
   left_out: string | null;
   held_bytes: number | null; // null unless it is a lossless sink
   held_limit: number | null;
+  held_ms: number | null; // how far the backlog reaches back beyond RETAIN
 }
 interface Refusal {
   name: string;
@@ -60,11 +61,13 @@ interface Connection {
   problem: string | null;
 }
 
+const holdsExpired = (c: Connector) => Boolean(c.held_ms || c.held_bytes);
+
 const members = "name, relation, connection, target, state, node, written, refused, lag, lag_ms, error, statement";
 const statement = `SELECT 'SINK' AS kind, ${members}, dead_letters, warning, NULL AS slot_bytes, NULL AS slot_limit,
-left_out, held_bytes, held_limit,
+left_out, held_bytes, held_limit, held_ms,
 (SELECT v.state FROM sys.sink_verifications v WHERE v.sink = s.name) AS verified FROM sys.sinks s
-UNION ALL SELECT 'SOURCE', ${members}, 0, warning, slot_bytes, slot_limit, NULL, NULL, NULL,
+UNION ALL SELECT 'SOURCE', ${members}, 0, warning, slot_bytes, slot_limit, NULL, NULL, NULL, NULL,
 (SELECT v.state FROM sys.source_verifications v WHERE v.source = s.name) FROM sys.sources s ORDER BY name`;
 const refusals = `SELECT sink AS name, time, partition, offset, key, error, substr(data, 1, 300) AS data FROM sys.sink_dead_letters
 UNION ALL SELECT source, time, partition, offset, key, error, NULL FROM sys.source_errors ORDER BY time DESC LIMIT 50`;
@@ -191,6 +194,7 @@ function List({
   const dropping = useSignal<Connector | undefined>(undefined);
   const change = (verb: string, c: Connector) => {
     if (verb === "RESEND") return `ALTER SINK ${ident(c.name)} RESEND DEAD LETTERS`;
+    if (verb === "DROP" && holdsExpired(c)) return `DROP SINK ${ident(c.name)} ACCEPT LOSS`;
     return verb === "SKIP" ? `RESUME SINK ${ident(c.name)} SKIP` : `${verb} ${c.kind} ${ident(c.name)}`;
   };
   const run = async (verb: string, c: Connector) => {
@@ -250,6 +254,7 @@ function List({
                       </div>
                     )}
                     {c.held_bytes !== null && <Held bytes={c.held_bytes} limit={c.held_limit} />}
+{c.held_bytes === null && holdsExpired(c) && (<div><Status tone="warn">Holds expired events until it has written them</Status></div>)}
                     {isOfBroker(c) && c.state === "paused" && (
                       <div class="dim">The broker keeps messages only until its queue is full.</div>
                     )}
@@ -359,7 +364,8 @@ function List({
               ? "The broker discards the messages that are waiting for it."
               : "Its position is lost, so a new one would start from the beginning."}
           </p>
-          {dropped.held_bytes !== null && dropped.lag !== 0 && (
+          {holdsExpired(dropped) && <p>It holds expired events that it has not written. They are deleted.</p>}
+{dropped.held_bytes !== null && dropped.lag !== 0 && (
             <p>
               The events that it has not written can then expire: <Count of={dropped.lag} />. To lose none, wait until its lag is 0.
             </p>

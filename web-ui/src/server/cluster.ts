@@ -49,7 +49,7 @@ export interface Cluster {
 export const cluster = signal<Cluster | undefined>(undefined);
 // During an upgrade, the page leaves out what the older format cannot store.
 export const hasFormat = (format: number) => (cluster.value?.format ?? format) >= format;
-export const defaultRetain = () => cluster.value?.default_retain ?? "7d";
+export const defaultRetain = () => cluster.value?.default_retain ?? "FOREVER";
 // Every screen asks for this all the time, and a node answers from its memory. So its deadline decides when a node counts as down.
 const deadlineMs = 15_000;
 export const loadCluster = async (abort: AbortSignal) => (cluster.value = await get<Cluster>("/v1/cluster", { signal: abort, deadlineMs }));
