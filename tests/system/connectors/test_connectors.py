@@ -122,7 +122,7 @@ def test_connectors_a_webhook_repeats_its_batch_and_a_restore_stops_it():
     with Slow() as hook, Server(env=settings(hook.folder, hook=hook.url, wrong=(hook.url[0], "other"))) as server:
         server.sql(STREAM)
         server.post("s", events(range(5)))
-        server.sql("CREATE SINK a FROM s INTO hook")
+        server.sql("CREATE SINK a FROM s INTO hook FROM BEGINNING")
         wait_for(lambda: hook.messages, "the first attempt")
         server.post("s", events(range(5, 10)))
         os.kill(workers_of(server.pid())[0], signal.SIGKILL)
@@ -130,7 +130,7 @@ def test_connectors_a_webhook_repeats_its_batch_and_a_restore_stops_it():
         becomes(hook.numbers, list(range(10)), "events")
         assert hook.messages[0][1] == hook.messages[1][1]
 
-        server.sql("CREATE SINK b FROM s INTO wrong")
+        server.sql("CREATE SINK b FROM s INTO wrong FROM BEGINNING")
         becomes(lambda: state_of(server, "b", "state, refused, lag"), ["retrying", 0, 10], "a wrong signature")
         assert server.metric('weir_sink_up{sink="b"}') == 0 and server.metric('weir_sink_lag{sink="b"}') == 10
         server.sql("DROP SINK b")

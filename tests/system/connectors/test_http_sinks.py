@@ -45,7 +45,7 @@ def test_http_sinks_get_past_an_event_that_always_fails():
         for fault in "403", "429", "500", "504", "silent":
             sinks |= {f"call_{fault}": f"one RETURNING INTO answers_{fault}", f"hook_{fault}": "one CONCURRENCY 8"}
         for name, rest in sinks.items():
-            server.sql(f"CREATE SINK {name} FROM s INTO {rest} ATTEMPTS 2 TIMEOUT 3s")
+            server.sql(f"CREATE SINK {name} FROM s INTO {rest} ATTEMPTS 2 TIMEOUT 3s FROM BEGINNING")
         becomes(lambda: server.sql("SELECT name, state, written, refused FROM sys.sinks ORDER BY 1"),
                 [[name, "running", 99, 1] for name in sorted(sinks)], "the sinks")
         ended.set()
@@ -68,7 +68,7 @@ def test_http_sinks_get_past_a_bad_event_in_every_batch():
         send(server, range(3000))
         sinks = {"many_500": " CONCURRENCY 8", "one_500": ""}
         for name, more in sinks.items():
-            server.sql(f"CREATE SINK {name} FROM s INTO scorer ATTEMPTS 3{more}")
+            server.sql(f"CREATE SINK {name} FROM s INTO scorer ATTEMPTS 3{more} FROM BEGINNING")
         becomes(lambda: server.sql("SELECT name, state, written, refused FROM sys.sinks ORDER BY 1"),
                 [[name, "running", 3000 - len(bad), len(bad)] for name in sinks], "the sinks")
         assert all(sorted(accepted[name]) == [n for n in range(3000) if n not in bad] for name in sinks)
@@ -88,7 +88,7 @@ def test_http_sinks_keep_the_id_of_a_batch_that_may_have_been_stored():
         send(server, range(8))
         sinks = "hook_429", "hook_502", "hook_503", "hook_504", "silent"
         for name in sinks:
-            server.sql(f"CREATE SINK {name} FROM s INTO scorer ATTEMPTS 1 TIMEOUT 1s")
+            server.sql(f"CREATE SINK {name} FROM s INTO scorer ATTEMPTS 1 TIMEOUT 1s FROM BEGINNING")
         has(server, "SELECT written FROM sys.sinks", [8] * len(sinks))
         ended.set()
         assert [len(set(attempts[name])) for name in sinks] == [1] * len(sinks), attempts
@@ -196,7 +196,7 @@ def test_http_sinks_alerts_and_traces_log_in_with_oauth2():
             has(server, "SELECT count(*) FROM scored", [40])
             assert len({r.headers["Authorization"] for r in service.requests if "weir-sink" in r.headers}) == 2
             server.sql("CREATE MATERIALIZED VIEW v AS SELECT count(*) AS c FROM s")
-            server.sql("CREATE SINK events FROM s INTO scorer")
+            server.sql("CREATE SINK events FROM s INTO scorer FROM BEGINNING")
             server.sql("CREATE SINK rows FROM v INTO scorer")
             server.sql("CREATE ALERT a AS SELECT 1 TO scorer")
             sampled = {"traceparent": f"00-{'1' * 32}-{'2' * 16}-01", "Content-Type": "application/json"}

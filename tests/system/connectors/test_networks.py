@@ -68,7 +68,7 @@ def test_networks_webhooks_and_alerts_pass_a_flaky_proxy():
             Server(env=connections(hook=hook_at(hook, to_hook.url), ops=hook_at(chat, to_chat.url))) as server:
         create_counts(server, 3500)
         server.sql("CREATE SINK counts FROM v INTO hook")
-        server.sql("CREATE SINK events FROM s INTO hook")
+        server.sql("CREATE SINK events FROM s INTO hook FROM BEGINNING")
         want = dict.fromkeys(range(3500), 1)
         while len(to_hook.met) < len(FlakyHttp.FAULTS) + 1:
             want[len(want)] = 1
@@ -297,7 +297,7 @@ def test_networks_a_connection_says_which_statuses_count_as_delivered():
             server.sql(STREAM)
             server.post("s", events(range(3)))
             for name in "plain", "knowing":
-                server.sql(f"CREATE SINK {name} FROM s INTO {name}")
+                server.sql(f"CREATE SINK {name} FROM s INTO {name} FROM BEGINNING")
             has_written(server, "knowing", 3)
             says(server, "plain", "error", "delivered = [409]")
             hook.refusal = lambda count: 410

@@ -163,7 +163,7 @@ def test_a_requested_webhook_is_tested_replaced_and_removed_and_shows_no_secret(
             "chat", "webhook", old.url, "request", "ready", None]
         assert server.metric('weir_outbound_connections{state="ready"}') == 1
         server.post("s", '{"n": "one"}')
-        server.sql("CREATE SINK out FROM s INTO chat")
+        server.sql("CREATE SINK out FROM s INTO chat FROM BEGINNING")
         wait_for(lambda: old.has("one"), "the first event")
         assert old.seen[-1][1]["Authorization"] == "Bearer a-sesame" and old.seen[-1][1]["webhook-signature"]
 
@@ -342,7 +342,7 @@ def test_a_requested_connection_goes_on_at_a_node_that_was_down():
         absent.kill()
         assert absent.name in good(put(follower, "chat", chat.url + "/new-sesame"))["warning"]
         leader.post("s", '{"n": "one"}')
-        leader.sql("CREATE SINK out FROM s INTO chat")
+        leader.sql("CREATE SINK out FROM s INTO chat FROM BEGINNING")
         cluster.start()
         becomes(lambda: [files_with(text, absent.dir) for text in ("old-sesame", "new-sesame")], [[], ["secrets"]],
                 "the files of the node that was down")
@@ -366,7 +366,7 @@ def test_requested_connections_serve_every_shard():
         good(put(second, "chat", chat.url + "/sesame"))
         assert states(second) == {"chat": "ready"} and states(first)["chat"] == "ready"
         first.sql("CREATE STREAM s (n TEXT) SHARD 1")
-        first.sql("CREATE SINK out FROM s INTO chat")
+        first.sql("CREATE SINK out FROM s INTO chat FROM BEGINNING")
         refused(ask(first, "DELETE", "chat"), 409, "is used by out")
         second.kill()
         refused(ask(first, "DELETE", "chat"), 503, "shard 1")

@@ -186,7 +186,7 @@ def test_webhook_gets_headers_single_events_and_an_alert_template():
         with Server(env=connections(hook=hook, pager={**hook, "alert_body": body})) as server:
             server.sql(STREAM + " PARTITIONS 1")
             server.post("s", events(range(10, 16)))
-            server.sql("CREATE SINK k FROM s INTO hook")
+            server.sql("CREATE SINK k FROM s INTO hook FROM BEGINNING")
             becomes(lambda: [event["n"] for _, event in gate.messages], [10, 11, 12, 14, 15], "each event once")
             assert len({headers["webhook-id"] for headers, _ in gate.messages}) == 5
             gate.messages.clear()
@@ -316,7 +316,7 @@ def test_retry_after_can_have_a_fraction():
         with Server(env=connections(hook={"url": hook.url[0]})) as server:
             server.sql("CREATE STREAM s (n INTEGER)")
             server.post("s", "{}")
-            server.sql("CREATE SINK out FROM s INTO hook")
+            server.sql("CREATE SINK out FROM s INTO hook FROM BEGINNING")
             becomes(lambda: "Retry-After" in str(server.sql("SELECT error FROM sys.sinks")), True, "the sink pauses")
 
 

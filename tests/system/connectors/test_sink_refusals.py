@@ -211,7 +211,7 @@ def test_sink_refusals_of_a_webhook_and_who_sees_them():
         hook.headers = {"Retry-After": "1"}
         server.sql(STREAM + " PARTITIONS 1")
         server.post("s", events(range(4)))
-        server.sql("CREATE SINK k FROM s INTO hook")
+        server.sql("CREATE SINK k FROM s INTO hook FROM BEGINNING")
         wait_for(lambda: len(hook.times) > 1, "the second attempt")
         assert hook.times[1] - hook.times[0] >= 1
         hook.headers, hook.mood = {}, lambda body: 422

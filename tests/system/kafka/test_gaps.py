@@ -202,7 +202,7 @@ def test_gaps_sinks_that_are_behind_write_what_is_left_once():
         topic = Topic(server, delete_retention_ms="0")
         topic.send(range(10))
         for name, target in sinks.items():
-            server.sql(f"CREATE SINK {name} FROM t INTO {target}")
+            server.sql(f"CREATE SINK {name} FROM t INTO {target} FROM BEGINNING")
         all_is_written(10)
         tell_all("PAUSE")
         for keys in (range(5, 15), range(5, 15), range(12, 20)):
@@ -238,7 +238,7 @@ def test_gaps_a_logged_range_keeps_its_id_after_a_rewrite():
     with Held() as hook, KafkaServer(env=settings(hook.folder, hook=hook.url)) as server:
         topic = Topic(server)
         topic.send(range(6))
-        server.sql("CREATE SINK a FROM t INTO hook")
+        server.sql("CREATE SINK a FROM t INTO hook FROM BEGINNING")
         wait_for(lambda: hook.messages, "the first attempt")
         topic.send([0, 3, 5])
         topic.compact()
