@@ -174,7 +174,7 @@ class AgeLoad(Client):
     def to_webhook(self, name: str) -> None:
         hook = self.others["hook"]
         hook.messages.clear()
-        with self.having("SINK", f"{name}_out", f"FROM {name} INTO hook"):
+        with self.having("SINK", f"{name}_out", f"FROM {name} INTO hook FROM BEGINNING"):
             becomes(hook.numbers, list(NUMBERS), f"the webhook of {name}")
 
     def to_files(self, name: str) -> None:

@@ -14,7 +14,7 @@ const press = (page, name) => page.getByRole("button", { name, exact: true }).cl
 test("a page of another origin sends beacons while it closes", async (t) => {
   const node = await Node.start({ env });
   const rows = async (body) => JSON.parse((await node.ask("/v1/sql", { key: "ops", body })).text).rows;
-  await rows("CREATE STREAM visits (how TEXT, url TEXT, agent TEXT FROM '$._request.user_agent', ip TEXT FROM '$._request.address')");
+  await rows("CREATE STREAM visits (how TEXT, url TEXT, agent TEXT FROM '$._request.user_agent', ip TEXT FROM '$._request.address') MAX 1GB");
   let key = "";
   const site = http.createServer((_, response) => {
     response.writeHead(200, { "Content-Type": "text/html" });

@@ -187,7 +187,7 @@ test("a refused row is skipped, shown with its data, and sent again", async (t) 
   });
   const node = await Node.start({ env: { WEIR_CONNECTIONS: `{ hook = { url = "http://127.0.0.1:${receiver.address().port}/" } }` } });
   await node.ask("/v1/streams/orders/events", { body: '{"a":"<b>odd"}' });
-  await node.sql("CREATE SINK calls FROM orders INTO hook ON ERROR STOP");
+  await node.sql("CREATE SINK calls FROM orders INTO hook FROM BEGINNING ON ERROR STOP");
   const page = await tab(`${node.url}/connectors`);
   await page.getByRole("button", { name: "Skip the row that calls waits at" }).click();
   const refused = page.getByRole("region", { name: "Refused" });

@@ -46,7 +46,7 @@ test("curl, weir and SQL of every view do what the view does", async () => {
     ["/streams", '"name":"access"'],
     ["/s/access?from=beginning&where=status+%3E+215", '"status":216'],
     ["/s/access/schema", "malformed_json"],
-    ["/s/access/settings", '"retain":"7d"'],
+    ["/s/access/settings", '"retain":"FOREVER"'],
     ["/s/access/send", '"accepted":1'],
     ["/s/access/p/0/o/3", '"status":203'],
     ["/streams?kind=view", '"name":"hits"'],

@@ -166,7 +166,7 @@ test("a CSV file becomes a chart, and a schema", async () => {
     document.body.dispatchEvent(new DragEvent("drop", { dataTransfer, bubbles: true, cancelable: true }));
   }, csv);
   await click("Declare the columns of this new stream", "checkbox");
-  await page.getByText("The rows are deleted 7 days after this upload").waitFor();
+  await page.getByText("The rows do not expire").waitFor();
   await page.getByText("Dry run: 30 events would be stored.").waitFor();
   await page.getByRole("row", { name: "2026-03-10 F;R 0.5" }).waitFor();
   assert.equal((await node.ask("/v1/streams/sales")).status, 404);

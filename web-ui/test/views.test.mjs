@@ -78,7 +78,7 @@ test("derived streams and tables are listed once, and lead to their rows and eve
   const page = await tab(`${node.url}/streams?sort=name`);
   await page.getByRole("link", { name: "known" }).waitFor();
   const listed = await page.locator(".rows-box [role=row]").evaluateAll((rows) => rows.map((row) => [0, 1, 7].map((i) => row.children[i].textContent)));
-  assert.deepEqual(listed, [["goods", "table", "–"], ["known", "derived stream over sales", "7d"], ["sales", "stream", "7d"]]);
+  assert.deepEqual(listed, [["goods", "table", "–"], ["known", "derived stream over sales", "FOREVER"], ["sales", "stream", "FOREVER"]]);
   await page.getByRole("link", { name: "known" }).click();
   await page.getByRole("link", { name: "Show its state" }).click();
   await page.getByText("found no row in a joined table").waitFor();

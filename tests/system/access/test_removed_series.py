@@ -15,7 +15,7 @@ def test_removed_series_of_keys_public_keys_and_hooks() -> None:
     with tempfile.NamedTemporaryFile(suffix=".toml") as config:
         Path(config.name).write_text(f"[hooks]\ngithub = {hook_table('github')}\n")
         with Server(extra=["--config", config.name], env=KEYS) as server:
-            rows(server, "CREATE STREAM visits (n INTEGER)")
+            rows(server, "CREATE STREAM visits (n INTEGER) MAX 1GB")
             rows(server, "CREATE STREAM events (n INTEGER)")
             for name in "till", "stays":
                 assert server.request("POST", f"/v1/keys/{name}?role=sender", None, OPS)[0] == 200

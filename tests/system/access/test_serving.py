@@ -257,6 +257,7 @@ def test_serving_a_token_and_a_public_key_open_only_what_they_name() -> None:
         sql(server, "CREATE STREAM other (a TEXT)")
         sql(server, "CREATE QUERY unnamed AS SELECT :site")
         sql(server, f"CREATE DASHBOARD unnamed AS '{json.dumps(BOARD)}'")
+        sql(server, "ALTER STREAM secret_visits SET MAX 1GB")
         made = server.request("POST", "/v1/keys/site?role=public&streams=secret_visits&origins=*", None, bearer("ops"))
         public, holder = json.loads(made[2])["key"], token(server, "ops", dashboard="board")
         routes = [*all_routes(server), ("GET", "/v1/queries/unnamed/rows"),

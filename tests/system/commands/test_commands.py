@@ -171,6 +171,7 @@ def test_tail_of_several_streams_keeps_the_order_in_which_events_were_stored():
 
 def test_tail_looks_back_by_age_and_explains_an_offset():
     with Server() as server:
+        server.sql("CREATE STREAM s (n INTEGER) PARTITIONS 2")
         server.post("s", '{"n":1}')
         assert server.cli("tail", "s", "--from", "-5m").stdout == b'{"n":1}\n'
         assert server.cli("tail", "s", "--from", "5m").stdout == b'{"n":1}\n'

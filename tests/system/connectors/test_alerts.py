@@ -280,7 +280,7 @@ def test_alerts_built_in_about_groups_and_sinks() -> None:
         server.sql("PAUSE SINK archive")
         send(server, count=700, n=1, note="x" * 1000)
         causes = [("sys.group_lag", "billing/s", "Start more consumers"), ("sys.sink_lag", "archive", "SHOW SINKS"),
-                  ("sys.group_retention", "billing/s", "RETAIN"), ("sys.sink_retention", "archive", "RETAIN")]
+                  ("sys.group_retention", "billing/s", "RETAIN"), ("sys.sink_retention", "archive", "Raise MAX")]
         for cause in causes:
             chat.fires(*cause)
         assert wire.commit("billing", "s", 701) == 0

@@ -100,7 +100,7 @@ def test_http_sinks_a_webhook_waits_through_an_outage_that_answers_500():
     with Service(answer) as service, Server(env=connection(service.url)) as server:
         server.sql(STREAM)
         send(server, range(8))
-        server.sql(HOOK + " ATTEMPTS 1")
+        server.sql(HOOK + " ATTEMPTS 1 FROM BEGINNING")
         becomes(lambda: sink(server, "written, refused"), [8, 0], "the sink")
 
 
@@ -110,7 +110,7 @@ def test_http_sinks_repeat_a_timeout_on_a_reused_connection_only_by_their_limits
             Server(env=connection(service.url)) as server:
         server.sql(STREAM)
         send(server, range(2))
-        server.sql(HOOK + " RETURNING INTO scored CONCURRENCY 1 TIMEOUT 1s RATE 1 PER 3s")
+        server.sql(HOOK + " RETURNING INTO scored CONCURRENCY 1 TIMEOUT 1s RATE 1 PER 3s FROM BEGINNING")
         wait_for(lambda: len(service.requests) > 2, "a second attempt")
         gate.set()
         assert service.requests[2].at - service.requests[1].at > 1.5

@@ -188,7 +188,8 @@ def test_lossless_statements_say_how_many_events_they_give_up():
         server.sql("PAUSE SINK cold")
         send(server, range(4))
         is_held(server)
-        assert "gives up at most 4 events" in warnings(server, "DROP SINK cold")
+        assert "ACCEPT LOSS" in refusal(server, "DROP SINK cold")
+        assert "gives up at most 4 events" in warnings(server, "DROP SINK cold ACCEPT LOSS")
         shows(server, "SELECT count(*) FROM s", [[0]])
 
 

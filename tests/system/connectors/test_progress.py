@@ -117,7 +117,7 @@ def test_progress_each_kind_of_connector_is_behind_while_its_work_is_refused():
                  "to_iceberg": "v INTO lake('out/v') FORMAT ICEBERG EVERY 100ms",
                  "to_catalog": "v INTO catalog('shop.v') FORMAT ICEBERG EVERY 100ms"}
         for name, text in sinks.items():
-            server.sql(f"CREATE SINK {name} FROM {text}")
+            server.sql(f"CREATE SINK {name} FROM {text} FROM BEGINNING")
 
         def lagging():
             return sorted(subject for name, subject in conditions(server) if name in ("sys.sink_lag", "sys.source_lag"))

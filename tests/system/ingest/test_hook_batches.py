@@ -92,7 +92,7 @@ def test_hook_batches_an_undo_brings_back_one_event_of_a_delivery():
 
 def test_hook_batches_of_public_keys_and_api_keys_have_no_positions():
     with Server(env=KEYS) as server:
-        rows(server, "CREATE STREAM visits (ip TEXT FROM '$._request.address', DEDUP KEY (ip) WITHIN 1h)")
+        rows(server, "CREATE STREAM visits (ip TEXT FROM '$._request.address', DEDUP KEY (ip) WITHIN 1h) MIN 1d")
         assert beacon(server, public_key(server), '[{}, {"_request":{"batch_position":1}}]')[0] == 200
         assert server.post("visits", '{"_request":{"address":"a"}}\n' * 2, headers=OPS)[0] == 200
         assert rows(server, "SELECT ip FROM visits ORDER BY 1") == [["127.0.0.1"], ["a"]]

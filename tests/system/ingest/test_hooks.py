@@ -24,7 +24,7 @@ from support.sharded import Sharded
 
 VISITS = (
     "CREATE STREAM visits (id TEXT, n INTEGER, agent TEXT FROM '$._request.user_agent', "
-    "ip TEXT FROM '$._request.address', DEDUP KEY (id) WITHIN 1h)"
+    "ip TEXT FROM '$._request.address', DEDUP KEY (id) WITHIN 1h) RETAIN 7d"
 )
 
 
@@ -420,7 +420,8 @@ def test_hooks_a_public_key_only_sends_to_its_streams_from_its_origins():
 
 def test_hooks_a_public_key_sends_each_record_of_an_otlp_envelope():
     with Server(env=KEYS) as server:
-        rows(server, "CREATE STREAM visits (key TEXT, body TEXT, event_type TEXT, ip TEXT FROM '$._request.address')")
+        rows(server, "CREATE STREAM visits (key TEXT, body TEXT, event_type TEXT, ip TEXT FROM '$._request.address') "
+                     "RETAIN 7d")
         key = public_key(server, more="&per_address=1000")
         paid, left = ({"body": {"stringValue": text}} for text in ("paid", "left"))
         status, answer = beacon(server, key, otlp_logs(paid, {"timeUnixNano": "noon"}, left))
@@ -449,7 +450,7 @@ def test_hooks_the_request_member_cannot_be_forged_and_is_masked():
     with Server(env=KEYS) as server:
         for statement in (
             VISITS,
-            "CREATE STREAM plain (id TEXT)",
+            "CREATE STREAM plain (id TEXT) RETAIN 7d",
             VISITS.replace("visits", "masked") + " MASK ('$._request.address' AS HASH)",
         ):
             rows(server, statement)
@@ -533,7 +534,7 @@ def test_hooks_and_public_keys_reach_a_stream_of_another_shard():
         cluster.start()
         first, second = cluster.nodes
         rows(first, VISITS + " SHARD 1")
-        rows(first, "CREATE STREAM lines (body TEXT NOT NULL) SHARD 1")
+        rows(first, "CREATE STREAM lines (body TEXT NOT NULL) RETAIN 7d SHARD 1")
         key = public_key(second, streams="visits,lines,unmade", more="&per_address=1")
         first.headers = second.headers = {}
         for node, name in ((first, "1"), (second, "2")):

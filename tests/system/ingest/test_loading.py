@@ -197,7 +197,7 @@ def test_loading_declares_a_stream_or_says_what_it_needs_to_know():
         assert server.sql("SELECT * FROM bare") == [["a", 1, "stdin"], ["b", 2, "stdin"]]
 
         said = produce(server, "plain", '{"a":1}')[1]
-        assert "7d" in said and "ALTER STREAM plain SET RETAIN FOREVER" in said and "--declare" in said, said
+        assert "created the stream plain" in said and "deletes" not in said and "--declare" in said, said
         assert "--declare" not in produce(server, "plain", '{"a":1}')[1]
         code, said = produce(server, "plain", '{"a":1}', "--declare")
         assert code != 0 and "nobody declared it" in said and server.sql("SELECT count(*) FROM plain") == [[2]], said

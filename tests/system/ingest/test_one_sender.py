@@ -126,7 +126,7 @@ def test_one_sender_is_a_condition_while_a_public_key_lets_it_harm_others():
                                                            "WHERE name = 'sys.public_key'"))
 
         public_key(server, streams="s")
-        rows(server, "CREATE STREAM s (url TEXT, ts TIMESTAMP, EVENT TIME ts)")
+        rows(server, "CREATE STREAM s (url TEXT, ts TIMESTAMP, EVENT TIME ts) MAX 1GB")
         for name, select in {
                 "total": "SELECT count(*) AS n FROM s",
                 "kept": "SELECT window_start, url, count(*) AS n FROM TUMBLE(s, 1m) GROUP BY 1, 2 KEEP 1d",
@@ -153,7 +153,7 @@ def test_one_sender_has_one_allowance_of_dead_letters_on_all_nodes():
 
 def test_one_sender_has_a_budget_in_bytes():
     with Server(env=BEHIND_PROXY) as server:
-        rows(server, "CREATE STREAM visits (text TEXT)")
+        rows(server, "CREATE STREAM visits (text TEXT) MAX 1GB")
         key, large = public_key(server), json.dumps({"text": "x" * 64_000})
         statuses = collections.Counter(beacon(server, key, large, visitor(1))[0] for _ in range(40))
         assert set(statuses) == {200, 429} and 16 <= statuses[200] < 30, statuses

@@ -33,7 +33,8 @@ def followers():
     """A sink and a tail for a stream, a table, a view and a refreshed view."""
     person = "id", "org", "email", "plan"
     for kind in "sink", "tail":
-        yield Follower(f"{kind}_of_stream", "lookup_left_accounts", person, is_stream=True)
+        yield Follower(f"{kind}_of_stream", "lookup_left_accounts", person, is_stream=True,
+                       clauses="FROM BEGINNING")
         yield Follower(f"{kind}_of_table", "accounts", person)
         yield Follower(f"{kind}_of_view", "totals", ("org", "page", "n"))
         yield Follower(f"{kind}_of_refreshed", "nightly", person, clauses="IN PARTS")

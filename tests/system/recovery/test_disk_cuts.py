@@ -55,15 +55,13 @@ def test_disk_cuts_statements():
         server.sql("CREATE STREAM d AS SELECT a FROM s RETAIN 9d MIN 1d")
         server.sql("CREATE STREAM e AS SELECT a FROM s")
         assert [info(server, name)["settings"].get("retain_min") for name in "sde"] == ["3d", "1d", None]
-        for statement, why in [("CREATE STREAM n (a TEXT) MIN 3d", "needs a RETAIN"),
-                               ("ALTER STREAM s SET RETAIN 3d", "shorter than RETAIN"),
-                               ("ALTER STREAM s SET ('retention.ms' = '1000')", "shorter than RETAIN"),
-                               ("ALTER STREAM s SET ('cleanup.policy' = 'compact,delete')", "compacted"),
+        for statement, why in [("ALTER STREAM s SET RETAIN 3d MIN 3d", "shorter than RETAIN"),
+                               ("CREATE STREAM n (a TEXT) MIN 3d WITH ('cleanup.policy' = 'compact')", "compacted"),
                                ("CREATE TABLE t (k TEXT PRIMARY KEY) RETAIN 9d MIN 1d", "a table"),
                                ("CREATE TABLE t AS SELECT a FROM s PRIMARY KEY (a) RETAIN 9d MIN 1d", "a table")]:
             assert why in refusal(server, statement, 400), statement
         assert "MIN would become 1d" in refusal(server, "CREATE OR REPLACE STREAM s (a TEXT) RETAIN 30d MIN 1d MAX 1GB")
-        assert applies(server, "CREATE STREAM s (a TEXT) RETAIN 30d MAX 1GB") == ["ALTER STREAM s SET MIN NONE"]
+        assert applies(server, "CREATE STREAM s (a TEXT) RETAIN 30d MIN NONE") == ["ALTER STREAM s SET MIN NONE"]
         for name, retain, said in (("e", "30d MIN 3d", "if the disk is nearly full, the oldest events of e are deleted "
                                     "early. Those of the last 3d are kept"), ("d", "2d MIN 1h", "RETAIN would become")):
             answer = json.loads(server.sql_answer(f"ALTER STREAM {name} SET RETAIN {retain}")[2])

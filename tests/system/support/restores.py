@@ -41,7 +41,7 @@ def go_on_without_a_gap(repeating, **targets):
             server.sql(VIEW)
             server.post("s", events(old))
             for name, clauses in sinks.items():
-                server.sql(f"CREATE SINK {name} FROM {clauses}")
+                server.sql(f"CREATE SINK {name} FROM {clauses} FROM BEGINNING")
             becomes(lambda: server.sql("SELECT DISTINCT written FROM sys.sinks WHERE name NOT LIKE '%v'"), [[10]],
                     "the first rows")
             for name in sinks:

@@ -106,7 +106,7 @@ TEST_CASE("print, whole") {
           "storage.fsync = \"quorum\"\n"
           "storage.hold_format = false\n"
           "streams.undeclared = \"allow\"\n"
-          "streams.retain = \"7d\"\n"
+          "streams.retain = \"\"\n"
           "streams.spread = false\n"
           "log.level = \"auto\"\n"
           "log.format = \"text\"\n"

@@ -184,7 +184,7 @@ TEST_CASE("CREATE STREAM: what is wrong, and where") {
     invalid_columns("a TEXT, DEDUP KEY (a, b) WITHIN 1d)", "b)", "there is no column b");
     invalid_columns("a TEXT, DEDUP KEY (a, A) WITHIN 1d)", "A)", "twice");
     invalid_columns("a TEXT, DEDUP KEY (a) WITHIN 0s)", "0s", "remember nothing");
-    invalid_columns("a TEXT, DEDUP KEY (a) WITHIN 8d)", "8d", "may not exceed RETAIN 7d (the default)");
+    invalid_columns("a TEXT, DEDUP KEY (a) WITHIN 8d) RETAIN 7d", "8d", "may not exceed RETAIN 7d");
     invalid_columns("a TEXT) RETAIN 1d DEDUP KEY (a) WITHIN 25h", "25h", "may not exceed RETAIN 1d");
     invalid_columns("a TEXT) PARTITIONS 0", "0", "from 1 to 256");
     invalid_columns("a TEXT) PARTITIONS 257", "257", "from 1 to 256");

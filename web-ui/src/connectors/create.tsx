@@ -144,7 +144,9 @@ export function SinkDialog({ connections: listed, ...rest }: Props) {
           {(target === "Folder" || kind === "iceberg") && (
             <Select label="A new file every" name="every" value={field("lossless") ? "10m" : "1m"} of={["10s", "1m", "10m", "1h"]} />
           )}
-          {isStream && <Select key={kind === "webhook"} label="Begin with" name="start" value={kind === "webhook" ? "NOW" : ""} of={starts} />}
+          {isStream && (
+            <Select key={kind === "webhook"} label="Begin with" name="start" value={kind === "webhook" ? "NOW" : ""} of={starts} />
+          )}
           {isStream && /^(postgresql|mongodb)$/.test(kind) && (
             <Field label="Replace rows by key" name="key" placeholder="none, or shop, id" />
           )}

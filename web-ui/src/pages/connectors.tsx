@@ -254,7 +254,11 @@ function List({
                       </div>
                     )}
                     {c.held_bytes !== null && <Held bytes={c.held_bytes} limit={c.held_limit} />}
-{c.held_bytes === null && holdsExpired(c) && (<div><Status tone="warn">Holds expired events until it has written them</Status></div>)}
+                    {c.held_bytes === null && holdsExpired(c) && (
+                      <div>
+                        <Status tone="warn">Holds expired events until it has written them</Status>
+                      </div>
+                    )}
                     {isOfBroker(c) && c.state === "paused" && (
                       <div class="dim">The broker keeps messages only until its queue is full.</div>
                     )}
@@ -365,7 +369,7 @@ function List({
               : "Its position is lost, so a new one would start from the beginning."}
           </p>
           {holdsExpired(dropped) && <p>It holds expired events that it has not written. They are deleted.</p>}
-{dropped.held_bytes !== null && dropped.lag !== 0 && (
+          {dropped.held_bytes !== null && dropped.lag !== 0 && (
             <p>
               The events that it has not written can then expire: <Count of={dropped.lag} />. To lose none, wait until its lag is 0.
             </p>
