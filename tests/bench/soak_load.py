@@ -513,7 +513,11 @@ class Load(Client):
         becomes(lambda: sorted(row["n"] for row in self.others["mongodb"].database.rare.find()), rare, "MongoDB")
         becomes(self.iceberg_rows, self.count, "Iceberg")
         for sink in "to_iceberg", "to_mongodb", "to_redis":
-            self.command("sink", "verify", sink)
+            def has_no_difference(name: str = sink) -> None:  # expired events are unchecked, which also gives 7
+                done = next(self.nodes).cli("sink", "verify", name, "-o", "json")
+                if done.returncode not in (0, 7) or json.loads(done.stdout)["differences"]:
+                    raise NotYet(done)
+            patiently(has_no_difference)
         alerts = {json.loads(body)["alert"] for _, body in self.others["ops"].messages}
         assert "flapping" in alerts or self.count < 3000, alerts
 

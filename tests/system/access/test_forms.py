@@ -23,7 +23,7 @@ def test_forms_survive_apply_and_firings_a_restart() -> None:
         server.sql(ALERT)
         for wrong in ("'{'", """'{"a": 1}'""", "'{}' TO ops"):
             assert problem(server.sql_answer("CREATE ALERT a AS SELECT 1 FORM " + wrong))[0] == 400
-        script = server.cli("definitions", "--saved").stdout.decode()
+        script = server.cli("definitions").stdout.decode()
         assert applies(server, script) == []
         assert len(applies(server, script.replace("outdated", "stale").replace("hidden", "other"))) == 2
         assert server.sql("SELECT clauses ->> '$.form.sentence' FROM sys.alerts WHERE name = 'high'") == [

@@ -228,7 +228,7 @@ def test_serving_errors_and_warnings_show_a_holder_no_names() -> None:
         sql(server, "CREATE QUERY broken AS SELECT secret_column FROM secret_visits WHERE site = :site")
         sql(server, "CREATE TABLE secret_source (id INTEGER PRIMARY KEY, k INTEGER)")
         sql(server, "CREATE MATERIALIZED VIEW secret_sums AS " + PAIRS.format("secret_source"))
-        sql(server, "CREATE QUERY sums AS SELECT n FROM secret_sums WHERE n > :site LIMIT 5")
+        sql(server, "CREATE QUERY sums AS SELECT n FROM secret_sums WHERE n > :site LIMIT 5 ALLOW STALE")
         holder = token(server, queries=["broken", "sums", "pages"])
         assert "secret_column" in refusal(ask(server, "app", "broken", "site=1"))[1]
         answer = ask(server, holder, "broken")
@@ -360,8 +360,7 @@ def test_serving_queries_and_dashboards_are_part_of_a_pipelines_file() -> None:
         by_hand = {"sql": "SELECT :n, 'it''s'; -- a comment", "description": "it's", "display": {"chart": "bars"},
                    "parameters": [{"name": "n", "type": "real", "default": "2"}], "max_age": "60s"}
         assert server.request("PUT", "/v1/queries/by.hand", json.dumps(by_hand))[0] == 200
-        assert "QUERY" not in server.cli("definitions").stdout.decode()
-        printed = server.cli("definitions", "--saved").stdout.decode()
+        printed = server.cli("definitions").stdout.decode()
         code, steps, _ = apply(printed, "--dry-run")
         assert code == 0 and len(steps) == 5 and {action for action, _ in steps} == {"unchanged"}, printed
         assert apply(script[:script.index("CREATE QUERY")])[0] == 0

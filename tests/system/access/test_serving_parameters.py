@@ -117,7 +117,7 @@ def test_parameters_and_timeouts_are_printed_planned_and_kept() -> None:
         server.sql(create)
         server.kill()
         server.start()
-        assert create in server.cli("definitions", "--saved").stdout.decode()
+        assert create in server.cli("definitions").stdout.decode()
         for text, code in ((create, 0), (create.replace("9s", "8s"), 7), (create.replace("> 0", "> 1"), 7)):
             done = server.cli("apply", "-", "--dry-run", input=text.encode())
             assert done.returncode == code and b"fails" not in done.stdout + done.stderr, done

@@ -124,10 +124,11 @@ def test_delete_says_that_it_does_not_reach_a_stopped_view() -> None:
             rows = {name: (count, note) for name, _, count, note in server.sql(statement)}
             assert not rows["pairs"][0] and rows["pairs"][1].startswith("not reached: it has stopped"), rows
             assert "stopped" not in (rows["fine"][1] or ""), rows
-        assert server.sql("SELECT count(*) FROM pairs WHERE id = -1 UNION ALL SELECT count(*) FROM fine") == [[1], [0]]
+        counts = "SELECT count(*) FROM pairs WHERE id = -1 UNION ALL SELECT count(*) FROM fine ALLOW STALE"
+        assert server.sql(counts) == [[1], [0]]
         server.sql("DELETE FROM a WHERE k = 1")
         server.sql("ALTER MATERIALIZED VIEW pairs REBUILD")
-        wait_for(lambda: server.sql("SELECT count(*) FROM pairs") == [[0]], "the rebuilt view lacks the row")
+        wait_for(lambda: server.sql("SELECT count(*) FROM pairs ALLOW STALE") == [[0]], "the rebuilt view")
 
 
 def test_cascade_behind_a_join_follows_the_deleted_rows() -> None:

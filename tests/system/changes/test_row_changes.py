@@ -152,7 +152,7 @@ def test_row_changes_delete_does_not_decide_by_a_stopped_view() -> None:
         assert server.request("GET", address + "true")[0] == 200
         server.sql(too_many_pairs("cards"))
         wait_for(lambda: unhealthy(server) == {"known": "stopped"}, "the view stops")
-        assert [server.request("GET", address + flag)[0] for flag in ("false", "true", "yes")] == [200, 409, 400]
+        assert [server.request("GET", address + flag)[0] for flag in ("false", "true", "yes")] == [409, 409, 400]
         unknown = "WHERE id < 3 AND -id NOT IN (SELECT n FROM known)"
         for rest in unknown, unknown + " RETURNING id", "USING plain WHERE id <> n":
             status, _, body = server.sql_answer("DELETE FROM cards " + rest)

@@ -148,4 +148,4 @@ def test_a_second_region_goes_on_after_a_restart_of_the_first_and_stops_after_it
         first.start()
         first.sql("INSERT INTO s VALUES (3), (4), (5)")
         becomes(lambda: second.sql("SELECT state FROM sys.sources"), [["stopped"]], "the source")
-        assert second.sql(numbers) == [[1], [2]]
+        assert second.sql(numbers, allow_stale=True) == [[1], [2]]

@@ -126,7 +126,8 @@ def test_verify_finds_a_value_that_the_target_misreads_and_says_what_it_left_unc
         has_written(server, "a", 2)
         server.sql("DELETE FROM s WHERE n = 1")
         assert "1 row unchecked: only in the target" in notes_of(server, "a")
-        assert [server.cli("sink", "verify", "a", *flag).returncode for flag in ([], ["--strict"])] == [0, 7]
+        assert server.cli("sink", "verify", "a").returncode == 7
+        assert server.sql("SELECT state FROM sys.sink_verifications") == [["unchecked"]]
 
         server.sql("INSERT INTO s VALUES (3, 'cut', 3), (-1, 'c', 3)")  # an oid wraps around
         has_written(server, "a", 3)

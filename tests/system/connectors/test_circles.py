@@ -135,7 +135,7 @@ def test_circle_of_files_stops_the_source_and_not_the_lossless_sink():
             server.sql("DROP SINK cold")
             server.sql("RESUME SOURCE back")
             assert "into a new stream" in stops(server, "back", "sources")
-            assert server.sql("SELECT count(*), count(DISTINCT n) FROM s") == [[21, 11]]
+            assert server.sql("SELECT count(*), count(DISTINCT n) FROM s ALLOW STALE") == [[21, 11]]
 
 
 def test_circle_of_followed_files_stops_the_source():
@@ -149,4 +149,4 @@ def test_circle_of_followed_files_stops_the_source():
             assert "the source stops" in said
             send_files(server, range(5))
             assert "sink out has written" in stops(server, "back", "sources")
-            assert server.sql("SELECT count(*) FROM s") == [[5]]
+            assert server.sql("SELECT count(*) FROM s ALLOW STALE") == [[5]]

@@ -40,3 +40,17 @@ def test_definitions_print_the_mirrors_that_differ_from_new_ones():
             becomes(lambda: new.sql("SELECT cents FROM v"), [[4]], "the renamed column")
             becomes(lambda: new.sql("SELECT amount, n, z FROM s_migrated"), [[4, True, 7]], "the migrated columns")
             assert applies(new, script) == []
+
+
+def test_definitions_keep_a_dropped_column_of_a_mirror_away_from_a_new_server():
+    with LogicalPostgres() as postgres, Server(env=settings(None, pg=postgres.url)) as server:
+        t = Case(postgres, server, "s")
+        begin(t, "CREATE TABLE a (id int PRIMARY KEY, email text); INSERT INTO a VALUES (1, 'ann@example.com')")
+        agrees(t, "a")
+        t.here("ALTER TABLE @_a DROP COLUMN email")
+        script = matches_its_definitions(server)
+        assert "FOLLOW MIGRATIONS OFF" in script and "dropped column email" in script, script
+        t.here("DROP SOURCE @")
+        with Server(env=settings(None, pg=postgres.url)) as new:
+            applies(new, script)
+            becomes(lambda: new.sql("SELECT * FROM s_a"), [[1]], "the copy")

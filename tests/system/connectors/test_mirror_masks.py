@@ -32,7 +32,7 @@ class Users:
         return self.database.rows(f"SET search_path = {self.name}; {statements}")
 
     def here(self, statement: str) -> Any:
-        return self.server.sql(statement.replace("#", self.name))
+        return self.server.sql(statement.replace("#", self.name), allow_stale=True)
 
     def begin(self, mask: str = "'$.email' AS HASH", follows: str = "ON") -> None:
         self.database.rows(f"CREATE SCHEMA {self.name}")

@@ -123,9 +123,42 @@ def test_old_events_verify_finds_a_removed_and_a_changed_file_while_the_sink_wri
             assert verify(server, "cold")["unchecked"] == 70
             store.forbidden = ()
             del store.files[names[3]]
-            server.sql("RESUME SINK cold FROM BEGINNING")
+            repair = {"RECORDS": "RESUME SINK cold FROM BEGINNING", "PARQUET": "ALTER SINK cold RESEND MISSING EVENTS"}
+            server.sql(repair[form])
             catches_up(server)
             assert verify(server, "cold") == {}
+
+
+def test_old_events_parquet_is_repaired_without_repeats_and_verify_fails_on_repeats():
+    with sink_into_bucket(2, sink=SINK.format("cold").replace("RECORDS", "PARQUET")) as (server, store):
+        def rows_in_files():
+            done = server.cli("sink", "verify", "cold", "-o", "json")
+            return done.returncode, json.loads(done.stdout)["target_rows"]
+        send_files(server, range(10), range(10, 20), range(20, 30))
+        del store.files[store.names()[1]]
+        assert rows_in_files() == (7, 20)
+        for _ in range(2):
+            server.sql("ALTER SINK cold RESEND MISSING EVENTS")
+            assert rows_in_files() == (0, 30)
+        send_files(server, range(30, 40))
+        assert rows_in_files() == (0, 40)
+
+        server.sql("RESUME SINK cold FROM BEGINNING")
+        catches_up(server)
+        found = verify(server, "cold")
+        assert found["extra"] == 40 and all(one.startswith("repeated ") for one in found["differences"]), found
+        for difference in found["differences"]:
+            del store.files[difference.split(" in ")[1]]
+        server.sql("ALTER SINK cold RESEND MISSING EVENTS")
+        assert rows_in_files() == (0, 40)
+
+
+def test_old_events_verify_fails_if_all_files_and_events_are_gone():
+    with sink_into_bucket(kind=KafkaServer) as (server, store):
+        send_files(server, range(10), range(10, 20))
+        assert delete_records(server.kafka, "s", 20) == (20, 0)
+        store.files.clear()
+        assert verify(server, "cold") == {"unchecked": 20}
 
 
 def test_old_events_verify_compares_bytes_and_knows_what_was_deleted_or_given_up():

@@ -152,6 +152,8 @@ def test_progress_skipped_files_are_a_condition_until_they_are_accepted():
         def has_errors(count):
             shows(server, "SELECT errors, warning IS NOT NULL FROM sys.sources", [[count, int(count > 0)]])
             assert (("sys.source_errors", "drops") in conditions(server)) == (count > 0)
+            status, _, body = server.sql_answer("SELECT count(*) FROM s")
+            assert status == 200 and (b"has skipped data" in body) == (count > 0), body
 
         def export(n):
             with store.lock:

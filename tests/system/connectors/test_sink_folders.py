@@ -118,17 +118,14 @@ def test_folders_wait_for_format_11() -> None:
 
 
 def test_a_verification_counts_the_events_that_a_repair_has_repeated() -> None:
-    def repeats() -> list[str]:
-        notes = json.loads(server.cli("sink", "verify", "a", "-o", "json").stdout)["notes"]
-        return [note.split(",")[0] for note in notes if "repeat" in note]
-
     with Folder() as files, Server(env=settings(None, out=files.url)) as server:
         server.sql(STREAM)
         send(server, {"shop": "a"}, {"shop": "b"}, {"shop": "c"})
         server.sql("CREATE SINK a FROM s INTO out('a') PARTITION BY (shop) LOSSLESS EVERY 10ms")
         has_written(server, "a", 3)
-        assert repeats() == []
         next(pathlib.Path(files.path, "a", "shop=a").iterdir()).unlink()
+        assert verify(server, "a")["missing"] == 1
+        server.sql("ALTER SINK a RESEND MISSING EVENTS")
+        assert verify(server, "a") == {} and len(list(pathlib.Path(files.path, "a").glob("*/*.parquet"))) == 3
         server.sql("RESUME SINK a FROM BEGINNING")
-        becomes(repeats, ["the files repeat 2 events"], "the note")
-        assert verify(server, "a") == {}
+        becomes(lambda: verify(server, "a").get("extra"), 3, "the repeated events")

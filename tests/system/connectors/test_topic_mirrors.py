@@ -9,7 +9,7 @@ import struct
 import tempfile
 
 from support.alerts import QUICK
-from support.applying import alter, planned
+from support.applying import alter, definitions, matches_its_definitions, planned
 from support.harness import Server
 from support.kafka import TOPIC, batch, create_partitions, delete_records, offset_of, produce, varint
 from support.kafka_port import DELETE_GROUPS, LEAVE_GROUP, KafkaServer, Wire, pack
@@ -112,9 +112,9 @@ def test_topic_mirror_follows_topics_and_says_what_it_leaves_out():
         shows(new, "SELECT substr(topic, 6), state FROM sys.source_topics",
               [["a", "stopped"], ["c", "running"], ["later", "stopped"], ["own", "running"], ["used", "skipped"]])
         assert "recreated" in refusal(new, "ALTER SOURCE old PROMOTE ALL")
-        assert "recreated" in warnings(new, 'SELECT * FROM "shop.a"')
+        assert "recreated" in refusal(new, 'SELECT * FROM "shop.a"')
         new.sql('DROP STREAM "shop.a"')
-        shows(new, 'SELECT key FROM "shop.a"', [["3"], ["4"], ["5"]])
+        shows(new, 'SELECT key FROM "shop.a" ALLOW STALE', [["3"], ["4"], ["5"]])
 
         new.sql("PAUSE SOURCE old")
         send(old, "shop.a", [6])
@@ -158,7 +158,7 @@ def test_topic_mirror_imports_each_schema_before_its_records():
         assert register(new, "own", avro(("other", "string"))) == 5
         send_avro(register(old, "t-value", avro(("k", "long", 0), ("n", "long"))), 1, 9)
         shows(new, "SELECT state FROM sys.sources WHERE error LIKE '%id 5 belongs to another schema%'", [["stopped"]])
-        assert new.sql("SELECT count(*) FROM t") == [[3]]
+        assert new.sql("SELECT count(*) FROM t ALLOW STALE") == [[3]]
 
 
 def test_topic_mirror_gives_a_group_its_newest_position_until_it_commits():
@@ -494,3 +494,13 @@ def test_topic_mirror_runs_in_another_shard():
         assert node.post("t", "{}")[0] == 503
         node.sql("ALTER SOURCE old PROMOTE 't'")
         assert node.post("t", "{}")[1]["partitions"][0]["base_offset"] == 5
+
+
+def test_topic_mirror_s_changed_stream_is_among_the_definitions():
+    with both() as (old, wire, new, _):
+        assert wire.create("t") == wire.create("u") == 0
+        new.sql("CREATE SOURCE old FROM kafka('*')")
+        assert "CREATE STREAM" not in definitions(new)
+        new.sql("ALTER STREAM t ADD COLUMN price INTEGER")
+        script = matches_its_definitions(new)
+        assert script.count("CREATE STREAM") == 1 and "price INTEGER" in script, script

@@ -87,7 +87,9 @@ class Twin(contextlib.ExitStack):
             nonlocal response
             response = self.request("POST", "/v1/sql", body)
             return response[0] != 503
-        body, response = json.dumps({"query": sql, "timeout_ms": QUERY_MS, **self.applied, **members}), None
+        # The laws judge the rows of an incomplete view by its warning.
+        body = json.dumps({"query": sql, "timeout_ms": QUERY_MS, "allow_stale": True, **self.applied, **members})
+        response = None
         becomes_true(is_answered, self.patience / 4)
         self.note_index(response[2])
         return Answer.of(response)

@@ -239,7 +239,7 @@ class Pipeline:
     def check_node(self, node):
         for name, (query, _) in self.model.relations.items():
             def read():
-                status, headers, body = node.sql_answer(query)
+                status, headers, body = node.sql_answer(query, allow_stale=True)
                 assert status == 200 and "x-behind" not in headers, body
                 return json.loads(body)["rows"], json.loads(body).get("warnings", [])
             becomes(lambda: self.fault_of(name, read), None, f"{name} on {node.name}")

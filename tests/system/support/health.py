@@ -12,9 +12,16 @@ PAIRS = "SELECT count(*) AS n FROM " + ELEMENTS
 
 
 def answer(server, statement):
-    status, _, body = server.sql_answer(statement)
+    """Also of rows that are stopped or incomplete."""
+    status, _, body = server.sql_answer(statement, allow_stale=True)
     assert status == 200, (statement, body)
     return json.loads(body)
+
+
+def stale_error(server, statement, **members):
+    status, _, body = server.sql_answer(statement, **members)
+    assert (status, json.loads(body).get("code")) == (409, "not_current"), (statement, body)
+    return json.loads(body)["detail"]
 
 
 def warnings(server, statement):

@@ -27,7 +27,8 @@ class Case:
         return self.postgres.rows(statements.replace("@", self.name))
 
     def here(self, statement):
-        return self.server.sql(self.own(statement))
+        """The cases also look at a mirror while it is stopped, and right after a RESUME."""
+        return self.server.sql(self.own(statement), allow_stale=True)
 
     def source(self, columns):
         return self.here(f"SELECT {columns} FROM sys.sources WHERE name = '@'")[0]
@@ -87,7 +88,7 @@ def open_transaction(t, statements):
 
 
 def warnings_of(t, statement):
-    status, _, body = t.server.sql_answer(t.own(statement))
+    status, _, body = t.server.sql_answer(t.own(statement), allow_stale=True)
     assert status == 200, body
     return " ".join(json.loads(body).get("warnings", []))
 

@@ -124,7 +124,7 @@ class Shop:
         return self.database.rows(f"USE {self.name}; " + statements.replace("$_", self.name + "_"))
 
     def here(self, statement):
-        return self.server.sql(statement.replace("$", self.name))
+        return self.server.sql(statement.replace("$", self.name), allow_stale=True)
 
     def begin(self, tables, clauses=""):
         """Returns the warnings."""

@@ -36,7 +36,7 @@ def verify(server, sink):
     done = server.cli("sink", "verify", sink, "-o", "json")
     assert done.returncode in (0, 7), done.stdout + done.stderr
     found = json.loads(done.stdout)
-    assert (done.returncode == 7) == bool(found["differences"])
+    assert (done.returncode == 7) == bool(found["differences"] or found["unchecked"])
     return {name: value for name, value in found.items() if value and "rows" not in name and name != "notes"}
 
 

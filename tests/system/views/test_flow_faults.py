@@ -1,6 +1,6 @@
 """The health of flows that wait for a quiet partition, and of views that count deleted events."""
 from support.harness import Server, wait_for
-from support.health import unhealthy, warnings
+from support.health import stale_error, unhealthy, warnings
 from support.row_views import START, send
 from support.three_nodes import Cluster
 
@@ -102,7 +102,7 @@ def test_flow_faults_a_view_that_counts_a_corrected_event_twice_warns_until_it_i
         server.kill()
         server.start()
         assert unhealthy(server) == dict.fromkeys(("total", "twice", "counted"), "incomplete")
-        assert "ALTER MATERIALIZED VIEW total REBUILD" in str(warnings(server, "SELECT * FROM twice"))
+        assert "ALTER MATERIALIZED VIEW total REBUILD" in stale_error(server, "SELECT * FROM twice")
         server.sql("ALTER MATERIALIZED VIEW total REBUILD")
         for _ in range(2):
             server.sql("ALTER MATERIALIZED VIEW counted ACCEPT DELETED EVENTS")
@@ -112,4 +112,4 @@ def test_flow_faults_a_view_that_counts_a_corrected_event_twice_warns_until_it_i
         server.sql("DELETE FROM pay WHERE id = 'a' FORGET IDS")
         assert unhealthy(server)["by_id"] == "incomplete"
         server.sql("DELETE FROM pay WHERE id = 'a' CASCADE")  # that health must not keep anybody from erasing
-        assert server.sql("SELECT * FROM by_id") == []
+        assert server.sql("SELECT * FROM by_id ALLOW STALE") == []

@@ -63,13 +63,13 @@ def test_health_a_stopped_mirror_is_named_wherever_its_rows_are_read():
             assert warnings(server, query) == [], query
         streamed = "SELECT value FROM doubled, generate_series(1, 300000)"
         for form, query in ("csv", page), ("ndjson", page), ("parquet", page), ("csv&max_rows=300000", streamed):
-            _, headers, _ = server.request("POST", f"/v1/sql?format={form}", query)
+            _, headers, _ = server.request("POST", f"/v1/sql?allow_stale=true&format={form}", query)
             assert [headers[name] for name in ("x-warning", "weir-health", "weir-health-since")] == [
                 message, "stopped", since], form
         for form in "table", "csv":
-            ran = server.cli("sql", "-o", form, page)
+            ran = server.cli("sql", "--allow-stale", "-o", form, page)
             assert ran.returncode == 0 and ran.stderr.decode().count(message) == 1, ran
-        assert notices(connect(server.postgres), page) == [message]
+        assert notices(connect(server.postgres), page + " ALLOW STALE") == [message]
         assert warnings(server, "INSERT INTO other SELECT total FROM doubled") == [message]
         assert "the mirror orders" in server.request("GET", "/v1/streams/orders/events")[1]["x-warning"]
         assert b"the mirror orders" in server.cli("tail", "orders").stderr
@@ -93,7 +93,7 @@ def test_health_a_stopped_mirror_is_named_wherever_its_rows_are_read():
         strict = connect(server.postgres, options="-c weir.require_current=on")
         assert state(strict, page) == "55000" and state(strict, "SELECT * FROM other") is None
         strict.execute("SET weir.require_current = off")
-        assert state(strict, page) is None
+        assert state(strict, page + " ALLOW STALE") is None
 
         resume_mirror(t)
         while next_health(tail)["health"] != "current":
@@ -149,7 +149,7 @@ def test_health_of_stopped_views_outlasts_a_restart_and_hides_its_cause_from_lim
         before = ops.sql(EVERYTHING)
         for restart in server.kill, server.stop, None:
             assert ops.sql(EVERYTHING) == before
-            warning, = json.loads(ops.attempt("SELECT * FROM shop_reads LIMIT 1")[1])["warnings"]
+            warning, = json.loads(ops.attempt("SELECT * FROM shop_reads LIMIT 1 ALLOW STALE")[1])["warnings"]
             assert "since 2" in warning and "the view shop_t_pairs has stopped: json_each makes" in warning
             for status, body in (ops.attempt("SELECT * FROM shop_never LIMIT 1"),
                                  ops.ask("GET", "/v1/views/shop_never/tail")):
@@ -218,6 +218,8 @@ def test_health_comes_along_with_the_rows_of_another_shard():
             for tables in "orders", "orders JOIN clicks USING (id)", "orders JOIN visits USING (id)":
                 for column, count in ("total", 0), ("discount", 1):
                     query = f"SELECT {column} FROM {tables}"
+                    assert node.sql_answer(query)[0] == (409 if count else 200), query
+                    query += " ALLOW STALE"
                     said = warnings(node, query)
                     assert len(said) == count and notices(connect(port_in(node.output())), query) == said, (query, said)
         here.sql("PAUSE SOURCE orders")

@@ -67,6 +67,29 @@ TEST_CASE("health: a relation has the worst of what it reads, and of two alike t
     CHECK(pipeline.report({{"gone", Health::stopped, 1000, "of it"}})->count(Health::stopped) == 0);
 }
 
+TEST_CASE("health: a fault that only warns is passed on as that, and hides no other") {
+    const SmallPipeline pipeline;
+    const Fault skipped = lost_column("a", "", 1000, "skipped", Fails::none);
+    const auto lagging = pipeline.report({skipped, {"a", Health::behind, 2000, "paused"}});
+    REQUIRE(lagging->faults_of("last").size() == 2);
+    CHECK(lagging->faults_of("last")[0].fails == Fails::none);
+    CHECK(lagging->faults_of("last")[1].why == "paused");
+    CHECK(pipeline.report({skipped, lost_column("b", "", 2000, "dropped")})->worst_of("last").why == "dropped");
+}
+
+TEST_CASE("health: an older format packs only what its nodes can read") {
+    const auto f = [](Fails fails, Format format, Health want_health, Fails want_fails) {
+        Fault read;
+        unpack_health(packed_health(lost_column("a", "", 0, "", fails), format), read);
+        CHECK(read.health == want_health);
+        CHECK(read.fails == want_fails);
+    };
+    for (const Fails fails : {Fails::all, Fails::deletes, Fails::none})
+        f(fails, Format::v11, Health::incomplete, fails);
+    f(Fails::deletes, Format::v10, Health::incomplete, Fails::all);
+    f(Fails::none, Format::v10, Health::behind, Fails::all);
+}
+
 TEST_CASE("health: a lost column concerns only the flows that read it") {
     const SmallPipeline pipeline;
     const auto report =

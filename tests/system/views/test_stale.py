@@ -1,0 +1,139 @@
+"""Stopped or incomplete rows fail a statement unless it allows them. What single events cause only warns."""
+import json
+
+from support.applying import applies, definitions, matches_its_definitions
+from support.databases import LogicalPostgres
+from support.harness import Server, wait_for, wait_live
+from support.health import PAIRS, stale_error, too_many_pairs, unhealthy
+from support.mirrors import Case, agrees, begin
+from support.postgres import FLAG, PostgresServer, connect, port_in, state
+from support.sharded import Sharded
+from support.statements import answer_of, refusal
+from support.targets import becomes, settings
+
+READ = "SELECT n FROM known"
+
+
+def stop_a_view(server, shard=""):
+    """`known` stays at 1 where the truth is above 1,000."""
+    server.sql(f"CREATE TABLE cards (id INTEGER PRIMARY KEY, k INTEGER) {shard}")
+    server.sql(f"CREATE TABLE copy (id INTEGER PRIMARY KEY, k INTEGER) {shard}")
+    server.sql("CREATE MATERIALIZED VIEW known AS " + PAIRS.format("cards"))
+    wait_live(server, "known")
+    server.sql("INSERT INTO cards VALUES (0, 0)")
+    server.sql(too_many_pairs("cards"))
+    wait_for(lambda: unhealthy(server) == {"known": "stopped"}, "the view stops")
+
+
+def test_stale_rows_fail_over_http_and_in_the_cli_until_they_are_allowed():
+    with Server() as server:
+        stop_a_view(server)
+        server.sql("CREATE VIEW plain AS " + READ)
+        for query in READ, READ + " LIMIT 1", "SELECT * FROM plain", "SELECT (SELECT n FROM known)":
+            assert "ALLOW STALE" in stale_error(server, query)
+            for ending in " ALLOW STALE", " allow\nstale; -- why":
+                rows, warnings = answer_of(server, query + ending)
+                assert rows == [[1]] and "has stopped" in warnings[0], query
+            assert server.sql(query, allow_stale=True) == [[1]]
+        for form in "csv", "ndjson", "parquet":
+            assert server.request("POST", f"/v1/sql?format={form}", READ)[0] == 409
+        assert "ALLOW STALE" not in stale_error(server, READ + " ALLOW STALE", require_current=True)
+        assert [server.cli("sql", *flag, READ).returncode for flag in ([], ["--allow-stale"])] == [6, 0]
+        assert server.sql("EXPLAIN QUERY PLAN " + READ) and server.sql("DESCRIBE known")
+
+        for change in "INSERT INTO copy SELECT n, 0 FROM known", "UPDATE copy SET k = (SELECT n FROM known)":
+            before = server.sql("SELECT * FROM copy")
+            stale_error(server, change)
+            assert server.sql("SELECT * FROM copy") == before
+            server.sql(change + " ALLOW STALE")
+        assert server.sql("SELECT * FROM copy") == [[1, 1]]
+        for kind in "VIEW v", "MATERIALIZED VIEW v":
+            assert "cannot have ALLOW STALE" in str(refusal(server, f"CREATE {kind} AS {READ} ALLOW STALE"))
+
+        # An erasure needs no option, and the parameter does not stand in for a DELETE's own clause.
+        stale_error(server, "DELETE FROM copy WHERE id IN (SELECT n FROM known)", allow_stale=True)
+        server.sql("DELETE FROM cards WHERE id > 0 CASCADE")
+        assert server.sql("SELECT count(*) FROM cards") == [[1]]
+
+
+def test_stale_rows_fail_on_the_postgres_port_until_they_are_allowed():
+    with PostgresServer() as server, connect(server.postgres) as session:
+        stop_a_view(server)
+        insert = "INSERT INTO copy SELECT n + {}, 0 FROM known"
+        assert state(session, READ) == state(session, insert.format(0)) == "55000"
+        assert session.execute(READ + " WHERE n = %s ALLOW STALE", [1]).fetchall() == [(1,)]
+        assert session.execute(insert.format(0) + " ALLOW STALE").rowcount == 1
+        assert session.execute(insert.format(1) + " RETURNING id ALLOW STALE").fetchall() == [(2,)]
+        assert session.execute("UPDATE copy SET k = n FROM known WHERE id = n ALLOW STALE").rowcount == 1
+        with session.cursor().copy(f"COPY ({READ} ALLOW STALE) TO STDOUT") as copy:
+            assert list(copy.rows()) == [("1",)]
+        assert state(session, f"CREATE VIEW v AS {READ} ALLOW STALE") is not None
+        session.execute("SET weir.allow_stale = on")
+        assert session.execute(READ).fetchall() == [(1,)] and state(session, insert.format(2)) is None
+
+
+def test_stale_rows_of_another_shard_fail_a_change_until_the_session_allows_them():
+    with Sharded(extra=FLAG) as cluster:
+        cluster.start()
+        (here,), (there,) = cluster.shards
+        stop_a_view(there, "SHARD 1")
+        there.sql("CREATE STREAM notes (body TEXT) SHARD 1")
+        there.sql("CREATE MATERIALIZED VIEW long AS SELECT string_agg(body, '') AS text FROM notes")
+        wait_live(there, "long")
+        for _ in range(5):
+            there.post("notes", json.dumps({"body": "x" * 900_000}))
+        wait_for(lambda: unhealthy(there).get("long") == "incomplete", "the text is too long")
+        with connect(port_in(here.output())) as session:
+            insert = "INSERT INTO copy SELECT n, 0 FROM known"
+            assert state(session, READ) == state(session, insert) == "55000"
+            assert state(session, "SELECT text FROM long") is None
+            session.execute("SET weir.allow_stale = on")
+            assert session.execute(insert).rowcount == 1
+
+
+def test_stale_rows_of_a_saved_query_and_of_an_alert():
+    with Server() as server:
+        stop_a_view(server)
+        saved = "CREATE QUERY q (:least INTEGER) AS SELECT n FROM known WHERE n >= :least"
+        server.sql(saved)
+        address = "/v1/queries/q/rows?least=1"
+        assert [server.request("GET", address + more)[0] for more in ("", "&allow_stale=true")] == [409, 200]
+        assert server.cli("query", "run", "q", "least=1", "--allow-stale").returncode == 0
+        assert applies(server, definitions(server).replace(">= :least", ">= :least ALLOW STALE"))
+        server.sql("ALTER MATERIALIZED VIEW known RENAME TO renamed")
+        assert "ALLOW STALE" in matches_its_definitions(server)
+        status, headers, _ = server.request("GET", address)
+        assert (status, headers["weir-health"]) == (200, "stopped")
+        assert server.request("GET", address + "&require_current=true")[0] == 409
+
+        for name, ending in ("strict", ""), ("lenient", "ALLOW STALE"):
+            server.sql(f"CREATE ALERT {name} AS SELECT n FROM renamed WHERE n > 5 {ending} EVERY 1s")
+        becomes(lambda: server.sql("SELECT name, state FROM sys.alerts WHERE name IN ('strict', 'lenient') ORDER BY 1"),
+                [["lenient", "ok"], ["strict", "firing"]], "the alerts")
+
+
+def test_stale_a_value_that_a_mirror_cannot_hold_warns_the_readers_of_its_column():
+    with LogicalPostgres() as postgres, Server(env=settings(None, pg=postgres.url)) as server:
+        t = Case(postgres, server, "s")
+        begin(t, "CREATE TABLE a (id int PRIMARY KEY, f float8); INSERT INTO a VALUES (1, 2), (2, 'NaN')")
+        agrees(t, "a", "id")
+        server.sql("CREATE MATERIALIZED VIEW total AS SELECT sum(f) AS f FROM s_a")
+        server.sql("CREATE MATERIALIZED VIEW hourly AS SELECT sum(f) AS f FROM s_a REFRESH EVERY 1h")
+        wait_live(server, "total")
+        becomes(lambda: len(unhealthy(server)), 3, "the health")
+        for query in "SELECT sum(f) FROM s_a", "SELECT f FROM total", "SELECT f FROM hourly":
+            rows, warnings = answer_of(server, query)
+            assert rows == [[2]] and "its column f cannot hold" in warnings[0], query
+            stale_error(server, query, require_current=True)
+        assert answer_of(server, "SELECT count(*) FROM s_a") == ([[2]], [])
+        server.sql("CREATE STREAM visits (id INTEGER)")
+        server.sql("DELETE FROM visits WHERE id IN (SELECT id FROM s_a WHERE f > 0)")
+        server.sql("PAUSE SOURCE s")
+        assert "is paused" in str(answer_of(server, "SELECT f FROM total")[1])
+        server.sql("RESUME SOURCE s")
+
+        server.sql("ALTER SOURCE s ACCEPT ERRORS")
+        server.sql("REFRESH MATERIALIZED VIEW hourly")
+        becomes(lambda: unhealthy(server), {}, "the health")
+        t.there("INSERT INTO s.a VALUES (3, 'NaN')")
+        becomes(lambda: unhealthy(server).get("total"), "incomplete", "the health")
