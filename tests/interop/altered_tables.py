@@ -104,7 +104,7 @@ def test_iceberg_table_that_the_sink_has_created_keeps_its_owners_changes():
         assert verify(server, "a") == {}
         lake.load_table("t").update_schema().rename_column("qty", "pieces").delete_column("email").commit()
         for qty in 6, 7:
-            run(server, f"INSERT INTO t VALUES (1, {qty}, 'secret')")
+            run(server, f"INSERT OR REPLACE INTO t VALUES (1, {qty}, 'secret')")
             becomes(lambda: owner.rows("t"), [{"id": 1, "pieces": qty}], "the row")
             assert verify(server, "a") == {}
             run(server, "RESUME SINK a FROM BEGINNING")

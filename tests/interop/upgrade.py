@@ -78,7 +78,7 @@ SHARED_STATEMENTS = [
     "ALTER STREAM {}prices ADD COLUMN day DATE FORMAT '%d/%m/%Y'",
     "CREATE STREAM {}later AS SELECT to_timestamp(price) AS due FROM {}prices EVENT TIME due",
     "UPDATE {}rates SET rate = rate + 1",
-    "INSERT INTO {}rates SELECT * FROM {}rates WHERE false ON CONFLICT DO FAIL",
+    "INSERT INTO {}rates SELECT * FROM {}rates WHERE false ON CONFLICT DO NOTHING",
     "CREATE STREAM {}stamped (n INTEGER, at TIMESTAMP DEFAULT now())",
     "ALTER STREAM {}prices ADD COLUMN initial TEXT FROM '$.note' MATCH '^(.)'",
     "ALTER STREAM {}prices ADD COLUMN owner INTEGER FROM KEY '$.id'",

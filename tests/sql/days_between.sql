@@ -30,7 +30,6 @@ CREATE STREAM long_requests AS SELECT due FROM requests WHERE due - lent > INTER
 INSERT INTO requests VALUES ('2026-01-01', '2026-01-11'), ('2026-01-01', '2026-01-26');
 INSERT INTO requests VALUES ('2026-01-01', '2026-03-01');
 --> error: does not hold
---> dead letters: 1
 SELECT due FROM long_requests;
 --> due
 --> 2026-01-26

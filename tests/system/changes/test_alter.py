@@ -41,8 +41,10 @@ def test_alter_changes_how_stored_events_are_read() -> None:
         server.sql("CREATE STREAM s (note TEXT, id TEXT, v TEXT NOT NULL CHECK (v <> '0'), w INTEGER, "
                    "DEDUP KEY (id) WITHIN 1h) PARTITIONS 1")
         server.post("s", '{"id":"a","v":"7","deep":{"w":5}}\n{"id":"b","v":"x","w":1}\n{"id":"c","v":"1","w":"?"}')
-        server.sql("ALTER STREAM s ALTER COLUMN v TYPE INTEGER, DROP COLUMN note, RENAME COLUMN id TO ident")
-        server.sql("ALTER STREAM s RENAME COLUMN v TO n, ALTER w SET FROM '$.deep.w', ALTER w SET DEFAULT 9")
+        server.sql("ALTER STREAM s ALTER COLUMN v TYPE INTEGER, DROP COLUMN note, RENAME COLUMN id TO ident "
+                   "ACCEPT LOSS")
+        server.sql("ALTER STREAM s RENAME COLUMN v TO n, ALTER w SET FROM '$.deep.w', "
+                   "ALTER w SET DEFAULT 9 FROM BEGINNING")
         server.kill()
         server.start()
         assert server.sql("SELECT * FROM s") == [["a", 7, 5], ["b", None, 9]]
@@ -53,7 +55,7 @@ def test_alter_changes_how_stored_events_are_read() -> None:
         assert server.post("s", '{"id":"d","v":0}\n{"id":"e"}\n{"id":"f","deep":{"w":6}}')[1]["accepted"] == 2
         assert server.sql("SELECT w FROM s WHERE ident = 'a'") == [[5]]
         assert "SET DEDUP KEY" in refusal(server, "ALTER STREAM s ALTER ident TYPE INTEGER")
-        refusal(server, "ALTER STREAM s ALTER w TYPE DATE", 400)  # its DEFAULT is none
+        refusal(server, "ALTER STREAM s ALTER w TYPE DATE ACCEPT LOSS", 400)  # its DEFAULT is none
         assert server.sql("SELECT count(*) FROM sys.changes WHERE stream = 's'") == [[4]]
 
 
@@ -89,7 +91,7 @@ def test_alter_is_refused_for_what_a_flow_reads_and_keeps_other_flows_right() ->
             event = {"x": "x", "y": 5, "g": "a", "ts": "2020-01-01", **members}
             assert server.post(stream, json.dumps(event))[0] == 200
         post("s", n=1)
-        for change in "DROP COLUMN n", "ALTER n TYPE TEXT", "ALTER n SET DEFAULT 1":
+        for change in "DROP COLUMN n", "ALTER n TYPE TEXT", "ALTER n SET DEFAULT 1 FROM BEGINNING":
             assert "v reads the column n" in refusal(server, "ALTER STREAM s " + change)
         assert "v, d, latest, j" in refusal(server, "ALTER STREAM s RENAME TO t")
         server.sql("ALTER STREAM s DROP COLUMN x, ALTER y TYPE TEXT")
@@ -139,9 +141,10 @@ def test_alter_insert_is_checked_like_any_sender() -> None:
     with Server() as server:
         server.sql("CREATE STREAM s (id TEXT, n INTEGER CHECK (n > 0) FROM '$.a.n', ok BOOLEAN, at TIMESTAMP, "
                    "doc JSON, DEDUP KEY (id) WITHIN 1h) PARTITIONS 1")
-        rows = "('a', 1, true, '2026-03-05 08:15', '{\"x\": [1]}'), ('a', 2, NULL, NULL, NULL), ('b', 0, 0, NULL, NULL)"
+        rows = "('a', 1, true, '2026-03-05 08:15', '{\"x\": [1]}'), ('a', 2, NULL, NULL, NULL)"
+        assert "row 3 does not fit" in refusal(server, f"INSERT INTO s VALUES {rows}, ('b', 0, 0, NULL, NULL)", 400)
         answer = json.loads(server.sql_answer("INSERT INTO s VALUES " + rows)[2])
-        assert answer["rows"] == [[1]] and "duplicates" in str(answer) and "s_dead_letters" in str(answer), answer
+        assert answer["rows"] == [[1]] and "duplicates" in str(answer), answer
         assert server.sql("INSERT INTO s (n, id) VALUES (?, ?)", params=[3, "c"]) == [[1]]
         assert server.sql("INSERT INTO s SELECT id || '2', n, ok, at, doc FROM s WHERE n = 1") == [[1]]
         first = [1, True, "2026-03-05T08:15:00.000Z", {"x": [1]}]
@@ -150,7 +153,7 @@ def test_alter_insert_is_checked_like_any_sender() -> None:
                            ("VALUES ('d')", "5 columns")):
             assert why in refusal(server, "INSERT INTO s " + wrong, 400)
         server.sql("CREATE TABLE t (k INTEGER PRIMARY KEY, v TEXT)")
-        assert server.sql("INSERT INTO t VALUES (1, 'a'), (2, 'b'), (1, 'c')") == [[3]]
+        assert server.sql("INSERT OR REPLACE INTO t VALUES (1, 'a'), (2, 'b'), (1, 'c')") == [[3]]
         server.sql("INSERT INTO t (k, _deleted) VALUES (2, true)")
         assert server.sql("SELECT * FROM t") == [[1, "c"]]
         server.sql("CREATE STREAM many (n INTEGER)")

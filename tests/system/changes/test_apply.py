@@ -70,7 +70,7 @@ def test_apply_orders_the_changes_of_columns_and_of_their_readers():
             "ALTER TABLE customers RENAME COLUMN age TO years", "ALTER TABLE customers ALTER COLUMN years TYPE REAL",
             "ALTER STREAM orders RENAME COLUMN customer TO buyer",
             "ALTER STREAM orders ADD COLUMN coupon TEXT DEFAULT ('none')",
-            "ALTER STREAM orders ALTER COLUMN note SET DEFAULT ('z') FROM NOW", "ALTER STREAM orders SET RETAIN 60d",
+            "ALTER STREAM orders ALTER COLUMN note SET DEFAULT ('z')", "ALTER STREAM orders SET RETAIN 60d",
             "alter sales", "ALTER MATERIALIZED VIEW hourly ADD COLUMN coupon AS max(coupon)", "alter quiet"]
         server.post("orders", '{"id":"c","customer":1,"cents":1,"coupon":"vip","ts":"2026-01-01T00:00:00Z"}')
         assert server.sql("SELECT n, (SELECT max(coupon) FROM hourly) FROM overall") == [[3, "vip"]]
@@ -295,8 +295,8 @@ def test_apply_by_hand_shows_the_warnings_of_a_change_in_every_format():
         server.sql("CREATE STREAM s (k TEXT, n INTEGER)")
         server.post("s", '{"k":"a"}')
         for n, form in enumerate(("table", "csv", "ndjson")):
-            ran = server.cli("sql", f"ALTER STREAM s ALTER COLUMN n SET DEFAULT {n}", "-o", form)
-            assert ran.returncode == 0 and b"also changes the stored events" in ran.stderr, ran
+            ran = server.cli("sql", f"ALTER STREAM s ADD COLUMN n{n} INTEGER FROM '$.k'", "-o", form)
+            assert ran.returncode == 0 and b"cannot read some stored values" in ran.stderr, ran
 
 
 def test_apply_keeps_the_columns_that_a_schema_has_added():

@@ -29,8 +29,7 @@ def test_evolving_a_default_from_now_leaves_stored_events_alone():
         server.sql("CREATE STREAM s (n INTEGER, c TEXT DEFAULT 'a', twin TEXT FROM '$.c', x INTEGER) PARTITIONS 2 BY n")
         grouped = "SELECT c, count(*) AS events, sum(x) AS x FROM s GROUP BY c"
         server.sql("CREATE MATERIALIZED VIEW early AS " + grouped)
-        changes = ["c SET DEFAULT 'b' FROM NOW, ALTER x SET DEFAULT 1 FROM NOW", "c DROP DEFAULT FROM NOW",
-                   "c SET DEFAULT 'a' FROM NOW"]
+        changes = ["c SET DEFAULT 'b', ALTER x SET DEFAULT 1", "c DROP DEFAULT", "c SET DEFAULT 'a' FROM NOW"]
         send(server, "s", *({"n": n} for n in range(3000)))
         for change in changes:
             assert warnings_of(server, "ALTER STREAM s ALTER " + change) == ""
@@ -49,7 +48,7 @@ def test_evolving_a_default_from_now_leaves_stored_events_alone():
             assert server.sql(query + " ORDER BY 1") == want, query
         assert server.sql("SELECT count(twin) FROM s") == [[3]]
         doctor(server)
-        assert "early reads the column c" in refusal(server, "ALTER STREAM s ALTER c SET DEFAULT 'z'")
+        assert "early reads the column c" in refusal(server, "ALTER STREAM s ALTER c SET DEFAULT 'z' FROM BEGINNING")
         assert "BY" in refusal(server, "ALTER STREAM s ALTER n SET DEFAULT 1 FROM NOW")
         refusal(server, "ALTER STREAM s ALTER c DROP DEFAULT, ALTER c SET DEFAULT 'z' FROM NOW", 400)
         for flow in "MATERIALIZED VIEW early", "MATERIALIZED VIEW later", "STREAM copy":
@@ -62,7 +61,7 @@ def test_evolving_a_default_from_now_leaves_stored_events_alone():
         assert server.sql("SELECT c, x FROM fresh") == [["a", 1]]
         server.sql("CREATE STREAM whole AS SELECT * FROM fresh")
         assert "whole copies whole events" in refusal(server, "ALTER STREAM fresh ALTER c DROP DEFAULT FROM NOW")
-        assert "FROM NOW" in warnings_of(server, "ALTER STREAM s ALTER c SET DEFAULT 'z'")
+        server.sql("ALTER STREAM s ALTER c SET DEFAULT 'z' FROM BEGINNING")
         assert server.sql("SELECT c, count(*) FROM s GROUP BY c ORDER BY c") == [["own", 3], ["z", 6000]]
         for number in range(15):
             server.sql(f"ALTER STREAM s ALTER x SET DEFAULT {number + 2} FROM NOW")
@@ -137,7 +136,7 @@ def test_evolving_readers_follow_a_rename_and_keep_their_columns():
     with Server() as server:
         for p in PIPELINES:
             create_pipeline(server, p)
-        sent = []
+        sent, members = [], {}
 
         def go_on():
             for _ in range(3):
@@ -145,13 +144,15 @@ def test_evolving_readers_follow_a_rename_and_keep_their_columns():
                 sent.append({"x": "x", "g": "xy"[n % 2], "n": n, "ts": f"2026-01-01T10:{n:02}:00Z", "email": f"{n}@x"})
             for p in PIPELINES:
                 send(server, p + "t", {"k": sent[-1]["g"], "label": f"l{len(sent)}"})
-                send(server, p + "s", *sent[-3:])
+                names = members if p == "a_" else {}
+                send(server, p + "s", *({names.get(name, name): one[name] for name in one} for one in sent[-3:]))
             assert_same_pipelines(server)
         go_on()
         server.sql('ALTER STREAM a_s RENAME n TO amount, RENAME g TO "the group", RENAME ts TO at')
         go_on()
         server.sql("ALTER TABLE a_t RENAME k TO g, RENAME label TO caption")
         server.sql("ALTER STREAM a_s RENAME payload TO event, RENAME x TO y, RENAME amount TO x, RENAME y TO amount")
+        members.update(x="amount")  # the member x now belongs to the column that has that name
         go_on()
         for end in server.kill, server.stop:
             end()
@@ -334,11 +335,11 @@ def test_evolving_sinks_follow_a_rename_or_keep_filling_the_old_column():
         server.sql("PAUSE SINK own")
         server.sql("ALTER STREAM s DROP old, RENAME a TO c, RENAME b TO a, RENAME c TO b, RENAME id TO key")
         server.sql("RESUME SINK own")
-        arrives(2, id="2", a=3, b=4)
+        arrives(2, id="2", b=3, a=4)
         server.kill()
         server.start()
         server.sql("ALTER STREAM s RENAME b TO old, ADD COLUMN id INTEGER FROM '$.serial'")
-        arrives(3, id="3", a=5, b=6, serial=7)
+        arrives(3, id="3", b=5, a=6, serial=7)
         # The name `old` is taken by the dropped column.
         assert postgres.rows("SELECT key, b, a, id FROM own ORDER BY 1") == ["1|13|2|", "2|3|4|", "3|5|6|7"]
         assert iceberg_fields(folder, "ice") == {"old": first["old"], "key": first["id"], "b": first["a"],

@@ -55,8 +55,8 @@ def test_renaming_delete_does_not_mistake_a_column_that_has_the_old_name():
         server.sql("CREATE STREAM copy AS SELECT a, b FROM s")
         server.sql("CREATE STREAM only_a AS SELECT a FROM s")
         send(server, "s", {"a": 1, "b": 2}, {"a": 2, "b": 1})
-        assert "column a reads $.b" in warnings_of(server, "ALTER STREAM s RENAME a TO x, RENAME b TO a") \
-            + warnings_of(server, "ALTER STREAM s RENAME x TO b")
+        assert warnings_of(server, "ALTER STREAM s RENAME a TO x, RENAME b TO a") == ""
+        assert warnings_of(server, "ALTER STREAM s RENAME x TO b") == ""
         notes = {row[0]: row[3] for row in server.sql("DELETE FROM s WHERE a = 1 CASCADE")}
         assert server.sql("SELECT * FROM copy") == server.sql("SELECT * FROM s") == [[1, 2]]
         assert "not reached" in notes["only_a"] and server.sql("SELECT * FROM only_a") == [[1], [2]]
@@ -85,7 +85,7 @@ def test_renaming_says_why_it_does_not_add_the_name():
         server.sql("CREATE STREAM s (a INTEGER, b TEXT, c JSON) MASK ('$.secret' AS NULL, '$.c.cards[*].n' AS LAST 2)")
         server.sql("CREATE MATERIALIZED VIEW v AS SELECT sum(a) AS a FROM s")
         send(server, "s", {"a": 1}, {"x": 10})
-        assert "ALTER COLUMN x ADD FROM '$.x'" in warnings_of(server, "ALTER STREAM s RENAME a TO x")
+        assert warnings_of(server, "ALTER STREAM s RENAME a TO x") == ""
         assert "has a MASK that the column does not have" in warnings_of(server, "ALTER STREAM s RENAME b TO secret")
         assert "contains the other" in refusal(server, "ALTER STREAM s ALTER x ADD FROM '$.a.b'")
         assert server.sql("SELECT sum(x) FROM s") == [[1]]

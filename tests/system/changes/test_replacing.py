@@ -171,7 +171,7 @@ def test_replacing_a_rebuild_forgets_deleted_events_and_takes_the_present_table(
         replace(server, "total", "SELECT sum(due) AS due FROM v")
         send(server, "s", {"g": 1, "n": 1}, {"g": 1, "n": 500})
         server.sql("DELETE FROM s WHERE n = 500")
-        server.sql("INSERT INTO prices VALUES (1, 20)")
+        server.sql("INSERT OR REPLACE INTO prices VALUES (1, 20)")
         assert server.sql("SELECT * FROM total") == [[5010]]
         with Tail(server, "/v1/views/total/tail") as tail:
             tail.until_live()

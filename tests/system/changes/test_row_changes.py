@@ -202,10 +202,8 @@ def test_row_changes_strict_sessions_get_the_meaning_of_postgres() -> None:
             session.execute(f"CREATE TABLE {table} (id integer PRIMARY KEY, n smallint NOT NULL, u uuid)")
         assert told == [] and "SET weir.strict = on" in told_plain[0]
         assert [types(strict, "t"), types(plain, "t"), types(strict, "loose")] == [
-            [INT4, INT2, UUID], [INT8, INT8, TEXT], [INT8, INT8, UUID]]
-        assert "may not fit" in failure(strict, "ALTER TABLE loose ALTER n TYPE smallint")
+            [INT4, INT2, UUID], [INT8, INT8, TEXT], [INT4, INT2, UUID]]
         strict.execute("INSERT INTO t (id, n) VALUES (1, 1), (2, 2)")
-        strict.execute("SET weir.unique_keys = off; INSERT INTO t (id, n) VALUES (2, 3); RESET weir.unique_keys")
         assert failure(strict, "INSERT INTO t (id, n) VALUES (2, 4)").startswith("23505")
         assert strict.execute("DELETE FROM t WHERE id = 1").rowcount == 1
         assert "erases no history" in told[-1] and "CASCADE" in told[-1]

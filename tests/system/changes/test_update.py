@@ -241,7 +241,7 @@ def check_transactions(server, session):
     assert server.sql(ALL) == rows
     session.execute("BEGIN; DELETE FROM stock WHERE true; ROLLBACK")
     for own, other in (("UPDATE stock SET name = 'lost' WHERE id = 1", "UPDATE stock SET n = 1 WHERE id = 1"),
-                       ("DELETE FROM stock WHERE id = 1", "INSERT INTO stock VALUES (1, 'Mug', 22)"),
+                       ("DELETE FROM stock WHERE id = 1", "INSERT OR REPLACE INTO stock VALUES (1, 'Mug', 22)"),
                        ("INSERT INTO stock VALUES (5, 'lost', 0) ON CONFLICT DO NOTHING",
                         "INSERT INTO stock (id) VALUES (5)"),
                        ("UPDATE stock SET n = 1 WHERE id = 5", "DELETE FROM stock WHERE id = 5"),

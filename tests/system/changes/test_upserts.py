@@ -25,7 +25,7 @@ def test_upserts_replace_rows_and_drop_duplicates():
         assert server.sql("SELECT * FROM stock ORDER BY shop") == [["a", 1, None, 7], ["b", 1, "pan", 4]]
 
         long = "INSERT INTO stock VALUES " + ", ".join(f"('c', {i}, '{'x' * 1000}', 1)" for i in range(120))
-        assert failure(session, f"{long}, ('c', 120, '', NULL) {UPSERT}")[0] == "0A000"
+        assert failure(session, f"{long}, ('c', 120, '', NULL) {UPSERT}")[0] == "23502"
         assert session.execute(f"{long} {UPSERT}").rowcount == 120
         assert server.sql("SELECT count(*) FROM stock") == [[122]]
 
@@ -54,7 +54,6 @@ def test_upserts_that_postgres_would_answer_differently_are_refused():
                 (f"{row} ON CONFLICT ON CONSTRAINT stock_pkey {SET_ALL}", "list the key's columns"),
                 (f"{row} ON CONFLICT (shop, id) WHERE id > 0 {SET_ALL}", "does not support WHERE"),
                 (f"{row} {UPSERT}, id = 2", "PRIMARY KEY"),
-                (f"{row}, ('a', 2, 'cup', NULL) {UPSERT}", "column pieces"),
                 (f"stock (shop, id, _deleted) VALUES ('a', 1, true) {UPSERT}", "_deleted"),
                 ("orders VALUES ('a', 1) ON CONFLICT (id) DO UPDATE SET n = excluded.n", "needs a table"),
                 ("orders VALUES ('a', 1) ON CONFLICT (n) DO NOTHING", "write ON CONFLICT (id)"),
@@ -62,6 +61,7 @@ def test_upserts_that_postgres_would_answer_differently_are_refused():
                 ("undeclared (event_id) VALUES ('a') ON CONFLICT DO NOTHING", "declared DEDUP KEY")):
             check_refused(server, session, f"INSERT INTO {rest}", "0A000", advice)
         check_refused(server, session, f"INSERT INTO {row}, ('a', '1', 'cup', 2) {UPSERT}", "21000", "same key")
+        check_refused(server, session, f"INSERT INTO {row}, ('a', 2, 'cup', NULL) {UPSERT}", "23502", "column pieces")
         derived = "INSERT INTO latest VALUES ('a', 1)"
         assert failure(session, f"{derived} ON CONFLICT (id) DO UPDATE SET n = excluded.n") == failure(session, derived)
         by_name = f"INSERT INTO {row} ON CONFLICT ON CONSTRAINT k {SET_ALL}"

@@ -82,7 +82,7 @@ def test_view_columns_plans_and_answers_say_what_becomes_of_the_rows():
         assert [steps[name]["rows"] for name in ("s", "doubled", "v")] == ["kept", "kept", "may_differ"], steps
         assert "only to later events" in steps["doubled"]["notice"] and not steps["v"]["notes"], steps
 
-        server.sql("INSERT INTO prices VALUES (1, 20)")
+        server.sql("INSERT OR REPLACE INTO prices VALUES (1, 20)")
         step = planned(server, other)["v"]
         assert step["rows"] == "may_differ" and "prices has changed" in step["notice"], step
         assert "joined with prices as it is now" in step["notes"][0], step

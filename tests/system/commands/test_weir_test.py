@@ -186,7 +186,8 @@ def test_weir_test_counts_the_dead_letters_of_schemas_and_flows() -> None:
         CREATE STREAM unchecked (n INTEGER) SCHEMA 'absent';
         CREATE STREAM squares AS SELECT n * n AS n FROM s;"""
     files = {"setup.sql": "REGISTER SCHEMA 'n.json' AS checked;", "n.json": '{"properties": {"n": {"minimum": 0}}}',
-             "a.sql": """INSERT INTO s VALUES (1), (-1); --> dead letters: 1
+             "s.ndjson": '{"n": 1}\n{"n": -1}\n',
+             "a.sql": """LOAD 's.ndjson' INTO s; --> dead letters: 1
                          INSERT INTO s VALUES (5000000000); --> dead letters: 1
                          INSERT INTO unchecked VALUES (-1); --> changed: 1"""}
     with project(files, pipeline) as folder:

@@ -178,7 +178,7 @@ def test_a_pass_frees_unique_values_first_and_deletes_no_row_that_stays():
         while_paused("DELETE FROM t WHERE id = 2", "UPDATE t SET boss = 4 WHERE id = 3")
         has("3|c|4", "4|a|")
 
-        while_paused("INSERT INTO t VALUES (3, 'a', 4), (4, 'c', NULL)")
+        while_paused("INSERT OR REPLACE INTO t VALUES (3, 'a', 4), (4, 'c', NULL)")
         sink_says(server, "error", "DEFERRABLE INITIALLY DEFERRED")
         postgres.rows("ALTER TABLE t DROP CONSTRAINT t_email_key, ADD UNIQUE (email) DEFERRABLE INITIALLY DEFERRED")
         has("3|a|4", "4|c|")

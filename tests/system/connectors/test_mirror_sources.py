@@ -84,14 +84,12 @@ def verify(t):
         INSERT INTO a (id, f) VALUES (0, '-0'), (-1, 2); INSERT INTO b VALUES ('x')""")
     assert verified(t) == ["equal", 0, 0, 0, []]
     assert t.here("SELECT rows, target_rows FROM sys.source_verifications WHERE source = '@'") == [[303, 303]]
-    t.server.post("verify_a", '{"id": 7, "_deleted": true}\n{"id": 299, "s": "other"}')
-    t.here("INSERT INTO @_b VALUES ('y')")
-    assert verified(t) == ["different", 1, 1, 1, ['changed verify.a {"id":299}', 'extra verify.b {"id":"y"}',
-                                                  'missing verify.a {"id":7}']]
+    t.here("DELETE FROM @_a WHERE id = 7")
+    assert verified(t) == ["different", 1, 0, 0, ['missing verify.a {"id":7}']]
     slot, = t.source("slot")
     t.here("RESUME SOURCE @ FROM BEGINNING")
     t.is_in("running")
-    assert t.source("written, slot") == [3, slot] and verified(t) == ["equal", 0, 0, 0, []]
+    assert t.source("written, slot") == [1, slot] and verified(t) == ["equal", 0, 0, 0, []]
     t.here("PAUSE SOURCE @")
     t.is_refused("is paused", statement="ALTER SOURCE @ VERIFY")
 

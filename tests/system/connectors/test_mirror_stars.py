@@ -107,7 +107,7 @@ def test_the_postgres_port_and_definitions_leave_out_a_staging_column():
         server.sql("INSERT INTO a VALUES (1, 4)")
         script = definitions(server)
         server.sql("ALTER TABLE a ADD COLUMN _weir_next_3 INTEGER FROM '$.z'")
-        server.sql("INSERT INTO a VALUES (1, 4, 7)")
+        server.sql("INSERT OR REPLACE INTO a VALUES (1, 4, 7)")
         assert definitions(server) == script
         assert applies(server, script) == []
         assert server.sql("UPDATE a SET total = 5 RETURNING *") == [[1, 5]]

@@ -53,7 +53,7 @@ def unchanged_values(t):
     t.agrees("SELECT id, n, t FROM @ ORDER BY id")
     assert t.here(read) == [first] * 3 and None not in first
     t.pause()
-    t.server.post(t.name, '{"id": 2, "_deleted": true}')
+    t.here("DELETE FROM @ WHERE id = 2")
     t.there("UPDATE @ SET n = 9 WHERE id = 2")
     t.here("RESUME SOURCE @")
     t.agrees("SELECT id, n, t FROM @ ORDER BY id")  # the missing values are selected by key

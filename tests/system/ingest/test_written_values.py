@@ -32,10 +32,10 @@ def test_written_values_warnings_name_the_way_to_a_number():
         assert "31:00:00" in notes and advice in notes, notes
         assert advice in said(server, "SELECT sum(worked) FROM jobs")
         assert server.sql("SELECT sum(extract(epoch FROM worked::interval)) / 3600 FROM jobs") == [[39.5]]
-        assert advice in said(server, "ALTER STREAM jobs ALTER COLUMN worked TYPE INTERVAL")
+        assert advice in said(server, "ALTER STREAM jobs ALTER COLUMN worked TYPE INTERVAL ACCEPT LOSS")
         assert "TYPE REAL FORMAT 'money'" in said(server, "SELECT sum(fee) FROM jobs")
         change = "TYPE DECIMAL(9, 2)"
-        assert f"{change} FORMAT 'money'" in said(server, f"ALTER STREAM jobs ALTER COLUMN fee {change}")
+        assert f"{change} FORMAT 'money'" in said(server, f"ALTER STREAM jobs ALTER COLUMN fee {change} ACCEPT LOSS")
         assert "FORMAT" not in said(server, f"ALTER STREAM jobs ALTER COLUMN fee {change} FORMAT 'money'")
         assert server.sql("SELECT count(*) FROM jobs WHERE fee = 40") == [[1]]
 

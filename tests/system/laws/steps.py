@@ -82,7 +82,8 @@ class Send:
         if event.get("_deleted"):
             return f"DELETE FROM {self.relation} WHERE id = {event['id']} KEEP HISTORY;"
         row = {"payload": event} if self.is_undeclared else event
-        return f"INSERT INTO {self.relation} ({', '.join(row)}) VALUES ({', '.join(map(literal, row.values()))});"
+        verb = "INSERT OR REPLACE" if self.is_table else "INSERT"
+        return f"{verb} INTO {self.relation} ({', '.join(row)}) VALUES ({', '.join(map(literal, row.values()))});"
 
     def __str__(self):
         stand_in = f"CREATE STREAM IF NOT EXISTS {self.relation} (payload JSON FROM '$');  -- undeclared in the run"

@@ -153,11 +153,11 @@ def test_postgres_changes_a_transaction_holds_its_rows() -> None:
         assert session.execute("SELECT _offset FROM s").fetchall() == [] and "before COMMIT" in notices.pop()
         wait_for(lambda: server.sql("SELECT held_rows FROM sys.postgres_sessions") == [[4]], "held rows")
         session.execute("SAVEPOINT p; INSERT INTO s VALUES (3)")
-        assert "s_dead_letters" in failure(session, "INSERT INTO s VALUES (0)")
-        session.execute("ROLLBACK TO p; INSERT INTO s VALUES (4), (-4)")
+        assert "row 2 does not fit s" in failure(session, "INSERT INTO s VALUES (4), (-4)")
+        session.execute("ROLLBACK TO p; INSERT INTO s VALUES (4)")
         session.commit()
-        assert (numbers(server), numbers(server, "t")) == ([1, 2, 4], [1, 2]) and "1 row of 4" in notices.pop()
-        assert server.sql("SELECT count(*) FROM s_dead_letters") == [[2]]
+        assert (numbers(server), numbers(server, "t")) == ([1, 2, 4], [1, 2])
+        assert server.sql("SELECT count(*) FROM s_dead_letters") == [[0]]
         assert server.sql("SELECT count(*) FROM sys.audit WHERE detail LIKE 'INSERT INTO t %'") == [[1]]
 
         for ending in "ROLLBACK", "DELETE FROM s WHERE n = 1", "DROP STREAM s", "INSERT INTO s SELECT * FROM s":
@@ -178,9 +178,9 @@ def test_postgres_changes_a_batch_holds_its_rows() -> None:
     with PostgresServer() as server, connect(server.postgres) as session:
         server.sql(CHECKED)
         server.sql("CREATE STREAM strict (n INTEGER CHECK (n > 0), DEDUP KEY (n) WITHIN 1h) ON ERROR REJECT")
-        assert "s_dead_letters" in failure(session, "INSERT INTO s VALUES (%s)", [[1], [2], [0]])
+        assert "does not fit s" in failure(session, "INSERT INTO s VALUES (%s)", [[1], [2], [0]])
         assert "42P01" in failure(session, "INSERT INTO s VALUES (1); INSERT INTO nothing VALUES (1)")
-        assert "so none was" in failure(session, "INSERT INTO strict VALUES (1), (0)")
+        assert "so nothing was inserted" in failure(session, "INSERT INTO strict VALUES (1), (0)")
         session.execute("INSERT INTO s VALUES (1); ROLLBACK")
         assert numbers(server) == numbers(server, "strict") == []
         assert [session.execute("INSERT INTO strict VALUES (%s)", [1]).rowcount for _ in range(2)] == [1, 0]
@@ -334,7 +334,7 @@ def test_postgres_changes_work_on_a_follower_and_in_another_shard() -> None:
             for shard, name in enumerate(("here", "there")):
                 session.execute(f"CREATE STREAM {name} (n INTEGER CHECK (n > 0), t TEXT, at TIMESTAMP) SHARD {shard}")
                 insert = f"INSERT INTO {name} VALUES (%s, %s, '2026-01-01 09:00')"
-                assert "dead_letters" in failure(session, insert, [[1, "a"], [0, "a"]])
+                assert "does not fit" in failure(session, insert, [[1, "a"], [0, "a"]])
                 session.execute(f"CREATE TABLE {name}_t (k INTEGER PRIMARY KEY, n INTEGER NOT NULL) SHARD {shard}")
                 for rows, want in ("(1, NULL)", "23502"), ("(1, 'a: CHECK (b')", "22P02"):
                     assert state(session, f"INSERT INTO {name}_t VALUES {rows}") == want, (name, rows)

@@ -73,7 +73,7 @@ def test_postgres_copy_has_the_checks_of_insert() -> None:
                 (ops, "v", "1\n", "42P01"),
                 (ops, "s (m)", "1\n", "42703"), (ops, "s", "3\n4\t5\n", "22P04 row 2 of COPY: extra data")):
             assert str(copy(session, f"COPY {target} FROM STDIN", data)).startswith(want), (target, data)
-        assert copy(ops, "COPY t FROM STDIN", "1\ta\n2\tb\n1\tc\n") == 3
+        assert copy(ops, "COPY t FROM STDIN (ON_CONFLICT replace)", "1\ta\n2\tb\n1\tc\n") == 3
         assert copy(ops, "COPY t (n, _deleted) FROM STDIN", "2\tt\n") == 1
         assert ops.execute("TABLE t").fetchall() == [(1, "c")]
         assert ops.execute("SELECT n FROM s UNION ALL SELECT n FROM strict ORDER BY 1").fetchall() == [(1,), (2,)]

@@ -13,7 +13,6 @@ def test_postgres_followers_check_keys_and_selected_rows_and_agree_on_defaults()
         ports = [port_in(Path(node.log_path).read_text()) for node in followers]
         with connect(ports[0]) as one, connect(ports[1]) as other:
             one.execute("CREATE TABLE t (id INTEGER PRIMARY KEY, n INTEGER DEFAULT 7, at TIMESTAMP DEFAULT now())")
-            one.execute("SET weir.unique_keys = on")
             one.execute("INSERT INTO t (id, n) VALUES (1, DEFAULT), (2, NULL)")
             assert state(one, "INSERT INTO t (id) VALUES (2)") == "23505"
             times = rows(one, "SELECT at FROM t ORDER BY id")

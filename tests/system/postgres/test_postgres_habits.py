@@ -146,9 +146,10 @@ def test_postgres_habits_default_to_now_with_empty_text_renames_and_avro() -> No
         session.execute("CREATE TABLE t (n INTEGER PRIMARY KEY, at TIMESTAMP DEFAULT now())")
         for name in "st":
             assert server.post(name, '{"at": "" , "n": 1}')[1]["accepted"] == 1
-            assert "goes on reading" in notices_of(session, f"ALTER TABLE {name} RENAME COLUMN at TO made")
+            assert notices_of(session, f"ALTER TABLE {name} RENAME COLUMN at TO made") == ""
             session.execute(f"INSERT INTO {name} VALUES (2, DEFAULT), (3, '2020-01-01')")
-            assert rows(session, f"SELECT made > '2021-01-01' FROM {name} ORDER BY n") == [(True,), (True,), (False,)]
+            assert server.post(name, '{"made": "2020-01-01", "n": 4}')[1]["accepted"] == 1
+            assert rows(session, f"SELECT n FROM {name} WHERE made > '2021-01-01' ORDER BY n") == [(1,), (2,)]
         schema = json.dumps({"schema": json.dumps({"type": "record", "name": "r", "fields": []})})
         headers = {"Content-Type": "application/json"}
         assert server.request("POST", "/registry/subjects/a-value/versions", schema, headers)[0] == 200
@@ -222,18 +223,14 @@ def test_postgres_habits_advise_null_for_nan() -> None:
         notices = later_notices_of(session)
         for value in "%b", "%t::float8":
             assert "send NULL" in failure(session, f"INSERT INTO t VALUES ({value})", [[float("nan")]])
-        assert notices == []
-        assert session.execute("INSERT INTO t VALUES (%s), (%s)", [1.5, float("nan")]).rowcount == 1
-        assert len(notices) == 1 and "t_dead_letters" in notices[0] and "send NULL" in notices[0], notices
+        assert "send NULL" in failure(session, "INSERT INTO t VALUES (%s), (%s)", [[1.5, float("nan")]])
+        assert notices == [] and rows(session, "TABLE t") == []
 
 
-def test_postgres_habits_refuse_a_duplicate_key_on_request() -> None:
-    with PostgresServer() as server, connect(server.postgres) as plain, \
-            connect(server.postgres, options="-c weir.unique_keys=on") as session:
-        notices = later_notices_of(plain)
+def test_postgres_habits_refuse_a_duplicate_key() -> None:
+    with PostgresServer() as server, connect(server.postgres) as plain, connect(server.postgres) as session:
         plain.execute("CREATE TABLE t (id INT PRIMARY KEY, conflict INT); CREATE TABLE s (id INT)")
-        assert sum("replaces its row" in notice and "weir.strict" in notice for notice in notices) == 1, notices
-        plain.execute("INSERT INTO t VALUES (1, 0); INSERT INTO t VALUES (1, 1)")
+        plain.execute("INSERT INTO t VALUES (1, 0); INSERT OR REPLACE INTO t VALUES (1, 1)")
         for source in ("VALUES (2, 0), (1, 0); -- why", "VALUES (2, 0), (2, 1)", "VALUES (1, 0) RETURNING id",
                        "SELECT id, conflict FROM t", "SELECT * FROM t"):
             assert state(session, "INSERT INTO t " + source) == "23505", source
@@ -247,7 +244,6 @@ def test_postgres_habits_refuse_a_duplicate_key_on_request() -> None:
         session.execute("BEGIN; INSERT INTO t VALUES (4, 0)")
         plain.execute("INSERT INTO t VALUES (4, 4)")
         assert state(session, "COMMIT") == "40001"
-        assert state(session, "COPY t FROM STDIN") == "0A000"
         assert rows(plain, "SELECT * FROM t ORDER BY id") == [(1, 1), (2, 20), (3, 3), (4, 4)]
         assert rows(plain, "SELECT count(*) FROM s") == [(3,)]
 

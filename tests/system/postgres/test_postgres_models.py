@@ -142,8 +142,8 @@ def test_postgres_models_are_told_how_bytes_and_times_are_read() -> None:
             copy.write("5\ta b!\n")
         assert rows(session, "SELECT b FROM t ORDER BY id") == [(b"i\xb7\x1d",), (b"a b!",), (b"abcd",), (b"a\0",),
                                                                 (b"a b!",)]
-        in_utc = "INSERT INTO t (id, at) VALUES (6, now() at time zone 'utc')"
+        in_utc = "INSERT OR REPLACE INTO t (id, at) VALUES (6, now() at time zone 'utc')"
         assert notices_of(session, in_utc) == ""
         session.execute("SET TIME ZONE 'Europe/Berlin'")
         assert "session's zone, Europe/Berlin" in notices_of(session, in_utc)
-        assert notices_of(session, "INSERT INTO t (id, at) VALUES (6, now()), (7, '2026-01-01 10:00')") == ""
+        assert notices_of(session, "INSERT OR REPLACE INTO t (id, at) VALUES (6, now()), (7, '2026-01-01 10:00')") == ""

@@ -57,24 +57,18 @@ def test_postgres_transactions_leave_the_rows_that_postgres_leaves() -> None:
     assert outcomes["COMMIT"] >= 40 and outcomes["ROLLBACK"] > 0, outcomes
 
 
-def test_postgres_transactions_doubt_a_change_that_misses_their_rows() -> None:
+def test_postgres_transactions_refuse_a_change_that_misses_their_rows() -> None:
     with PostgresServer() as server, connect(server.postgres) as session:
         for statement in (*TABLES, "CREATE MATERIALIZED VIEW kept AS SELECT id, max(n) AS n FROM a GROUP BY id",
                           "CREATE STREAM once (id INTEGER, DEDUP KEY (id) WITHIN 1h)",
                           "INSERT INTO b VALUES (1, 1), (2, 2)"):
             session.execute(statement)
-        codes = []
-        session.add_notice_handler(lambda notice: codes.append(notice.source_function))
         for held, read, is_seen in ("a", "a", True), ("a", "notes", True), ("notes", "kept", True), \
                 ("a", "nested", True), ("a", "kept", False), ("notes", "of_notes", False), ("once", "once", False):
-            for setting in "application_name", "weir.strict", "weir.careful":
-                codes.clear()
-                session.execute(f"SET {setting} = on; BEGIN; INSERT INTO {held} (id) VALUES (1)")
-                refusal = state(session, f"DELETE FROM b WHERE id NOT IN (SELECT id FROM {read})")
-                session.execute(f"ROLLBACK; RESET {setting}")
-                warns = setting == "application_name"
-                assert refusal == (None if is_seen or warns else "0A000"), (held, read, setting)
-                assert ("doubt.unseen_rows" in codes) == (warns and not is_seen), (held, read, setting)
+            session.execute(f"BEGIN; INSERT INTO {held} (id) VALUES (1)")
+            refusal = state(session, f"DELETE FROM b WHERE id NOT IN (SELECT id FROM {read})")
+            session.execute("ROLLBACK")
+            assert refusal == (None if is_seen else "0A000"), (held, read)
         session.execute("BEGIN; INSERT INTO a VALUES (1, 0)")
         assert rows(session, "SELECT id FROM b WHERE id IN (SELECT id FROM a) FOR UPDATE") == [(1,)]
         session.execute("DELETE FROM b WHERE id NOT IN (SELECT id FROM a); COMMIT")

@@ -60,7 +60,8 @@ class Relation:
             Wire(self.kafka).metadata(self.name, create=True)
             self.produce([(key.encode(), event.encode()) for key, event in events.items()])
         else:
-            self.session.execute(f"INSERT INTO {self.name} (id, n) VALUES {', '.join(map(repr, rows.items()))}")
+            verb = "INSERT OR REPLACE" if self.is_table else "INSERT"
+            self.session.execute(f"{verb} INTO {self.name} (id, n) VALUES {', '.join(map(repr, rows.items()))}")
         self.rows |= rows
         return rows
 

@@ -301,11 +301,11 @@ def test_decimal_columns_round_with_a_warning_and_keys_keep_all_digits():
                     '{"id":123456789012345679,"amount":"5.01"}',
                     '{"id":"123456789012345679.0","amount":7}', '{"id":1,"amount":-2.5e1}') == []
         assert shown(server, "SELECT count(*), sum(amount) FROM s") == ["3|0.00"]
-        assert send(server, "s", '{"id":1.001,"amount":-1.005}', '{"id":1.002,"amount":12345}', '{"id":2}') == [
-            "extra_digits", "extra_places", "rounded"]
+        assert send(server, "s", '{"id":1.001,"amount":-1.005}', '{"id":1.002,"amount":123}', '{"id":2}') == [
+            "extra_places", "rounded"]
         assert shown(server, "SELECT * FROM s WHERE id BETWEEN 1.0001 AND 2 ORDER BY id") == [
-            "1.001|-1.01", "1.002|12345.00", "2.00|0.50"]
-        for amount in "0.3", '"x"', "1e2000", "true":
+            "1.001|-1.01", "1.002|123.00", "2.00|0.50"]
+        for amount in "0.3", '"x"', "12345", "1e2000", "true":
             assert server.post("s", f'{{"id":9,"amount":{amount}}}')[1]["rejected"] == 1, amount
         assert "were rounded" in str(answer_to(server, "INSERT INTO s VALUES (3, 0.125)")["warnings"])
 

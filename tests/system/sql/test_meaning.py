@@ -97,8 +97,8 @@ def test_semi_and_anti_joins_filter_in_queries_and_flows():
         comes_to(server, "SELECT * FROM known", ["1|2"])
         server.kill()
         server.start()
-        for change, rows in [("INSERT INTO paid VALUES (10, 2, 'x')", ["3|cy"]),
-                             ("INSERT INTO paid VALUES (11, 3, 'y')", ["1|ann"])]:
+        for change, rows in [("INSERT OR REPLACE INTO paid VALUES (10, 2, 'x')", ["3|cy"]),
+                             ("INSERT OR REPLACE INTO paid VALUES (11, 3, 'y')", ["1|ann"])]:
             server.sql(change)
             comes_to(server, "SELECT * FROM unpaid", rows)
             assert shown(server, "SELECT * FROM paying") == shown(server, paying)
@@ -170,7 +170,7 @@ def test_alter_says_how_many_stored_values_the_new_type_cannot_read():
         server.sql("CREATE STREAM s (amount TEXT, n TEXT)")
         send(server, "s", '{"amount":"1.5","n":"1"}', '{"amount":"n/a"}', '{"amount":"12 EUR"}', '{"amount":null}')
         assert warnings_of(server, "ALTER STREAM s ALTER COLUMN n TYPE INTEGER") == ""
-        warning = warnings_of(server, "ALTER STREAM s ALTER COLUMN amount TYPE REAL")
+        warning = warnings_of(server, "ALTER STREAM s ALTER COLUMN amount TYPE REAL ACCEPT LOSS")
         assert "column amount cannot read 2 stored values as REAL, such as '12 EUR'" in warning, warning
         assert len(shown(server, warning[warning.index("SELECT"):])) == 2
         assert "3 stored values" in warnings_of(server, "ALTER STREAM s ALTER COLUMN n SET FROM '$.amount'")
@@ -307,7 +307,7 @@ def test_a_uuid_is_one_value_in_either_case():
     with Server() as server:
         run(server, "CREATE STREAM once (id UUID, DEDUP KEY (id) WITHIN 1h)", "CREATE STREAM s (id UUID, plain TEXT)",
             "CREATE TABLE t (id UUID, n INTEGER, PRIMARY KEY (id))",
-            f"INSERT INTO t VALUES ('{UPPER}', 1), ('{LOWER}', 2), ('{OTHER}', 3)",
+            f"INSERT OR REPLACE INTO t VALUES ('{UPPER}', 1), ('{LOWER}', 2), ('{OTHER}', 3)",
             "CREATE MATERIALIZED VIEW groups AS SELECT id, count(*) AS n FROM s GROUP BY id",
             "CREATE MATERIALIZED VIEW copy_of_t AS SELECT * FROM t",
             f"CREATE STREAM joined AS SELECT s.id, t.n FROM s JOIN t ON t.id = s.plain WHERE s.id = '{UPPER}'")

@@ -92,7 +92,7 @@ def follows_restores_of_an_older_and_a_newer_backup(target, back_up):
 
         def put(groups, count):
             want.update(dict.fromkeys(groups, count))
-            server.sql("INSERT INTO t VALUES " + ", ".join(f"({g}, {count})" for g in groups))
+            server.sql("INSERT OR REPLACE INTO t VALUES " + ", ".join(f"({g}, {count})" for g in groups))
             becomes(target.counts, want, f"the rows after change {count}")
             assert verify(server, "a") == {}  # after it, the sink has also stored its position
         server.sql("CREATE TABLE t (g INTEGER PRIMARY KEY, events INTEGER)")

@@ -110,8 +110,9 @@ TEST_CASE("ALTER STREAM changes columns, and raises the revision if stored event
     };
     f("ALTER COLUMN n TYPE REAL", "n REAL CHECK (n >= 0), ", " REVISION 1");
     f("ALTER n SET DATA TYPE BIGINT", "n INTEGER CHECK (n >= 0), ", "");
-    f("ALTER n SET FROM '$.a[1]', ALTER n SET DEFAULT 3", "n INTEGER CHECK (n >= 0) DEFAULT 3 FROM '$.a[1]', ",
-      " REVISION 1");
+    f("ALTER n SET FROM '$.a[1]', ALTER n SET DEFAULT 3 FROM BEGINNING",
+      "n INTEGER CHECK (n >= 0) DEFAULT 3 FROM '$.a[1]', ", " REVISION 1");
+    f("ALTER n SET DEFAULT 3", "n INTEGER CHECK (n >= 0) DEFAULT 3 WAS (NULL) BEFORE NOW, ", " REVISION 1");
     f("ALTER n SET CHECK (n < 9)", "n INTEGER CHECK (n < 9), ", "");
     f("ALTER n DROP CHECK, ALTER n DROP NOT NULL", "n INTEGER, ", "");
     f("RENAME COLUMN n TO m", "m INTEGER CHECK (m >= 0) FROM '$.n', ", " REVISION 1");
@@ -241,6 +242,18 @@ TEST_CASE("alter: an earlier DEFAULT is forgotten when no stored event has it") 
     CHECK(end_history(stream.schema, {5, 0}, {7, 9}).value());
     CHECK(definition(stream).find("DEFAULT (4) WAS (1) BEFORE (5, 9) WAS (3) BEFORE (7, 9))") != std::string::npos);
     CHECK(!end_history(stream.schema, {5, 0}, {8, 9}).value());
+}
+
+TEST_CASE("alter: a column's earlier paths and NULLs are stored with their offsets, and need their format") {
+    CreateStream stream = stream_of(
+        "CREATE STREAM s (b INTEGER DEFAULT 1 IF ABSENT WAS (1) ALSO NULL BEFORE (2) WAS FROM '$.a' OR '$.b' BEFORE "
+        "NOW, a TEXT WAS FROM NULL BEFORE NOW) PARTITIONS 1");
+    CHECK(end_history(stream.schema, {0}, {7}).value());
+    CHECK(definition(stream).find("WAS (1) ALSO NULL BEFORE (2) WAS FROM '$.a' OR '$.b' BEFORE (7), a TEXT WAS FROM "
+                                  "NULL BEFORE (7))") != std::string::npos);
+    CHECK(has_history(stream.schema));
+    CHECK(require_column_formats(stream.schema, format_newest).has_value());
+    CHECK(!require_column_formats(stream.schema, Format::v10).has_value());
 }
 
 TEST_CASE("alter: before format 5, a flow reads each column that one of its words spells") {

@@ -23,7 +23,9 @@ TEST_CASE("a column's type has its usual names") {
         CHECK(canonical(std::get<CreateStream>(parse(canonical(stream)).value())) == canonical(stream));
     };
     is("bigint", "INTEGER");
-    is("CHARACTER VARYING(20)", "TEXT");
+    is("CHARACTER VARYING(20)", "VARCHAR(20)");
+    is("VARCHAR", "TEXT");
+    is("DECIMAL(4, 2) EXACT CHECKED", "DECIMAL(4, 2) EXACT CHECKED");
     is("DOUBLE PRECISION", "REAL");
     is("UUID", "TEXT");
     is("JSONB", "JSON");

@@ -115,7 +115,7 @@ function addition(field: Fields, members: string[]): string {
 function changes(c: Column, field: Fields): string[] {
   const type = typeSql(field("type"), field("format"), field("zone"));
   const altered = [
-    type !== typeSql(typeOf(c), formatOf(c), c.zone ?? "") && `TYPE ${type}`,
+    type !== typeSql(typeOf(c), formatOf(c), c.zone ?? "") && `TYPE ${type}${field("loss") ? " ACCEPT LOSS" : ""}`,
     pathChange(c, field),
     field("default") !== plainDefault(c).trim() && (field("default") ? `SET DEFAULT ${defaultSql(field)}` : "DROP DEFAULT"),
     field("check") !== (c.check ?? "").replace(/[\r\n]/g, "").trim() && (field("check") ? `SET CHECK (${field("check")})` : "DROP CHECK"),
@@ -205,13 +205,20 @@ export function ColumnDialog({ info, column, ...rest }: Props & { column?: Colum
               <Link to="/manual/correcting#by-or-the-event-time-is-wrong">copy the events to a new stream</Link>.
             </p>
           )}
+          {column && field("type") !== typeOf(column) && (
+            <Check label="Accept that stored values which do not fit become NULL" name="loss" />
+          )}
           {column?.not_null && <Check label="Reject events without a value" name="required" isOn />}
         </>
       )}
       {column && <Check label="Drop this column" name="drop" />}
       <p class="dim">
         Events keep their bytes.{" "}
-        {isDropping ? "You can add the column again." : "The column also reads the stored events, and is NULL where it cannot."}
+        {isDropping
+          ? "You can add the column again."
+          : column
+            ? "A new type or path also applies to the stored events, and a new default only to later ones."
+            : "The column also reads the stored events, and is NULL where it cannot."}
       </p>
     </SqlDialog>
   );

@@ -224,6 +224,11 @@ class NewNames {
         const Result<bool> is_stored =
             paths.size() > had.size() ? StoredPaths(run_, stream_).has_value(paths.back()) : Result<bool>(true);
         const bool from_now = !is_stored || is_stored.value();
+        for (const record::ColumnPath& path : paths) {
+            if (!from_now || !sql::is_masked(renamed_.masks, column) || count_masks_at(renamed_, path) > 0) continue;
+            std::string clear = warning_of_clear_values(StoredPaths(run_, stream_), stream_, column, path);
+            if (!clear.empty()) warnings_.emplace_back(WarningCode::unmasked_values, std::move(clear));
+        }
         PathChange& change = alter_.changes.emplace_back(
             PathChange{from_now ? PathChange::Kind::source : PathChange::Kind::path, column.name});
         change.from_now = from_now;
