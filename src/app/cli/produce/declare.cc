@@ -225,7 +225,11 @@ std::optional<Exit> declare_stream_for(const Console& console, Client& client, c
         tell_consequences(console, wanted, proposal);
         return fail("no row can be read, so the types of the columns are unknown");
     }
-    const Client::Outcome created = client.post("/v1/sql", "application/json", to_text(Json{{"query", statement}}));
+    // A plain CREATE would also take the name of a dropped masked stream, and store its values in clear text.
+    std::string guarded = statement;
+    for (const std::string_view start : {"CREATE STREAM ", "CREATE TABLE "})
+        if (guarded.starts_with(start)) guarded.insert(start.size(), "IF NOT EXISTS ");
+    const Client::Outcome created = client.post("/v1/sql", "application/json", to_text(Json{{"query", guarded}}));
     if (!created.ok()) return report(console, created.problem);
     for (std::string_view left = statement; !left.empty();) {
         const std::string_view line = left.substr(0, left.find('\n'));

@@ -240,9 +240,7 @@ Result<Warnings> check_swap(const Run& run, const sql::AlterStream& alter) {
     const record::StreamPtr other = present->stream(present->declared_name(alter.new_name));
     if (stream == nullptr || other == nullptr) return Warnings();
     TRY(check_swapped_masks(*stream, *other, alter));
-    // The second stream may have been created to give the first name a mask. Without events, it has no senders.
-    if (const Status kept = check_swapped_masks(*other, *stream, alter); !kept && may_have_events(run, *other))
-        return kept.error();
+    TRY(check_swapped_masks(*other, *stream, alter));
     return warnings_of_swap(run, *stream, *other);
 }
 
