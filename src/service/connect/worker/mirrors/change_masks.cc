@@ -112,16 +112,21 @@ Status check_masked_names(const record::Stream& stream, const SourceTable& table
                           const std::string& source) {
     if (!masks_columns(stream)) return {};
     const std::string resume = "RESUME SOURCE " + sql::quoted_if_needed(source);
-    // Columns keep their order, so a known name in another place has belonged to another column.
+    const auto is_masked = [&stream](const std::string& name) { return is_masked_name(stream.schema.masks, name); };
+    const bool lacks_masked_column = std::ranges::count_if(names, is_masked) <
+                                     std::ranges::count_if(table.columns, is_masked, &MirroredColumn::name);
+    // A known name may have belonged to another column: if it is out of order, or if it is gone by now and a masked
+    // column is missing.
     std::int64_t last = 0;
     for (const std::string& name : names) {
         const std::optional<std::int64_t> number = next_number_of(table.known_names, name, last);
         last = number.value_or(last);
-        if (number || is_masked_name(stream.schema.masks, name)) continue;
+        const bool is_gone = std::ranges::count(table.columns, name, &MirroredColumn::name) == 0;
+        if (is_masked(name) || (number && !(is_gone && lacks_masked_column))) continue;
         if (next_number_of(table.known_names, name, 0))
             return make_error(
                 Errc::unsupported, "columns of ", table.current_target(),
-                " took each other's names while the source was not reading, so column ", name,
+                " have changed their names while the source was not reading, so column ", name,
                 " of some changes may have masked values. To skip the unread changes and copy all rows again: ", resume,
                 " FROM BEGINNING");
         if (!is_read_name(stream.schema, name)) return undecided_name_error(stream, table, name, resume);
