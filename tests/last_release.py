@@ -47,6 +47,9 @@ def unpack(folder, weir):
     for page in "backup", "runbooks":
         path = folder / "web-ui" / "manual" / f"{page}.md"
         path.write_text(path.read_text().replace("\nweir backup restore ", "\nweir backup restore --resume "))
+    # The upgrade step for a server that has a host name and no keys.
+    path = folder / "tests" / "system" / "support" / "tls.py"
+    path.write_text(path.read_text().replace('"WEIR_HTTP_HOSTS": HOST', '"WEIR_HTTP_HOSTS": HOST, "WEIR_INSECURE": "on"'))
     for name in MENDED:
         (folder / "tests" / name).write_bytes((HERE / name).read_bytes())
     program = folder / "build" / "release" / "weir"

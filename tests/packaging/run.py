@@ -95,7 +95,7 @@ def test_the_portable_program_finds_hosts_and_certificates_on_another_distributi
         pathlib.Path(root, "etc/nsswitch.conf").write_text("hosts: myhostname resolve\n")  # modules of another glibc
         port = neighbours.free_port()
         settings = {"WEIR_TLS_CERT_FILE": "/server.crt", "WEIR_TLS_KEY_FILE": "/server.key",
-                    "WEIR_HTTP_HOSTS": neighbours.HOST}
+                    "WEIR_HTTP_HOSTS": neighbours.HOST, "WEIR_INSECURE": "true"}
         serve = [*into, "/weir", "serve", "--data", "/d", "--http", f"127.0.0.1:{port}"]
         with neighbours.running(["env", *(f"{name}={value}" for name, value in settings.items()), *serve], port):
             ask = [*into, "/weir", "sql", "SELECT 42", "-o", "csv", "--server", f"https://{neighbours.HOST}:{port}"]

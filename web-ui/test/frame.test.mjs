@@ -5,7 +5,7 @@ import http from "node:http";
 import test from "node:test";
 import { accessible, assertWalk, everyLook, fits, looks, narrow, Node, noFaults, proxy, shot, tab, visit, walk, wide } from "./harness.mjs";
 
-const node = await Node.start();
+const node = await Node.start({ args: ["--insecure"] }); // some tests reach it through a proxy
 await node.send("orders", Array.from({ length: 50 }, (_, i) => ({ event_id: String(i), n: i })));
 
 test("the shell comes at every address of the page, with a strict policy, and says when it is unchanged", async () => {

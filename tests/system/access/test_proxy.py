@@ -46,7 +46,7 @@ def test_proxy_over_plain_http_the_refusal_names_the_two_lines_that_help():
         config = os.path.join(folder, "weir.toml")
         with open(config, "w") as f:
             f.write(entry.replace("] ", "]\n", 1))
-        with Server(extra=["--config", config]) as server, proxy(folder, server, port, lines=line):
+        with Server(extra=["--config", config, "--insecure"]) as server, proxy(folder, server, port, lines=line):
             assert query_from_page(url, url)[0] == 200
             assert query_from_page(url, "http://a.example.com")[0] == 403
 
@@ -55,7 +55,7 @@ def test_proxy_the_configuration_in_the_manual_carries_large_bodies_tails_and_we
     port = free_port()
     with open(os.path.join(ROOT, "web-ui", "manual", "tls.md")) as f:
         text = re.findall(r"```nginx\n(.*?)```", f.read(), re.S)[-1]
-    with tempfile.TemporaryDirectory() as folder, Server(env={"WEIR_HTTP_HOSTS": HOST}) as server:
+    with tempfile.TemporaryDirectory() as folder, Server(env={"WEIR_HTTP_HOSTS": HOST}, extra=["--insecure"]) as server:
         cert, _ = certificate(folder)
         text = text.replace("listen 443", f"listen 127.0.0.1:{port}").replace(":8080", f":{server.port}")
 
@@ -77,3 +77,26 @@ def test_proxy_the_configuration_in_the_manual_carries_large_bodies_tails_and_we
             with send("GET /v1/ws", "Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n"
                                     "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n") as ws:
                 assert read_until(ws, b"\r\n\r\n").startswith(b"HTTP/1.1 101")
+
+
+def test_proxy_a_server_without_keys_obeys_no_forwarded_request():
+    with Server() as server:
+        server.sql("CREATE STREAM s (n INTEGER)")
+        for name in "X-Forwarded-For", "X-Forwarded-Proto", "Forwarded", "X-Real-IP", "Via":
+            status, _, body = server.request("POST", "/v1/sql", "DROP STREAM s", {name: "192.0.2.1"})
+            assert status == 403 and b"came through a proxy" in body, (name, body)
+        forwarded = {"X-Forwarded-For": "192.0.2.1"}
+        assert server.post("s", '{"n": 1}', headers=forwarded)[0] == 503
+        assert server.request("POST", "/v1/logs", "{}", forwarded | {"Content-Type": "application/json"})[0] == 503
+        assert server.sql("SELECT count(*) FROM s") == [[0]]
+        assert server.request("GET", "/readyz", None, forwarded)[0] == 200
+        port = free_port()
+        with tempfile.TemporaryDirectory() as folder, \
+                proxy(folder, server, port, lines="proxy_set_header X-Forwarded-For $remote_addr;"):
+            made = server.cli("key", "add", "ops", "--role", "admin", "--token-file", server.data + "/weir.token",
+                              "--server", f"http://127.0.0.1:{port}")
+        assert made.returncode == 0, made
+        key = {"Authorization": "Bearer " + made.stdout.decode().strip()}
+        assert server.post("s", '{"n": 1}', headers=forwarded | key)[0] == 200
+    with Server(extra=["--insecure"]) as server:
+        assert server.post("s", '{"n": 1}', headers=forwarded)[0] == 200

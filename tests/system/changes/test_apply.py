@@ -370,6 +370,9 @@ def test_definitions_carry_the_mask_and_customers_of_a_mirror_that_a_source_has_
             assert applies(server, stricter) == ["ALTER TABLE people SET MASK ('$.email' AS NULL, '$.phone' AS NULL)"]
             postgres.rows("ALTER TABLE people ADD city text; INSERT INTO people VALUES (2, 7, 'b@example.org', 'Ulm')")
             for one in server, fresh:
+                wait_for(lambda one=one: one.sql("SELECT 1 FROM sys.source_tables WHERE state = 'stopped'"), "the stop")
+                one.sql("ALTER TABLE people ADD COLUMN city TEXT")
+                one.sql("RESUME SOURCE shop")
                 wait_for(lambda one=one: one.sql("SELECT * FROM people WHERE id = 2") == [[2, 7, None, "Ulm"]], "city")
             code, changes, steps = apply(server, stricter)
             assert (code, changes) == (0, []) and "are not applied" in steps[0]["notes"][0], steps

@@ -121,7 +121,7 @@ def test_erased_or_a_note_says_what_is_left() -> None:
         assert "not reached: events in which email is stored as" in notes(server, explain.format(clear))["signups"]
         assert "not reached: events that were stored without" in notes(server, explain.format(hashed))["signups"]
         assert server.sql(explain.format(f"{clear}, {hashed}"))[0][2:] == [2, None]
-        server.sql("ALTER STREAM signups SET MASK NONE")
+        server.sql("ALTER STREAM signups DROP MASK '$.email'")
         assert "not reached: events that an earlier MASK" in notes(server, explain.format(clear))["signups"]
 
 

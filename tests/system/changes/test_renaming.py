@@ -280,8 +280,7 @@ def test_renaming_a_masked_column_warns_of_clear_values():
     with Server() as server:
         server.sql("CREATE STREAM s (id INTEGER, email TEXT) PARTITIONS 1 MASK ('$.email' AS HASH)")
         send(server, "s", {"id": 0, "email": "masked@x"}, {"id": 1, "mail": "early@x"})
-        warning = warnings_of(server, "ALTER STREAM s RENAME email TO mail")
-        assert "MASK of column mail does not cover '$.mail'" in warning, warning
+        assert "ADD MASK ('$.mail' AS HASH)" in refusal(server, "ALTER STREAM s RENAME email TO mail")
         send(server, "s", {"id": 2, "mail": "late@x"})
         script = "CREATE STREAM s (id INTEGER, mail TEXT FROM '$.email' OR '$.mail') MASK ('$.email' AS HASH)"
         _, steps, _ = apply(server, script, "--dry-run")

@@ -186,23 +186,24 @@ def test_statements_a_copy_names_the_columns_that_read_something_else() -> None:
 
 def test_statements_swap_and_copy_warn_of_compaction_masks_and_sinks() -> None:
     with Folder() as folder, Server(env=settings(None, disk=folder.url)) as server:
-        def swap(name: str, old: str, new: str) -> str:
+        def swap(name: str, old: str, new: str, more: str = "") -> str:
             server.sql(f"CREATE STREAM {name} (k TEXT, password TEXT) PARTITIONS 1 BY k {old}")
             server.sql(f"CREATE STREAM {name}2 (k TEXT, password TEXT) PARTITIONS 1 BY k {new}")
             server.sql(f"INSERT INTO {name} VALUES ('a', 'old')")
-            return warnings_of(server, f"ALTER STREAM {name} SWAP WITH {name}2")
+            return warnings_of(server, f"ALTER STREAM {name} SWAP WITH {name}2{more}")
 
         def copy(name: str) -> str:
             return warnings_of(server, f"INSERT INTO {name} SELECT * FROM {name}2")
         mask, compact = "MASK ('$.password' AS NULL)", "WITH ('cleanup.policy' = 'compact')"
-        assert swap("safer", "", mask) == copy("safer") == ""
-        assert "MASK of $.password" in swap("users", mask, "") and "$.password" in copy("users")
+        drop = ", DROP MASK '$.password'"
+        assert swap("safer", "", mask, drop) == copy("safer") == ""
+        assert swap("users", mask, "", drop) == "" and "$.password" in copy("users")
         assert "compacted" in swap("prices", compact, compact) and copy("prices") == ""
         assert "the copied value wins" in copy("prices")
         server.sql("CREATE SINK out FROM safer INTO disk('safer')" + folder.clauses)
         assert "the sinks of safer (out)" in copy("safer")
         server.sql("DROP SINK out")
-        assert "within a day: out" in warnings_of(server, "ALTER STREAM safer SWAP WITH safer2")
+        assert "within a day: out" in warnings_of(server, "ALTER STREAM safer SWAP WITH safer2" + drop)
 
 
 def test_statements_rename_warns_of_plain_views() -> None:

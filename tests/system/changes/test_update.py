@@ -89,7 +89,7 @@ def test_update_keeps_a_default_under_a_mask():
         server.sql("INSERT INTO t (id, card) VALUES (1, '1234')")
         assert session.execute("UPDATE t SET n = 1 RETURNING mail, j").fetchall() == [("it's unknown", {"pin": "1"})]
         assert notices == []
-        server.sql("ALTER TABLE t SET MASK ('$.mail' AS HASH, '$.card' AS LAST 2)")
+        server.sql("ALTER TABLE t DROP MASK '$.j.pin', ADD MASK '$.card' AS LAST 2")
         assert session.execute("UPDATE t SET n = 2 RETURNING mail, card").fetchall() == [("it's unknown", "****34")]
         assert len(notices) == 1 and "column card had values from before its MASK" in notices[0]
 

@@ -40,7 +40,7 @@ def test_config_a_flag_wins_over_a_variable_over_the_file_over_the_default():
         path = os.path.join(folder, "weir.toml")
         with open(path, "w") as f:
             f.write('[node]\nid = "file-1"\n[limits]\nmemory = "256MiB"\ndedup_memory = "8MiB"\n[http]\nlisten = "127.0.0.1:1"\nhosts = ["weir.example"]\n')
-        env = {"WEIR_CONFIG": path, "WEIR_LIMITS_MEMORY": "1GiB", "WEIR_HTTP_LISTEN": "127.0.0.1:2"}
+        env = {"WEIR_CONFIG": path, "WEIR_LIMITS_MEMORY": "1GiB", "WEIR_HTTP_LISTEN": "127.0.0.1:2", "WEIR_INSECURE": "true"}
         with Server(env=env) as server:          # says --data and --http
             got = {key: (value, origin) for key, value, origin in server.sql("SELECT key, value, origin FROM sys.config")}
             assert got["node.id"] == ("file-1", "file"), got

@@ -1,6 +1,7 @@
 """The masks of mirrors through migrations, against a real PostgreSQL and a real MariaDB."""
 
 import contextlib
+import re
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -61,12 +62,18 @@ class Users:
     def columns(self) -> list[str]:
         return [row[0] for row in self.here("DESCRIBE #_a")]
 
+    def accept_new_columns(self) -> None:
+        """Follows the advice for clear text, if the table has stopped at a new column."""
+        if advice := re.search(r"For clear text, run (.*)\. Then (.*)", self.state("error") or ""):
+            self.here(advice[1])
+            self.here(advice[2])
+
     def migrate(self, *steps: str) -> None:
-        """The source sees each step before the next one."""
+        """The source sees each step before the next one, and the user accepts each new column."""
         for step in steps:
             self.there(step + "; UPDATE a SET n = n + 1 WHERE id = 1")
             want = [[int(self.values("n")[0])]]
-            becomes(lambda: self.here("SELECT n FROM #_a WHERE id = 1"), want, step)
+            becomes(lambda: self.accept_new_columns() or self.here("SELECT n FROM #_a WHERE id = 1"), want, step)
             self.is_in("running")
 
     @contextlib.contextmanager
@@ -147,7 +154,7 @@ def renamed_first(t: Users) -> None:
     t.migrate(RETIRE, "ALTER TABLE a ADD email varchar(99)", "UPDATE a SET email = email_old")
     t.is_hashed()
     assert t.state("warning") is None
-    t.here("ALTER TABLE #_a SET MASK ('$.email' AS HASH)")  # without the path that the source has added
+    t.here("ALTER TABLE #_a DROP MASK '$.column_4'")  # the path that the source has added
     t.warns("got its MASK")
     t.migrate("ALTER TABLE a DROP COLUMN email_old", "ALTER TABLE a ADD email_old int DEFAULT 7")
     t.is_hashed("email_old")
@@ -224,6 +231,8 @@ def swapped_and_shifted(t: Users) -> None:
         "INSERT INTO _a_new SELECT id, 0, email, n FROM a;"
         + ("RENAME TABLE a TO _a_old, _a_new TO a" if t.is_mysql else swap)
     )
+    t.is_in("stopped")
+    t.accept_new_columns()
     t.is_hashed("mail")
     t.warns("since the MASK: t, mail. These still have clear values: t ('$.t').")
     assert t.clear_changes() == 0
@@ -234,7 +243,7 @@ def masked_by_hand(t: Users) -> None:
     t.begin()
     t.migrate(ADD, FILL, DROP)
     t.warns("These still have clear values: email_new ('$.email_new').")
-    t.here("ALTER TABLE #_a SET MASK ('$.email' AS HASH, '$.email_new' AS HASH)")
+    t.here("ALTER TABLE #_a ADD MASK ('$.email_new' AS HASH)")
     t.is_hashed("email_new")
     t.warns("No added column is without a mask now")
 
@@ -267,10 +276,31 @@ def as_the_customer(t: Users) -> None:
     t.there("ALTER TABLE a RENAME COLUMN n TO email")
     t.is_in("stopped")
     assert "it is the column of PER CUSTOMER" in t.state("error") and "'$.email'" in t.state("error")
-    t.here("ALTER TABLE #_a SET MASK NONE")
+    t.here("ALTER TABLE #_a DROP MASK '$.email'")
     t.here("RESUME SOURCE #")
     becomes(t.columns, ["id", "email"], "the columns")
     t.is_in("running")
+
+
+def copied_to_a_new_column(t: Users) -> None:
+    t.begin()
+    t.there(f"{ADD}; {FILL}")
+    t.is_in("stopped")
+    t.here("RESUME SOURCE #")
+    t.is_in("stopped")
+    advice = re.search(r"To mask one, run (.*?)\. For", t.state("error"))
+    assert advice, t.state("error")
+    t.here(advice[1])
+    t.here("RESUME SOURCE #")
+    t.is_hashed("email_new")
+    t.here("DROP TABLE #_a")
+    t.is_in("skipped")
+    t.here("RESUME SOURCE # FROM BEGINNING")
+    becomes(lambda: "had MASK" in (t.state("error") or ""), True, "the refusal")
+    t.here("CREATE TABLE #_a (id INTEGER PRIMARY KEY, email TEXT) MASK ('$.email' AS HASH)")
+    t.here("RESUME SOURCE #")
+    t.is_hashed()
+    assert t.clear_changes() == 0
 
 
 def fixed_columns(t: Users) -> None:
@@ -316,4 +346,4 @@ def test_masks_survive_pauses_kills_and_swaps(kind: Any) -> None:
 @pytest.mark.costly
 @BOTH
 def test_a_mirror_stops_if_a_mask_cannot_apply(kind: Any) -> None:
-    in_turn(kind, as_a_key, as_the_customer)
+    in_turn(kind, as_a_key, as_the_customer, copied_to_a_new_column)

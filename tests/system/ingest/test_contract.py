@@ -570,7 +570,7 @@ def test_contract_the_answer_lists_100_and_says_when_it_was_cut():
 def test_contract_no_web_page_that_a_user_visits_can_read_or_drop_anything():
     """Host must be an IP literal, localhost or in [http] hosts, else 421; an Origin that is neither its own Host nor in [http] origins, or
     Sec-Fetch-Site cross-site or same-site, is 403 cross_origin; no CORS header unless configured."""
-    with Server(env={"WEIR_HTTP_HOSTS": "weir.example", "WEIR_HTTP_ORIGINS": "https://app.example"}) as server:
+    with Server(env={"WEIR_HTTP_HOSTS": "weir.example", "WEIR_HTTP_ORIGINS": "https://app.example"}, extra=["--insecure"]) as server:
         own = f"127.0.0.1:{server.port}"
         for headers, want in (({"Host": own}, 200), ({"Host": "10.1.2.3"}, 200), ({"Host": "[::1]:80"}, 200), ({"Host": "localhost"}, 200), ({"Host": "LocalHost:8080"}, 200),
                               ({"Host": "weir.example:81"}, 200), ({"Host": "evil.example"}, 421), ({"Host": "127.0.0.1.evil.example"}, 421), ({"Host": "localhost.evil.example"}, 421),

@@ -309,7 +309,7 @@ def test_hooks_two_secrets_are_valid_while_one_is_replaced_and_mistakes_name_no_
 
 
 def test_hooks_unfinished_bodies_of_strangers_do_not_stop_other_senders():
-    env = hooks_env(gh=hook_table("github")) | {"WEIR_HTTP_PROXIES": "127.0.0.1"}
+    env = hooks_env(gh=hook_table("github")) | {"WEIR_HTTP_PROXIES": "127.0.0.1", "WEIR_INSECURE": "true"}
     with Server(env=env) as server, contextlib.ExitStack() as stack:
         rows(server, "CREATE STREAM events (id TEXT)")
 

@@ -1,38 +1,28 @@
 """MASK: whichever way an event comes, no file gets the values."""
-import contextlib
-import glob
 import json
-import os
 from typing import Any
 
 import pytest
 
 from support.connectors import put_file
-from support.deletions import unpacked
+from support.deletions import files_having
 from support.harness import Server, wait_for
 from support.kafka import batch, new_producer, produce
 from support.kafka_port import KafkaServer, Wire, kcat
 from support.kafka_transactions import Producer
 from support.sharded import Sharded
-from support.statements import refusal, sender
+from support.statements import answer_of, refusal, sender
 from support.targets import Folder, becomes, settings
 from support.tcp import connect, listeners, wait_for_lines
 
 MASK = " MASK ('$.password' AS NULL, '$.email' AS HASH, '$.cards[*].number' AS LAST 4)"
+LEADER_NOT_AVAILABLE = 5
 COLUMNS = " (id TEXT, email TEXT, n INTEGER) PARTITIONS 1"
 
 
 def event(name: str, **more: Any) -> str:
     return json.dumps({"id": name, "password": "SECRET", "email": "SECRET@example.com",
                        "cards": [{"number": "SECRET-1234"}], **more})
-
-
-def files_with(text: bytes, folder: str) -> list[str]:
-    def has(path: str) -> bool:
-        with contextlib.suppress(FileNotFoundError, IsADirectoryError), open(path, "rb") as file:
-            return any(text in part for part in unpacked(file.read()))
-        return False
-    return [path for path in glob.glob(os.path.join(folder, "**"), recursive=True) if has(path)]
 
 
 def masked_ids(server: Any, stream: str) -> list[str]:
@@ -65,7 +55,7 @@ def test_mask_covers_http_dead_letters_resends_and_insert() -> None:
         assert server.sql("SELECT length(email) FROM s WHERE id = 'values'") == [[40]]
         assert "SECRET" not in str(server.sql("SELECT * FROM sys.query_log") + server.sql("SELECT * FROM sys.fields"))
         server.stop()
-        assert files_with(b"****1234", server.data) and not files_with(b"SECRET", server.data)
+        assert files_having(b"****1234", server.data) and not files_having(b"SECRET", server.data)
 
 
 def test_mask_covers_kafka_tcp_opentelemetry_and_sources() -> None:
@@ -103,19 +93,19 @@ def test_mask_covers_kafka_tcp_opentelemetry_and_sources() -> None:
         assert kcat(server.kafka, "-C", "-t", "s", "-e", "-q", "-X", "check.crcs=true",
                     "-X", "fetch.wait.max.ms=10").count(b"****1234") == 3
         server.stop()
-        assert not files_with(b"SECRET", server.data)
+        assert not files_having(b"SECRET", server.data)
 
 
 def test_mask_changes_for_later_events_and_refuses_what_it_cannot_do() -> None:
     with Server() as server:
         server.sql("CREATE STREAM s (id TEXT, email TEXT, DEDUP KEY (id) WITHIN 1h) PARTITIONS 1 MASK ('$.id' AS HASH)")
-        for number, masks in enumerate(["'$.id' AS HASH, '$.email' AS LAST 3", "'$.id' AS HASH"]):
+        for number, change in enumerate(["ADD MASK ('$.email' AS LAST 3)", "DROP MASK '$.email'"]):
             server.post("s", event(str(number)))
-            server.sql(f"ALTER STREAM s SET MASK ({masks})")
+            server.sql(f"ALTER STREAM s {change}")
         assert server.post("s", event("0"))[1]["duplicates"] == 1
         assert server.sql("SELECT email FROM s") == [["SECRET@example.com"], ["****com"]]
         assert server.sql("SELECT email FROM s WHERE id = mask_hash('1')") == [["****com"]]
-        assert "part of a key" in refusal(server, "ALTER STREAM s SET MASK NONE")
+        assert "part of a key" in refusal(server, "ALTER STREAM s DROP MASK '$.id'")
         assert "mask_hash" in refusal(server, "CREATE STREAM d AS SELECT mask_hash(email) AS h FROM s", 400)
         schema = json.dumps({"schema": json.dumps({"type": "record", "name": "r", "fields": []})})
         headers = {"Content-Type": "application/json"}
@@ -139,4 +129,102 @@ def test_mask_is_the_same_on_every_node_and_shard() -> None:
             for stream in "s0", "s1":
                 becomes(lambda: masked_ids(node, stream), sorted([follower.name, other.name]), stream)
         assert other.sql("SELECT max(email) FROM s0") == other.sql("SELECT max(email) FROM s1")
-        assert not files_with(b"SECRET", cluster.folder)
+        assert not files_having(b"SECRET", cluster.folder)
+
+
+def advice_in(detail: str, start: str) -> str:
+    """Returns the statement or clause that an error gives."""
+    return detail[detail.index(start):].split(". ")[0]
+
+
+def test_mask_ends_only_if_a_statement_names_it() -> None:
+    with Server() as server:
+        server.sql("CREATE STREAM s" + COLUMNS + MASK)
+        server.sql("CREATE STREAM bare" + COLUMNS)
+        for statement in ("ALTER STREAM s SET MASK NONE", "CREATE OR REPLACE STREAM s" + COLUMNS,
+                          "ALTER STREAM s SWAP WITH bare", "ALTER STREAM bare SWAP WITH s"):
+            assert "MASK" in refusal(server, statement)
+        assert b"--allow-drop s" in server.cli("apply", "-", input=b"CREATE STREAM s" + COLUMNS.encode()).stderr
+        server.sql("ALTER STREAM s ALTER COLUMN email SET FROM '$.mail'")
+        assert server.post("s", event("1", mail="SECRET", cards=[[{"number": "SECRET"}]]))[0] == 200
+        assert server.post("s", event("2", cards={"number": "SECRET"}))[0] == 200
+        server.sql(advice_in(refusal(server, "ALTER STREAM s SWAP WITH bare"), "ALTER STREAM bare"))
+        server.sql("ALTER STREAM s SWAP WITH bare")
+        assert server.post("s", event("3", mail="SECRET"))[0] == 200
+        assert not files_having(b"SECRET", server.data)
+
+        only_email = "ALTER STREAM s SET MASK ('$.email' AS HASH)"
+        server.sql(advice_in(refusal(server, only_email), "ALTER STREAM s DROP"))
+        server.sql(only_email)
+        swap = "ALTER STREAM s SWAP WITH bare"
+        server.sql(swap + advice_in(refusal(server, swap), ", DROP MASK"))
+        done = server.cli("apply", "-", "--allow-drop", "bare", input=b"CREATE STREAM bare" + COLUMNS.encode())
+        assert done.returncode == 0 and b"DROP MASK ('$.email')" in done.stdout + done.stderr, done
+        server.post("bare", event("4"))
+        assert server.sql("SELECT email FROM bare WHERE id = '4'") == [["SECRET@example.com"]]
+
+
+def test_mask_keeps_senders_from_creating_its_stream_again() -> None:
+    with KafkaServer() as server:
+        server.sql("CREATE STREAM s" + COLUMNS + MASK)
+        server.sql("CREATE STREAM bare" + COLUMNS)
+        for removal in "ALTER STREAM s RENAME TO old", "DROP STREAM s":
+            server.sql(removal)
+            server.kill()
+            server.start()
+            status, answer = server.post("S", event("refused"))
+            assert status == 503 and "had a MASK" in answer["detail"], answer
+            wire = Wire(server.kafka)
+            assert wire.create("s") == wire.metadata("s", create=True)["codes"]["s"] == LEADER_NOT_AVAILABLE
+            assert b"had MASK" in server.cli("produce", "s", "-", "--declare", input=b'{"id":"a"}').stderr
+            for statement in ("CREATE STREAM IF NOT EXISTS s" + COLUMNS, "CREATE OR REPLACE STREAM s" + COLUMNS,
+                              "ALTER STREAM bare RENAME TO s"):
+                assert "had MASK" in refusal(server, statement)
+            server.sql("ALTER STREAM old RENAME TO s" if "RENAME" in removal else
+                       "CREATE STREAM IF NOT EXISTS s" + COLUMNS + MASK)
+            assert server.post("s", event("stored"))[0] == 200
+        assert not files_having(b"SECRET", server.data)
+
+        server.sql("DROP STREAM s")
+        rename = "ALTER STREAM bare RENAME TO s"
+        server.sql(rename + advice_in(refusal(server, rename), ", DROP MASK"))
+        server.sql("DROP STREAM s")
+        assert server.post("s", "{}")[0] == 200
+        server.sql("DROP STREAM s")
+        server.sql("CREATE STREAM s" + COLUMNS + MASK)
+        server.sql("DROP STREAM s")
+        (warning,) = answer_of(server, "CREATE STREAM s" + COLUMNS)[1]
+        server.sql(advice_in(warning, "ALTER STREAM"))
+        server.post("s", event("again"))
+        assert masked_ids(server, "s") == ["again"]
+
+
+def test_mask_makes_a_drop_wait_for_its_format() -> None:
+    with Server(env={"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
+        server.sql("CREATE STREAM s" + COLUMNS + MASK)
+        for statement in "DROP STREAM s", "ALTER STREAM s RENAME TO t":
+            assert "needs data format 11" in refusal(server, statement, 503)
+        assert server.post("first", "{}")[0] == 200
+        server.sql("DROP STREAM first")
+
+
+@pytest.mark.costly
+def test_mask_reserves_its_name_in_all_shards() -> None:
+    with Sharded((1, 1)) as cluster:
+        cluster.start()
+        nodes = [shard[0] for shard in cluster.shards]
+        for shard in 0, 1:
+            name = f"s{shard}"
+            nodes[0].sql(f"CREATE STREAM {name}{COLUMNS} SHARD {shard}{MASK}")
+            nodes[0].sql(f"DROP STREAM {name}")
+            for node in nodes:
+                becomes(lambda: "had a MASK" in node.post(name, event("refused"))[1]["detail"], True, "the refusal")
+                for wish in 0, 1:
+                    assert "had MASK" in refusal(node, f"CREATE STREAM IF NOT EXISTS {name}{COLUMNS} SHARD {wish}")
+            nodes[0].sql(f"CREATE STREAM IF NOT EXISTS {name}{COLUMNS} SHARD {1 - shard}{MASK}")
+            for node in nodes:
+                wait_for(lambda: node.post(name, event(node.name))[0] == 200, "an event")
+        assert not files_having(b"SECRET", cluster.folder)
+        nodes[0].sql("ALTER STREAM s0 DROP MASK ('$.password', '$.email', '$.cards[*].number')")
+        nodes[0].sql("DROP STREAM s0")
+        wait_for(lambda: nodes[1].post("s0", "{}")[0] == 200, "a new stream")

@@ -218,13 +218,16 @@ def undo_at_a_terminal(vault, server, name, code):
     return said.decode().replace("\r\n", "\n")
 
 
-def test_undo_in_a_script_warns_of_rows_that_were_replaced_after_an_erasure():
+def test_undo_in_a_script_refuses_if_rows_were_replaced_after_an_erasure():
     with Vault() as vault, Server(env=vault.env) as server:
         wait_for_state(server, "running")
         run(server, "CREATE TABLE t (id INTEGER PRIMARY KEY, n INTEGER)", "INSERT INTO t VALUES (1, 1), (2, 2)",
             "DELETE FROM t WHERE id = 2")
         send(server, "t", ['{"id":1,"n":0}'])
-        assert "warning: rows were replaced after the last DELETE" in vault.undo(server, "t")[0]
+        said = vault.undo(server, "t", "--yes", code=6)[0]
+        assert "rows were replaced after the last DELETE; nothing was changed" in said, said
+        assert server.sql("SELECT * FROM t") == [[1, 0]]
+        vault.undo(server, "t", "--to", re.findall(r"--to (\d+:\d+)", said)[0])
         assert server.sql("SELECT * FROM t ORDER BY id") == [[1, 0], [2, 2]]
 
 
@@ -336,16 +339,16 @@ def test_undo_a_drop_under_a_running_sender_through_a_follower():
         cluster.start()
         _, node, other = cluster.roles()
         wait_for_state(node, "running")
-        run(node, "CREATE STREAM s (n INTEGER, card TEXT) MASK ('$.card' AS LAST 4) PARTITIONS 1 RETAIN 90d",
+        run(node, "CREATE STREAM s (n INTEGER, card TEXT) PARTITIONS 1 RETAIN 90d",
             "CREATE MATERIALIZED VIEW total AS SELECT count(*) AS n FROM s")
         stored, stop = [], threading.Event()
 
         def sender():
             while not stop.wait(0.005):
-                status, answer = other.post("s", json.dumps({"n": len(stored), "card": "4111111111111234"}))
+                status, answer = other.post("s", json.dumps({"n": len(stored), "card": "1234"}))
                 assert status in (200, 404, 503), answer
                 if status == 200:
-                    stored.append([len(stored), "****1234"])
+                    stored.append([len(stored), "1234"])
 
         def goes_on():
             wanted = len(stored) + 10
@@ -354,9 +357,9 @@ def test_undo_a_drop_under_a_running_sender_through_a_follower():
         sending = pool.submit(sender)
         try:
             goes_on()
-            assert b"without the MASK" in node.sql_answer("DROP STREAM s CASCADE")[2]
+            assert b"creates an undeclared stream" in node.sql_answer("DROP STREAM s CASCADE")[2]
             goes_on()
-            assert "through its MASK" in vault.undo(node, "s")[1]["s"][1]
+            assert "what came after the DROP" in vault.undo(node, "s")[1]["s"][1]
             goes_on()
         finally:
             stop.set()
@@ -434,3 +437,16 @@ def test_undo_needs_an_admin_who_is_not_limited():
         assert shop.sql("SELECT id FROM shop_orders") == [["a"]]
         for table in ("undos", "changes", "streams"):
             assert "secret" not in str(shop.sql(f"SELECT * FROM sys.{table}")), table
+
+
+def test_undo_restores_no_definition_that_lacks_the_last_mask():
+    with Vault() as vault, Server(env=vault.env) as server:
+        wait_for_state(server, "running")
+        run(server, "CREATE STREAM s (card TEXT)", "INSERT INTO s VALUES ('old')")
+        before = ":".join(json.loads(server.sql_answer("SELECT 1")[2])["applied_index"].split(":")[:2])
+        run(server, "ALTER STREAM s ADD MASK '$.card' AS NULL", "DROP STREAM s")
+        assert "last had MASK" in vault.undo(server, "s", "--to", before, code=7)[1]["s"][1]
+        assert server.post("s", '{"card": "refused"}')[0] == 503
+        vault.undo(server, "s")
+        assert server.post("s", '{"card": "new"}')[0] == 200
+        assert server.sql("SELECT card FROM s ORDER BY _append_time") == [["old"], [None]]

@@ -1,6 +1,7 @@
 """Orders to delete from, and a search for their bytes in all files, also in compressed ones."""
 import contextlib
 import ctypes
+import glob
 import json
 import os
 import re
@@ -81,3 +82,11 @@ def wait_slowly(condition: Callable[[], Any], what: str) -> None:
 def log_of(server: Server) -> str:
     with open(server.log.name) as file:
         return file.read()
+
+
+def files_having(text: bytes, folder: str) -> list[str]:
+    def has(path: str) -> bool:
+        with contextlib.suppress(FileNotFoundError, IsADirectoryError), open(path, "rb") as file:
+            return any(text in part for part in unpacked(file.read()))
+        return False
+    return [path for path in glob.glob(os.path.join(folder, "**"), recursive=True) if has(path)]

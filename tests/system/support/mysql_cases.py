@@ -423,11 +423,13 @@ def verified_tls(kind):
             database.rows("ALTER USER weir REQUIRE SSL")
             env = settings(folder, db=trusting(cert), implied=trusting(cert, ""),
                            other=trusting(certificate(folder, "other")[0], ""),
-                           system=(database.url("?tls=true"), "secret"))
+                           system=(database.url("?tls=true"), "secret"), offered=(database.url(), "secret"),
+                           plain=(database.url("?tls=false"), "secret"))
             with Server(env=env) as server:
-                for name, works in {"implied": True, "other": False, "system": False}.items():
+                for name, works in {"implied": True, "other": False, "system": False, "offered": True}.items():
                     done = server.cli("connection", "test", name)
                     assert done.returncode == 0 if works else b"certificate" in done.stdout + done.stderr, done
+                assert server.cli("connection", "test", "plain").returncode != 0
                 t = Shop(database, server)
                 t.begin("CREATE TABLE a (id int PRIMARY KEY); INSERT INTO a VALUES (1)")
                 t.there("INSERT INTO a VALUES (2)")

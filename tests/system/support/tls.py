@@ -17,7 +17,8 @@ class TlsServer(Server):
         self.cert, self.key = certificate(data)
         self.trust = ssl.create_default_context(cafile=self.cert)
         self.trust.options &= ~getattr(ssl, "OP_IGNORE_UNEXPECTED_EOF", 0)
-        files = {"WEIR_TLS_CERT_FILE": self.cert, "WEIR_TLS_KEY_FILE": self.key, "WEIR_HTTP_HOSTS": HOST}
+        files = {"WEIR_TLS_CERT_FILE": self.cert, "WEIR_TLS_KEY_FILE": self.key, "WEIR_HTTP_HOSTS": HOST,
+                 "WEIR_INSECURE": "true"}
         super().__init__(data=data, env={**files, **(env or {})}, **more)
         self.own = True
 

@@ -1,6 +1,7 @@
 #include "definitions/claims.h"
 
 #include "bench.h"
+#include "definitions/masked_names.h"
 
 #include <string>
 
@@ -30,6 +31,24 @@ Claim claim_of(const char* name, std::uint16_t shard, std::uint64_t epoch) {
 }
 
 }  // namespace
+
+TEST_CASE("masked names: an empty list ends a reservation, and the oldest makes room for a new one") {
+    ObjectMap objects;
+    const auto reserve = [&objects](const std::string& name, std::int64_t time_ms) {
+        objects.put({masked_name_of(name),
+                     std::make_shared<const CatalogObject>(CatalogObject{{" MASK ('$.a' AS NULL)"}, 0, time_ms})});
+    };
+    reserve("Old", 1);
+    CHECK(former_masks_in(objects, "oLD") == " MASK ('$.a' AS NULL)");
+    CHECK(former_masks_in(objects, "other").empty());
+    CHECK(removed_masked_name(objects, put_former_masks("old", "")) == masked_name_of("old"));
+    CHECK(!removed_masked_name(objects, put_former_masks("new", "x")));
+    for (std::size_t n = 1; n < masked_names_max; ++n)
+        reserve("a" + std::to_string(n), 2);
+    CHECK(removed_masked_name(objects, put_former_masks("new", "x")) == masked_name_of("old"));
+    CHECK(!removed_masked_name(objects, put_former_masks("a1", "x")));
+    CHECK(!removed_masked_name(objects, put_former_masks("new", "")));
+}
 
 TEST_CASE("rule: a name has one owner: shard 0 refuses a name that it or another shard has", "[rule]") {
     ClaimBench b;

@@ -48,6 +48,7 @@ TEST_CASE("print, whole") {
           "http.elasticsearch_version = \"8.19.0\"\n"
           "tls.cert_file = \"\"\n"
           "tls.key_file = \"\"\n"
+          "tls.plaintext_ports = []\n"
           "tcp.listeners = []\n"
           "kafka.listen = \"off\"\n"
           "kafka.advertise = \"\"\n"

@@ -211,12 +211,10 @@ TEST_CASE("migration plan: a new column with a masked column's name gets its mas
         Migrating m = with_masked_note(mask);
         m.columns[2].name = "old";
         m.columns.push_back(their(4, "note", type));
-        m.columns.push_back(their(5, "other", type));
         CHECK(m.run().find(want) != std::string::npos);
         CHECK(last_mask_warning_ms(m.plan.masks) == 0);
     };
-    f("'$.note' AS LAST 4", "int4",
-      "note TEXT FROM '$.column_4', ADD COLUMN other INTEGER, SET MASK ('$.note' AS LAST 4, '$.column_4' AS LAST 4)");
+    f("'$.note' AS LAST 4", "int4", "note TEXT FROM '$.column_4', ADD MASK ('$.column_4' AS LAST 4)");
     f("'$.note' AS NULL", "int4", "note INTEGER FROM '$.column_4'");
     f("'$.note.mail' AS HASH", "text", "the MASK cannot apply because it is not JSON");
 }
@@ -232,12 +230,10 @@ TEST_CASE("migration plan: a column that is renamed to a remembered name gets th
     m.columns = {their(1, "id"), their(2, "Remark")};
     CHECK(m.run().find("the MASK cannot apply because t.total is not TEXT") != std::string::npos);
     m.options.alters = true;
-    CHECK(
-        m.run() ==
-        "RENAME COLUMN total TO Remark, ALTER COLUMN Remark TYPE TEXT, SET MASK ('$.note' AS HASH, '$.total' AS HASH)");
+    CHECK(m.run() == "RENAME COLUMN total TO Remark, ALTER COLUMN Remark TYPE TEXT, ADD MASK ('$.total' AS HASH)");
     CHECK(m.plan.lacks_values);
     CHECK(m.plan.masks.masked_late == MaskHistory::Times{{"Remark", 77}});
-    m.mirror = Migrating().mirror;  // after SET MASK NONE
+    m.mirror = Migrating().mirror;  // after DROP MASK
     CHECK(m.run() == "RENAME COLUMN total TO Remark");
     CHECK(m.plan.masks.names.empty());
 }
@@ -257,7 +253,13 @@ TEST_CASE("migration plan: after a swap, a column of the same type in the same p
         Migrating m = with_masked_note();
         if (is_swap) m.state.columns[2].number = 0;
         m.columns = std::move(columns);
-        CHECK(m.run().ends_with("'$.mail' AS HASH)") == want);
+        const std::string clauses = m.run();
+        if (clauses.find("may get masked values") != std::string::npos) {
+            CHECK((clauses.find("ADD COLUMN mail") == std::string::npos) == want);
+            return;
+        }
+        CHECK(want);
+        CHECK(clauses.ends_with("'$.mail' AS HASH)"));
         CHECK(m.plan.masks.dropped == MaskHistory::Times{{"note", 77}});
         CHECK(m.plan.masks.added.back() == "mail");
     };
@@ -275,7 +277,23 @@ TEST_CASE("migration plan: a new column does not get a path with the mask of ano
     Migrating m = with_masked_note("'$.column_4' AS NULL");
     m.columns[1].name = "total_old";
     m.columns.push_back(their(4, "total"));
-    CHECK(m.run() == "RENAME COLUMN total TO total_old, ADD COLUMN total INTEGER FROM '$.column_5'");
+    CHECK(m.run().find("ADD COLUMN total INTEGER FROM '$.column_5'") != std::string::npos);
+}
+
+TEST_CASE("migration plan: a masked mirror gets no new column that no statement has named") {
+    const auto f = [](const std::string& own, const std::string& masks, bool follows, const std::string& want) {
+        Migrating m("id INTEGER PRIMARY KEY, total INTEGER, note TEXT" + own,
+                    concat("MASK ('$.note' AS HASH", masks, ')'));
+        if (!follows) m.options = {};
+        m.columns.push_back(their(4, "city", "text"));
+        CHECK(m.run() == want);
+    };
+    f("", "", true,
+      "public.t has the new column city, which may get masked values. To mask one, run ALTER TABLE t ADD MASK "
+      "('$.city' AS HASH). For clear text, run ALTER TABLE t ADD COLUMN city TEXT. Then RESUME SOURCE s");
+    f("", "", false, "");
+    f(", city TEXT", "", true, "");
+    f("", ", '$.city' AS NULL", true, "ADD COLUMN city TEXT");
 }
 
 TEST_CASE("migration plan: in a state of version 0.8, the columns after a masked one count as added") {

@@ -41,6 +41,22 @@ TEST_CASE("masker: only the values at the paths change") {
     CHECK(store::mask_hash(8, store::mask_hash(7, "12")) != store::mask_hash(7, "12"));
 }
 
+TEST_CASE("masker: a path passes through arrays") {
+    const auto f = [](const std::string& masks, const std::string& body, const std::string& want) {
+        CHECK(masked_by(masks, body) == want);
+    };
+    f("'$.a.b' AS NULL", R"({"a":[{"b":1},[{"b":2,"c":3}],4]})", R"({"a":[{"b":null},[{"b":null,"c":3}],4]})");
+    f("'$.a.b.c' AS NULL", R"({"a":[{"b":[{"c":1}],"c":2}]})", R"({"a":[{"b":[{"c":null}],"c":2}]})");
+    f("'$.a[*].b' AS NULL", R"({"a":{"b":1,"c":2}})", R"({"a":{"b":null,"c":2}})");
+    f("'$.a[*]' AS LAST 1", R"({"a":"xy"})", R"({"a":"****y"})");
+    f("'$.a[1].b' AS NULL, '$.a.c' AS NULL", R"({"a":[{"b":1,"c":1},{"b":2,"c":2}]})",
+      R"({"a":[{"b":1,"c":null},{"b":null,"c":null}]})");
+    f("'$.a[0]' AS NULL", R"({"a":{"b":1}})", R"({"a":{"b":1}})");
+    const std::string open(500, '['), close(500, ']');
+    f("'$.a.b' AS NULL", R"({"a":)" + open + R"({"b":1})" + close + "}",
+      R"({"a":)" + open + R"({"b":null})" + close + "}");
+}
+
 TEST_CASE("masker: nothing is left of what is not a JSON object") {
     const std::string masks = "'$.a' AS NULL";
     CHECK(masked_by(masks, R"([{"a":1},"a",{"a":tru}])") == R"([{"a":null},0,0])");

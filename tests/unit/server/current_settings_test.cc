@@ -34,8 +34,9 @@ using Names = std::vector<std::string>;
 }  // namespace
 
 TEST_CASE("what may change while a node runs does, and the rest waits for its next start") {
-    CurrentSettings now(read_from("http.hosts = [\"a\"]\nnode.id = \"n1\"\n"));
-    const auto taken = now.take(read_from("http.hosts = [\"b\"]\nnode.id = \"n2\"\nui.label = \"prod\"\n"), now_ms);
+    CurrentSettings now(read_from("http.hosts = [\"a\"]\nnode.id = \"n1\"\ninsecure = true\n"));
+    const auto taken =
+        now.take(read_from("http.hosts = [\"b\"]\nnode.id = \"n2\"\nui.label = \"prod\"\ninsecure = true\n"), now_ms);
     REQUIRE(taken);
     CHECK(taken.value().changed == Names{"http.hosts", "ui.label"});
     CHECK(taken.value().waiting == Names{"node.id"});
@@ -51,10 +52,18 @@ TEST_CASE("what may change while a node runs does, and the rest waits for its ne
     CHECK(shown("ui.label") == "prod w.toml:3");
     CHECK(shown("node.id") == "n1 w.toml:2");
     // The same once more: only what waits is told.
-    const auto again = now.take(read_from("http.hosts = [\"b\"]\nnode.id = \"n2\"\nui.label = \"prod\"\n"), now_ms);
+    const auto again =
+        now.take(read_from("http.hosts = [\"b\"]\nnode.id = \"n2\"\nui.label = \"prod\"\ninsecure = true\n"), now_ms);
     REQUIRE(again);
     CHECK(again.value().changed.empty());
     CHECK(again.value().waiting == Names{"node.id"});
+}
+
+TEST_CASE("a reload opens no server without keys to a proxy") {
+    CurrentSettings now(read_from(""));
+    CHECK(!now.take(read_from("insecure = true\nhttp.hosts = [\"a\"]\n"), now_ms));
+    REQUIRE(now.take(read_from("insecure = true\n"), now_ms));
+    CHECK(!now.now()->settings.door.is_insecure);
 }
 
 TEST_CASE("a key that is exchanged under its name is a change") {

@@ -1,5 +1,6 @@
 #include "server/settings.h"
 
+#include "support/certificate.h"
 #include "support/paths.h"
 #include "support/temp_dir.h"
 
@@ -130,7 +131,8 @@ TEST_CASE("every setting can be said in the file and by its variable, and shows 
              {"node.stop_delay = \"5s\"", "WEIR_NODE_STOP_DELAY", "5s", "node.stop_delay", "5s"},
              {"http.listen = \"[::1]:0\"", "WEIR_HTTP_LISTEN", "[::1]:0", "http.listen", "[::1]:0"},
              {"insecure = true", "WEIR_INSECURE", "yes", "insecure", "true"},
-             {"http.hosts = [\"a.b\", \"c\"]", "WEIR_HTTP_HOSTS", "a.b,c,", "http.hosts", "a.b, c"},
+             {"tls.plaintext_ports = [\"kafka\", \"postgres\"]", "WEIR_TLS_PLAINTEXT_PORTS", "kafka,postgres,",
+              "tls.plaintext_ports", "kafka, postgres"},
              {"http.origins = [\"https://a:8\"]", "WEIR_HTTP_ORIGINS", "https://a:8", "http.origins", "https://a:8"},
              {"http.base_path = \"/a/b\"", "WEIR_HTTP_BASE_PATH", "/a/b", "http.base_path", "/a/b"},
              {"http.elasticsearch_version = \"9.1.0\"", "WEIR_HTTP_ELASTICSEARCH_VERSION", "9.1.0",
@@ -467,6 +469,38 @@ TEST_CASE("an address that others can reach needs keys, or the word insecure") {
          {"auth.keys", "WEIR_AUTH_KEYS", "127.0.0.1", "insecure = true", "--insecure", "WEIR_INSECURE=true"})
         CHECK(told.find(remedy) != std::string::npos);
     CHECK(mistakes({{"--http", "[::1]:8080"}}).empty());
+}
+
+TEST_CASE("the settings for a proxy need keys, or the word insecure") {
+    for (const char* variable : {"WEIR_HTTP_HOSTS", "WEIR_HTTP_PROXIES"}) {
+        INFO(variable);
+        CHECK(mistakes({}, {{variable, "10.0.0.1"}}).find("there are no API keys") != std::string::npos);
+        CHECK(loaded({{"--insecure", "true"}}, {{variable, "10.0.0.1"}}).settings.door.is_insecure);
+        CHECK(mistakes({}, {{variable, "10.0.0.1"}, {"WEIR_AUTH_KEYS", std::string("ops:admin:") + digest_a}}).empty());
+    }
+}
+
+TEST_CASE("with a certificate, a port takes keys in clear text only if a setting names it") {
+    const ::weir::test::TempDir dir;
+    const auto files = ::weir::test::make_certificate(dir.file("server"), "a.test");
+    const TextMap secured{{"WEIR_TLS_CERT_FILE", files.cert},
+                          {"WEIR_TLS_KEY_FILE", files.key},
+                          {"WEIR_AUTH_KEYS", std::string("ops:admin:") + digest_a}};
+    const auto f = [&secured](const std::string& file, const std::string& want) {
+        const std::string told = mistakes({}, secured, file);
+        INFO(file << ": " << told);
+        CHECK((want.empty() ? told.empty() : told.find(want) != std::string::npos));
+    };
+    const std::string kafka = "kafka.listen = \"0.0.0.0:1\"\n", postgres = "postgres.listen = \"0.0.0.0:2\"\n";
+    f(kafka, "Set kafka.tls = true");
+    f(kafka + "kafka.tls = true", "");
+    f(kafka + "tls.plaintext_ports = [\"kafka\"]", "");
+    f(kafka + "tls.plaintext_ports = [\"postgres\"]", "tls.plaintext_ports = [\"kafka\"]");
+    f("kafka.listen = \"127.0.0.1:1\"", "");
+    f(postgres, "");
+    f(postgres + "postgres.tls = false", "Set postgres.tls = true");
+    f(postgres + "postgres.tls = false\npostgres.auth = \"scram\"", "");
+    f("tls.plaintext_ports = [\"http\"]", "expected kafka or postgres");
 }
 
 TEST_CASE("a query's memory counts against that of the machine") {

@@ -157,6 +157,34 @@ TEST_CASE("a MASK must leave what the columns can read, and the keys as they are
     CHECK(after("ALTER STREAM s SET MASK ('$.x' AS LAST 2)").ends_with(" MASK ('$.x' AS LAST 2)"));
 }
 
+TEST_CASE("a mask ends only if a statement names its path") {
+    const auto f = [](const std::string& clauses, const std::string& want) {
+        const std::string got = after("ALTER STREAM s " + clauses,
+                                      "CREATE STREAM s (a TEXT, b TEXT FROM '$.b' OR '$.c', mask TEXT) "
+                                      "MASK ('$.a' AS NULL, '$.b' AS HASH)");
+        INFO(got);
+        CHECK(got.find(want) != std::string::npos);
+        CHECK(got.starts_with("error") != want.starts_with(" MASK"));
+    };
+    f("ADD MASK '$.x' AS LAST 2", " MASK ('$.a' AS NULL, '$.b' AS HASH, '$.c' AS HASH, '$.x' AS LAST 2)");
+    f("ADD MASK ('$.a' AS NULL)", " MASK ('$.a' AS NULL, '$.b' AS HASH, '$.c' AS HASH)");
+    f("ADD MASK ('$.a' AS HASH)", "run ALTER STREAM s DROP MASK ('$.a'), ADD MASK ('$.a' AS HASH)");
+    f("DROP MASK ('$.a'), ADD MASK ('$.a' AS HASH)", " MASK ('$.b' AS HASH, '$.c' AS HASH, '$.a' AS HASH)");
+    f("DROP MASK '$.\"a\"'", " MASK ('$.b' AS HASH, '$.c' AS HASH)");
+    f("DROP MASK '$.x'", "s has no mask of '$.x'");
+    f("DROP MASK '$.b'", "Name them all");
+    f("DROP MASK ('$.b', '$.c')", " MASK ('$.a' AS NULL)");
+    f("SET MASK ('$.b' AS HASH)", "run ALTER STREAM s DROP MASK ('$.a')");
+    f("SET MASK NONE", "DROP MASK ('$.a', '$.b', '$.c')");
+    f("SET MASK ('$.a' AS HASH, '$.c' AS HASH)", " MASK ('$.a' AS HASH, '$.c' AS HASH, '$.b' AS HASH)");
+    f("DROP MASK '$.a', SET MASK ('$.b' AS HASH)", " MASK ('$.b' AS HASH, '$.c' AS HASH)");
+    f("ALTER a SET FROM '$.z'", " MASK ('$.a' AS NULL, '$.b' AS HASH, '$.c' AS HASH, '$.z' AS NULL)");
+    f("DROP a, DROP mask", " MASK ('$.a' AS NULL, '$.b' AS HASH, '$.c' AS HASH)");
+    CHECK(after("ALTER STREAM s ADD mask TEXT").find("mask TEXT") != std::string::npos);
+    CHECK(parse_as<AlterStream>("ALTER STREAM s SWAP WITH t, DROP MASK ('$.a', '$.b')").value().dropped_masks.size() ==
+          2);
+}
+
 TEST_CASE("INSERT is a copy only if its query is SELECT * of one name") {
     const auto f = [](const std::string& rest, const std::string& source, const std::string& condition = "") {
         INFO(rest);
