@@ -387,10 +387,10 @@ export const dataPaths: Paths = {
     post: saved({
       id: "shareDashboard",
       summary: "Create or replace a dashboard's link",
-      about: "A link shows the rows of all customers, so a request that names a customer is refused. The link keeps range, the values of variables as v.NAME, and two times as v.from and v.to.",
+      about: "A link cannot name a customer, so it shows rows per customer only with all_customers. The link keeps range, the values of variables as v.NAME, and two times as v.from and v.to.",
       role: "admin",
-      parameters: [dashboard, tileRange],
-      responses: ok(object({ name: text(), link: text("The link's secret."), applied_index: appliedIndex, "warnings?": list(text()) })),
+      parameters: [dashboard, tileRange, query("all_customers", "The link shows the rows of all customers.", flag())],
+      responses: ok(object({ name: text(), link: text("The link's secret."), applied_index: appliedIndex })),
       fails: [404, 409, 413, 504],
     }),
     delete: saved({ id: "unshareDashboard", summary: "Revoke a dashboard's link", role: "admin", parameters: [dashboard], responses: ok(ref("Changed")), fails: [404, 504] }),

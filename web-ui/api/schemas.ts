@@ -306,7 +306,7 @@ export const schemas: Record<string, Part> = {
   Tile: closed({ title: label, sql: savedQuery.sql, "width?": count(1, 6), "height?": count(1, 4), "display?": ref("Display"), "form?": { ...anyObject("The choices that the page made it from."), additionalProperties: text() } }),
   DashboardDefinition: closed(dashboard),
   ListedDashboard: object({ name: text(), ...dashboard, ...stamps }),
-  Dashboard: object({ name: text(), ...dashboard, ...stamps, ...bindings, shared: flag("Whether it has a link."), "chosen?": text("The parameters with which this link was made, as in a URL."), "per_customer?": list(text(), "The per-customer relations that its tiles read. A link shows all their rows."), views: list(list(text()), "The views that each tile reads.") }),
+  Dashboard: object({ name: text(), ...dashboard, ...stamps, ...bindings, shared: flag("Whether it has a link."), "chosen?": text("The parameters with which this link was made, as in a URL."), "per_customer?": list(text(), "The relations with customers' rows that its tiles read. A link needs all_customers to show them."), views: list(list(text()), "The views that each tile reads.") }),
   Group: object(group),
   GroupDetails: object({
     ...group,

@@ -123,7 +123,7 @@ export const serverPaths: Paths = {
         query("strict", "Begins its PostgreSQL sessions with weir.strict on.", flag()),
         query("careful", "Refuses its changes, definitions and tokens' queries if they have a doubt.", flag()),
         query("per_customer", "Limits a reader or a writer to queries and tokens for named customers. A writer can also send events.", flag()),
-        query("needs_customer", "Refuses to make a token that names no customer. Unlike per_customer, it does not limit queries.", flag()),
+        query("all_customers", "Lets a reader or a writer read the rows of all customers, without naming one.", flag()),
       ],
       responses: ok(ref("NewKey")),
       fails: [404, 409, 504],

@@ -57,18 +57,16 @@ test("sharing says that a link shows all customers, and a preview offers a token
   await press("Share the rows of all customers");
   const link = await dialog.locator(".snippet pre").textContent();
   await press("Done");
-  const reminder = page.getByText("This dashboard's link shows the rows of all customers.");
-  await reminder.waitFor();
-  await accessible(page);
-  await shot(page, "shared-with-all-customers");
 
-  const guest = await tab(`${link}&customer=7`, { expectErrors: true });
+  const guest = await tab(link, { expectErrors: true });
+  await guest.locator(".big-value").getByText("511", { exact: true }).waitFor();
+  await guest.goto(`${link}&customer=7`);
   await guest.getByText("a link cannot be limited to a customer").waitFor();
   await guest.goto(`${link}&weir.customer=7`);
   await guest.getByText("a link cannot be limited to a customer").waitFor();
   await press("Share");
   await press("Revoke the link");
-  await reminder.waitFor({ state: "detached" });
+  await dialog.waitFor({ state: "detached" });
   noFaults(page);
   for (const one of [page, guest]) await one.context().close();
 });

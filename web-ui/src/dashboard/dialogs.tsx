@@ -209,8 +209,8 @@ const Snippet = ({ of }: { of: string }) => (
   </div>
 );
 
-export const AllCustomers = ({ head, of }: { head: string; of: string[] }) => (
-  <Says tone="warn" head={head}>
+const AllCustomers = ({ of }: { of: string[] }) => (
+  <Says tone="warn" head="A link shows the rows of all customers.">
     The tiles read rows per customer from {of.join(", ")}. To show each customer their own rows,{" "}
     <Link to="/manual/serving#a-dashboard-in-your-page">embed the dashboard with a token</Link>.
   </Says>
@@ -241,8 +241,9 @@ export function ShareDialog({
   const ask = (method: string, choices = "") =>
     text(`${dashboardApi(name)}/link${choices && `?${choices}`}`, { method, showsWarnings: true });
   const make = async () => {
-    const choices = String(new URLSearchParams(isAsChosen.value ? tileQuery(chosen, changed) : []));
-    made.value = link(`${dashboardPath(name)}?link=${(parse(await ask("POST", choices)) as { link: string }).link}`);
+    const choices = new URLSearchParams(isAsChosen.value ? tileQuery(chosen, changed) : []);
+    if (tables) choices.set("all_customers", "true");
+    made.value = link(`${dashboardPath(name)}?link=${(parse(await ask("POST", String(choices))) as { link: string }).link}`);
     return staysOpen;
   };
   const token = JSON.stringify({ dashboard: name, customers: [customer], origins: [`${location.protocol}//YOUR_SITE`] });
@@ -262,7 +263,7 @@ export function ShareDialog({
           </>
         ) : (
           <>
-            {tables && <AllCustomers head="A link shows the rows of all customers." of={tables} />}
+            {tables && <AllCustomers of={tables} />}
             <p>Anyone who has the link sees this dashboard without an API key. The link opens nothing else and changes nothing.</p>
             {changed.length > 0 && (
               <label class="check">

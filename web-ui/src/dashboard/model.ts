@@ -27,7 +27,7 @@ export interface Dashboard {
   variables?: Variable[];
   tiles: Tile[];
   shared?: boolean; // a link opens it
-  per_customer?: string[]; // the relations of which a link shows the rows of all customers
+  per_customer?: string[]; // the relations of which a link would show the rows of all customers
 }
 export interface Listed {
   name: string;

@@ -8,7 +8,7 @@ import { go, Link, query, streamPath, viewPath } from "../base/router.tsx";
 import { say } from "../base/say.ts";
 import { recent } from "../dashboard/add.tsx";
 import { boundsOf, Choices, chosenOf, chosenText, ignoredBy, keyOf, tileRequest } from "../dashboard/choices.tsx";
-import { AllCustomers, FilterDialog, SettingsDialog, ShareDialog, TileDialog } from "../dashboard/dialogs.tsx";
+import { FilterDialog, SettingsDialog, ShareDialog, TileDialog } from "../dashboard/dialogs.tsx";
 import { draftOf } from "../dashboard/draft.ts";
 import { exploringOf } from "../dashboard/exploring.tsx";
 import { Handle } from "../dashboard/handle.tsx";
@@ -311,9 +311,6 @@ function One({ name, link }: { name: string; link: string | null }) {
           </>
         )}
       </div>
-      {!wall && stored.shared && stored.per_customer && (
-        <AllCustomers head="This dashboard's link shows the rows of all customers." of={stored.per_customer} />
-      )}
       {isEditing && (
         <div class="row board-editing" role="group" aria-label="Edit the dashboard">
           <button

@@ -23,6 +23,7 @@ interface Key {
   made_by: string | null;
   origins: string | null;
   per_customer?: boolean;
+  all_customers?: boolean;
 }
 
 const listing = "SELECT * FROM sys.keys ORDER BY name";
@@ -75,6 +76,7 @@ export default function Keys() {
                       {key.role} of {key.streams?.replaceAll(",", ", ") ?? "all streams"}
                       {key.origins && `, from ${key.origins.replaceAll(",", ", ")}`}
                       {key.per_customer && ", per customer"}
+                      {key.all_customers && key.role !== "admin" && ", of all customers"}
                     </span>
                     <span class="dim">
                       {origins[key.origin]}
@@ -244,9 +246,14 @@ function NewKey({ close, added }: { close: () => void; added: () => void }) {
         </label>
       )}
       {(role === "reader" || role === "writer") && (
-        <label class="check">
-          <input type="checkbox" name="per_customer" value="true" /> Per customer: refuse to read without a customer
-        </label>
+        <>
+          <label class="check">
+            <input type="checkbox" name="all_customers" value="true" /> All customers: read their rows without naming one
+          </label>
+          <label class="check">
+            <input type="checkbox" name="per_customer" value="true" /> Per customer: do nothing without a customer
+          </label>
+        </>
       )}
     </FormDialog>
   );
