@@ -27,6 +27,7 @@ from support.mirrors import CHANGES, Case  # noqa: E402
 from support.postgres import FLAG, connect, port_in  # noqa: E402
 from support.released import WITH_CUSTOMERS, unpack_cluster  # noqa: E402
 from support.scripts import run_all  # noqa: E402
+from support.serving import KEYS, ask, bearer, mint  # noqa: E402
 from support.sharded import Sharded  # noqa: E402
 from support.targets import settings  # noqa: E402
 from support.three_nodes import PATIENCE, Cluster, Load, Node  # noqa: E402
@@ -136,6 +137,7 @@ SHARED_STATEMENTS = [
 # Only the new program knows these. They must wait for the new format.
 NEW_STATEMENTS: list[str] = [
     '''CREATE DASHBOARD {}sized AS '{"title": "a", "variables": [{"name": "größe"}], "tiles": []}' ''',
+    "CREATE TABLE {}owned (id INTEGER PRIMARY KEY, tenant TEXT) PER CUSTOMER (tenant) KEY UNIQUE ACROSS CUSTOMERS",
     "CREATE STREAM {}twelfth (n INTEGER CHECK (abs(n) > 0) SEMANTICS 12)",
 ]
 
@@ -364,6 +366,59 @@ def test_the_format_waits_for_the_old_nodes_of_another_shard() -> None:
         cluster.start()
         wait_for(lambda: first.sql("SELECT min(format) FROM sys.nodes") == [[FORMAT]], "the format", PATIENCE)
         assert first.sql("SELECT n FROM far") == [[1]]
+
+
+def test_keys_that_read_all_customers_are_never_refused_during_an_upgrade() -> None:
+    """`app` is a key of the settings, and `bi` a stored one. Each node gets the setting with its new program."""
+    queries = {"SELECT count(*) FROM near": 2, "SELECT n FROM total": 2, "SELECT count(*) FROM near, far": 4,
+               "SELECT count(*) FROM sys.streams": 3}
+    with tempfile.NamedTemporaryFile("w") as secret:
+        secret.write(os.urandom(32).hex())
+        secret.flush()
+        env = {**KEYS, "WEIR_AUTH_TOKEN_SECRET_FILE": secret.name, HOLD: "true"}
+        with Sharded((3, 1), env=env, headers=bearer("ops")) as cluster:
+            with running(Programs.old):
+                cluster.start()
+            first = cluster.nodes[0]
+            for statement in ("CREATE TABLE near (id INTEGER PRIMARY KEY, org INTEGER) PER CUSTOMER (org) SHARD 0",
+                              "CREATE STREAM far (org INTEGER) PER CUSTOMER (org) SHARD 1",
+                              "CREATE STREAM plain (n INTEGER) SHARD 1",
+                              "CREATE MATERIALIZED VIEW total AS SELECT count(*) AS n FROM far",
+                              "CREATE QUERY q AS SELECT count(*) AS n FROM near",
+                              "INSERT INTO near VALUES (1, 7), (2, 8)", "INSERT INTO far VALUES (7), (8)"):
+                first.sql(statement)
+            harness.wait_live(first, "total")
+            bi, other = (json.loads(first.request("POST", f"/v1/keys/{name}?role=reader")[2])["key"]
+                         for name in ("bi", "forgotten"))
+            token = json.loads(mint(first, queries=["q"], parameters="none")[2])["token"]
+
+            def result(node: Node, key: str, query: str, url: str = "") -> object:
+                status, _, body = node.request("POST", "/v1/sql" + url, query, bearer(key))
+                return json.loads(body)["rows"][0][0] if status == 200 else status
+
+            def check() -> None:
+                for node in cluster.nodes:
+                    wait_for(lambda: result(node, bi, "SELECT 1") != 503, "the stored keys", PATIENCE)
+                    for key in "app", bi:
+                        assert {query: result(node, key, query) for query in queries} == queries, node.name
+                        assert node.request("GET", "/v1/streams/far/events", None, bearer(key))[0] == 200
+                    assert result(node, other, "SELECT count(*) FROM plain") == 0, node.name
+                    assert result(node, other, "SELECT count(*) FROM sys.streams") == 3, node.name
+                    assert result(node, other, "SELECT count(*) FROM near, far", "?customer=7") == 1, node.name
+
+            check()
+            for node in cluster.nodes:
+                node.stop()
+                node.env["WEIR_AUTH_ALL_CUSTOMERS"] = "app,bi"
+                del node.env[HOLD]
+                cluster.start()
+                check()
+            wait_for(lambda: first.sql("SELECT min(format) FROM sys.nodes") == [[FORMAT]], "the format", PATIENCE)
+            check()
+            for node in cluster.nodes:
+                assert [result(node, other, query) for query in queries] == [403, 403, 403, 3], node.name
+                assert ask(node, token, "q")[0] == 403
+            first.sql("ALTER TABLE near ADD COLUMN note TEXT")  # its key needs no consent
 
 
 def test_changes_of_rows_pass_between_an_old_and_a_new_shard() -> None:

@@ -1,4 +1,4 @@
-"""A per-customer key on every route, statement and port, and the warnings for keys and sessions that lack one."""
+"""Every route, statement and port with a per-customer key, and with callers who name no customer."""
 import contextlib
 import json
 import os
@@ -14,8 +14,11 @@ from support.customers import answer
 from support.harness import ROOT, Server, wait_for
 from support.kafka import PRODUCE, batch
 from support.kafka_port import KafkaServer, Wire, one_partition, pack
+from support.listeners import Tail, WebSocket
+from support.services import Service
 from support.serving import KEYS, ask, bearer, mint, refusal, rows, sql
 from support.sharded import Sharded
+from support.targets import Folder, settings
 
 OTHERS = "of customer 8"  # in every row that customer 7 must not see
 DEFINITIONS = [
@@ -27,6 +30,21 @@ DEFINITIONS = [
     """CREATE DASHBOARD board AS '{{"title": "B", "tiles": [{{"title": "A", "sql": "SELECT page FROM events"}}]}}'""",
     f"INSERT INTO events VALUES (7, 'own'), (8, '{OTHERS}'), (-8, '{OTHERS}')",
     f"INSERT INTO notes VALUES (7, 1, 'own'), (8, 1, '{OTHERS}')"]
+# The clauses for DEFINITIONS that lack them, and more relations and objects that read those.
+COMPUTED = [
+    "ALTER STREAM events SET PER CUSTOMER (org)", "ALTER TABLE notes SET PER CUSTOMER (org)",
+    "CREATE TABLE plans (id INTEGER PRIMARY KEY) FOR ALL CUSTOMERS", "INSERT INTO plans VALUES (1)",
+    "CREATE MATERIALIZED VIEW mixed AS SELECT page, count(*) AS n FROM events GROUP BY 1",
+    "CREATE MATERIALIZED VIEW total FOR ALL CUSTOMERS ALLOW MIXING AS SELECT count(*) AS n FROM events",
+    "CREATE MATERIALIZED VIEW refreshed AS SELECT DISTINCT page FROM mixed REFRESH EVERY 1h",
+    "CREATE STREAM copied PER CUSTOMER NONE AS SELECT org, page FROM events",
+    "CREATE VIEW plain AS SELECT page FROM copied",
+    "CREATE SINK asking FROM events INTO hook RETURNING INTO answers FROM BEGINNING",
+    "CREATE STREAM of_answers AS SELECT input FROM answers",
+    "CREATE SINK history FROM events INTO lake('history') FORMAT ICEBERG EVERY 10ms",
+    "CREATE ALERT seen AS SELECT page FROM plain EACH (page) EVERY 1s"]
+QUOTING = ["copied", "refreshed", "of_answers", "sys.sink_dead_letters", "sys.sink_errors", "sys.alerts",
+           "sys.conditions", "sys.fields"]
 OWN = [[7, "own"]]
 PAGE_OF_VIEW = "SELECT org, page FROM pages ORDER BY org, page LIMIT 9"
 
@@ -103,6 +121,11 @@ def notices(body: Any) -> list[str]:
             if code == {"code": "customers", "class": "notice"}]
 
 
+def path_of(pattern: str, stream: str, view: str) -> str:
+    names = {"stream": stream, "view": view, "query": "top", "dashboard": "board"}
+    return re.sub(r"{(\w+)}", lambda found: names.get(found[1], "1"), pattern)
+
+
 def reads_only_for_a_customer(server: Any, key: str) -> None:
     for query in "top", "checked":
         assert rows(server, key, query, "weir.customer=7") == OWN
@@ -123,11 +146,10 @@ def reads_only_for_a_customer(server: Any, key: str) -> None:
 
 
 def test_per_customer_key_is_decided_on_every_route() -> None:
-    names = {"stream": "events", "view": "pages", "query": "top", "dashboard": "board"}
     with with_keys(Server(env=KEYS)) as (server, reader, writer):
         seen = set()
         for pattern, operations in json.loads(server.request("GET", "/openapi.json")[2])["paths"].items():
-            path = re.sub(r"{(\w+)}", lambda found: names.get(found[1], "1"), pattern)
+            path = path_of(pattern, "events", "pages")
             for method, operation in operations.items():
                 prefix = "/" + pattern.split("/")[1]
                 name = prefix if prefix in AS_A_SENDER + REFUSED else operation["operationId"]
@@ -202,7 +224,7 @@ def test_per_customer_key_only_sends_on_the_other_ports() -> None:
 def test_per_customer_key_gets_nothing_that_was_cached_for_an_earlier_key_of_its_name() -> None:
     with Server(env=KEYS) as server:
         define(server)
-        assert len(rows(server, add_key(server, "backend", "role=reader"), "top")) == 2
+        assert len(rows(server, add_key(server, "backend", "role=reader&all_customers=true"), "top")) == 2
         assert server.request("DELETE", "/v1/keys/backend", None, bearer("ops"))[0] == 200
         key = server.cli("key", "add", "backend", "--role", "reader", "--streams", "events,notes", "--per-customer",
                          "--api-key", "ops").stdout.decode().strip()
@@ -241,67 +263,236 @@ def test_per_customer_key_and_warnings_hold_across_shards() -> None:
             first = cluster.nodes[0]
             define(first, " SHARD 1")
             key = add_key(first, "backend", "role=writer&per_customer=true")
-            older = add_key(first, "older", "role=reader&needs_customer=true")
+            plain, bi = add_key(first, "plain", "role=reader"), add_key(first, "bi", "role=reader&all_customers=true")
+            sql(first, "CREATE MATERIALIZED VIEW mixed AS SELECT page, count(*) AS n FROM events GROUP BY 1")
+            sql(first, "CREATE STREAM near (page TEXT) SHARD 0")
+            sql(first, "CREATE QUERY of_mixed AS SELECT page FROM mixed")
             for node in cluster.nodes:
                 reads_only_for_a_customer(node, key)
                 assert answer(node, "INSERT INTO notes VALUES (9, 1, 'a')", key=key)[0] == 200
                 assert answer(node, STATEMENTS["Insert"][0], key=key)[0] == 403
                 assert node.request("GET", "/v1/streams/events/events", None, bearer(key))[0] == 403
-                assert "all customers in pages" in notices(json.loads(ask(node, older, "top")[2]))[0]
-            link = json.loads(first.request("POST", "/v1/dashboards/board/link")[2])
-            assert "all customers in events" in notices(link)[0]
-            here = "CREATE TABLE rides (driver INTEGER PRIMARY KEY, org INTEGER) PER CUSTOMER (driver) SHARD 0"
-            assert "rides is PER CUSTOMER (driver)" in notices(answer(first, here)[1])[0]
+                for query in PAGE_OF_VIEW, "SELECT * FROM mixed", "SELECT * FROM near LEFT JOIN events USING (page)", \
+                        "EXPLAIN EVENTS FROM events WHERE org = 8":
+                    assert [answer(node, query, key=one)[0] for one in (plain, bi)] == [403, 200], query
+                for path in "/v1/streams/events/events", "/v1/queries/top/rows":
+                    assert [node.request("GET", path, None, bearer(one))[0] for one in (plain, bi)] == [403, 200], path
+                assert node.request("GET", "/v1/views/pages/tail", None, bearer(plain))[0] == 403
+                assert answer(node, "SELECT * FROM sys.fields", key=plain)[1]["rows"] == []
+                assert answer(node, PAGE_OF_VIEW, "?customer=7", plain)[1]["rows"] == OWN
+            assert "all customers in mixed" in refusal(mint(first, bi, queries=["of_mixed"], parameters="none"))[1]
+            assert "all customers in events" in refusal(first.request("POST", "/v1/dashboards/board/link"))[1]
+            here = "CREATE TABLE rides (driver INTEGER PRIMARY KEY, org INTEGER) PER CUSTOMER (driver){} SHARD 0"
+            assert "rides is PER CUSTOMER (driver)" in answer(first, here.format(""))[1]["detail"]
+            sql(first, here.format(" IGNORING (org)"))
             far = "CREATE STREAM named (page TEXT) PER CUSTOMER (page) SHARD 0"
             assert [text.split()[0] for text in notices(answer(first, far)[1])] == ["events"]
-            sql(first, "CREATE QUERY drivers AS SELECT driver FROM rides")
-            for query, relation in ("drivers", "rides"), ("checked", "events"):
-                made = json.loads(mint(first, key, queries=[query], customers=[7], parameters=None)[2])
-                assert [text.split()[0] for text in notices(made)] == [relation], made
+            made = json.loads(mint(first, key, queries=["checked"], customers=[7], parameters=None)[2])
+            assert [text.split()[0] for text in notices(made)] == ["events"], made
 
 
-def test_needs_customer_key_is_warned_of_a_query_without_a_customer() -> None:
+@contextlib.contextmanager
+def with_older_callers() -> Iterator[tuple[Any, dict[str, str], str]]:
+    """Yields a server, the secrets of callers who name no customer, and a link. All are older than the clauses.
+
+    Customer 8's text is also in flows, late rows, dead letters, errors, an alert, and what sinks have written."""
+    def answer_call(request: Any) -> Any:
+        return (400, request.body, {}) if request.json["page"].endswith("!") else {}
+
+    with Service(answer_call) as service, Folder() as files:
+        env = KEYS | settings(None, hook=service.url, lake=files.url) | {"WEIR_ALERTS_EVERY": "200ms"}
+        with KafkaServer(env=env, extra=postgres.FLAG) as server:
+            for statement in DEFINITIONS:
+                sql(server, statement.format("").replace(" PER CUSTOMER (org)", ""))
+            secrets = {role: add_key(server, role, "role=" + role) for role in ("reader", "writer")}
+            secrets["limited"] = add_key(server, "some", "role=reader&streams=*")
+            made = mint(server, "ops", queries=["top", "checked"], dashboard="board", parameters="none")
+            secrets["token"] = json.loads(made[2])["token"]
+            link = json.loads(server.request("POST", "/v1/dashboards/board/link", None, bearer("ops"))[2])["link"]
+            wait_for(lambda: len(sql(server, PAGE_OF_VIEW)) == 2, "the view")
+            for secret in secrets["reader"], secrets["token"]:  # these results are cached
+                assert len(rows(server, secret, "top")) == 2
+            for statement in COMPUTED:
+                sql(server, statement)
+            assert server.post("events", json.dumps({"org": 8, "page": OTHERS + "!", OTHERS: 1}),
+                               headers=bearer("ops"))[0] == 200
+            for table in QUOTING:
+                wait_for(lambda: OTHERS in str(sql(server, f"SELECT * FROM {table}")), table)
+            wait_for(lambda: sql(server, "SELECT 1 FROM sys.sinks WHERE name = 'history' AND written > 0"), "the sink")
+            yield server, secrets, link
+
+
+def test_no_route_gives_rows_of_customers_to_a_caller_who_names_none() -> None:
+    """rule: rows of customers need a customer: no route gives them to a reader, a writer, an old token or a link"""
+    with with_older_callers() as (server, secrets, link):
+        # These would end the keys, or remove what later requests read.
+        skipped = "deleteQuery deleteDashboard logIn logOut".split()
+        ends = ["", "?partition=0&offset=1", "?where=org%3D8", "?q=page:x", "?tile=0", f"?tile=0&link={link}",
+                "?from=beginning", "?query=SELECT+*+FROM+events"]
+        shown_to_admin = set()
+        for pattern, operations in json.loads(server.request("GET", "/openapi.json")[2])["paths"].items():
+            paths = {path_of(pattern, *names) for names in zip(("events", "notes", "copied", "answers"),
+                                                               ("pages", "notes", "mixed", "refreshed"))}
+            for method, operation in operations.items():
+                name = operation.get("operationId", pattern)
+                for url in (path + end for path in paths for end in (ends if method == "get" else [""])):
+                    for who, secret in secrets.items() if name not in skipped else []:
+                        status, _, body = server.request(method.upper(), url, "{}" if method == "post" else None,
+                                                         bearer(secret))
+                        assert OTHERS.encode() not in body, (who, method, url, status, body)
+                    if method == "get" and not name.startswith("follow") and \
+                            OTHERS.encode() in server.request("GET", url, None, bearer("ops"))[2]:
+                        shown_to_admin.add(name)
+        assert shown_to_admin >= {"readEvents", "readEvent", "listFields", "runQuery", "runSavedQuery"}, shown_to_admin
+        for path in "/v1/streams/events/tail", "/v1/streams/answers/tail", "/v1/views/mixed/tail", \
+                "/v1/queries/top/rows", "/iceberg/v1/namespaces/lake/tables/history":
+            status, _, body = server.request("GET", path, None, bearer(secrets["reader"]))
+            assert status == 403 and b"auth.all_customers" in body, (path, body)
+        assert server.request("GET", "/iceberg/v1/namespaces/lake/tables/history", None, bearer("ops"))[0] == 200
+        for path in "/v1/queries/top/rows", "/v1/dashboards/board/embedded?tile=0", \
+                f"/v1/dashboards/board/shared?tile=0&link={link}":
+            status, detail = refusal(server.request("GET", path, None, bearer(secrets["token"])))
+            assert status == 403 and "are per customer" in detail and "events" not in detail, (path, detail)
+        for key in "ops", secrets["reader"]:
+            status, detail = refusal(mint(server, key, queries=["top"], parameters="none"))
+            assert status == 403 and 'add "customers"' in detail, detail
+        with WebSocket(server, ["Authorization: Bearer " + secrets["reader"]]) as socket:
+            for topic in "streams/events", "streams/copied", "views/pages":
+                socket.say(op="sub", id=1, topic=topic)
+                assert "auth.all_customers" in json.dumps(socket.hear()), topic
+        for words in ("why", "events", "org = 8"), ("tail", "events"), \
+                ("dead-letters", "resend", "events", "--dry-run"):
+            ran = server.cli(*words, "--api-key", secrets["writer"])
+            assert ran.returncode != 0 and b"auth.all_customers" in ran.stderr, ran
+
+
+def test_no_statement_or_port_gives_rows_of_customers_to_a_caller_who_names_none() -> None:
+    """rule: rows of customers need a customer: no statement, system table or other port gives them"""
+    with with_older_callers() as (server, secrets, _):
+        stored = [sql(server, f"SELECT * FROM {name}") for name in ("events", "notes")]
+        refused = [f"SELECT * FROM {name}" for name in (
+            "events", "EVENTS", "notes", "pages", "mixed", "copied", "refreshed", "plain", "answers", "of_answers",
+            "events_dead_letters", "total_late", '"notes (changes)"', '"pages (keys)"')]
+        refused += [PAGE_OF_VIEW, "SELECT count(*) FROM events", "SELECT json(page) FROM events",
+                    "SELECT 1 FROM plans WHERE (8, 1, 'a') IN notes", "EXPLAIN VIEW pages"]
+        listed = [f"SELECT * FROM {name}" for name, in sql(server, "SELECT name FROM sys.tables")]
+        assert len(listed) > 40
+        # What is left out reads no stored row, so a writer may run it.
+        changes = [one for kind, some in STATEMENTS.items() for one in some
+                   if kind != "ChangeSaved" and "RETURNING *" not in one and "WITH e AS" not in one]
+        port = postgres.port_in(Path(server.log.name).read_text())
+        for name, key in ("reader", secrets["reader"]), ("writer", secrets["writer"]), ("some", secrets["limited"]):
+            with postgres.connect(port, name, password=key) as session:
+                for statement in refused + listed + changes:
+                    status, body = answer(server, statement, key=key)
+                    assert OTHERS not in json.dumps(body), (name, statement, body)
+                    if statement in refused:
+                        assert status == 403 and "auth.all_customers" in body["detail"], (statement, body)
+                for statement in refused[:12]:
+                    assert postgres.state(session, statement) == "42501", statement
+                for statement in changes:
+                    with contextlib.suppress(postgres.driver().Error):
+                        assert OTHERS not in str(session.execute(statement).fetchall()), statement
+                assert postgres.rows(session, "SELECT n > 0 FROM total") == [(True,)]
+            with contextlib.closing(Wire(server.kafka)) as wire:
+                assert wire.log_in(name, key) == 0
+                assert [wire.fetch(topic, 0)[0] for topic in ("events", "notes", "copied", "answers", "plans")] == \
+                    [29] * 4 + [0]
+            for query in "SELECT * FROM plans", "DESCRIBE SELECT * FROM events", "SHOW STREAMS":
+                assert answer(server, query, key=key)[0] == 200, query
+            assert answer(server, PAGE_OF_VIEW, "?customer=7", key)[1]["rows"] == OWN
+        assert [sql(server, f"SELECT * FROM {name}") for name in ("events", "notes")] == stored
+        assert answer(server, "INSERT INTO notes VALUES (7, 2, 'a') RETURNING body", key=secrets["writer"])[1]["rows"] \
+            == [["a"]]
+        with postgres.connect(port, "writer", password=secrets["writer"]) as session:
+            assert session.execute("INSERT INTO notes VALUES (7, %s, 'b')", [3]).rowcount == 1
+        bi = add_key(server, "bi", "role=reader&all_customers=true")
+        for table in "events", "mixed", *QUOTING:
+            assert OTHERS in str(answer(server, f"SELECT * FROM {table}", key=bi)), table
+        with contextlib.closing(Wire(server.kafka)) as wire:
+            assert wire.log_in("bi", bi) == 0 and wire.fetch("events", 0)[0] == 0
+
+
+def test_a_tail_ends_when_its_stream_becomes_per_customer() -> None:
     with Server(env=KEYS) as server:
+        sql(server, "CREATE STREAM s (org INTEGER)")
+        with Tail(server, "/v1/streams/s/tail", headers=bearer("app")) as tail:
+            tail.until_live()
+            sql(server, "ALTER STREAM s SET PER CUSTOMER (org)")
+            sql(server, "INSERT INTO s VALUES (8)")
+            event, data = tail.next()
+            assert event == "error" and "auth.all_customers" in data["detail"], (event, data)
+
+
+def test_the_setting_gives_keys_the_right_to_read_all_customers(tmp_path: Path) -> None:
+    config = tmp_path / "weir.toml"
+    config.write_text("")
+    with Server(env=KEYS, extra=["--config", str(config)]) as server:
         define(server)
-        sql(server, "CREATE VIEW plain AS SELECT page FROM events")
-        sql(server, "CREATE TABLE plans (id INTEGER PRIMARY KEY) FOR ALL CUSTOMERS")
-        key = add_key(server, "older", "role=writer&needs_customer=true&careful=true")
-        body = json.loads(ask(server, key, "top")[2])
-        assert len(body["rows"]) == 2 and "--per-customer" in notices(body)[0], body
-        for query in PAGE_OF_VIEW, "SELECT * FROM plain", "SELECT * FROM events_dead_letters", \
-                "UPDATE notes SET body = body":
-            status, body = answer(server, query, key=key)
-            assert status == 200 and len(notices(body)) == 1, (query, body)
-        for query, url, by in (PAGE_OF_VIEW, "?customer=7", key), ("SELECT * FROM plans", "", key), \
-                ("INSERT INTO events VALUES (7, 'a')", "", key), (PAGE_OF_VIEW, "", "app"):
-            status, body = answer(server, query, url, by)
-            assert status == 200 and not notices(body), (query, body)
+        stored = add_key(server, "stored", "role=reader")
+        backend = add_key(server, "backend", "role=reader&per_customer=true")
+        flagged = server.cli("key", "add", "bi", "--role", "reader", "--all-customers", "--api-key", "ops")
+        keys = ["app", stored, backend, flagged.stdout.decode().strip()]
+        for names, want in ([], [403, 403, 403, 200]), (["app", "stored", "backend"], [200, 200, 403, 200]), \
+                (["stored"], [403, 200, 403, 200]):
+            config.write_text("auth.all_customers = " + json.dumps(names))
+            assert server.request("POST", "/v1/config/reload", None, bearer("ops"))[0] == 200
+            assert [ask(server, key, "top")[0] for key in keys] == want, names
+            assert [answer(server, PAGE_OF_VIEW, key=key)[0] for key in keys] == want, names
+        assert sql(server, "SELECT name FROM sys.keys WHERE all_customers ORDER BY 1") == [["bi"], ["ops"], ["stored"]]
+        for wrong in "sender&all_customers=true", "reader&all_customers=true&per_customer=true":
+            assert server.request("POST", "/v1/keys/k?role=" + wrong, "", bearer("ops"))[0] == 400
 
 
-def test_postgres_warns_of_weir_customer_and_of_unknown_settings() -> None:
+def test_postgres_filters_by_weir_customer() -> None:
+    own, query = [(7, "own")], "SELECT org, page FROM events ORDER BY 1"
     with postgres.PostgresServer(env=KEYS) as server:
         define(server)
-        with postgres.connect(server.postgres, "ops", password="ops", options="-c weir.careful=on") as session:
-            got: list[str] = []
-            session.add_notice_handler(lambda notice: got.append(f"{notice.source_function} {notice.message_primary}"))
+        sql(server, "CREATE VIEW plain AS SELECT org, page FROM events")
+        for user in "ops", "app":
+            with postgres.connect(server.postgres, user, password=user) as session:
+                def is_unfiltered() -> bool:
+                    return len(postgres.rows(session, query)) == 2 if user == "ops" else \
+                        postgres.state(session, query) == "42501"
 
-            def warnings_of(statement: str) -> str:
-                got.clear()
-                session.execute(statement)
-                return "\n".join(got)
-
-            for statement in "SET weir.customer = 7", "SELECT set_config('weir.customer', '7', false)":
-                assert warnings_of(statement).startswith("notice.customers weir.customer filters no rows")
-                for query in "SELECT * FROM events", "UPDATE notes SET body = body":
-                    assert warnings_of(query).count("notice.customers this query can read the rows of all") == 1, query
-                own = "SELECT org, page FROM events WHERE org = current_setting('weir.customer')::int"
-                assert session.execute(own).fetchall() == [(7, "own")]
-                assert warnings_of("SELECT 1") == warnings_of("RESET weir.customer") == ""
-                assert warnings_of("SELECT * FROM events") == ""
-            assert warnings_of("SET weir.carefull = on") == "notice.unknown_setting weir.carefull is not a setting " \
-                "of Weirhouse, so it has no effect; did you mean weir.careful?"
-            assert warnings_of("SET weir.careful = on") == warnings_of("SET app.customer = 7") == ""
+                for setting, values in ("SET weir.customer = 7", None), \
+                        ("SELECT set_config('weir.customer', %s, false)", ["7"]):
+                    assert is_unfiltered()
+                    session.execute(setting, values)
+                    for one in query, PAGE_OF_VIEW, "SELECT * FROM plain", "SELECT org, body FROM notes", \
+                            "SELECT org, page FROM events QUALIFY row_number() OVER (ORDER BY org DESC) = 1":
+                        assert postgres.rows(session, one) == own, one
+                    assert postgres.rows(session, "SELECT 1 FROM pg_class WHERE relname = 'notes'") == [(1,)]
+                    for one in "INSERT INTO events VALUES (7, 'a')", "UPDATE notes SET id = 2", "DROP TABLE notes", \
+                            "DELETE FROM notes WHERE id = 1", "COPY events FROM STDIN", "SELECT * FROM sys.streams", \
+                            "SELECT * FROM events_dead_letters", "EXPLAIN " + query:
+                        assert postgres.state(session, one) == "42501", one
+                    for lost in "SET weir.customer = ''", "SELECT set_config('weir.customer', NULL, false)":
+                        assert postgres.state(session, lost) == "22023", lost
+                    session.execute("RESET weir.customer")
+                for setting, values in ("SET LOCAL weir.customer = '7'", None), \
+                        ("SELECT set_config('weir.customer', '7', true)", None), \
+                        ("SELECT set_config(%s, %s::text, %s)", ["weir.customer", 7, True]):
+                    with session.transaction():
+                        session.execute(setting, values)
+                        assert postgres.rows(session, query) == own, setting
+                    assert is_unfiltered(), setting
+                for customer, want in ("7", own), ("8", [(8, OTHERS)]):
+                    session.execute(f"SET weir.customer = {customer}")
+                    assert session.execute(query, prepare=True).fetchall() == want
+                session.execute("RESET ALL")
+                assert postgres.state(session, "SET weir.customers = 7") == "42704"
+                at_once = "SELECT set_config('weir.customer', '7', true), * FROM events"
+                assert postgres.state(session, at_once) == "0A000"
         with postgres.connect(server.postgres, "ops", password="ops", options="-c weir.customer=7") as session:
-            texts = postgres.notices_of(session)
-            session.execute("SELECT * FROM events")
-            assert "all customers in events" in texts[-1]
+            assert postgres.rows(session, query) == own
+        assert "weir.customer" in postgres.refusal(server.postgres, "ops", password="ops", options="-c weir.customer=")
+
+
+def test_postgres_warns_of_unknown_settings() -> None:
+    with postgres.PostgresServer() as server, postgres.connect(server.postgres) as session:
+        notices = postgres.notices_of(session)
+        for statement in "SET weir.carefull = on", "SET weir.careful = on", "SET app.customer = 7":
+            session.execute(statement)
+        assert notices == ["weir.carefull is not a setting of Weirhouse, so it has no effect; "
+                           "did you mean weir.careful?"]

@@ -2,6 +2,7 @@
 import json
 from typing import Any
 
+from support.applying import applies, edited, matches_its_definitions, refuses
 from support.customers import answer, send, token_of, wait_until_live
 from support.harness import Server
 from support.serving import KEYS, ask, bearer, mint, refusal, rows, sql
@@ -24,7 +25,13 @@ def warned(server: Any, statement: str, words: str, key: str = "ops") -> list[st
     return texts_with(body, words)
 
 
-def test_links_say_that_they_show_all_customers() -> None:
+def refused(server: Any, statement: str, key: str = "ops") -> str:
+    status, body = answer(server, statement, key=key)
+    assert status == 400, (statement, body)
+    return str(body["detail"])
+
+
+def test_a_link_shows_all_customers_only_if_its_admin_says_so() -> None:
     with Server(env=KEYS) as server:
         def call(method: str, end: str = "") -> Any:
             return server.request(method, "/v1/dashboards/board" + end, None, bearer("ops"))
@@ -37,11 +44,9 @@ def test_links_say_that_they_show_all_customers() -> None:
         sql(server, "CREATE STREAM rides (fleet INTEGER, place TEXT)")
         sql(server, "INSERT INTO rides VALUES (7, 'a'), (8, 'b')")
         assert save("SELECT count(*) AS n FROM rides") is None
-        made = json.loads(call("POST", "/link")[2])
-        assert "warnings" not in made
+        shared = "/shared?link=" + json.loads(call("POST", "/link")[2])["link"]
         sql(server, "ALTER STREAM rides SET PER CUSTOMER (fleet)")
         assert json.loads(call("GET")[2])["per_customer"] == ["rides"]
-        shared = "/shared?link=" + made["link"]
         for method, end in ("POST", "/link?customer=7"), ("POST", "/link?weir.customer="), \
                 ("GET", shared + "&customer=7"):
             status, detail = refusal(call(method, end))
@@ -49,52 +54,117 @@ def test_links_say_that_they_show_all_customers() -> None:
         with_body = server.request("POST", "/v1/dashboards/board/link", '{"customers": [7]}', bearer("ops"))
         assert "POST /v1/tokens" in refusal(with_body)[1]
         assert "per_customer" not in json.loads(call("GET", shared)[2])
-        assert json.loads(call("GET", shared + "&tile=0")[2])["rows"] == [[2]]
-        assert texts_with(json.loads(call("POST", "/link")[2]), "shows the rows of all customers in rides.")
+        assert [call("GET", shared + end)[0] for end in ("&tile=0", "~all&tile=0")] == [403, 404]
+        status, detail = refusal(call("POST", "/link"))
+        assert status == 403 and "all customers in rides. If that is intended, add all_customers=true" in detail, detail
+        for choices in "", "&range=7d":
+            shared = "/shared?link=" + json.loads(call("POST", "/link?all_customers=true" + choices)[2])["link"]
+            assert json.loads(call("GET", shared + "&tile=0")[2])["rows"] == [[2]]
+            assert json.loads(call("GET", shared)[2]).get("chosen", "") == choices[1:]
         sql(server, "CREATE VIEW plain AS SELECT place FROM rides")
         sql(server, "CREATE MATERIALIZED VIEW mixed AS SELECT place, count(*) AS n FROM rides GROUP BY 1")
         sql(server, "CREATE MATERIALIZED VIEW total FOR ALL CUSTOMERS ALLOW MIXING AS SELECT count(*) AS n FROM rides")
-        for relation in "plain", "mixed", "RIDES", "rides_dead_letters":
-            assert save("SELECT * FROM " + relation) == ["rides"], relation
+        for relation, want in ("plain", "rides"), ("mixed", "mixed"), ("RIDES", "rides"), ("rides_dead_letters",) * 2:
+            assert save("SELECT * FROM " + relation) == [want], relation
         assert save("SELECT * FROM total") is None
 
 
-def test_clauses_that_ignore_a_customers_column_get_a_warning() -> None:
+def test_a_link_ends_when_a_writer_changes_what_it_shows() -> None:
+    path, tiles = "/v1/dashboards/board", [{"title": "A", "sql": "SELECT 1"}, {"title": "B", "sql": "SELECT :v"}]
+    board = {"title": "B", "range": "1d", "variables": [{"name": "v", "default": "a"}], "tiles": tiles}
+    with Server(env=KEYS) as server:
+        def survives(key: str, status: int = 200, **changes: Any) -> bool:
+            assert server.request("PUT", path, json.dumps(board), bearer("ops"))[0] == 200
+            link = json.loads(server.request("POST", path + "/link", None, bearer("ops"))[2])["link"]
+            saved = server.request("PUT", path, json.dumps(board | changes), bearer(key))
+            opens = bool(server.request("GET", f"{path}/shared?tile=0&link={link}")[0] == 200)
+            assert saved[0] == status and (b"has ended" in saved[2]) != opens, saved
+            return opens
+
+        for changes in {"tiles": [*tiles, {"title": "C", "sql": "SELECT 2"}]}, {"range": "30d"}, \
+                {"variables": [{"name": "v", "default": "b"}]}:
+            assert survives("ops", **changes) and not survives("app", **changes), changes
+        assert survives("app", title="Moved", tiles=[tiles[1] | {"width": 2}, tiles[0]])
+        assert survives("app", 400, tiles=[{"title": "C", "sql": "DROP STREAM s"}])
+
+
+def test_a_key_without_the_customers_column_needs_consent() -> None:
+    unique = "PER CUSTOMER (org) KEY UNIQUE ACROSS CUSTOMERS"
+    with Server(env=KEYS) as server:
+        for create in "TABLE t (id INTEGER PRIMARY KEY, org INTEGER)", \
+                "STREAM t (id TEXT, org INTEGER, DEDUP KEY (id) WITHIN 1h)":
+            kind = create.split()[0]
+            assert refused(server, f"CREATE {create} PER CUSTOMER (org)").endswith("write " + unique)
+            sql(server, f"CREATE {create}")
+            assert "KEY of t lacks org" in refused(server, f"ALTER {kind} t SET PER CUSTOMER (org)")
+            sql(server, f"ALTER {kind} t SET {unique}")
+            sql(server, f"CREATE OR REPLACE {create}")
+            assert unique in json.loads(server.request("GET", "/v1/streams/t", None, bearer("ops"))[2])["settings"][
+                "statement"]
+            # This is how a relation of version 0.9 is stored. It can still be altered.
+            sql(server, f"ALTER {kind} t SET PER CUSTOMER (org)")
+            sql(server, f"ALTER {kind} t ADD COLUMN more INTEGER, RENAME COLUMN org TO owner")
+            assert "lacks more" in refused(server, f"ALTER {kind} t SET PER CUSTOMER (more)")
+            sql(server, f"DROP {kind} t")
+        sql(server, "CREATE TABLE by_uuid (id UUID PRIMARY KEY, org INTEGER) PER CUSTOMER (org)")
+        sql(server, "CREATE STREAM s (id TEXT, org INTEGER, DEDUP KEY (org, id) WITHIN 1h) PER CUSTOMER (org)")
+        assert "DEDUP KEY of s lacks org" in refused(server, "ALTER STREAM s SET DEDUP KEY (id) WITHIN 1h")
+        assert "leave it out" in refused(server, f"CREATE STREAM d {unique} AS SELECT org FROM s")
+
+
+def test_a_clause_that_ignores_a_customers_column_needs_consent() -> None:
     words = "also has the column fleet"
     with Server(env=KEYS) as server:
         for clause in "PER CUSTOMER (driver)", "FOR ALL CUSTOMERS":
-            for first, second in (RIDES, NOTES + clause), (NOTES + clause, RIDES):
-                assert not warned(server, first, words)
-                [text] = warned(server, second, words)
-                assert text.startswith("notes is " + clause) and "rides is PER CUSTOMER (fleet)" in text, text
-                sql(server, "DROP STREAM rides")
-                sql(server, "DROP TABLE notes")
-        plan = server.cli("apply", "-", "--dry-run", "--api-key", "ops",
-                          input=f"{NOTES} FOR ALL CUSTOMERS; {RIDES};".encode())
-        assert words.encode() in plan.stdout + plan.stderr, plan
-
+            sql(server, RIDES)
+            detail = refused(server, NOTES + clause)
+            assert f"notes is {clause}, but it {words}, and rides is PER CUSTOMER (fleet)" in detail, detail
+            assert not warned(server, NOTES + detail.partition("If both are right, write ")[2], words)
+            sql(server, "DROP STREAM rides")
+            sql(server, "ALTER TABLE notes SET " + clause)
+            sql(server, refused(server, RIDES).partition("first run ")[2])
+            assert not warned(server, RIDES, words)
+            sql(server, "DROP STREAM rides")
+            sql(server, "DROP TABLE notes")
         sql(server, RIDES)
-        assert not warned(server, NOTES, words)
+        sql(server, NOTES)
         status, body = answer(server, "SELECT * FROM notes", "?customer=7")
         assert status == 400 and "FOR ALL CUSTOMERS only for rows that every customer may see" in body["detail"], body
-        assert warned(server, "ALTER TABLE notes SET PER CUSTOMER (driver)", words)
-        assert not warned(server, "CREATE MATERIALIZED VIEW bodies AS SELECT driver, body FROM notes", words)
-        for name in "notes", "bodies", "rides":
-            sql(server, f"CREATE QUERY {name} AS SELECT count(*) AS n FROM {name}")
-            made = json.loads(mint(server, queries=[name], customers=[7], parameters=None)[2])
-            assert len(texts_with(made, words)) == (name != "rides"), made
-        path = "/v1/keys/backend?role=reader&per_customer=true&streams=notes"
-        text = json.loads(server.request("POST", path, "", bearer("ops"))[2])["warning"]
-        assert words + ", and another relation is" in text and "rides" not in text, text
-        sql(server, "DROP MATERIALIZED VIEW bodies")
-        assert not warned(server, "ALTER TABLE notes SET PER CUSTOMER (fleet)", "also has")
+        assert words in refused(server, "ALTER TABLE notes SET PER CUSTOMER (driver)")
         for statement in ("CREATE TABLE fleets (id INTEGER PRIMARY KEY) PER CUSTOMER (id)",
                           "CREATE TABLE tariffs (id INTEGER PRIMARY KEY) FOR ALL CUSTOMERS"):
             assert not warned(server, statement, "also has")
-        assert warned(server, "ALTER TABLE tariffs ADD COLUMN fleet INTEGER", words)
+        assert words in refused(server, "ALTER TABLE tariffs ADD COLUMN fleet INTEGER")
 
+        # A limited admin cannot correct what it does not see. Tokens and keys for that relation get a warning.
         limited = json.loads(server.request("POST", "/v1/keys/team?role=admin&streams=team_*", "", bearer("ops"))[2])
+        detail = refused(server, "CREATE STREAM team_a (fleet INTEGER) FOR ALL CUSTOMERS", limited["key"])
+        assert words + ", and another relation is" in detail and "rides" not in detail, detail
         assert not warned(server, "CREATE STREAM team_a (place TEXT) PER CUSTOMER (place)", "also has", limited["key"])
+        sql(server, "CREATE MATERIALIZED VIEW counts AS SELECT fleet, count(*) AS n FROM rides GROUP BY 1")
+        for name in "rides", "counts", "team_a":
+            sql(server, f"CREATE QUERY {name} AS SELECT count(*) AS n FROM {name}")
+            made = json.loads(mint(server, queries=[name], customers=[7], parameters=None)[2])
+            assert len(texts_with(made, "also has the column place")) == (name != "team_a"), made
+        path = "/v1/keys/backend?role=reader&per_customer=true&streams=rides"
+        text = json.loads(server.request("POST", path, "", bearer("ops"))[2])["warning"]
+        assert "place, and another relation is" in text and "team_a" not in text, text
+
+
+def test_consents_in_a_file_of_definitions() -> None:
+    script = f"""{RIDES};
+        CREATE TABLE tariffs (id INTEGER PRIMARY KEY) FOR ALL CUSTOMERS;
+        CREATE STREAM s (id TEXT, fleet INTEGER, DEDUP KEY (id) WITHIN 1h);"""
+    with Server() as server:
+        applies(server, script)
+        with_column = edited(script, "KEY) FOR", "KEY, fleet INTEGER) FOR")
+        refuses(server, with_column, "tariffs", "write FOR ALL CUSTOMERS IGNORING (fleet)")
+        refuses(server, edited(script, "1h);", "1h) PER CUSTOMER (fleet);"), "s", "KEY UNIQUE ACROSS CUSTOMERS")
+        script = edited(with_column, "ALL CUSTOMERS", "ALL CUSTOMERS IGNORING (fleet)",
+                        "(id) WITHIN 1h);", "(fleet, id) WITHIN 1h) PER CUSTOMER (fleet);")
+        assert len(applies(server, script, "--allow-drop", "s")) == 4
+        assert applies(server, script) == []
+        assert "IGNORING (fleet)" in matches_its_definitions(server)
 
 
 def test_tokens_read_a_uuid_as_its_column_does() -> None:

@@ -164,11 +164,7 @@ def test_customers_a_token_names_them_and_each_has_its_own_rate() -> None:
         assert rows(server, other, "top") == want
         assert b'"page"' in server.request("GET", "/openapi.json", None, bearer(other))[2]
 
-        made = json.loads(mint(server, queries=["pages"])[2])
-        assert made["warning_codes"][0]["code"] == "customers" and "events is PER CUSTOMER" in made["warnings"][0], made
-        key = json.loads(server.request("POST", "/v1/keys/moved?role=reader&needs_customer=true", "", bearer("ops"))[2])
-        assert sql(server, "SELECT name FROM sys.keys WHERE needs_customer") == [["moved"]]
-        assert [mint(server, key["key"], queries=["pages"], customers=one)[0] for one in (None, [7])] == [403, 200]
+        assert [mint(server, queries=["pages"], customers=one)[0] for one in (None, [7])] == [403, 200]
 
         board = {"title": "B", "variables": [{"name": "page", "sql": "SELECT DISTINCT page FROM pages ORDER BY 1"}],
                  "tiles": [{"title": "All", "sql": "SELECT count(*) AS n FROM events"}]}
@@ -243,10 +239,13 @@ def test_customers_flows_open_and_close_with_their_inputs_and_their_past() -> No
         assert [access(server)[name] for name in ("spare", "refunds", "pages")] == ["account", "closed", "account"]
 
         sql(server, "ALTER MATERIALIZED VIEW pages SET PER CUSTOMER (account)")
-        assert "pages is closed" in said(server, "ALTER STREAM events SET PER CUSTOMER (user_id)")
+        unique = "KEY UNIQUE ACROSS CUSTOMERS"
+        sql(server, "ALTER STREAM spare SET PER CUSTOMER NONE")
+        sql(server, "ALTER TABLE notes SET PER CUSTOMER (org) IGNORING (user_id)")
+        by_user = f"ALTER STREAM events SET PER CUSTOMER (user_id) {unique} IGNORING (org)"
+        assert "pages is closed" in said(server, by_user)
         wait_for(lambda: "cannot read pages" in str(sql(server, "SELECT message FROM sys.conditions")), "the condition")
-        told = said(server, "ALTER STREAM events SET PER CUSTOMER (org)")
-        assert "can now read pages" in told and "DEDUP KEY of events lacks org" in told, told
+        assert "can now read pages" in said(server, f"ALTER STREAM events SET PER CUSTOMER (org) {unique}")
         wait_for(lambda: "cannot read pages" not in str(sql(server, "SELECT message FROM sys.conditions")), "its end")
         decided = access(server)
         assert decided["named"] == "closed"  # its earlier SELECT is no longer known

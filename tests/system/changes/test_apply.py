@@ -357,7 +357,7 @@ def test_definitions_carry_the_mask_and_customers_of_a_mirror_that_a_source_has_
             wait_for(lambda: server.sql("SELECT id FROM people") == [[1]], "the copy")
             older = definitions(server)
             server.sql("ALTER TABLE people SET MASK ('$.email' AS NULL)")
-            server.sql("ALTER TABLE people SET PER CUSTOMER (org)")
+            server.sql("ALTER TABLE people SET PER CUSTOMER (org) KEY UNIQUE ACROSS CUSTOMERS")
             script = matches_its_definitions(server)
             assert script.count("CREATE TABLE") == 1 and applies(server, older) == []
             assert [step["notes"] for step in apply(server, script)[2]] == [[], []]

@@ -271,7 +271,7 @@ def as_a_key(t: Users) -> None:
 
 def as_the_customer(t: Users) -> None:
     t.begin()
-    t.here("ALTER TABLE #_a SET PER CUSTOMER (n)")
+    t.here("ALTER TABLE #_a SET PER CUSTOMER (n) KEY UNIQUE ACROSS CUSTOMERS")
     t.migrate(DROP)
     t.there("ALTER TABLE a RENAME COLUMN n TO email")
     t.is_in("stopped")

@@ -121,14 +121,14 @@ def customers_column(t):
         return json.loads(body)["rows"] if status == 200 else status
     begin_with_view(t)
     assert seen() == 400
-    t.here("ALTER TABLE @_a SET PER CUSTOMER (total)")
+    t.here("ALTER TABLE @_a SET PER CUSTOMER (total) KEY UNIQUE ACROSS CUSTOMERS")
     t.there("INSERT INTO @.a VALUES (3, 4)")
     becomes(seen, [[1], [3]], "the customer's rows")
     replace_in_steps(t, "bigint")
     has_sum(t, "sum", 764)
     assert seen() == 400
     becomes(lambda: "a migration has changed" in str(t.here("SELECT message FROM sys.conditions")), True, "the alert")
-    t.here("ALTER TABLE @_a SET PER CUSTOMER (total)")
+    t.here("ALTER TABLE @_a SET PER CUSTOMER (total) KEY UNIQUE ACROSS CUSTOMERS")
     assert seen() == []
 
 
@@ -136,19 +136,19 @@ def customers_name_is_taken(t):
     def access():
         return t.here("SELECT access, customer_column FROM sys.customer_access WHERE name = '@_a'")[0]
     begin(t, "CREATE TABLE a (id int PRIMARY KEY, org int, org_new bigint); INSERT INTO a VALUES (1, 4, 5)")
-    t.here("ALTER TABLE @_a SET PER CUSTOMER (org)")
+    t.here("ALTER TABLE @_a SET PER CUSTOMER (org) KEY UNIQUE ACROSS CUSTOMERS")
     t.there("ALTER TABLE @.a RENAME org TO org_old")
     becomes(access, ["per customer", "org_old"], "the clause follows a rename")
     t.there("ALTER TABLE @.a RENAME org_new TO org")
     becomes(access, ["closed", None], "the mirror closes")
-    t.here("ALTER TABLE @_a SET PER CUSTOMER (org_old)")
+    t.here("ALTER TABLE @_a SET PER CUSTOMER (org_old) KEY UNIQUE ACROSS CUSTOMERS")
     t.there("ALTER TABLE @.a ADD note text")
     becomes(lambda: "note" in columns_of(t, "a"), True, "the next migration")
     assert access() == ["per customer", "org_old"]
 
 
 def customers_name_is_taken_in_own_table(t):
-    t.here("CREATE TABLE @_a (id INTEGER PRIMARY KEY, org INTEGER) PER CUSTOMER (org)")
+    t.here("CREATE TABLE @_a (id INTEGER PRIMARY KEY, org INTEGER) PER CUSTOMER (org) KEY UNIQUE ACROSS CUSTOMERS")
     begin(t, "CREATE TABLE a (id int PRIMARY KEY, org int); INSERT INTO a VALUES (1, 4)")
     t.there("ALTER TABLE @.a RENAME org TO org_old; ALTER TABLE @.a ADD org int")
     becomes(lambda: t.here("SELECT access FROM sys.customer_access WHERE name = '@_a'"), [["closed"]], "the mirror")

@@ -263,6 +263,20 @@ def test_undo_to_a_moment_refuses_if_rows_were_only_replaced():
         assert server.sql("SELECT * FROM t ORDER BY id") == [[1, 1], [2, 2]]
 
 
+def test_undo_keeps_the_rows_of_customers_in_a_copy_from_ordinary_readers():
+    with Vault() as vault, Server(env=vault.env | keys_variable()) as server:
+        ops, analyst = Client(server, "ops"), Client(server, "analyst")
+        wait_for_state(ops, "running")
+        run(ops, "CREATE STREAM s (org INTEGER) PER CUSTOMER (org)", "INSERT INTO s VALUES (7), (8)", "DROP STREAM s")
+        vault.env["WEIR_API_KEY"] = "ops"
+        vault.undo(server, "s", "--as", "copy")
+        assert "auth.all_customers" in str(analyst.attempt("SELECT * FROM copy"))
+        [[access, reason]] = ops.sql("SELECT access, reason FROM sys.customer_access WHERE name = 'copy'")
+        assert access == "closed" and "a copy from an undo" in reason, reason
+        ops.sql("ALTER STREAM copy SET PER CUSTOMER (org)")
+        assert ops.sql("SELECT count(*) FROM copy") == [[2]]
+
+
 def test_undo_leaves_an_erased_person_erased():
     with Vault(every="1s") as vault, PostgresServer(env=vault.env) as server, connect(server.postgres) as session:
         wait_for_state(server, "running")

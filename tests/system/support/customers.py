@@ -47,11 +47,12 @@ def wait_until_live(server: Any) -> None:
 def relations(kind: str, near: str = "", far: str = "") -> list[str]:
     """`near` and `far` end the statements of what flows read, and of a table that only queries read."""
     return [f"CREATE STREAM events (org {kind}, id TEXT, user_id INTEGER, page TEXT, n INTEGER, extra TEXT, at TEXT, "
-            f"tags JSON, ts TIMESTAMP, EVENT TIME ts, DEDUP KEY (id) WITHIN 1h) PARTITIONS 1 PER CUSTOMER (org){near}",
+            f"tags JSON, ts TIMESTAMP, EVENT TIME ts, DEDUP KEY (id) WITHIN 1h) PARTITIONS 1 PER CUSTOMER (org) "
+            f"KEY UNIQUE ACROSS CUSTOMERS{near}",
             f"CREATE STREAM refunds (n INTEGER, user_id INTEGER, org {kind}, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1 "
             f"PER CUSTOMER (org){near}",
             f"CREATE TABLE users (id INTEGER PRIMARY KEY, org {kind}, name TEXT, plan INTEGER) "
-            f"PER CUSTOMER (org){near}",
+            f"PER CUSTOMER (org) KEY UNIQUE ACROSS CUSTOMERS{near}",
             f"CREATE TABLE plans (id INTEGER PRIMARY KEY, title TEXT) FOR ALL CUSTOMERS{near}",
             f"CREATE TABLE notes (org {kind}, user_id INTEGER, note TEXT, PRIMARY KEY (org, user_id)) "
             f"PER CUSTOMER (org){far}",

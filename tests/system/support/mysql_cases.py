@@ -133,7 +133,7 @@ def altered_during_a_copy(t):
     t.there("CREATE TABLE _a_new (e enum('z', 'm', 'a'), id int, org int, PRIMARY KEY (e, id)); INSERT INTO _a_new "
             "SELECT 1 + (a.n > 1) + (a.n > 7), b.n * 100 + c.n * 10 + d.n + a.n * 1000, 1 "
             "FROM ten a, ten b, ten c, ten d; RENAME TABLE _a_new TO a")
-    clauses = itertools.cycle(["(org)", "NONE"])
+    clauses = itertools.cycle(["(org) KEY UNIQUE ACROSS CUSTOMERS", "NONE"])
 
     def state_after_a_change():
         t.here(f"ALTER TABLE $_a SET PER CUSTOMER {next(clauses)}")

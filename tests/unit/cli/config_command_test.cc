@@ -75,6 +75,7 @@ TEST_CASE("print, whole") {
           "cluster.copy_rate = \"\"\n"
           "auth.mode = \"auto\"\n"
           "# auth.keys = \"ops:admin\" (name:role; digests are not shown)\n"
+          "auth.all_customers = []\n"
           "auth.root_key_file = \"\"\n"
           "auth.token_secret_file = \"\"\n"
           "auth.oidc.issuer = \"\"\n"

@@ -1,3 +1,3 @@
 room_test(definitions_test
-  SOURCES flow_state_test.cc
+  SOURCES customer_rows_test.cc flow_state_test.cc
   USES definitions base)

@@ -138,6 +138,7 @@ TEST_CASE("every setting can be said in the file and by its variable, and shows 
              {"http.elasticsearch_version = \"9.1.0\"", "WEIR_HTTP_ELASTICSEARCH_VERSION", "9.1.0",
               "http.elasticsearch_version", "9.1.0"},
              {"auth.mode = \"none\"", "WEIR_AUTH_MODE", "none", "auth.mode", "none"},
+             {"auth.all_customers = [\"a\", \"b\"]", "WEIR_AUTH_ALL_CUSTOMERS", "a,b", "auth.all_customers", "a, b"},
              {"auth.root_key_file = \"\"", "WEIR_AUTH_ROOT_KEY_FILE", "", "auth.root_key_file", ""},
              {"auth.token_secret_file = \"\"", "WEIR_AUTH_TOKEN_SECRET_FILE", "", "auth.token_secret_file", ""},
              {"limits.memory = \"1.5 GiB\"", "WEIR_LIMITS_MEMORY", "1536MiB", "limits.memory", "1536MiB"},

@@ -35,6 +35,18 @@ TEST_CASE("the customers of a scope travel in entries that are no patterns") {
     CHECK(!StreamScope::of_entries({"=7", "shop"}));
 }
 
+TEST_CASE("a scope for no customer stays so until it names one, and is not limited") {
+    const StreamScope none = StreamScope().for_no_customer();
+    CHECK(none.is_for_no_customer());
+    CHECK(!none.is_limited());
+    CHECK(none.entries().empty());
+    const StreamScope named = none.for_customers({"7"}).value();
+    CHECK(!named.is_for_no_customer());
+    CHECK(named.without_customers().is_for_no_customer());
+    CHECK(!none.for_all_customers().is_for_no_customer());
+    CHECK(!StreamScope().for_customers({"7"}).value().without_customers().is_for_no_customer());
+}
+
 TEST_CASE("the stream scope * has every stream, and is still limited") {
     const StreamScope star = StreamScope::of({"*"}).value();
     CHECK(star.has("anything"));
