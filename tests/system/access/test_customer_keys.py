@@ -28,7 +28,7 @@ DEFINITIONS = [
     "CREATE QUERY top MAX AGE 5m AS SELECT org, page FROM pages ORDER BY org, page LIMIT 9",  # it has a fast path
     "CREATE QUERY checked (:n INTEGER DEFAULT 1 CHECK (:n > 0)) AS SELECT org, page FROM events LIMIT :n",
     """CREATE DASHBOARD board AS '{{"title": "B", "tiles": [{{"title": "A", "sql": "SELECT page FROM events"}}]}}'""",
-    f"INSERT INTO events VALUES (7, 'own'), (8, '{OTHERS}'), (-8, '{OTHERS}')",
+    f"INSERT INTO events VALUES (7, 'own'), (8, '{OTHERS}')",
     f"INSERT INTO notes VALUES (7, 1, 'own'), (8, 1, '{OTHERS}')"]
 # The clauses for DEFINITIONS that lack them, and more relations and objects that read those.
 COMPUTED = [
@@ -102,9 +102,12 @@ def add_key(server: Any, name: str, options: str) -> str:
     return str(json.loads(body)["key"])
 
 
-def define(server: Any, shard: str = "") -> None:
+def define(server: Any, shard: str = "", clause: str = " PER CUSTOMER (org)") -> None:
     for statement in DEFINITIONS:
-        sql(server, statement.format(shard))
+        sql(server, statement.format(shard).replace(" PER CUSTOMER (org)", clause))
+    dead_letter = json.dumps({"org": -8, "page": OTHERS})
+    server.request("POST", "/v1/streams/events/events", dead_letter, bearer("ops"))
+    assert sql(server, "SELECT count(*) FROM events_dead_letters") == [[1]]
     wait_for(lambda: len(sql(server, PAGE_OF_VIEW)) == 2, "the view")
 
 
@@ -269,7 +272,7 @@ def test_per_customer_key_and_warnings_hold_across_shards() -> None:
             sql(first, "CREATE QUERY of_mixed AS SELECT page FROM mixed")
             for node in cluster.nodes:
                 reads_only_for_a_customer(node, key)
-                assert answer(node, "INSERT INTO notes VALUES (9, 1, 'a')", key=key)[0] == 200
+                assert answer(node, f"INSERT INTO notes VALUES (9, {node.port}, 'a')", key=key)[0] == 200
                 assert answer(node, STATEMENTS["Insert"][0], key=key)[0] == 403
                 assert node.request("GET", "/v1/streams/events/events", None, bearer(key))[0] == 403
                 for query in PAGE_OF_VIEW, "SELECT * FROM mixed", "SELECT * FROM near LEFT JOIN events USING (page)", \
@@ -302,14 +305,12 @@ def with_older_callers() -> Iterator[tuple[Any, dict[str, str], str]]:
     with Service(answer_call) as service, Folder() as files:
         env = KEYS | settings(None, hook=service.url, lake=files.url) | {"WEIR_ALERTS_EVERY": "200ms"}
         with KafkaServer(env=env, extra=postgres.FLAG) as server:
-            for statement in DEFINITIONS:
-                sql(server, statement.format("").replace(" PER CUSTOMER (org)", ""))
+            define(server, clause="")
             secrets = {role: add_key(server, role, "role=" + role) for role in ("reader", "writer")}
             secrets["limited"] = add_key(server, "some", "role=reader&streams=*")
             made = mint(server, "ops", queries=["top", "checked"], dashboard="board", parameters="none")
             secrets["token"] = json.loads(made[2])["token"]
             link = json.loads(server.request("POST", "/v1/dashboards/board/link", None, bearer("ops"))[2])["link"]
-            wait_for(lambda: len(sql(server, PAGE_OF_VIEW)) == 2, "the view")
             for secret in secrets["reader"], secrets["token"]:  # these results are cached
                 assert len(rows(server, secret, "top")) == 2
             for statement in COMPUTED:
@@ -405,7 +406,11 @@ def test_no_statement_or_port_gives_rows_of_customers_to_a_caller_who_names_none
         assert answer(server, "INSERT INTO notes VALUES (7, 2, 'a') RETURNING body", key=secrets["writer"])[1]["rows"] \
             == [["a"]]
         with postgres.connect(port, "writer", password=secrets["writer"]) as session:
-            assert session.execute("INSERT INTO notes VALUES (7, %s, 'b')", [3]).rowcount == 1
+            session.cursor().executemany("INSERT INTO notes VALUES (7, %s, 'b')", [[3], [4]])
+            with session.transaction():
+                session.execute("INSERT INTO notes VALUES (7, 5, 'b')")
+                sql(server, "INSERT INTO notes VALUES (9, 1, 'b')")  # so that COMMIT checks the key again
+        assert sql(server, "SELECT count(*) FROM notes WHERE body = 'b'") == [[4]]
         bi = add_key(server, "bi", "role=reader&all_customers=true")
         for table in "events", "mixed", *QUOTING:
             assert OTHERS in str(answer(server, f"SELECT * FROM {table}", key=bi)), table

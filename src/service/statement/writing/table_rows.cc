@@ -211,7 +211,9 @@ Result<bool> has_seen_rows(const Run& run, const record::Stream& table, std::str
     RowTaker rows(take, [&run] { return !run.context.stopping; });
     Request request = run.request;
     request.parameters.clear();
-    TRY(read_table({run.context, run.caller, request, rows}, read_at,
+    auth::Caller checker = run.caller;  // no value leaves this function, and an INSERT of new keys also gets here
+    checker.streams = checker.streams.for_all_customers();
+    TRY(read_table({run.context, checker, request, rows}, read_at,
                    concat("SELECT ", listed_columns(table, "t"), " FROM ", brought_table, " AS k CROSS JOIN ",
                           sql::quoted_name(table.name), " AS t WHERE ", same_key(table, "t", "k")),
                    &keys, rows));
