@@ -95,7 +95,7 @@ class Node(harness.Server):
     def records(self, text, params=()):
         """Returns the rows by their columns' names, and the warnings. A parameter is a piece of JSON."""
         body = f'{{"query":{json.dumps(text)},"params":[{",".join(params)}],"timeout_ms":60000}}'
-        answer = self.send("/v1/sql", "application/json", body)
+        answer = self.send("/v1/sql?allow_stale=true", "application/json", body)
         names = [column["name"] for column in answer["columns"]]
         return [dict(zip(names, row)) for row in answer["rows"]], answer.get("warnings", [])
 
