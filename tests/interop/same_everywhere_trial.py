@@ -101,7 +101,7 @@ class Trial:
         said = []
         values = [self.typed(p, ZONE) for p in params]
         with psycopg.connect(self.node.postgres, autocommit=True, row_factory=psycopg.rows.dict_row) as port:
-            port.execute(f"SET TIME ZONE '{ZONE}'")
+            port.execute(f"SET TIME ZONE '{ZONE}'; SET weir.allow_stale = on")  # the trial judges the warnings
             port.add_notice_handler(lambda notice: said.append(notice.message_primary or ""))
             try:
                 wrapped = [psycopg.types.json.Jsonb(x) if self.case.type == "JSON" else x for x in values]
@@ -202,7 +202,7 @@ class Trial:
 
     def copy_from(self, to, rows):
         with psycopg.connect(self.node.postgres, autocommit=True) as port:
-            port.execute(f"SET TIME ZONE '{ZONE}'")
+            port.execute(f"SET TIME ZONE '{ZONE}'; SET weir.allow_stale = on")  # the trial judges the warnings
             port.add_notice_handler(lambda notice: self.warnings.extend(
                 text for text in [notice.message_primary] if not re.search(NO_EXCUSE, text)))
             for i, v in rows:
