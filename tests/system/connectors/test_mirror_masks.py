@@ -36,7 +36,10 @@ class Users:
         return self.server.sql(statement.replace("#", self.name), allow_stale=True)
 
     def begin(self, mask: str = "'$.email' AS HASH", follows: str = "ON") -> None:
-        self.database.rows(f"CREATE SCHEMA {self.name}")
+        if self.is_mysql:
+            self.database.create_database(self.name)
+        else:
+            self.database.rows(f"CREATE SCHEMA {self.name}")
         self.there(
             "CREATE TABLE a (id int PRIMARY KEY, email varchar(99), n int);"
             "INSERT INTO a VALUES (1, 'ann@example.com', 1), (2, 'bob@example.com', 2)"

@@ -36,6 +36,11 @@ class MariaDb:
         if not copy_of:
             self.rows("".join(USER))
 
+    def create_database(self, name):
+        """The user gets the grants for it that the manual names."""
+        self.rows(f"CREATE DATABASE {name} CHARACTER SET utf8mb4;"
+                  + "".join(line.replace("shop.", name + ".") for line in USER if "shop." in line))
+
     def installer(self):
         return [program("mariadb-install-db", "mariadb-server-core"), *self.options, "--skip-test-db",
                 "--auth-root-authentication-method=normal", "--innodb-log-file-size=8M"]
@@ -128,8 +133,7 @@ class Shop:
 
     def begin(self, tables, clauses=""):
         """Returns the warnings."""
-        self.database.rows(f"CREATE DATABASE {self.name} CHARACTER SET utf8mb4;"
-                           + "".join(line.replace("shop.", self.name + ".") for line in USER if "shop." in line))
+        self.database.create_database(self.name)
         self.there(tables)
         status, _, body = self.server.sql_answer(
             f"CREATE SOURCE $ FROM db('$.*') {clauses} PREFIX $_".replace("$", self.name))
