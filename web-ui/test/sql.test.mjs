@@ -316,11 +316,11 @@ test("a query's parameters have fields, are saved with their types and defaults,
   const stored = async () => (({ parameters, max_age }) => ({ parameters, max_age }))(JSON.parse((await node.ask("/v1/queries/large")).text));
   await done(page);
   await page.getByLabel("Type of Countries").selectOption("TEXT[]");
-  await page.getByLabel("Type of least").selectOption("INTEGER");
   await page.getByLabel(":Countries").fill("DE, FR");
   await page.getByLabel(":least").fill("4000");
   await page.keyboard.press("Enter");
   await counts(2, 4000);
+  assert.equal(await page.getByLabel("Type of least").inputValue(), "INTEGER", "a number is no text");
   await onPhoneAndLaptop(page, "sql-parameters");
   await click("Save");
   await page.getByRole("dialog").getByLabel("Name").fill("large");

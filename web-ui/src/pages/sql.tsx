@@ -24,7 +24,7 @@ import { type Question, questionOf } from "../sql/question.ts";
 import { allRowsOf, cancel, type Result, result, run } from "../sql/run.ts";
 import { loadSaved, SaveDialog, type SavedQuery } from "../sql/saved.tsx";
 import { isDrawable, shapeOf, titleOf } from "../sql/shape.ts";
-import { ParameterFields, parametersOf, withValues } from "../sql/values.tsx";
+import { ParameterFields, parametersOf, usualType, withValues } from "../sql/values.tsx";
 import { AsCustomer, previewedCustomer } from "../ui/as-customer.tsx";
 import { Choice, Pick, plainly } from "../ui/choice.tsx";
 import { cliOf, CopyAs, curlOf, shell } from "../ui/copy.tsx";
@@ -299,7 +299,9 @@ export default function Sql() {
           from={{
             sql: saving.value.sql,
             display: displayOf(query.value),
-            parameters: parametersOf(saving.value.sql).flatMap(({ name, type }) => (query.value.has(`t.${name}`) ? { name, type } : [])),
+            parameters: parametersOf(saving.value.sql).flatMap(({ name, type }) =>
+              query.value.has(`t.${name}`) || type !== usualType(name) ? { name, type } : [],
+            ),
           }}
           opened={saving.value.opened}
           close={() => (saving.value = undefined)}

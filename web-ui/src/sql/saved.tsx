@@ -41,7 +41,7 @@ export function savedPath(saved: Pick<SavedQuery, "name" | "sql" | "display" | "
   if (display?.stream) return `${streamPath(display.stream)}?${currentSearch(sql, display.search)}`;
   const values = defaultsOf(saved).flatMap(({ name, type, value }) => [
     ...(value === null ? [] : [[`p.${name}`, textOf(value)]]),
-    ...(type === usualType(name) ? [] : [[`t.${name}`, type]]),
+    [`t.${name}`, type],
   ]);
   return `${displayPath(sql, display)}&${new URLSearchParams([...values, ["saved", name]])}`;
 }

@@ -8,6 +8,13 @@ const singleTypes = ["TEXT", "INTEGER", "REAL", "DECIMAL", "BOOLEAN", "TIMESTAMP
 export const parameterTypes = [...singleTypes, ...singleTypes.map((type) => `${type}[]`)];
 export const usualType = (name: string) => (name === "from" || name === "to" ? "TIMESTAMP" : "TEXT");
 
+// The type of a value until one is chosen. A number must be one in its shortest spelling, so that 007 stays text.
+function typeOfTyped(name: string, text: string) {
+  const number = Number(text);
+  if (usualType(name) !== "TEXT" || !Number.isFinite(number) || String(number) !== text) return usualType(name);
+  return Number.isSafeInteger(number) ? "INTEGER" : "REAL";
+}
+
 // Commas separate the values of a list. A value in double quotes can have commas, as in CSV.
 export function valueOf(text: string, type: string): Parameter["value"] {
   if (text === "") return null;
@@ -22,8 +29,9 @@ export const textOf = (value: unknown) =>
 // Only a query has them: a CREATE QUERY keeps its :names.
 export const parametersOf = (statement: string): Required<Parameter>[] =>
   [...new Set(onlyReads(statement) ? namesIn(statement) : [])].map((name) => {
-    const type = parameterTypes.find((one) => one === query.value.get(`t.${name}`)) ?? usualType(name);
-    return { name, type, value: valueOf(query.value.get(`p.${name}`) ?? "", type) };
+    const text = query.value.get(`p.${name}`) ?? "";
+    const type = parameterTypes.find((one) => one === query.value.get(`t.${name}`)) ?? typeOfTyped(name, text);
+    return { name, type, value: valueOf(text, type) };
   });
 
 // The statement with literals, for what takes no parameters, such as an alert.
@@ -58,7 +66,7 @@ export function ParameterFields({ statement, run }: { statement: string; run: ()
           <select
             aria-label={`Type of ${name}`}
             value={type}
-            onChange={({ currentTarget: { value } }) => setQuery({ [`t.${name}`]: value === usualType(name) ? undefined : value })}
+            onChange={({ currentTarget: { value } }) => setQuery({ [`t.${name}`]: value })}
           >
             {parameterTypes.map((one) => (
               <option key={one}>{one}</option>
