@@ -178,6 +178,7 @@ TEST_CASE("old rules: an entry of formats 5 and 6 has only the new query of a pl
     REQUIRE(b.answer_to(log::ObjectPut{plain_view_kind_name, "p", plain.body()}) == "accepted");
     const std::string renamed = "CREATE STREAM s (k INTEGER, m INTEGER FROM '$.n') PARTITIONS 1 REVISION 1";
     log::DefineStream define{b.id("s"), 2, "s", sql::definition(sql::parse_as<sql::CreateStream>(renamed).value())};
+    define.author.text = "ALTER STREAM s RENAME COLUMN n TO m";
     define.readers = {{{}, "p", 7, "SELECT m AS n FROM s"}};
     CHECK(b.answer_to(define) != "accepted");  // that is not its revision
     define.readers[0].version = 1;

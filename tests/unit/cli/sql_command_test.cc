@@ -78,7 +78,7 @@ TEST_CASE("a result with more rows than were returned is a partial success and s
 TEST_CASE("a result that lacks acknowledged events is a partial success and says so") {
     test::FakeServer server([&](const test::FakeRequest& request) {
         test::FakeReply reply = reply_to(request);
-        reply.headers += "X-Behind: true\r\n";
+        reply.headers += "X-Behind: true\r\nX-Warning: the result misses the most recent events\r\n";
         return reply;
     });
     test::Capture capture;

@@ -128,7 +128,7 @@ TEST_CASE("status is healthy, for people and programs") {
 }
 
 TEST_CASE("status names failing connectors and firing alerts, if the server tells them") {
-    for (const int status : {200, 400, 403}) {  // 400: an older server does not know the statements
+    for (const int status : {200, 403}) {
         test::FakeServer server([status](const test::FakeRequest& request) {
             test::FakeReply reply = answer(request);
             const std::string connectors = R"({"columns":[{"name":"name"},{"name":"state"},{"name":"error"}],"rows":)";
@@ -136,16 +136,13 @@ TEST_CASE("status names failing connectors and firing alerts, if the server tell
                 reply.body = connectors + R"([["in","retrying","no folder"],["idle","paused",null]]})";
             } else if (request.body == "SHOW SINKS") {
                 reply.body = connectors + R"([["fine","running",null],["out","stopped",null]]})";
-            } else if (request.body == "SHOW ALERTS") {
-                reply.body = R"({"columns":[{"name":"name"},{"name":"object"},{"name":"state"},{"name":"message"},
-                    {"name":"silenced_until"}],"rows":[["rows",null,"firing","n=1\nn=2",null],
-                    ["quiet",null,"firing","n=1","2026-01-01T00:00:00Z"],["soon",null,"pending","n=1",null],
-                    ["long",null,"firing",")" +
-                             std::string(161, 'x') + R"(",null],
-                    ["sys.connector_failing","in","firing","again",null],["sys.dead_letters","a","firing","\u001b",null],
-                    ["sys.dead_letters","b","firing","many",null]]})";
+            } else if (request.body == "SHOW CONDITIONS") {
+                reply.body = R"({"columns":[{"name":"name"},{"name":"object"},{"name":"message"}],
+                    "rows":[["rows",null,"n=1\nn=2"],["long",null,")" +
+                             std::string(161, 'x') + R"("],
+                    ["sys.connector_failing","in","again"],["sys.dead_letters","a","\u001b"],
+                    ["sys.dead_letters","b","many"]]})";
             } else {
-                if (request.body == "SHOW CONDITIONS") reply.status = 400;  // as version 0.5 answers
                 return reply;
             }
             reply.status = status;
