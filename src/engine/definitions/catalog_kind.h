@@ -31,6 +31,7 @@ struct CatalogKind {
         bool is_required = false;
         bool is_json = false;          // any JSON value, stored as its text; otherwise a string
         bool is_appended = false;      // it came later than its kind (see stored_members())
+        bool is_sparse = false;        // an answer leaves it out while it is empty
         Format since = format_oldest;  // a value needs this format
     };
 

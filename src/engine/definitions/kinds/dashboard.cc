@@ -198,7 +198,7 @@ CatalogKinds dashboard_kinds() {
                          {.name = "tiles", .bytes_max = 128 * limits::kib, .is_required = true, .is_json = true},
                          {.name = "range", .bytes_max = 16, .is_appended = true},
                          {.name = "variables", .bytes_max = 32 * limits::kib, .is_json = true, .is_appended = true},
-                         {.name = "time_zone", .bytes_max = 64, .is_appended = true},
+                         {.name = "time_zone", .bytes_max = 64, .is_appended = true, .is_sparse = true},
                          binding_member()},
              .count_max = 200,
              .bytes_max = 8 * limits::mib,

@@ -56,7 +56,7 @@ void append_catalog_object(std::string& out, const CatalogKind& kind, std::strin
     append_member(out, "name", name);
     for (std::size_t i = 0; i < kind.members.size(); i++) {
         const CatalogKind::Member& member = kind.members[i];
-        if (apply::is_binding(member)) continue;
+        if (apply::is_binding(member) || (member.is_sparse && object.body[i].empty())) continue;
         if (!member.is_json) append_member(out, member.name, object.body[i]);
         if (member.is_json && !object.body[i].empty()) append_members(out, {{member.name, RawJson{object.body[i]}}});
     }
