@@ -193,6 +193,10 @@ def test_a_restore_ends_logins_and_names_the_stored_keys():
         said = backup("restore", folder + "/b", "--data", server.data + "/d")
         assert "stored API keys: team, till." in said and "logins in the backup have ended" in said, said
         assert server.cli("doctor", "--data", server.data + "/d").returncode == 0
+        server.start()
+        assert status_for(server, bearer(key)) == 401  # on hold
+        assert server.cli("archive", "resume", "--yes", "--api-key", "ops").returncode == 0
+        server.kill()
         for _ in range(2):
             server.start()
             assert [status_for(server, one) for one in (*logins, bearer(key))] == [401, 401, 200]

@@ -238,7 +238,7 @@ def test_kafka_transactions_keep_records_and_offsets_through_a_kill_and_a_backup
         assert producer.add_group("g") == 0 and producer.stage_offset("g", "t", 9, (member[0] + 1, member[1])) == 22
         assert producer.stage_offset("g", "t", 6, member) == producer.stage_offset("g", "t", 7, member) == 0
         assert wire.committed("g") == {} and stable_offset(wire, "g", "t") == (-1, 88)
-        for words in ("create",), ("verify",), ("restore", "--data", folder + "/restored/d"):
+        for words in ("create",), ("verify",), ("restore", "--resume", "--data", folder + "/restored/d"):
             done = server.cli("backup", words[0], folder + "/backup", *words[1:])
             assert done.returncode == 0, done
         assert producer.send("t", b"b") == (0, 1)
