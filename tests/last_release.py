@@ -49,7 +49,7 @@ def unpack(folder, weir):
         path.write_text(path.read_text().replace("\nweir backup restore ", "\nweir backup restore --resume "))
     # The upgrade step for a server that has a host name and no keys.
     path = folder / "tests" / "system" / "support" / "tls.py"
-    path.write_text(path.read_text().replace('"WEIR_HTTP_HOSTS": HOST', '"WEIR_HTTP_HOSTS": HOST, "WEIR_INSECURE": "on"'))
+    path.write_text(path.read_text().replace('"WEIR_HTTP_HOSTS"', '"WEIR_INSECURE": "true", "WEIR_HTTP_HOSTS"'))
     for name in MENDED:
         (folder / "tests" / name).write_bytes((HERE / name).read_bytes())
     program = folder / "build" / "release" / "weir"

@@ -1,4 +1,5 @@
 """MASK: whichever way an event comes, no file gets the values."""
+import contextlib
 import json
 from typing import Any
 

@@ -167,7 +167,7 @@ class SourceHistory:
             return self.count
 
     def follow_advice(self, error: str) -> None:
-        found = re.search(r"has the new columns? (\w+).*To mask \w+, run (.*)\. For clear text, run (.*)\. Then (.*)", error)
+        found = re.search(r"new columns? (\w+).*To mask \w+, run (.*)\. For clear text, run (.*)\. Then (.*)", error)
         if found:
             others_have_secrets = any(re.search(rf"COLUMN {name}\b", found[3]) for name in self.had_secrets)
             statements = [found[2] if found[1] in self.had_secrets or others_have_secrets else found[3], found[4]]
@@ -182,8 +182,9 @@ class SourceHistory:
         last = self.send()
 
         def has_arrived() -> bool:
-            for error, in self.server.sql("SELECT error FROM sys.source_tables WHERE state = 'stopped' AND source = 'tables' "
-                                          "UNION SELECT error FROM sys.sources WHERE state = 'stopped' AND name = 'events'"):
+            for error, in self.server.sql(
+                    "SELECT error FROM sys.source_tables WHERE state = 'stopped' AND source = 'tables' "
+                    "UNION SELECT error FROM sys.sources WHERE state = 'stopped' AND name = 'events'"):
                 self.follow_advice(error)
             return all(self.server.sql(f"SELECT 1 FROM {name} WHERE id = {last} LIMIT 1")
                        for name in ["t", "changes"][:len(self.sources)])
