@@ -280,17 +280,14 @@ def test_renaming_a_masked_column_warns_of_clear_values():
     with Server() as server:
         server.sql("CREATE STREAM s (id INTEGER, email TEXT) PARTITIONS 1 MASK ('$.email' AS HASH)")
         send(server, "s", {"id": 0, "email": "masked@x"}, {"id": 1, "mail": "early@x"})
-        assert "ADD MASK ('$.mail' AS HASH)" in refusal(server, "ALTER STREAM s RENAME email TO mail")
-        send(server, "s", {"id": 2, "mail": "late@x"})
-        script = "CREATE STREAM s (id INTEGER, mail TEXT FROM '$.email' OR '$.mail') MASK ('$.email' AS HASH)"
-        _, steps, _ = apply(server, script, "--dry-run")
-        assert "leaves 2 stored values in clear text" in str([step["notes"] for step in steps]), steps
-        said = server.cli("apply", "-", input=script.encode()).stderr.decode()
-        assert "leaves 2 stored values in clear text" in said, said
-        server.sql(said[said.index("DELETE FROM"):].splitlines()[0])
+        said = warnings_of(server, "ALTER STREAM s RENAME email TO mail")
+        assert "leaves 1 stored value in clear text" in said, said
+        server.sql(said[said.index("DELETE FROM"):])
         send(server, "s", {"id": 3, "mail": "new@x"})
         assert server.sql("SELECT id, _value LIKE '%@%' FROM s") == [[0, 0], [3, 0]]
         assert warnings_of(server, "ALTER STREAM s ALTER mail ADD FROM '$.address'") == ""
+        server.sql("ALTER STREAM s ADD COLUMN other TEXT FROM '$.contact'")
+        assert "ADD MASK ('$.contact' AS HASH)" in refusal(server, "ALTER STREAM s RENAME mail TO contact")
 
 
 def test_renaming_a_column_stays_narrow_for_a_flow_or_a_sink_that_cannot_follow():

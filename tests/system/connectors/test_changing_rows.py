@@ -50,7 +50,7 @@ def test_changing_rows_replace_only_their_files():
         server.sql("CREATE SINK lake FROM t INTO out('t') FORMAT ICEBERG EVERY 10ms")
         becomes(lambda: list(range_files(folder).values()), [25_000, 25_000, 10], "three files")
         first = list(range_files(folder))
-        server.sql("INSERT INTO t VALUES (50005, -1), (60000, 1)")
+        server.sql("INSERT OR REPLACE INTO t VALUES (50005, -1), (60000, 1)")
         becomes(lambda: list(range_files(folder).values()), [25_000, 25_000, 11], "the last file changes")
         assert list(range_files(folder))[:2] == first[:2]
         assert [summary(folder)[name] for name in ("operation", "added-data-files", "deleted-records")] == [

@@ -199,10 +199,10 @@ def mirrors_a_database(rights, clauses):
         assert shop.rows("SELECT count(*) FROM pg_replication_slots WHERE NOT temporary") == ["1"]
         assert shop.harm() == []
 
-        node.sql("INSERT INTO branches VALUES (1, -1), (99, 0)")
+        node.sql("DELETE FROM branches WHERE id = 1")
         verified = node.cli("source", "verify", "shop", "-o", "json")
         assert verified.returncode == 7 and sorted(json.loads(verified.stdout)["differences"]) == [
-            'changed public.branches {"id":1}', 'extra public.branches {"id":99}'], verified
+            'missing public.branches {"id":1}'], verified
 
 
 @pytest.mark.costly

@@ -259,7 +259,7 @@ def test_undo_to_a_moment_refuses_if_rows_were_only_replaced():
         send(server, "t", ['{"id":1,"n":0}'])
         assert "add --as t_before" in vault.undo(server, "t", "--to", moment, code=6)[0]
         vault.undo(server, "t", "--to", moment, "--as", "t_before")
-        server.sql("INSERT INTO t SELECT * FROM t_before")
+        server.sql("INSERT OR REPLACE INTO t SELECT * FROM t_before")
         assert server.sql("SELECT * FROM t ORDER BY id") == [[1, 1], [2, 2]]
 
 

@@ -263,7 +263,7 @@ def test_row_joins_star_in_exists_reads_no_column():
         server.sql("ALTER TABLE b RENAME COLUMN k TO owner")
         server.sql("ALTER TABLE b DROP COLUMN t")
         assert "reads the column owner" in refusal(server, "ALTER TABLE b DROP COLUMN owner")[0]
-        server.sql("INSERT INTO b (id, owner) VALUES (1, 3)")
+        server.sql("INSERT OR REPLACE INTO b (id, owner) VALUES (1, 3)")
         assert server.sql("SELECT * FROM v") == server.sql("SELECT * FROM plain") == [[1]]
         server.kill()
         server.start()
