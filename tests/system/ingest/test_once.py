@@ -79,7 +79,7 @@ def test_apply_adds_and_removes_if_identical(tmp_path):
     with Server() as server:
         for number, clause in enumerate([" IF IDENTICAL", "", " IF IDENTICAL"]):
             path.write_text(f"CREATE STREAM s (id TEXT, n INTEGER, DEDUP KEY (id) WITHIN 1d{clause});")
-            applied = server.cli("apply", path, "--yes")
+            applied = server.cli("apply", path)
             assert applied.returncode == 0, applied
             assert server.post("s", json.dumps({"id": "a", "n": number}))[1]["accepted"] == (1 if clause else 0)
         assert b"WITHIN 1d IF IDENTICAL" in server.cli("definitions").stdout

@@ -69,7 +69,7 @@ TEST_CASE("a disk that fills steadily alerts two weeks ahead, with a RETAIN that
     disk.grow(2, 10);
     CHECK(disk.days_left() == 14);
     CHECK(
-        disk.alert().ends_with("Growing: stream clicks (10 GiB a day). To keep only what fits, run: ALTER STREAM "
+        disk.alert().ends_with("Growing: stream clicks (10.0 GiB a day). To keep only what fits, run: ALTER STREAM "
                                "clicks SET RETAIN 90d"));
     CHECK(disk.trend.size() < 100);
     disk.stream.retain_ms = 90 * FillingDisk::day_ms;
