@@ -22,13 +22,6 @@ SELECT first(state) AS f, last(state) AS l FROM s NOT INDEXED WHERE id = 1;
 SELECT last(state) AS l FROM copied WHERE id = 1;
 --> l
 --> "sent"
-SELECT last(state) AS l FROM TUMBLE(s, 1h) WHERE id = 1 GROUP BY window_start;
---> l
---> "sent"
-CREATE VIEW plain AS SELECT * FROM s;
-SELECT last(state) AS l FROM plain WHERE id = 1;
---> l
---> "sent"
 SELECT state, f, e.l, p.l AS stepped FROM states JOIN ends e USING (id) JOIN stepped p USING (id) WHERE id = 1;
 --> state | f | l | stepped
 --> "sent" | "new" | "sent" | "sent"

@@ -699,6 +699,9 @@ Result<sql::CreateStream> settled_as(int semantics, sql::CreateStream statement,
     statement.schema.max_future_ms = times.max_future_ms;
     statement.schema.trusts_clocks = (present == nullptr && sent.omitted.clocks ? source.schema : times).trusts_clocks;
     if (model != nullptr && times.event_time < 0) statement.schema.event_time = statement.schema.event_clock = -1;
+    // A source without an EVENT TIME has never chosen, so its senders' clocks get the default here.
+    if (model == nullptr && times.event_time < 0 && !query.event_time.sql.empty())
+        statement.schema.trusts_clocks = false;
     if (!query.event_time.sql.empty()) TRY(take_own_event_time(statement));
     TRY(settle_retention(statement, model, source, present == nullptr));
     if (replaces && present->is_protected) statement.is_protected = true;

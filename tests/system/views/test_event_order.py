@@ -78,9 +78,11 @@ def test_event_order_a_fast_clock_makes_no_event_late():
     with Server() as server:
         now = server.sql("SELECT epoch_ms(now())")[0][0]
         server.sql("CREATE STREAM declared (timestamp TIMESTAMP, EVENT TIME timestamp DELAY 5m)")
-        for stream in "declared", "undeclared":
+        server.sql("CREATE STREAM untimed (timestamp TIMESTAMP)")
+        create(server, "STREAM", "timed", "SELECT timestamp FROM untimed EVENT TIME timestamp")
+        for stream, read in ("declared", "declared"), ("undeclared", "undeclared"), ("untimed", "timed"):
             send(server, stream, {"timestamp": now - MINUTE})
-            create(server, "MATERIALIZED VIEW", f"of_{stream}", MINUTES.format(stream) + " LATENESS 5m")
+            create(server, "MATERIALIZED VIEW", f"of_{stream}", MINUTES.format(read) + " LATENESS 5m")
             send(server, stream, {"timestamp": now + 59 * MINUTE}, {"timestamp": now})
             assert server.sql(f"SELECT sum(n) FROM of_{stream}") == [[3]], stream
 
