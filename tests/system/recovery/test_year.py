@@ -120,6 +120,9 @@ def test_a_year_on_a_small_disk_loses_no_promised_event_and_warns_two_weeks_ahea
             postgres.connect(postgres.port_in(pathlib.Path(server.log.name).read_text())) as session, \
             following(f"http://127.0.0.1:{server.port}", str(tmp_path), log):
         senders = Senders(server, session, tcp_port, log)
+        # These files are allocated once, in the first seconds. Spread over the first days, they would be a trend.
+        wait_for(lambda: server.sql("SELECT count(*) FROM sys.storage WHERE bytes >= 32 << 20") == [[2]],
+                 "the log and the reserve")
         warned_on = retain = None
         for day in range(365):
             if not senders.send_clicks(day):
@@ -135,10 +138,10 @@ def test_a_year_on_a_small_disk_loses_no_promised_event_and_warns_two_weeks_ahea
                 senders.send_others(day)
             if day == 30:
                 senders.check(day)
-            next_day(server, calendar)
-            if warned_on is None and (days_left(server) or 365) < 15:
+            if warned_on is None and day > 0 and (days_left(server) or 365) < 15:
                 wait_for(lambda: forecast_alert(server), "the alert")
-                warned_on = day + 1
+                warned_on = day
+            next_day(server, calendar)
         assert retain is not None, f"the disk still has {free_mib(point)} MiB free"
         senders.check(365, retain)
         assert not forecast_alert(server)
