@@ -3,6 +3,7 @@
 #include "base/ascii.h"
 #include "base/check.h"
 #include "base/limits.h"
+#include "http/detail/media_type.h"
 
 #include <algorithm>
 #include <boost/beast/http/basic_parser.hpp>
