@@ -83,7 +83,7 @@ TEST_CASE("a result that lacks acknowledged events is a partial success and says
     });
     test::Capture capture;
     Client client(server.choice());
-    CHECK(run_sql(capture.console, client, {.statement = "SELECT n"}) == Exit::partial);
+    CHECK(run_sql(capture.console, client, {.statement = "SELECT n", .format = OutputFormat::csv}) == Exit::partial);
     CHECK(capture.err().find("misses the most recent events") != std::string::npos);
 }
 
