@@ -141,7 +141,7 @@ class SourceHistory:
         self.count, self.is_paused, self.done = 0, False, [f"seed {seed}"]
         self.lock = threading.Lock()
         self.sources = ["tables"] if self.is_mysql else ["tables", "events"]
-        database.rows("CREATE SCHEMA h")
+        database.create_database("h") if self.is_mysql else database.rows("CREATE SCHEMA h")
         self.there("CREATE TABLE t (id int PRIMARY KEY, email varchar(99), note varchar(99))")
         self.send()
         server.sql(f"CREATE TABLE t (id INTEGER PRIMARY KEY, email TEXT, note TEXT) {mask_of(['email'])} "
