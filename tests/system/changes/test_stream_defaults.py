@@ -18,6 +18,11 @@ TIMED = "CREATE STREAM s (id TEXT, ts TIMESTAMP, EVENT TIME ts)"
 ADD_KEY = "/v1/keys/site?role=public&streams=s&origins=*"
 
 
+class AdminsServer(Server):
+    def request(self, method, path, body=None, headers=None, **more):
+        return super().request(method, path, body, OPS | (headers or {}), **more)
+
+
 def retentions(server):
     return {name: rest for name, *rest in server.sql("SELECT stream, retain_ms, max_bytes, min_ms FROM sys.retention")}
 
@@ -34,7 +39,7 @@ def create_one_of_each(server, folder):
     assert server.request("POST", "/v1/logs", otlp_logs({}), {"Content-Type": "application/json"})[0] == 200
     assert Wire(server.kafka).create("topic") == 0
     append(f"{folder}/log", b'{"n":1}\n')
-    with following(server.url, str(folder), f"{folder}/log"):
+    with following(f"http://127.0.0.1:{server.port}", str(folder), f"{folder}/log"):
         becomes(lambda: server.sql("SELECT count(*) FROM s"), [[1]], "the followed line")
 
 
@@ -103,8 +108,7 @@ def test_defaults_a_file_of_the_last_release_changes_nothing(tmp_path):
 
 
 def test_defaults_a_public_key_needs_a_limit_on_its_streams():
-    with Server(env=KEYS) as server:
-        server.headers = OPS
+    with AdminsServer(env=KEYS) as server:
         server.sql("CREATE STREAM s (a TEXT)")
         status, _, body = server.request("POST", ADD_KEY, None, OPS)
         assert status == 409
