@@ -8,7 +8,7 @@ from support.health import PAIRS, stale_error, too_many_pairs, unhealthy
 from support.mirrors import Case, agrees, begin
 from support.postgres import FLAG, PostgresServer, connect, port_in, state
 from support.sharded import Sharded
-from support.statements import answer_of, refusal
+from support.statements import answer_of
 from support.targets import becomes, settings
 
 READ = "SELECT n FROM known"
@@ -48,7 +48,7 @@ def test_stale_rows_fail_over_http_and_in_the_cli_until_they_are_allowed():
             server.sql(change + " ALLOW STALE")
         assert server.sql("SELECT * FROM copy") == [[1, 1]]
         for kind in "VIEW v", "MATERIALIZED VIEW v":
-            assert "cannot have ALLOW STALE" in str(refusal(server, f"CREATE {kind} AS {READ} ALLOW STALE"))
+            assert "cannot have ALLOW STALE" in server.sql_answer(f"CREATE {kind} AS {READ} ALLOW STALE")[2].decode()
 
         # An erasure needs no option, and the parameter does not stand in for a DELETE's own clause.
         stale_error(server, "DELETE FROM copy WHERE id IN (SELECT n FROM known)", allow_stale=True)

@@ -186,8 +186,9 @@ std::string skipped_topic_text(const MirroredTopic& topic) {
 
 bool is_altered_topic(const record::Stream& stream, const MirroredTopic& topic, Format format) {
     const auto stored = sql::parse_as<sql::CreateStream>(stream.statement);
-    const Result<sql::CreateStream> fresh = new_topic_stream(topic, sql::topic_retain_ms({}), format);
-    return !stored || !fresh || sql::written_text(stored.value(), true) != sql::written_text(fresh.value(), true);
+    Result<sql::CreateStream> fresh = new_topic_stream(topic, sql::topic_retain_ms({}), format);
+    if (!stored || !fresh || !sql::take_defaults(fresh.value(), {})) return true;
+    return sql::written_text(stored.value(), true) != sql::written_text(fresh.value(), true);
 }
 
 std::string own_configs_statement(const record::Stream& stream, const MirroredTopic& topic) {
