@@ -426,7 +426,7 @@ def test_a_tail_ends_when_its_stream_becomes_per_customer() -> None:
             sql(server, "ALTER STREAM s SET PER CUSTOMER (org)")
             sql(server, "INSERT INTO s VALUES (8)")
             event, data = tail.next()
-            assert event == "error" and "auth.all_customers" in data["detail"], (event, data)
+            assert event == "end" and "auth.all_customers" in data["detail"], (event, data)
 
 
 def test_the_setting_gives_keys_the_right_to_read_all_customers(tmp_path: Path) -> None:

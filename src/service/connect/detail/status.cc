@@ -579,7 +579,8 @@ query::ServerTable verifications_table(const Parts& parts, bool of_sources) {
 // Returns the table without what it could quote of customers' rows, for a scope that is for no customer. Its first
 // column must name a sink or source.
 query::ServerTable without_customers_values(const Parts& parts, query::ServerTable table) {
-    constexpr std::array<std::string_view, 6> quoting{"error", "warning", "key", "data", "differences", "notes"};
+    constexpr std::array<std::string_view, 7> quoting{"error",       "warning", "key",     "data",
+                                                      "differences", "notes",   "left_out"};
     table.rows_within = [parts, quoting, whole = table](const sql::StreamScope& scope) {
         query::OwnedRows rows = !scope.is_limited() ? whole.rows()
                                 : whole.rows_within ? whole.rows_within(scope)
