@@ -24,6 +24,8 @@ constexpr std::int64_t disk_hour_ms = 3'600'000, disk_day_ms = 24 * disk_hour_ms
 constexpr std::int64_t disk_short_span_ms = 2 * disk_day_ms, disk_long_span_ms = 14 * disk_day_ms;
 constexpr double forecast_days_max = 3650;
 constexpr double advice_lasts_days = 90;  // against the growth that it does not limit
+// On a nearly full disk, the write-ahead log takes 4 MiB at a time. No rate shows such a step coming.
+constexpr double log_steps_bytes = 8 << 20;
 constexpr std::size_t growing_named_max = 5, advised_streams_max = 3;
 constexpr std::uint8_t disk_trend_version = 1;
 constexpr double no_size_limit = std::numeric_limits<double>::infinity();
@@ -257,7 +259,7 @@ DiskForecast DiskTrend::forecast(double free_bytes, std::uint64_t capacity_bytes
     }
     found.bytes_per_day = bytes_per_day;
     const auto reserve = static_cast<double>(limits::disk_reserve_bytes);
-    found.days_left = days_until_used(all, free_bytes - reserve);
+    found.days_left = days_until_used(all, free_bytes - reserve - log_steps_bytes);
     if (!found.days_left || *found.days_left >= known_disk_warning_days) return found;
     // If possible, the advice leaves so much free that no alert stays and nothing is cut.
     const apply::DiskLevels levels(capacity_bytes, limits::disk_reserve_bytes);
