@@ -93,7 +93,7 @@ def test_proxy_a_server_without_keys_obeys_no_forwarded_request():
         port = free_port()
         with tempfile.TemporaryDirectory() as folder, \
                 proxy(folder, server, port, lines="proxy_set_header X-Forwarded-For $remote_addr;"):
-            made = server.cli("key", "add", "ops", "--role", "admin", "--token-file", server.data + "/weir.token",
+            made = server.cli("key", "add", "ops", "--role", "admin", "--token-file", server.data + "/d/weir.token",
                               "--server", f"http://127.0.0.1:{port}")
         assert made.returncode == 0, made
         key = {"Authorization": "Bearer " + made.stdout.decode().strip()}

@@ -186,8 +186,10 @@ class SourceHistory:
                     "SELECT error FROM sys.source_tables WHERE state = 'stopped' AND source = 'tables' "
                     "UNION SELECT error FROM sys.sources WHERE state = 'stopped' AND name = 'events'"):
                 self.follow_advice(error)
-            return all(self.server.sql(f"SELECT 1 FROM {name} WHERE id = {last} LIMIT 1")
-                       for name in ["t", "changes"][:len(self.sources)])
+            answers = [self.server.sql_answer(f"SELECT 1 FROM {name} WHERE id = {last} LIMIT 1")
+                       for name in ["t", "changes"][:len(self.sources)]]
+            # A query is refused while its source is stopped.
+            return all(status == 200 and json.loads(body)["rows"] for status, _, body in answers)
         wait_for(has_arrived, f"the row {last}")
 
     def rename(self, old: str, new: str) -> str:
