@@ -2,6 +2,8 @@
 import json
 import re
 
+import pytest
+
 from support.applying import applies, apply, definitions, matches_its_definitions
 from support.commands import append, following
 from support.harness import Server, preloaded
@@ -88,6 +90,7 @@ def test_defaults_an_omitted_clause_keeps_the_stored_value():
         assert applies(server, script) == ["create s"] and stored(server) == before
 
 
+@pytest.mark.costly
 def test_defaults_a_file_of_the_last_release_changes_nothing(tmp_path):
     age = unpack(LAST_RELEASE, "clean", f"{tmp_path}/d")
     clock = {"LD_PRELOAD": preloaded(str(tmp_path), CLOCK_SOURCE), "WEIR_TEST_SECONDS_BACK": str(age)}

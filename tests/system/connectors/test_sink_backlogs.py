@@ -2,10 +2,12 @@
 import itertools
 import json
 
+import pytest
+
 from support.applying import refuses
 from support.connectors import state_of, stops
-from support.disks import leave_free, small_disk
-from support.harness import Server, noise
+from support.disks import free_mib, leave_free, small_disk
+from support.harness import Server, becomes_true, noise
 from support.statements import refusal
 from support.targets import Folder, Receiver, becomes, settings
 
@@ -82,19 +84,21 @@ def test_backlog_is_cut_by_max_and_stops_no_sender():
         assert "expired before the sink could write them" in stops(server, "k")
 
 
+@pytest.mark.costly
 def test_backlog_is_cut_when_the_disk_is_about_to_fill():
     with small_disk("400m") as point, Folder() as files, \
             Server(data=point, env=settings(None, out=files.url) | QUICK) as server:
-        hold_backlog(server, 60, 250_000)
-        assert server.sql(COUNT) == [[60]]
-        leave_free(point, 160)
+        hold_backlog(server, 16, 250_000)
+        leave_free(point, 190)
+        assert server.sql(COUNT) == [[16]]
         server.sql("CREATE STREAM other (n INTEGER)")
-
-        def grow():
-            assert server.post("other", json.dumps({"text": noise(250_000, next(seeds))}))[0] == 200
-            return condition(server, "sys.sink_missed")
-        seeds = itertools.count()
-        becomes(grow, [["k"]], "the cut")
+        mib = "\n".join(json.dumps({"text": noise(125_000, seed)}) for seed in range(8))
+        for _ in range(60):
+            if becomes_true(lambda: server.sql(COUNT) == [[0]], 0.3):
+                break
+            assert server.post("other", mib)[0] == 200
+        assert server.sql(COUNT) == [[0]] and free_mib(point) > 100
+        becomes(lambda: condition(server, "sys.sink_missed"), [["k"]], "the alert")
 
 
 def test_backlog_of_a_new_webhook_needs_from():
