@@ -94,20 +94,20 @@ def test_stale_rows_of_another_shard_fail_a_change_until_the_session_allows_them
 def test_stale_rows_of_a_saved_query_and_of_an_alert():
     with Server() as server:
         stop_a_view(server)
-        saved = "CREATE QUERY q (:least INTEGER) AS SELECT n FROM known WHERE n >= :least"
+        saved = "CREATE QUERY q (:least INTEGER) AS SELECT n, k FROM known LEFT JOIN copy ON id = n WHERE n >= :least"
         server.sql(saved)
         address = "/v1/queries/q/rows?least=1"
         assert [server.request("GET", address + more)[0] for more in ("", "&allow_stale=true")] == [409, 200]
         assert server.cli("query", "run", "q", "least=1", "--allow-stale").returncode == 0
         assert applies(server, definitions(server).replace(">= :least", ">= :least ALLOW STALE"))
-        server.sql("ALTER MATERIALIZED VIEW known RENAME TO renamed")
+        server.sql("ALTER TABLE copy RENAME COLUMN k TO kind")
         assert "ALLOW STALE" in matches_its_definitions(server)
         status, headers, _ = server.request("GET", address)
         assert (status, headers["weir-health"]) == (200, "stopped")
         assert server.request("GET", address + "&require_current=true")[0] == 409
 
         for name, ending in ("strict", ""), ("lenient", "ALLOW STALE"):
-            server.sql(f"CREATE ALERT {name} AS SELECT n FROM renamed WHERE n > 5 {ending} EVERY 1s")
+            server.sql(f"CREATE ALERT {name} AS SELECT n FROM known WHERE n > 5 {ending} EVERY 1s")
         becomes(lambda: server.sql("SELECT name, state FROM sys.alerts WHERE name IN ('strict', 'lenient') ORDER BY 1"),
                 [["lenient", "ok"], ["strict", "firing"]], "the alerts")
 
