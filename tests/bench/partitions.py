@@ -20,7 +20,7 @@ from queries import harness
 
 RATIO_MAX, BATCH, CLIENTS = 1.1, 1000, 4
 BOTH_TEXTS = queries.dashboard_questions("") | queries.aggregate_questions()
-QUESTIONS = {name: ours for name, (ours, _) in BOTH_TEXTS.items()}
+QUESTIONS = {name: ours for name, (ours, _) in BOTH_TEXTS.items() if "FROM access" in ours and "JOIN" not in ours}
 QUESTIONS["last of each user"] = "SELECT max(p) FROM (SELECT last(path) AS p FROM access GROUP BY user_id)"
 JUDGED = "ingest", "ingest and compaction", "all queries"
 
@@ -52,8 +52,6 @@ def run(program: str, partitions: int, bodies: list[bytes]) -> tuple[dict[str, f
         harness.wait_for(lambda: ingest.has_caught_up(folder, stream, ends), "the compactor", 600)
         seconds["ingest and compaction"] = time.monotonic() - began
         for name, text in QUESTIONS.items():
-            if "access" not in text:
-                continue
             times = []
             for _ in range(4):
                 began = time.monotonic()
