@@ -97,7 +97,7 @@ def test_event_order_an_event_without_a_time_makes_no_import_late():
     with Server() as server:
         send(server, "s", {"timestamp": PAST})
         server.sql("CREATE TABLE t (name TEXT PRIMARY KEY)")
-        create(server, "STREAM", "derived", "SELECT event_time FROM s")
+        create(server, "STREAM", "derived", "SELECT * FROM s")
         for name, (kind, select) in flows.items():
             create(server, kind, name, select)
         send(server, "s", {"timestamp": "yesterday"}, {"timestamp": PAST + MINUTE}, {"timestamp": "2999-01-01"})
