@@ -275,9 +275,10 @@ def test_per_customer_key_and_warnings_hold_across_shards() -> None:
                 assert answer(node, f"INSERT INTO notes VALUES (9, {node.port}, 'a')", key=key)[0] == 200
                 assert answer(node, STATEMENTS["Insert"][0], key=key)[0] == 403
                 assert node.request("GET", "/v1/streams/events/events", None, bearer(key))[0] == 403
-                for query in PAGE_OF_VIEW, "SELECT * FROM mixed", "SELECT * FROM near LEFT JOIN events USING (page)", \
+                for query in PAGE_OF_VIEW, "SELECT * FROM mixed", "SELECT * FROM near JOIN notes ON body = page", \
                         "EXPLAIN EVENTS FROM events WHERE org = 8":
-                    assert [answer(node, query, key=one)[0] for one in (plain, bi)] == [403, 200], query
+                    got = [answer(node, query, key=one) for one in (plain, bi)]
+                    assert [status for status, _ in got] == [403, 200], (query, got)
                 for path in "/v1/streams/events/events", "/v1/queries/top/rows":
                     assert [node.request("GET", path, None, bearer(one))[0] for one in (plain, bi)] == [403, 200], path
                 assert node.request("GET", "/v1/views/pages/tail", None, bearer(plain))[0] == 403
