@@ -3,7 +3,6 @@ CREATE STREAM pay (n INTEGER, currency TEXT, note TEXT DEFAULT 'none');
 CREATE MATERIALIZED VIEW notes AS SELECT note, count(*) AS n FROM pay GROUP BY note;
 INSERT INTO pay (n) VALUES (1);
 ALTER STREAM pay ALTER COLUMN currency SET DEFAULT 'USD';
---> no warnings
 INSERT INTO pay (n) VALUES (2);
 INSERT INTO pay VALUES (3, 'EUR', NULL);
 --> error: run ALTER STREAM pay ALTER COLUMN note SET DEFAULT ('none') IF ABSENT

@@ -199,6 +199,8 @@ Status CopyIn::store(const std::string& values) {
         context_.auth.activity().note_change(caller_, "statement", target_.stream, copy_text(target_));
         context_.auth.activity().store();
     }
+    // The port's own report of the failure has no reason, so the log would keep the key's value.
+    if (!sent && sent.error().reason == Reason::repeated_key) fail(sent.error());
     const CopiedBatch batch = TRY(std::move(sent));
     if (!batch.busy.empty()) return Error{Errc::overloaded, batch.busy};
     if (batch.rejected > 0 && rejected_ == 0) {

@@ -16,8 +16,9 @@
 namespace weir::statement {
 namespace {
 
-// Returns the SQL for what the event has where the column reads, or nothing if that cannot fail to be read.
+// Returns the SQL for what the event has where the column reads, or nothing if that cannot fail or is not known.
 std::string sent_value_of(const record::Column& column) {
+    if (!column.earlier_paths.empty()) return {};  // it depends on the event's offset
     if (column.source == record::ColumnSource::key)
         return column.header.empty()
                    ? "_key"
