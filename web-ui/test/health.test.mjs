@@ -27,7 +27,7 @@ test("a stopped view shows on an open dashboard, in the pipeline, and on the scr
   await page.goto(`${node.url}/sql?q=${encodeURIComponent("SELECT n + 4711 AS shown FROM doubled")}`);
   await page.getByRole("button", { name: "Run" }).first().click();
   await page.locator(".headline", { hasText: /These rows are out of date.*pairs/ }).waitFor();
-  await page.getByText(/^4.?711$/).waitFor();
+  await page.getByRole("cell", { name: "4711" }).waitFor();
   await page.goto(`${node.url}/s/imports`);
   await page.locator(".headline", { hasText: /These rows are behind.*RESUME SOURCE drops/ }).waitFor();
   await looks(page, "health-stream");
