@@ -704,9 +704,13 @@ constexpr std::array records{
                   "whether the first event for an unknown stream creates it", "allow or deny", apply_undeclared,
                   [](const Settings& s) { return std::string(s.undeclared_streams ? "allow" : "deny"); }},
     SettingRecord{"streams", "retain", SettingType::text, "", "", "",
-                  "the RETAIN of a new stream or topic that has none; without it, streams are kept forever and topics for 7 days",
+                  "the RETAIN of a new stream or topic that has none; without it, streams are kept forever and topics "
+                  "for 7 days",
                   "a duration from 1s to 3650d, or forever", apply_default_retain,
-                  [](const Settings& s) { return s.default_retain_ms ? lower_ascii(record::format_duration(*s.default_retain_ms)) : std::string(); }},
+                  [](const Settings& s) {
+                      return s.default_retain_ms ? lower_ascii(record::format_duration(*s.default_retain_ms))
+                                                 : std::string();
+                  }},
     switch_record<&Settings::spreads_streams>(
         "streams", "spread", "", "false",
         "put a new stream into the shard with the fewest streams, instead of shard 0"),
