@@ -296,6 +296,7 @@ def copied_to_a_new_column(t: Users) -> None:
     t.here(advice[1])
     t.here("RESUME SOURCE #")
     t.is_hashed("email_new")
+    t.there("UPDATE a SET email = email_new")
     t.here("DROP TABLE #_a")
     t.is_in("skipped")
     t.here("RESUME SOURCE # FROM BEGINNING")
