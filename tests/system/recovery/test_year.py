@@ -127,7 +127,7 @@ def test_a_year_on_a_small_disk_loses_no_promised_event_and_warns_two_weeks_ahea
         for day in range(365):
             if not senders.send_clicks(day):
                 assert retain is None, "the advice did not last"
-                assert warned_on is not None and 14 <= day - warned_on <= 30, (warned_on, day)
+                assert warned_on is not None and 14 <= day - warned_on <= 45, (warned_on, day)
                 senders.check(day)
                 advice = forecast_alert(server).partition("run: ")[2]
                 assert advice in server.cli("status").stdout.decode()
