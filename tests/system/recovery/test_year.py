@@ -103,7 +103,8 @@ class Senders:
             status, _, body = self.server.sql_answer(f"SELECT substr(_value, instr(_value, 'day-'), 12) FROM {stream}")
             return [int(row[0].split("-")[1]) for row in json.loads(body)["rows"]] if status == 200 else []
 
-        wait_for(lambda: self.days["s"][-1] in stored("s"), "the followed log")
+        last_line = self.days["s"][-1]
+        wait_for(lambda: last_line <= today - 7 or last_line in stored("s"), "the followed log")
         for stream, days in self.days.items():
             kept = clicks_retain if stream == "clicks" else 7 if stream in self.LAST_WEEK else None
             found = stored(stream)
