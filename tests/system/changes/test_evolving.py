@@ -144,15 +144,14 @@ def test_evolving_readers_follow_a_rename_and_keep_their_columns():
                 sent.append({"x": "x", "g": "xy"[n % 2], "n": n, "ts": f"2026-01-01T10:{n:02}:00Z", "email": f"{n}@x"})
             for p in PIPELINES:
                 send(server, p + "t", {"k": sent[-1]["g"], "label": f"l{len(sent)}"})
-                names = members if p == "a_" else {}
-                send(server, p + "s", *({names.get(name, name): one[name] for name in one} for one in sent[-3:]))
+                send(server, p + "s", *(one | members for one in sent[-3:]))
             assert_same_pipelines(server)
         go_on()
         server.sql('ALTER STREAM a_s RENAME n TO amount, RENAME g TO "the group", RENAME ts TO at')
         go_on()
         server.sql("ALTER TABLE a_t RENAME k TO g, RENAME label TO caption")
         server.sql("ALTER STREAM a_s RENAME payload TO event, RENAME x TO y, RENAME amount TO x, RENAME y TO amount")
-        members.update(x="amount")  # the member x now belongs to the column that has that name
+        members.update(amount="x")  # the column that was x has given up that name
         go_on()
         for end in server.kill, server.stop:
             end()

@@ -158,7 +158,7 @@ def test_postgres_changes_a_transaction_holds_its_rows() -> None:
         session.commit()
         assert (numbers(server), numbers(server, "t")) == ([1, 2, 4], [1, 2])
         assert server.sql("SELECT count(*) FROM s_dead_letters") == [[0]]
-        assert server.sql("SELECT count(*) FROM sys.audit WHERE detail LIKE 'INSERT INTO t %'") == [[1]]
+        assert server.sql("SELECT count(*) FROM sys.audit WHERE detail LIKE 'COMMIT of changes to rows of t%'") == [[1]]
 
         for ending in "ROLLBACK", "DELETE FROM s WHERE n = 1", "DROP STREAM s", "INSERT INTO s SELECT * FROM s":
             session.execute("INSERT INTO s VALUES (5)")
