@@ -121,7 +121,8 @@ BlockReader::BlockReader(StreamTableParts parts, std::vector<store::SourceColumn
       partition_(static_cast<std::size_t>(column_named(columns_, "_partition"))),
       offset_(static_cast<std::size_t>(column_named(columns_, "_offset"))),
       append_time_(static_cast<std::size_t>(column_named(columns_, "_append_time"))),
-      rank_(static_cast<std::size_t>(column_named(columns_, arrival_rank_column))) {
+      // The inputs behind the columns are members.
+      rank_(columns_.back().name == arrival_rank_column ? columns_.size() - 1 : SIZE_MAX) {
     parts_.known_ids = {};
     for (const PartitionBound& of : parts_.partitions) {
         rewritten_.resize(static_cast<std::size_t>(of.partition) + 1);
