@@ -168,10 +168,14 @@ test("the overview says when the disk will be full, what grows, and what to do",
   const own = await Node.start();
   await own.send("logs", [{ n: 1 }]);
   const page = await tab(`${own.url}/s/`);
-  // A forecast needs a day of measurements, so the server answers another query with the same columns.
-  const growing = JSON.stringify([{ name: "logs", kind: "stream", bytes_per_day: 2 ** 31 }]);
-  const forecast = `SELECT 2147483648 AS bytes_per_day, 12.5 AS days_left, json('${growing}') AS growing, 'ALTER STREAM logs SET RETAIN 90d' AS advice`;
-  await page.route("**/v1/sql*", (route) => route.continue({ postData: route.request().postData().replace("SHOW DISK", JSON.stringify(forecast).slice(1, -1)) }));
+  // A forecast needs a day of measurements, so the test puts one into the server's answer.
+  const growing = [{ name: "logs", kind: "stream", bytes_per_day: 2 ** 31 }];
+  const forecast = { bytes_per_day: 2 ** 31, days_left: 12.5, growing, advice: "ALTER STREAM logs SET RETAIN 90d" };
+  await page.route("**/v1/sql*", async (route) => {
+    if (!route.request().postData()?.includes("SHOW DISK")) return route.continue();
+    const answer = await (await route.fetch()).json();
+    return route.fulfill({ json: { ...answer, rows: [answer.columns.map((c) => forecast[c.name] ?? null)] } });
+  });
   await page.goto(`${own.url}/`);
   const line = page.locator("p", { hasText: /the disk will be full in 12 days\. Growing: logs \(2.*a day\)\. To keep only what fits/ });
   assert.equal(await line.getByRole("link", { name: "logs" }).getAttribute("href"), "/s/logs");
