@@ -209,7 +209,7 @@ Checked<> Session::run_query(Portal& portal) {
                        "statement of its own"};
     const Job job = TRY(begin_job(reads_streams));
     // Drivers read pg_catalog, which comes from system tables. Those are closed to a customer who names them.
-    const auto is_sys = [](const sql::Token& name) { return sql::same_word(sql::token_value(name), "sys"); };
+    const auto is_sys = [](const sql::Token& word) { return sql::same_word(sql::token_value(word), "sys"); };
     if (!reads_streams && caller_.streams.has_customers() && std::ranges::none_of(sql::names_in(command.text), is_sys))
         caller_.streams = key_scope_.for_no_customer();
     const std::vector<const statement::HeldRows*> held = TRY(rows_of(portal.held));
