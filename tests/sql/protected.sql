@@ -11,7 +11,7 @@ DROP TABLE IF EXISTS T CASCADE;
 --> error: t is protected
 ALTER STREAM s SET RETAIN 29d;
 --> error: RETAIN would become shorter
-ALTER STREAM s SET ('retention.ms' = DEFAULT);
+ALTER STREAM s SET ('retention.ms' = '604800000');
 --> error: RETAIN would become shorter
 ALTER STREAM s SET MAX 1MB;
 --> error: MAX would become lower

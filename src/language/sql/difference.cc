@@ -105,8 +105,12 @@ class StreamComparison {
         };
         using record::Column;
         match_by([](const Column& a, const Column& b) { return same_word(a.name, b.name) && has_same_source(a, b); });
-        match_by([](const Column& a, const Column& b) { return has_same_source(a, b) && has_same_type(a, b); });
-        match_by([this](const Column& a, const Column& b) { return has_same_source(a, b) && !is_kept_(a); });
+        // Columns that exchange their paths keep their names, because RENAME makes each read its new name.
+        const auto is_renamed = [this](const Column& a, const Column& b) {
+            return has_same_source(a, b) && (stored_.schema.column(b.name) < 0 || wanted_.schema.column(a.name) < 0);
+        };
+        match_by([&](const Column& a, const Column& b) { return is_renamed(a, b) && has_same_type(a, b); });
+        match_by([&](const Column& a, const Column& b) { return is_renamed(a, b) && !is_kept_(a); });
         match_by([](const Column& a, const Column& b) { return same_word(a.name, b.name); });
     }
 

@@ -293,7 +293,7 @@ def test_customers_a_stopped_view_does_not_open_with_its_corrected_input() -> No
         wait_for(lambda: sql(server, "SELECT 1 FROM sys.views WHERE name = 'below' AND state <> 'live'"), "the stop")
 
         sql(server, "CREATE OR REPLACE " + mixed.replace("()", "(PARTITION BY org)"))
-        assert ["secret"] in sql(server, "SELECT note FROM halted WHERE org = 7")
+        assert ["secret"] in sql(server, "SELECT note FROM halted WHERE org = 7 ALLOW STALE")
         assert [access(server)[name] for name in ("v", "halted", "below")] == ["org", "closed", "closed"]
         assert "earlier definition" in refused(server, "SELECT * FROM halted", 400, url="?customer=7")
 

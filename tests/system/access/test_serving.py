@@ -371,7 +371,7 @@ def test_serving_queries_and_dashboards_are_part_of_a_pipelines_file() -> None:
         assert code == 6 and ["refused", "site_visits"] in steps and "columns" in said, said
         assert server.sql("SELECT max_age FROM sys.queries WHERE name = 'top_pages'") == [["1s"]]
         assert server.sql_answer("CREATE QUERY top_pages AS SELECT 1")[0] == 409
-        assert server.request("POST", "/v1/dashboards/site_visits/link")[0] == 200
+        assert server.request("POST", "/v1/dashboards/site_visits/link?all_customers=true")[0] == 200
         for statement in ("CREATE QUERY IF NOT EXISTS top_pages AS SELECT 1", "DROP QUERY top_pages",
                           "DROP QUERY IF EXISTS top_pages", "DROP DASHBOARD site_visits"):
             server.sql(statement)

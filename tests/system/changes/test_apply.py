@@ -82,20 +82,21 @@ def test_apply_orders_the_changes_of_columns_and_of_their_readers():
         server.post("pair", '{"a":"1","b":"2","c":"3"}')
         pair = ("CREATE STREAM pair (a TEXT FROM '$.b', b TEXT FROM '$.a');"
                 "CREATE MATERIALIZED VIEW pairs AS SELECT a, count(*) AS n FROM pair GROUP BY a")
-        assert applies(server, pair, "--allow-drop", "pair")[1:] == ["rebuild pairs", "ALTER STREAM pair DROP COLUMN c"]
+        assert applies(server, pair, "--allow-drop", "pair")[2:] == ["rebuild pairs", "ALTER STREAM pair DROP COLUMN c"]
         assert server.sql("SELECT a, b FROM pair") == [["2", "1"]] and server.sql("SELECT * FROM pairs") == [["2", 1]]
         matches_its_definitions(server)
 
 
 def test_apply_widens_a_type_under_flows_and_changes_a_dedup_key():
     with Server() as server:
-        script = ("CREATE STREAM pay (id TEXT, shop TEXT, amount INTEGER, DEDUP KEY (id) WITHIN 1d);"
+        script = ("CREATE STREAM pay (id TEXT, shop TEXT, amount INTEGER, DEDUP KEY (id) WITHIN 1d) RETAIN 7d;"
                   "CREATE STREAM paid AS SELECT shop, amount FROM pay;"
                   "CREATE MATERIALIZED VIEW sums AS SELECT shop, sum(amount) AS amount FROM paid GROUP BY shop;")
         applies(server, script)
         server.post("pay", '{"id":"1","shop":"a","amount":2}')
         script = edited(script, "amount INTEGER", "amount REAL CHECK (amount > 0)",
-                        "KEY (id) WITHIN 1d)", "KEY (shop, id) WITHIN 2d) RETAIN 9d MASK ('$.card' AS NULL)")
+                        "KEY (id) WITHIN 1d) RETAIN 7d",
+                        "KEY (shop, id) WITHIN 2d) RETAIN 9d MASK ('$.card' AS NULL)")
         assert applies(server, script) == [
             "ALTER STREAM pay ALTER COLUMN amount TYPE REAL, ALTER COLUMN amount SET CHECK (amount > 0)",
             "ALTER STREAM pay SET RETAIN 9d", "ALTER STREAM pay SET DEDUP KEY (shop, id) WITHIN 2d",
@@ -146,7 +147,7 @@ def test_apply_refuses_what_the_statements_would_refuse_and_sends_nothing():
                 ("EVENT TIME ts DELAY 1m, ", "", "orders", "EVENT TIME must remain ts"),
                 (", DEDUP KEY (id) WITHIN 1d", "", "orders", "cannot be removed"),
                 ("note TEXT", "note TEXT NOT NULL", "orders", "SET NOT NULL is not supported"),
-                ("cents INTEGER CHECK (cents >= 0)", "cents BLOB", "orders", "sales"),
+                ("cents INTEGER CHECK (cents >= 0)", "cents BLOB", "orders", "do not fit BLOB"),
                 ("age INTEGER", "age BOOLEAN", "customers", "can only become TEXT"),
                 ("count(*) AS n FROM", "count(id) AS m FROM", "hourly", "overall"),
                 ("SELECT id, cents FROM orders", "SELECT id, euros FROM orders", "large", "euros"),
@@ -155,6 +156,8 @@ def test_apply_refuses_what_the_statements_would_refuse_and_sends_nothing():
                 ("MATERIALIZED VIEW overall", "VIEW overall", "overall", "the server has a view"),
                 ("GROUP BY window_start, country;", "GROUP BY window_start, country FROM NOW;", "hourly", "FROM NOW")):
             refuses(server, edited(script, old, new) + "CREATE STREAM fresh (x TEXT)", name, why)
+        refuses(server, edited(script, "cents INTEGER CHECK (cents >= 0)", "cents BLOB"), "orders", "sales",
+                "--allow-drop", "orders")
 
 
 @pytest.mark.hurried

@@ -197,7 +197,7 @@ def test_cascade_says_that_a_flow_without_the_key_keeps_earlier_values() -> None
         server.sql("CREATE STREAM clicks (customer INTEGER)")
         server.sql("CREATE STREAM mails AS SELECT a.email FROM clicks c JOIN accounts a ON a.id = c.customer")
         for rows in "(1, 'old'), (2, 'bob')", "(1, 'new')":
-            server.sql("INSERT INTO accounts VALUES " + rows)
+            server.sql("INSERT OR REPLACE INTO accounts VALUES " + rows)
             server.sql("INSERT INTO clicks VALUES (1), (2)")
         assert "had earlier" not in str(server.sql("DELETE FROM accounts WHERE email = 'bob' CASCADE"))
         assert "had earlier" in str(server.sql("DELETE FROM accounts WHERE email = ? CASCADE", params=["new"]))

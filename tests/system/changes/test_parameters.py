@@ -70,7 +70,7 @@ def test_parameters_can_switch_a_comparison_with_a_word_off():
                 ("id = ?2 OR n < ?1", ["all", 1], refused, [1, 2]),
                 ("CASE ?2 WHEN 'n' THEN n < ?1 ELSE id = 1 END", ["x", "n"], refused, [1, 2])):
             for head, rest in ("UPDATE t SET n = 0", "WHERE n > 0"), ("DELETE FROM t", ""):
-                server.sql("INSERT INTO t VALUES (1, 1, 1), (2, 2, 2)")
+                server.sql("INSERT OR REPLACE INTO t VALUES (1, 1, 1), (2, 2, 2)")
                 assert answer(server, f"{head} WHERE {condition}", *values) == want, (head, condition, values)
                 assert [one for one, in server.sql(f"SELECT id FROM t {rest} ORDER BY 1")] == left, (head, condition)
 

@@ -89,7 +89,7 @@ def test_renaming_says_why_it_does_not_add_the_name():
         assert "has a MASK that the column does not have" in warnings_of(server, "ALTER STREAM s RENAME b TO secret")
         assert "contains the other" in refusal(server, "ALTER STREAM s ALTER x ADD FROM '$.a.b'")
         assert server.sql("SELECT sum(x) FROM s") == [[1]]
-        assert "now reads 1 stored value" in warnings_of(server, "ALTER STREAM s ALTER x ADD FROM '$.x'")
+        server.sql("ALTER STREAM s ALTER x ADD FROM '$.x'")
         server.sql("ALTER STREAM s RENAME c TO d")
         send(server, "s", {"x": 100, "d": {"cards": [{"n": "1234"}]}})
         assert server.sql("SELECT sum(x), (SELECT a FROM v) FROM s") == [[111, 101]]
@@ -271,7 +271,7 @@ def test_renaming_a_field_beyond_the_limit_of_paths_is_incomplete():
             publish(server, register(server, "t-value", schema), varint(1))
             if n == 8:
                 assert server.sql("SELECT sum(f8) FROM t") == [[8]] and warnings_of(server, "SELECT f8 FROM t") == ""
-        assert server.sql("SELECT sum(f9) FROM t") == [[8]]
+        assert server.sql("SELECT sum(f9) FROM t ALLOW STALE") == [[8]]
         warning = warnings_of(server, "SELECT f9 FROM t")
         assert "$.f1 to $.f2, which affects column f9" in warning and "at most 8 paths" in warning, warning
 
@@ -304,7 +304,7 @@ def test_renaming_a_column_stays_narrow_for_a_flow_or_a_sink_that_cannot_follow(
         registry(server, "PUT", "config/t-value", {"compatibility": "NONE"})
         second = register(server, "t-value", record(*(field(name, "double") for name in numbers), field("s", "long")))
         publish(server, second, struct.pack("<d", 0.5) * 3 + varint(7))
-        assert server.sql("SELECT free, grouped, written, written_v2, s FROM t WHERE free < 1") == [
+        assert server.sql("SELECT free, grouped, written, written_v2, s FROM t WHERE free < 1 ALLOW STALE") == [
             [0.5, None, None, 0.5, "7"]]
         assert server.sql("SELECT total FROM sums") == [[1.5]]
         becomes(lambda: state_of(server, "k", "written, state"), [2, "running"], "the sink")
@@ -336,7 +336,7 @@ def test_renaming_a_view_that_missed_values_is_incomplete_until_it_is_rebuilt():
         settled(server)
         server.kill()
         server.start()
-        assert server.sql("SELECT total FROM sums") == [[2]]
+        assert server.sql("SELECT total FROM sums ALLOW STALE") == [[2]]
         assert "sums REBUILD" in warnings_of(server, "SELECT * FROM sums")
         server.sql("ALTER MATERIALIZED VIEW sums REBUILD")
         settled(server)

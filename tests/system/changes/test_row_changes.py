@@ -80,7 +80,9 @@ def check_generated_changes(server: Any, port: int, count: int, clause: str = ""
             way = chance.choice(["HTTP", "HTTP", "port", "COMMIT", "COMMIT", "ROLLBACK"])
             statements = [generated_change(chance) for _ in range(3)]
             first = f"SELECT id, a FROM t ORDER BY 2 DESC, id LIMIT 2 OFFSET {chance.randrange(3)} FOR UPDATE"
-            for statement in statements if way in ("HTTP", "port") else ["BEGIN", *statements, first, way]:
+            # In another shard, a change that cannot see the earlier ones of its transaction is refused.
+            transaction = ["BEGIN", *statements[:1 if clause else None], first, way]
+            for statement in statements if way in ("HTTP", "port") else transaction:
                 if way != "HTTP":
                     on_both(statement)
                     continue

@@ -140,7 +140,8 @@ def test_small_changes_a_sinks_table_gets_a_column_with_a_name_that_it_once_had(
                 becomes(lambda: postgres.rows(f"SELECT count(*) FROM {name}"), [str(n + 1)], "the sink of " + name)
         assert postgres.rows("SELECT memo, note FROM s ORDER BY id") == ["n0|", "n1|", "|", "|n3"]
         becomes(lambda: postgres.rows("SELECT note FROM v ORDER BY id"), ["t0", "t1", "t2", "t3"], "the view's column")
-        assert server.cli("sink", "verify", "s_out").returncode == 0
+        verified = server.cli("sink", "verify", "s_out")
+        assert verified.returncode == 7 and b"no difference was found" in verified.stderr, verified
 
 
 def test_small_changes_a_limited_key_drops_no_column_that_a_hidden_view_reads():

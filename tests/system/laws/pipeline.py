@@ -36,7 +36,8 @@ class Flow:
         """What follows CREATE."""
         parameters = " (:org TEXT)" * (self.kind == "QUERY")
         body = self.select if self.select.startswith("FROM") else f"AS {self.select}"
-        return f"{self.kind} {self.name}{parameters} {body} {self.clauses}".strip()
+        clauses = "ALLOW STALE" if self.kind == "QUERY" else self.clauses  # as in each request of twins.py
+        return f"{self.kind} {self.name}{parameters} {body} {clauses}".strip()
 
     def question(self, where):
         return ReadWithToken(self.name, OURS) if self.kind == "QUERY" else Read(self.name, where)

@@ -85,7 +85,7 @@ def test_operand_types_that_postgres_refuses_are_documented_or_doubted() -> None
             status, _, body = server.sql_answer(statement)
             doubts = [one["code"] for one in json.loads(body).get("warning_codes", []) if one["class"] == "doubt"]
             if form == ASSIGNMENT and status == 200:
-                server.sql(f"INSERT INTO v VALUES (1, {row})")
+                server.sql(f"INSERT OR REPLACE INTO v VALUES (1, {row})")
             if not is_refused(session, statement):
                 # PostgreSQL also joins bytes with any text, and writes them into a text column in hexadecimal.
                 if "mixed_types" in doubts and "x" not in (a, b) and form.format(a, b) not in UNLIKE_POSTGRES:

@@ -4,7 +4,7 @@ import os
 
 
 def warnings_of(server, statement):
-    status, _, body = server.sql_answer(statement)
+    status, _, body = server.sql_answer(statement, allow_stale=True)
     assert status == 200, (statement, body)
     return " ".join(json.loads(body).get("warnings", []))
 
