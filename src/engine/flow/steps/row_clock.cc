@@ -141,13 +141,13 @@ Status RowFlow::forget_events(ObjectId stream, const IsRemoved& is_removed) {
         Step* const clock =
             source.plan.source != nullptr && source.plan.source->id == stream ? keeper_of(source) : nullptr;
         if (clock == nullptr || clock->plan.kind != sql::RowStep::Kind::clock || !clock->plan.only_grows) continue;
-        const std::size_t partition = source.plan.window.kind == sql::WindowKind::none ? 1 : 2;  // in an event's key
+        const std::size_t rank = source.plan.window.kind == sql::WindowKind::none ? 1 : 2;  // in an event's key
         TRY(for_each_timed(*clock, [&](RowChange&& event) -> Status {
             const std::string key = stream::row_key_from(0) + event.key;
-            if (!stream::row_key_values(key, values_, scratch_) || values_.size() < partition + 2)
+            if (!stream::row_key_values(key, values_, scratch_) || values_.size() < rank + 2)
                 return Error{Errc::corrupt, "the key of an event in the state of a view is malformed"};
-            if (!is_removed(static_cast<PartitionNo>(values_[partition].integer), values_[partition + 1].integer))
-                return {};
+            const auto partition = static_cast<PartitionNo>(values_[rank].integer % limits::partitions_max);
+            if (!is_removed(partition, values_[rank + 1].integer)) return {};
             return change_clock(*clock, {&event, 1});
         }));
     }
