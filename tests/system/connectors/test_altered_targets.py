@@ -121,7 +121,7 @@ def test_verify_finds_a_value_that_the_target_misreads_and_says_what_it_left_unc
         server.sql("CREATE SINK a FROM s INTO out('s')")
         has_written(server, "a", 1)
         server.sql("ALTER STREAM s ADD COLUMN later INTEGER DEFAULT 1")
-        assert server.cli("sink", "verify", "a").returncode == 0
+        assert server.cli("sink", "verify", "a").returncode == 7  # the row was written without that column
         server.sql("INSERT INTO s VALUES (2, 'b', 2)")
         has_written(server, "a", 2)
         server.sql("DELETE FROM s WHERE n = 1")

@@ -69,7 +69,7 @@ def test_avro_values_and_other_bytes_reach_postgres_unchanged():
             ["12345678901234567.89", "2026-03-05T08:15:00.123456Z"]]
         registry(server, "PUT", "config/t-value", {"compatibility": "NONE"})
         assert register(server, "t-value", schema(4)) == 2
-        assert server.sql("SELECT count(amount_v2) FROM t") == [[1]]  # the first column would round
+        assert server.sql("SELECT count(amount_v2) FROM t ALLOW STALE") == [[1]]  # the first column would round
 
 
 def test_redis_sink_stops_when_redis_has_evicted_its_keys():

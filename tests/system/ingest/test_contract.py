@@ -411,7 +411,7 @@ def test_contract_statements_are_answered_404_409_400_with_position_and_408():
             assert problem(server.sql_answer(statement))[:2] == (409, "already_exists"), (statement, server.sql_answer(statement))
         assert problem(server.sql_answer("DROP STREAM a"))[:2] == (409, "conflict")       # the view depends on it
         for statement, at in (("SELECT FROM a", 7), ("SELECT 1 +", 10), ("SELECT * FROM a WHERE ", 21), ("SELECT 'x", 7), ("SELEKT 1", 0), ("SELECT 1; SELECT 2", 10),
-                              ("CREATE STREAM x (a TEXT, b TXT)", 27), ("CREATE STREAM sqlite_x (a TEXT)", 14), ("CREATE STREAM x (a TEXT, DEDUP KEY (a) WITHIN 8d)", 46),
+                              ("CREATE STREAM x (a TEXT, b TXT)", 27), ("CREATE STREAM sqlite_x (a TEXT)", 14), ("CREATE STREAM x (a TEXT, DEDUP KEY (a) WITHIN 8d) RETAIN 7d", 46),
                               ("CREATE STREAM x (a TEXT, DEDUP KEY (a) WITHIN 61m) RETAIN 1h", 46), ("CREATE STREAM x (a TEXT) PARTITIONS 4 BY b", 41),
                               ("CREATE STREAM x (a TEXT CHECK (b > 1))", 31), ("CREATE STREAM x (a TEXT CHECK (1 +))", 34), ("CREATE STREAM x (a TEXT CHECK (random() > 1))", 31), ("CREATE STREAM x (a TEXT, n TEXT CHECK (a IN (SELECT 1)))", 45),
                               ("", 0), ("REPLACE INTO a VALUES (1)", 0), ("PRAGMA user_version", 0), ("SHOW NOTHING", 5)):

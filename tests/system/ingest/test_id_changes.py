@@ -104,7 +104,7 @@ def test_ids_what_cannot_get_a_key_is_refused():
             got, said = ops.attempt(statement)[:2]
             assert got == status and why in str(said), (statement, got, said)
         ops.sql("CREATE STREAM shop_s (id TEXT, mail TEXT, c TEXT DEFAULT 'c', d DECIMAL(9, 2)) "
-                "MASK ('$.mail' AS HASH)")
+                "RETAIN 7d MASK ('$.mail' AS HASH)")
         ops.sql("CREATE STREAM derived AS SELECT id, d FROM shop_s")
         ops.sql("CREATE STREAM topic (id TEXT) WITH ('cleanup.policy' = 'compact')")
         ops.sql("CREATE TABLE t (id TEXT PRIMARY KEY)")
@@ -192,5 +192,5 @@ def test_ids_change_on_three_nodes_while_a_sender_goes_on():
         for node in first, away:
             cluster.make_leader(node)
             assert counts(node, orders(range(total), 9000)) == (0, total)
-        assert cluster.same_rows("SELECT count(*), count(DISTINCT id), (SELECT n FROM v) FROM s") == \
+        assert cluster.same_rows("SELECT count(*), count(DISTINCT id), (SELECT n FROM v) FROM s ALLOW STALE") == \
             [[total, total, total + 100]]

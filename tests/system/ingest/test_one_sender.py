@@ -104,7 +104,8 @@ def test_one_sender_of_odd_values_and_one_key_leaves_other_customers_their_answe
             assert beacon(server, key, json.dumps(events), visitor(address))[0] == 200
 
         def answers(site):
-            wanted = {"queries": [f"q{q}" for q in range(len(queries))], "parameters": {"site": site}}
+            wanted = {"queries": [f"q{q}" for q in range(len(queries))], "parameters": {"site": site},
+                      "customers": [site]}
             token = json.loads(server.request("POST", "/v1/tokens", json.dumps(wanted), OPS)[2])["token"]
             asked = [server.request("GET", f"/v1/queries/{name}/rows", None, {"Authorization": "Bearer " + token})
                      for name in wanted["queries"]]

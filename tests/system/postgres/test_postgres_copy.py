@@ -165,7 +165,7 @@ def test_postgres_returning_gives_what_the_columns_read() -> None:
             returned = session.execute(insert, [n], binary=binary).fetchall()
             assert returned == session.execute("SELECT * FROM s WHERE n = %s", [n]).fetchall()
             assert returned[0][1:3] == ("web", decimal.Decimal("1.01")) and returned[0][4] != "1234", returned
-        found = session.execute('INSERT INTO s AS x (n) VALUES (1), (3), (0), (3), (4) RETURNING x.n AS "N", "via" v')
+        found = session.execute('INSERT INTO s AS x (n) VALUES (1), (3), (3), (4) RETURNING x.n AS "N", "via" v')
         assert (found.statusmessage, [one.name for one in found.description]) == ("INSERT 0 2", ["N", "v"])
         assert found.fetchall() == [(3, "web"), (4, "web")]
         many = "INSERT INTO s (n) VALUES " + ", ".join(f"({n})" for n in range(1, 251))

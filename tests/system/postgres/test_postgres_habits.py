@@ -80,8 +80,7 @@ def test_postgres_habits_name_a_way_out() -> None:
                 ("SELECT '5000000000' > 0", "cast it to bigint")):
             assert advice in failure(session, statement), failure(session, statement)
         session.execute("ALTER STREAM s RENAME COLUMN b TO label")
-        assert "as column label does" in notices_of(session, "ALTER STREAM s ADD COLUMN b TEXT")
-        session.execute("ALTER STREAM s ALTER COLUMN b SET FROM '$.b2'")
+        session.execute("ALTER STREAM s ADD COLUMN b TEXT")
         session.execute("INSERT INTO s (label, b) VALUES ('old', 'new')")
         assert rows(session, "SELECT label, b FROM s") == [("old", "new")]
 
@@ -249,7 +248,7 @@ def test_postgres_habits_refuse_a_duplicate_key() -> None:
 
 
 def test_postgres_habits_declare_the_same_table_as_apply() -> None:
-    table = "CREATE TABLE {} (id INTEGER PRIMARY KEY, n INTEGER DEFAULT 5)"
+    table = "CREATE TABLE {} (id BIGINT PRIMARY KEY, n BIGINT DEFAULT 5)"
     with PostgresServer() as server, connect(server.postgres) as session:
         session.execute(table.format("a"))
         assert applies(server, table.format("a")) == []

@@ -111,7 +111,7 @@ def test_postgres_models_get_uuids_when_they_ask() -> None:
         session.execute("SET weir.uuid = on")
         assert session.execute("SELECT * FROM t WHERE id = %b", [other], binary=True).fetchall() == [(other,)]
         assert rows(session, described) == [("uuid",)]
-        assert rows(session, f"INSERT INTO t VALUES ('{one}') RETURNING id") == [(one,)]
+        assert rows(session, f"INSERT OR REPLACE INTO t VALUES ('{one}') RETURNING id") == [(one,)]
 
 
 def test_postgres_models_compare_json_in_the_order_of_jsonb() -> None:

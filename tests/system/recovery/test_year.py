@@ -1,7 +1,9 @@
 """Disks that fill over months, with a calendar that the test moves on."""
 import json
+import os
 import pathlib
 import re
+import signal
 import socket
 import subprocess
 
@@ -19,7 +21,7 @@ OFTEN = {"WEIR_ALERTS_EVERY": "50ms"}
 JSON = {"Content-Type": "application/json"}
 
 
-def next_day(server, calendar):
+def next_day(server, calendar, overnight=lambda: None):
     """Returns when the server has measured its disk on that day."""
     def measurements():
         return path.read_bytes() if path.exists() else b""
@@ -27,7 +29,10 @@ def next_day(server, calendar):
     path = pathlib.Path(server.data, "d/shards/0/disk-trend")
     wait_for(lambda: server.sql("SHOW DISK"), "the first check")
     before = measurements()
+    os.kill(server.pid(), signal.SIGSTOP)  # so that no check sees the night's change on the day before
+    overnight()
     calendar.skip(DAY)
+    os.kill(server.pid(), signal.SIGCONT)
     wait_for(lambda: measurements() != before, "the day's measurement")
 
 
@@ -47,8 +52,8 @@ def test_a_disk_that_others_fill_alerts_two_weeks_ahead_also_with_daily_restarts
     with small_disk("20g") as point, Server(point, env=OFTEN | calendar.env) as server:
         wait_for(lambda: b"a forecast needs a day" in server.cli("status").stdout, "the first check")
         for gib in range(19, 14, -1):
-            subprocess.run(["mount", "-o", f"remount,size={gib}g", point], check=True)
-            next_day(server, calendar)
+            shrink = ["mount", "-o", f"remount,size={gib}g", point]
+            next_day(server, calendar, lambda: subprocess.run(shrink, check=True))
             assert gib < 16 or not forecast_alert(server)
             assert server.stop() == 0
             server.start()

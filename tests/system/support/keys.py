@@ -35,8 +35,8 @@ class Client:
     def attempt(self, statement, options=""):
         return self.ask("POST", "/v1/sql" + options, statement.encode())
 
-    def sql(self, statement):
-        status, answer = self.attempt(statement)
+    def sql(self, statement, allow_stale=False):
+        status, answer = self.attempt(statement, "?allow_stale=true" * allow_stale)
         assert status == 200, (statement, status, answer)
         return json.loads(answer).get("rows")
 

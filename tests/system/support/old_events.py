@@ -19,7 +19,7 @@ def send(server, numbers):
 
 def catches_up(server):
     def is_written():
-        server.sql("SELECT count(*) FROM s")  # which waits for the acknowledged events
+        server.sql("SELECT count(*) FROM s ALLOW STALE")  # which waits for the acknowledged events
         return server.sql("SELECT DISTINCT state, lag FROM sys.sinks WHERE relation = 's'")
     becomes(is_written, [["running", 0]], "the sinks")
 

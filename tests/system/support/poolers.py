@@ -33,7 +33,8 @@ class PgBouncer:
             file.write(f"[databases]\npostgres = host={postgres.folder}\n[pgbouncer]\nlisten_addr = 127.0.0.1\n"
                        f"listen_port = {self.port}\nunix_socket_dir =\nauth_type = trust\nauth_file = {users}\n"
                        f"pool_mode = {mode}\ndefault_pool_size = {POOL_SIZE if mode == 'transaction' else 20}\n"
-                       f"server_round_robin = {int(rotates)}\nserver_login_retry = 0.1\n")
+                       f"server_round_robin = {int(rotates)}\nserver_login_retry = 0.1\n"
+                       "query_wait_timeout = 15\n")  # While PostgreSQL is down, a query may wait for two minutes.
         self.process = subprocess.Popen([command, "--quiet", config], user=postgres.user, cwd=postgres.folder)
         try:
             wait_for(lambda: accepts(self.port), "PgBouncer listens")

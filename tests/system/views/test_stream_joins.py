@@ -73,7 +73,7 @@ def test_stream_joins_say_which_meaning_they_have():
         said = TOTALS.replace("JOIN c", "JOIN c FOR SYSTEM_TIME AS OF PROCTIME()")
         assert warnings_of(server, f"CREATE MATERIALIZED VIEW said AS {said}") == ""
         assert warnings_of(server, f"CREATE MATERIALIZED VIEW following AS {TOTALS} FOLLOW TABLES") == ""
-        server.sql("INSERT INTO c VALUES (3, 'north')")
+        server.sql("INSERT OR REPLACE INTO c VALUES (3, 'north')")
         assert rows(server, "arrived") == rows(server, "said") == [["north", 1], ["south", 2]]
         assert rows(server, "following") == [["north", 3]]
         create(server, "no_key", TOTALS.replace("c.id = o.cust", "c.region = o.sku"))
@@ -182,7 +182,7 @@ def test_stream_joins_count_expired_events_and_follow_renamed_columns():
         wait_for(lambda: server.sql("SELECT count(*) FROM o") == [[0]], "the events expire")
         server.kill()
         server.start()
-        server.sql("INSERT INTO c VALUES (3, 'north')")
+        server.sql("INSERT OR REPLACE INTO c VALUES (3, 'north')")
         assert rows(server, "totals") == [["north", 3]]
 
 
