@@ -84,7 +84,7 @@ test("a source of many tables is created, and shows the state of each", { skip: 
   await looks(page, "connectors-tables");
   await page.unroute("**/v1/sql");
   await page.goto(`${node.url}/pipeline`);
-  await page.getByText("has stopped").first().waitFor();
+  await page.getByText("from shop, stopped").first().waitFor();
   there("CREATE TABLE t3 (id int PRIMARY KEY)");
   await page.goto(`${node.url}/connectors`);
   await page.getByRole("button", { name: "Resume tables of shop" }).click();
@@ -289,7 +289,7 @@ test("days are loaded back from a sink's files, without dedup and without a seco
   const script = page.getByRole("region", { name: "The statement" }).filter({ hasText: "2026-04-02" });
   assert.equal(
     (await script.textContent()).replace(/\s+/g, " "),
-    "CREATE STREAM logs_20260305 ( id TEXT, ts TIMESTAMP, seen TIMESTAMP, email TEXT, EVENT TIME ts DELAY 0s MAX FUTURE 1h ) PARTITIONS 2 RETAIN 30d ON ERROR KEEP; " +
+    "CREATE STREAM logs_20260305 ( id TEXT, ts TIMESTAMP, seen TIMESTAMP, email TEXT, EVENT TIME ts DELAY 0s MAX FUTURE 1h CLOCKS UNTRUSTED ) PARTITIONS 2 RETAIN 30d ON ERROR KEEP; " +
       "CREATE SOURCE logs_20260305_load FROM lake('logs/day={2026-03-05..2026-04-02}/*') INTO logs_20260305 FORMAT RECORDS",
   );
   await page.getByRole("button", { name: "Load", exact: true }).click();

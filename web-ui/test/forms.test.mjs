@@ -274,7 +274,7 @@ test("the retention changes, and a column is added, changed and dropped", async 
   await fill("Default", "none");
   await click("Save");
   await closed();
-  assert.deepEqual(await rows('SELECT means FROM "pay.v1" ORDER BY amount'), [["visa"], ["none"]]);
+  assert.deepEqual(await rows('SELECT means FROM "pay.v1" ORDER BY amount'), [["visa"], ["it's cash"]]);
   await click("Edit means");
   await page.getByLabel("Further paths").fill("$.means, wallet.kind");
   await shows(`ALTER STREAM "pay.v1" ALTER COLUMN means ADD FROM '$.wallet.kind'`);

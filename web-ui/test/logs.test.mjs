@@ -177,8 +177,8 @@ test("deleting by words shows the SQL and some of the events, and removes only t
   await page.getByRole("button", { name: "More actions" }).click();
   await page.getByRole("button", { name: "Delete these events" }).click();
   await page.getByText("DELETE FROM mail WHERE search('ANN')").waitFor();
-  await page.locator(".samples li", { hasText: "WARN sent to Ann" }).waitFor();
-  assert.equal(await page.locator(".samples li").count(), 2);
+  await page.locator(".samples li", { hasText: '"WARN sent to Ann"' }).waitFor();
+  assert.equal(await page.locator(".samples").last().locator("li").count(), 2);
   await onPhoneAndLaptop(page, "logs-delete");
   await page.getByLabel("to confirm").fill("mail");
   await page.getByRole("button", { name: "Delete 2 events" }).click();

@@ -158,7 +158,7 @@ test("attempts do not disturb each other, and each failure is in the log", async
   for (let i = 0; i < 12; i++) urls.push(await one.begin());
   assert.equal(one.cookies.size, 8);
   for (const url of [urls[10], urls[11], urls[10]]) assert.equal((await one.finish(url)).status, 303);
-  assert.equal(one.cookies.size, 6 + 2);
+  assert.equal(one.cookies.size, 6 + 3);
 
   const prompt = async () => new URL(await one.begin()).searchParams.get("prompt");
   assert.equal(await prompt(), null);

@@ -123,7 +123,7 @@ test("a filter without a zone is read in UTC, and one without times names no zon
 
 test("a result that is cut off has no buckets after its last row", async () => {
   const sql = "SELECT bucket(ts, '1m') AS time, n, count(*) AS events FROM web GROUP BY 1, 2 ORDER BY 1";
-  const { columns, rows, truncated } = page.answerIn(await page.answerTo(sql, {})), display = { chart: "line", by: "n" };
+  const { columns, rows, truncated } = page.answerIn(await page.answerTo(sql, { maxRows: 10_000 })), display = { chart: "line", by: "n" };
   const drawn = page.draw(columns, rows.slice(0, 500), page.rolesOf(columns, rows, display), display, 8, { sql, truncated, span: [first, first + 9 * day] });
   assert.deepEqual([drawn.isCut, drawn.times.at(-1)], [true, drawn.lastRowAt]);
 });

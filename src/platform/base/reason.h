@@ -89,7 +89,7 @@ enum class Reason : std::uint8_t {
     wrong_encoding,    // text is not valid in its encoding. Subject: the number of the line
 
     needs_customer,  // the caller names no customer, and may not read all of them. Subject: the table
-    text_too_long,  // for its VARCHAR(n)
+    text_too_long,   // for its VARCHAR(n)
 };
 
 // with_reason(Reason::no_such_table, make_error(Errc::not_found, "no such table: ", name), name)

@@ -328,7 +328,8 @@ HttpClient::HttpClient(const std::string& origin, const std::string& ca_file, Ht
 HttpClient::~HttpClient() = default;
 
 Result<HttpResponse> HttpClient::send(HttpRequest request) {
-    return state_->send(request);
+    const HttpRequest taken = std::move(request);
+    return state_->send(taken);
 }
 
 bool HttpClient::has_connected() const {

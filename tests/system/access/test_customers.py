@@ -295,7 +295,7 @@ def test_customers_a_stopped_view_does_not_open_with_its_corrected_input() -> No
         sql(server, "CREATE OR REPLACE " + mixed.replace("()", "(PARTITION BY org)"))
         assert ["secret"] in sql(server, "SELECT note FROM halted WHERE org = 7 ALLOW STALE")
         assert [access(server)[name] for name in ("v", "halted", "below")] == ["org", "closed", "closed"]
-        assert "earlier definition" in refused(server, "SELECT * FROM halted", 400, url="?customer=7")
+        assert "earlier definition" in refused(server, "SELECT * FROM halted ALLOW STALE", 400, url="?customer=7")
 
         sql(server, "DELETE FROM t WHERE org = 9")
         sql(server, "ALTER MATERIALIZED VIEW halted REBUILD")

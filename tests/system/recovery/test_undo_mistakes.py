@@ -141,7 +141,9 @@ def test_undo_of_generated_removals_on_every_port():
                 one.write(2)
             before = dict(one.rows)
             named = one.remove(way)
-            later = one.write(2, chance.sample(sorted(before), 1) if is_table else ())
+            # The undo of an erasure refuses if a row was replaced after it.
+            replaces = is_table and way not in ("erase", "postgres", "truncate")
+            later = one.write(2, chance.sample(sorted(before), 1) if replaces else ())
             is_refused = way in ("column", "retain", "max")
             # A stream's undo warns that it makes the DELETE before it final.
             said, _ = vault.undo(server, one.name, *([] if is_table else ["--yes"]), code=6 if is_refused else 0)

@@ -1,9 +1,7 @@
 """Disks that fill over months, with a calendar that the test moves on."""
 import json
-import os
 import pathlib
 import re
-import signal
 import socket
 import subprocess
 
@@ -21,7 +19,7 @@ OFTEN = {"WEIR_ALERTS_EVERY": "50ms"}
 JSON = {"Content-Type": "application/json"}
 
 
-def next_day(server, calendar, overnight=lambda: None):
+def next_day(server, calendar, overnight=None):
     """Returns when the server has measured its disk on that day."""
     def measurements():
         return path.read_bytes() if path.exists() else b""
@@ -29,10 +27,12 @@ def next_day(server, calendar, overnight=lambda: None):
     path = pathlib.Path(server.data, "d/shards/0/disk-trend")
     wait_for(lambda: server.sql("SHOW DISK"), "the first check")
     before = measurements()
-    os.kill(server.pid(), signal.SIGSTOP)  # so that no check sees the night's change on the day before
-    overnight()
+    if overnight:  # A running server would take that change for a sudden one.
+        assert server.stop() == 0
+        overnight()
     calendar.skip(DAY)
-    os.kill(server.pid(), signal.SIGCONT)
+    if overnight:
+        server.start()
     wait_for(lambda: measurements() != before, "the day's measurement")
 
 
@@ -55,8 +55,6 @@ def test_a_disk_that_others_fill_alerts_two_weeks_ahead_also_with_daily_restarts
             shrink = ["mount", "-o", f"remount,size={gib}g", point]
             next_day(server, calendar, lambda: subprocess.run(shrink, check=True))
             assert gib < 16 or not forecast_alert(server)
-            assert server.stop() == 0
-            server.start()
         wait_for(lambda: "will be full in 14 days" in forecast_alert(server), "the alert")
         assert 14 * DAY < server.metric("weir_disk_full_in_seconds") < 15 * DAY
         status = server.cli("status").stdout.decode()

@@ -1,4 +1,5 @@
 #include "adapters/clickhouse/expressions.h"
+#include "base/concat.h"
 #include "base/text.h"
 
 #include <catch2/catch_test_macros.hpp>

@@ -639,7 +639,7 @@ TEST_CASE("rewrite: whatever expression was rewritten stays as it is") {
 }
 
 TEST_CASE("shapes of streams and views") {
-    const Statement stream = parse("CREATE STREAM s (a INTEGER, b REAL, t TIMESTAMP, c TEXT)").value();
+    const Statement stream = parse("CREATE STREAM s (a INTEGER, b REAL, t TIMESTAMP, c TEXT) PARTITIONS 1").value();
     const record::Schema& schema = std::get<CreateStream>(stream).schema;
     const TableShape shape = stream_shape("s", schema);
     REQUIRE(shape.columns.size() == 10);

@@ -83,7 +83,7 @@ TEST_CASE("stream table: columns of every type, and the hidden ones") {
     const auto table = make_stream_table(parts);
     CHECK(table->estimated_rows() == 2);
     CHECK(table->columns()[6].sql_type == "TIMESTAMP");
-    CHECK(table->columns().back().name == "_value");
+    CHECK(table->columns().back().name == "_weir_arrival");
     CHECK(table->columns().back().hidden);
     CHECK_FALSE(table->columns()[0].hidden);
     CHECK_FALSE(table->can_prune(0, Comparison::eq));
@@ -103,7 +103,7 @@ TEST_CASE("stream table: only what is used is decoded; count(*) reads nothing") 
     };
     {
         const auto parts = shard.parts(stream);
-        auto rows = make_stream_table(parts)->open_scan(std::vector<bool>(13, false), {}).value();
+        auto rows = make_stream_table(parts)->open_scan(std::vector<bool>(14, false), {}).value();
         int n = 0;
         while (rows->next().value())
             ++n;

@@ -55,7 +55,7 @@ TEST_CASE("WITHIN may not exceed RETAIN: equal may be, a millisecond more may no
         (void)parsed<CreateStream>("CREATE STREAM s (a TEXT) " + clauses);
     };
     passes("DEDUP KEY (a) WITHIN 7d");
-    fails("DEDUP KEY (a) WITHIN 604800001ms");
+    fails("DEDUP KEY (a) WITHIN 604800001ms RETAIN 7d");
     passes("DEDUP KEY (a) WITHIN 1h RETAIN 1h");
     fails("DEDUP KEY (a) WITHIN 3600001ms RETAIN 1h");
     fails("RETAIN 1h DEDUP KEY (a) WITHIN 3600001ms");

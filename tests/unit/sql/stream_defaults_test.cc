@@ -31,7 +31,7 @@ TEST_CASE("stream defaults: a new stream is kept forever, in one partition, and 
     f("CLOCKS TRUSTED PARTITIONS 4 RETAIN 7d", {}, ") PARTITIONS 4 RETAIN 7d");
     f("MIN 30d", {}, " CLOCKS UNTRUSTED) PARTITIONS 1 RETAIN FOREVER MIN 30d");
     f("MIN 30d", 3'600'000, "refused");
-    f("DEDUP KEY (t) WITHIN 30d", 3'600'000, " CLOCKS UNTRUSTED) PARTITIONS 1 RETAIN 30d");
+    f("DEDUP KEY (t) WITHIN 30d", 3'600'000, " CLOCKS UNTRUSTED, DEDUP KEY (t) WITHIN 30d) PARTITIONS 1 RETAIN 30d");
     f("WITH ('retention.bytes' = '1000')", 3'600'000, " CLOCKS UNTRUSTED) PARTITIONS 1 RETAIN 1h MAX 1KB");
     f("WITH ('cleanup.policy' = 'compact')", 3'600'000, " CLOCKS UNTRUSTED) PARTITIONS 1 RETAIN FOREVER");
 }

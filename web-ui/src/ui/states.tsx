@@ -96,7 +96,7 @@ export function Failed({ problem, retry, what, all }: { problem: Problem; retry?
     <div class="state err" role="alert">
       <Icon name="warn" size={28} />
       <h2>{problem.status === 404 ? "Not there" : problem.status === 0 ? "The server is not responding" : `${what} failed`}</h2>
-      {problem.detail !== notResponding && <p>{problem.detail}</p>}
+      {problem.detail !== notResponding && <p>{problem.detail.replace(`${notResponding}. `, "")}</p>}
       <p class="dim">
         {problem.code}
         {problem.status > 0 && `, HTTP ${problem.status}`}
