@@ -122,8 +122,9 @@ Status check_masked_names(const record::Stream& stream, const SourceTable& table
         const std::optional<std::int64_t> number = next_number_of(table.known_names, name, last);
         last = number.value_or(last);
         const bool is_gone = std::ranges::count(table.columns, name, &MirroredColumn::name) == 0;
-        if (is_masked(name) || (number && !(is_gone && lacks_masked_column))) continue;
-        if (next_number_of(table.known_names, name, 0))
+        const bool is_known = next_number_of(table.known_names, name, 0).has_value();
+        if (is_masked(name) ? number || !is_known : number && !(is_gone && lacks_masked_column)) continue;
+        if (is_known)
             return make_error(
                 Errc::unsupported, "columns of ", table.current_target(),
                 " have changed their names while the source was not reading, so column ", name,
