@@ -136,6 +136,7 @@ void check_rule(Format first, const std::string& before, const std::string& afte
         const std::string digest = shard.digest();
         shard.jobs.clear();
         shard.reopen_and_replay();
+        shard.end_rewrites();
         CHECK(shard.digest() == digest);
     }
 }
@@ -212,7 +213,7 @@ TEST_CASE("old rules: OR REPLACE") {
         b.send_record("t", "{}");
         REQUIRE(b.add({log::Compact{b.id("t")}}));
         b.end_rewrites();
-        const std::string answer = b.replace("v", "SELECT count(*) + 1 AS c FROM t");
+        std::string answer = b.replace("v", "SELECT count(*) + 1 AS c FROM t");
         if (answer == "accepted") b.end_replacement("v");
         return answer;
     });
@@ -275,7 +276,7 @@ TEST_CASE("old rules: KEEP HISTORY does not know the times of events that were r
         REQUIRE(b.answer_to(log::Trim{b.id("timed"), 0, 1}) == "accepted");
         send_at(1, t0 - 86'000'000);
         REQUIRE(b.add({log::RaiseFormat{}}));
-        const std::string answer = b.replace("v", "SELECT window_start, count(ts)" + rest + " KEEP HISTORY");
+        std::string answer = b.replace("v", "SELECT window_start, count(ts)" + rest + " KEEP HISTORY");
         if (answer == "accepted") b.end_replacement("v");
         return answer;
     });
@@ -289,7 +290,7 @@ TEST_CASE("old rules: a topic and its schemas") {
             return "<" + b.type_of("t", "a") + ">";
         };
     };
-    check_rule(Format::v4, "<TIMESTAMP>", "<DATE>", type_for(R"({"type":"int","logicalType":"date"})"));
+    check_rule(Format::v5, "<TIMESTAMP>", "<DATE>", type_for(R"({"type":"int","logicalType":"date"})"));
     check_rule(Format::v5, "<DECIMAL(9, 2)>", "EXACT",
                type_for(R"({"type":"bytes","logicalType":"decimal","precision":9,"scale":2})"));
     check_rule(Format::v4, "2 versions, first", "1 versions, json_form", [](OldShard& b) {

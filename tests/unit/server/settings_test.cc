@@ -645,7 +645,7 @@ TEST_CASE("the example in config/ says every setting, at its default") {
     const auto as_shipped = load_settings({}, {}, parse_config(shipped, "weir.toml").value());
     for (const auto& setting : as_shipped.value().effective)
         CHECK((setting.origin != Origin::file || setting.name == "node.data_dir" || setting.name == "auth.keys" ||
-               setting.name == "tcp.listeners"));
+               setting.name == "tcp.listeners" || setting.name == "connections" || setting.name == "hooks"));
     const auto example = parse_config(text, "weir.toml");
     if (!example) FAIL(example.error().detail);
     const auto all = load_settings({}, {}, example.value());

@@ -103,7 +103,7 @@ TEST_CASE("rule: expiry is an entry: what WITHIN remembers after it became wider
 TEST_CASE("CREATE OR REPLACE STREAM does what ALTER can without losing an event") {
     weir::test::TempDir dir;
     Life life(dir.path());
-    life.statement(std::string("CREATE OR REPLACE") + (stream_s + 6));  // there is none: it is made
+    life.statement(std::string("CREATE OR REPLACE") + (stream_s + 6) + " RETAIN 7d");  // there is none: it is made
     CHECK(life.ask(event(1, now_ms(life))).accepted == 1);
     CHECK_FALSE(must(life.change(std::string("CREATE OR REPLACE") + (stream_s + 6))).did);
     life.statement(
