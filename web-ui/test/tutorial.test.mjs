@@ -112,7 +112,7 @@ test("the tutorial works in the page as it is written", { skip: postgres.absence
     };
     await shell("> orders.csv");
     await upload("orders.csv");
-    await dialog.getByText(/EVENT TIME placed_at,\s+DEDUP KEY \(id\) WITHIN 7d\s.*RETAIN FOREVER/).waitFor();
+    await dialog.getByText(/EVENT TIME placed_at,\s+DEDUP KEY \(id\) WITHIN 7d IF IDENTICAL/).waitFor();
     await picture("upload", [dialog]);
     await click("Send", dialog);
     await page.waitForURL("**/s/orders");
