@@ -15,6 +15,10 @@ constexpr std::int64_t arrival_rank(LogIndex entry, PartitionNo partition) {
     return static_cast<std::int64_t>(entry.value * limits::partitions_max) + partition;
 }
 
+constexpr PartitionNo partition_of_rank(std::int64_t rank) {
+    return static_cast<PartitionNo>(rank % limits::partitions_max);
+}
+
 // A stream with several partitions gives queries the rank as its last hidden column.
 constexpr std::string_view arrival_rank_column = "_weir_arrival";
 

@@ -150,7 +150,7 @@ constexpr Format compaction = Format::v4;
 constexpr Format log_history = Format::v4;
 // A new version of a schema decodes by schemas::Mapping::json_form.
 constexpr Format json_form_mapping = Format::v4;
-// A column from a schema has its field's logical type, such as DATE.
+// A column from a schema has its field's exact type, such as TIMESTAMP(6).
 constexpr Format typed_schema_columns = Format::v4;
 // A stream forgets the versions of a schema that no event can need.
 constexpr Format unused_versions_dropped = Format::v4;

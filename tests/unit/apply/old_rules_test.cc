@@ -290,7 +290,8 @@ TEST_CASE("old rules: a topic and its schemas") {
             return "<" + b.type_of("t", "a") + ">";
         };
     };
-    check_rule(Format::v5, "<TIMESTAMP>", "<DATE>", type_for(R"({"type":"int","logicalType":"date"})"));
+    check_rule(Format::v4, "<TIMESTAMP>", "<TIMESTAMP(6)>",
+               type_for(R"({"type":"long","logicalType":"timestamp-micros"})"));
     check_rule(Format::v5, "<DECIMAL(9, 2)>", "EXACT",
                type_for(R"({"type":"bytes","logicalType":"decimal","precision":9,"scale":2})"));
     check_rule(Format::v4, "2 versions, first", "1 versions, json_form", [](OldShard& b) {

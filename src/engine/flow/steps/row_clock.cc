@@ -146,8 +146,7 @@ Status RowFlow::forget_events(ObjectId stream, const IsRemoved& is_removed) {
             const std::string key = stream::row_key_from(0) + event.key;
             if (!stream::row_key_values(key, values_, scratch_) || values_.size() < rank + 2)
                 return Error{Errc::corrupt, "the key of an event in the state of a view is malformed"};
-            const auto partition = static_cast<PartitionNo>(values_[rank].integer % limits::partitions_max);
-            if (!is_removed(partition, values_[rank + 1].integer)) return {};
+            if (!is_removed(partition_of_rank(values_[rank].integer), values_[rank + 1].integer)) return {};
             return change_clock(*clock, {&event, 1});
         }));
     }

@@ -2,9 +2,9 @@
 //
 //   version u8 | shape (length u32, bytes) | seen u64 | filtered u64 | windowed u64 | late u64 | groups created u64 |
 //   partitions u32 | {any, has own times u8 | highest event time i64 | raised to i64}... | with EVERY: boundary i64 |
-//   epoch u64 | written epoch u64 | where one is set: closed before i64 | rows from i64 | rows to i64 shape: window
-//   size i64 | offset i64 | keys u32 | {kind u8 | shape u8} an aggregate | not EMIT CHANGES alone: emit u8 | second set
-//   u8 | every i64
+//   epoch u64 | written epoch u64 | where one is set: closed before i64 | rows from i64 | rows to i64
+//   shape: window size i64 | offset i64 | keys u32 | {kind u8 | shape u8} an aggregate | not EMIT CHANGES alone: emit
+//   u8 | second set u8 | every i64
 // Little-endian. Golden in tumble_test.
 #pragma once
 
