@@ -1,11 +1,13 @@
 // COPY FROM STDIN in a session. Its rows are stored in batches as they arrive, whether or not a transaction is open. An
 // error drops the batch that has begun, so what stays is always a beginning of the input.
 #include "base/limits.h"
+#include "base/reason.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "binder/tokens.h"
 #include "postgres/session.h"
 #include "sql/flow.h"
+#include "sql/on_conflict.h"
 
 #include <algorithm>
 #include <utility>
@@ -16,6 +18,13 @@ namespace {
 constexpr std::size_t copy_batch_bytes = 2 * limits::mib;   // about, as events
 constexpr std::size_t copy_piece_bytes = 16 * limits::kib;  // a batch ends only between two pieces
 constexpr std::int64_t copy_batch_rows = 50'000;
+
+// COMMIT stores the held changes after the copied rows, so it would delete or overwrite those.
+Problem copy_before_held_rows(const std::string& table) {
+    return {"0A000",
+            concat("COPY stores its rows at once, so it cannot replace rows after this transaction has changed ", table,
+                   ". COMMIT before the COPY, or use INSERT ... VALUES, which waits for COMMIT")};
+}
 
 }  // namespace
 
@@ -45,7 +54,10 @@ Checked<> Session::begin_copy(const Command& command) {
     const Job job = TRY(begin_write(command.table));
     std::vector<pgsql::Column> columns = TRY(copied_columns(job, command));
     const CopyOptions options = command.copy.value_or(CopyOptions());
-    target.needs_new_keys = !options.replaces && TRY(engine_->may_be_table(job, command.table));
+    const bool is_table = TRY(engine_->may_be_table(job, command.table));
+    target.needs_new_keys = is_table && !options.replaces;
+    const bool overwrites = options.replaces || sql::names_deleted_column(command.columns);
+    if (is_table && overwrites && held_.find(command.table) != nullptr) return copy_before_held_rows(command.table);
     const bool is_binary_copy = options.format == CopyOptions::Format::binary;
     std::string body(1, is_binary_copy ? '\1' : '\0');
     put16(body, std::ssize(columns));
@@ -108,6 +120,10 @@ Checked<> Session::store_copied(Copying& copying) {
     began_us_.reset();
     if (const Status stored = copying.target->store(copying.batch); !stored) {
         Problem problem = problem_of(stored.error());
+        if (stored.error().reason == Reason::repeated_key && held_.find(copying.stream) != nullptr)
+            problem.message = concat("a key of this COPY repeats, or is already in ", copying.stream,
+                                     ". COPY does not see the rows that its transaction has deleted: COMMIT before "
+                                     "the COPY, or use INSERT ... VALUES");
         if (stored.error().code == Errc::timed_out)
             append_all(problem.message, ". The last ",
                        people_count_of(copying.reader.rows() - copying.target->done(), "row"), " may be stored too");

@@ -131,3 +131,22 @@ def test_safe_writes_only_its_source_writes_to_a_mirror():
         becomes(lambda: server.sql("SELECT id FROM t ORDER BY id"), [[1], [3]], "the source's row")
         server.sql("DROP SOURCE shop")
         assert server.sql("INSERT INTO t VALUES (2, 2)") == [[1]]
+
+
+def test_safe_writes_a_commit_never_deletes_the_rows_of_its_own_copy():
+    with PostgresServer() as server, connect(server.postgres) as session:
+        for name in "t", "other":
+            server.sql(f"CREATE TABLE {name} (id INTEGER PRIMARY KEY, n INTEGER)")
+        server.sql("INSERT INTO t VALUES (1, 1), (2, 2)")
+        for change, options, want in (("TRUNCATE t", "", "23505"), ("TRUNCATE t", "(ON_CONFLICT replace)", "0A000"),
+                                      ("UPDATE T SET n = 0", "(ON_CONFLICT replace)", "0A000"),
+                                      ("INSERT INTO other VALUES (1, 1)", "(ON_CONFLICT replace)", None)):
+            session.execute("BEGIN")
+            session.execute(change)
+            assert copied(session, f"COPY t FROM STDIN {options}", [1, 2]) == want, change
+            session.execute("COMMIT")
+            assert server.sql("SELECT * FROM t ORDER BY id") == [[1, 1], [2, 2]], change
+        session.execute("BEGIN; TRUNCATE t")
+        assert copied(session, "COPY t FROM STDIN", [3]) is None
+        session.execute("COMMIT")
+        assert server.sql("SELECT * FROM t") == [[3, 3]]
