@@ -150,3 +150,23 @@ def test_safe_writes_a_commit_never_deletes_the_rows_of_its_own_copy():
         assert copied(session, "COPY t FROM STDIN", [3]) is None
         session.execute("COMMIT")
         assert server.sql("SELECT * FROM t") == [[3, 3]]
+
+
+def test_safe_writes_a_copy_is_refused_if_an_earlier_name_or_default_would_change_a_value():
+    with Server() as server:
+        server.sql("CREATE STREAM s (id INTEGER, currency TEXT, km INTEGER) PARTITIONS 2")
+        send(server, "s", {"id": 1, "currency": "EUR", "km": 1, "distance": 100})
+        send(server, "s", {"id": 2})
+        server.sql("ALTER STREAM s ALTER COLUMN currency SET DEFAULT 'USD'")
+        server.sql("ALTER STREAM s RENAME COLUMN km TO distance")
+        send(server, "s", {"id": 3, "distance": 3})
+        server.sql("CREATE STREAM copy (id INTEGER, currency TEXT DEFAULT 'USD' IF ABSENT, distance INTEGER)")
+        for target in "copy", "s":
+            said = refusal(server, f"INSERT INTO {target} SELECT * FROM s WHERE id > 1", 409)
+            assert "column currency would get other values" in said
+        said = refusal(server, "INSERT INTO copy SELECT * FROM s WHERE id <> 2", 409)
+        assert "column distance would get other values" in said
+        server.sql("INSERT INTO copy SELECT * FROM s WHERE id = 3")
+        server.sql("INSERT INTO copy (id, currency, distance) SELECT * FROM s WHERE id < 3")
+        for name in "copy", "s":
+            assert server.sql(f"SELECT * FROM {name} ORDER BY id") == [[1, "EUR", 1], [2, None, None], [3, "USD", 3]]

@@ -37,7 +37,7 @@ def test_small_changes_a_copy_warns_of_another_default():
         server.sql("INSERT INTO b (n, currency) SELECT * FROM a")
         assert server.sql("SELECT currency FROM b ORDER BY 1") == [["EUR"], ["USD"]]
         server.sql("ALTER STREAM a ALTER currency SET DEFAULT 'USD' FROM NOW")
-        assert "a DEFAULT that has changed in a" in warnings_of(server, "INSERT INTO b SELECT * FROM a")
+        assert "a DEFAULT that has changed in a" in warnings_of(server, "INSERT INTO same SELECT * FROM a")
 
 
 def test_small_changes_a_member_with_the_columns_name_gets_a_warning():

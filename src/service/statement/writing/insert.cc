@@ -26,6 +26,7 @@
 #include "statement/other_shards.h"
 #include "statement/warnings/doubts.h"
 #include "statement/writing/arrival_order.h"
+#include "statement/writing/copied_values.h"
 #include "statement/writing/new_keys.h"
 #include "statement/writing/returning.h"
 #include "statement/writing/row_events.h"
@@ -471,6 +472,7 @@ class Inserter {
                                " AND ", range.last, condition, " ORDER BY _offset"),
                         rows, Purpose::page);
         };
+        TRY(check_copied_values(ranges, read_range));
         record::BatchBuilder batch;
         std::vector<PartitionNo> partitions;
         const auto flush = [&] {
@@ -490,6 +492,21 @@ class Inserter {
         TRY(read_in_arrival_order(ranges, read_range, add));
         add_all(summary_.warnings, doubts_);
         return batch.empty() ? Status() : flush();
+    }
+
+    // A source in another shard is not checked, because only the names of its columns are known.
+    Status check_copied_values(const std::vector<OffsetRange>& ranges, const ReadRange& read_range) const {
+        const auto* source = present_->streams.find(insert_.source);
+        if (source == nullptr || is_of_undo(insert_)) return {};
+        CopiedValues values(*source->value, *stream_);
+        if (!values.may_change()) return {};
+        return read_in_arrival_order(ranges, read_range,
+                                     [&values](PartitionNo partition, const std::vector<query::OwnedValue>& row) {
+                                         return values.check({.bytes = row[5].text,
+                                                              .is_null = row[5].type == ValueType::null,
+                                                              .partition = partition,
+                                                              .offset = row[0].integer});
+                                     });
     }
 
     // Null: it has none, or it is in another shard.
