@@ -1,6 +1,7 @@
 // State, by its letter after the prefix:
 //
 //   w   -                  (time, partition and offset)  a waiting event (detail/joined_batch.h), and the plan's values
+//                          (time, a running number)      the same if ties go by arrival, then partition and offset u64
 //   f   call u16, its key  a Frame
 //   x   -                  (time, a running number)      the key of a RANGE frame that may be empty after that time
 //   m                      counts u64 x 3 | running number u64 | late-before and watermarks (detail/view_meta.h)
@@ -247,7 +248,7 @@ class Over final : public EventOperator, private detail::WaitingInput {
         if (!stored) return {};
         WireReader in(*stored);
         counts_ = {.seen = in.u64(), .late = in.u64(), .filtered = in.u64()};
-        expiry_number_ = in.u64();
+        running_number_ = in.u64();
         return decode(in.bytes()) ? Status() : malformed();
     }
 
@@ -278,8 +279,8 @@ class Over final : public EventOperator, private detail::WaitingInput {
     }
 
     Status forget_events(std::size_t, const IsRemoved& is_removed) override {
-        TRY(waiting_->take_if({}, [&is_removed](const Timeline::Item& item) {
-            return is_removed(detail::partition_of(item.moment), detail::offset_of(item.moment));
+        TRY(waiting_->take_if({}, [this, &is_removed](const Timeline::Item& item) {
+            return parse_event(item) && is_removed(detail::partition_of(place_), detail::offset_of(place_));
         }));
         TRY(read_first());
         return {};
@@ -312,7 +313,7 @@ class Over final : public EventOperator, private detail::WaitingInput {
         TRY(timelines_.collect_checkpoint(changes));
         std::string meta;
         WireWriter out(meta);
-        for (const std::uint64_t count : {counts_.seen, counts_.late, counts_.filtered, expiry_number_})
+        for (const std::uint64_t count : {counts_.seen, counts_.late, counts_.filtered, running_number_})
             out.u64(count);
         out.bytes(encode());
         return changes.add({prefix_ + detail::view_meta_letter, std::move(meta)});
@@ -358,22 +359,32 @@ class Over final : public EventOperator, private detail::WaitingInput {
         for (const Input& value : plan_.values)
             write_frame_value(out,
                               detail::value_of(value, plan_.source, batch, picked.rows[at], evaluated_, expression));
-        TRY(waiting_->put({}, detail::moment_of(picked.times_ms[at], input.rows.partition, offset), item_));
+        Moment moment = detail::moment_of(picked.times_ms[at], input.rows.partition, offset);
+        // Events come in the order of their ranks and offsets, which together do not fit into a tie.
+        if (input.rows.entry.value != 0) out.u64(std::exchange(moment.tie, ++running_number_));
+        TRY(waiting_->put({}, moment, item_));
         first_ms_ = std::min(first_ms_, picked.times_ms[at]);
         return timelines_.step();
     }
 
-    // The first waiting event from `from` on, into event_ and values_. Nothing: there is none.
-    Result<std::optional<Moment>> read_event(Moment from) {
-        const std::optional<Timeline::Item> item = TRY(waiting_->at_or_after({}, from));
-        if (!item) return std::optional<Moment>();
-        item_ = item->value;
+    // Reads a waiting event into event_, values_ and place_. False: it is malformed.
+    bool parse_event(const Timeline::Item& item) {
+        item_ = item.value;
         WireReader in(item_);
         event_ = in.bytes();
         values_.resize(plan_.values.size());
         for (Value& value : values_)
             value = read_frame_value(in);
-        if (!in.ok() || !in.at_end()) return malformed();
+        place_ = item.moment;
+        if (!in.at_end()) place_.tie = in.u64();
+        return in.ok() && in.at_end();
+    }
+
+    // Parses the first waiting event from `from` on. Nothing: there is none.
+    Result<std::optional<Moment>> read_event(Moment from) {
+        const std::optional<Timeline::Item> item = TRY(waiting_->at_or_after({}, from));
+        if (!item) return std::optional<Moment>();
+        if (!parse_event(*item)) return malformed();
         return std::optional(item->moment);
     }
     Result<Moment> read_first() {
@@ -391,7 +402,7 @@ class Over final : public EventOperator, private detail::WaitingInput {
         const std::string_view key = key_.key().substr(detail::window_bytes);
         Frame frame(*frames_, call, key);
         if (!TRY(frame.load()) && call.is_range && call.preceding >= 0)
-            TRY(expiries_->put({}, {detail::saturating_add(time_ms, call.preceding), ++expiry_number_}, key));
+            TRY(expiries_->put({}, {detail::saturating_add(time_ms, call.preceding), ++running_number_}, key));
         if (adds) TRY(frame.add(time_ms, values_[call.argument]));
         return frame;
     }
@@ -424,7 +435,7 @@ class Over final : public EventOperator, private detail::WaitingInput {
                 const Value result = TRY(frame.result(call.fallback == SIZE_MAX ? Value() : values_[call.fallback]));
                 write_result(out, plan_.joined.columns[column++], result, scratch_);
             }
-            TRY(batch_.add(detail::partition_of(moment), time_ms, event_, cells_));
+            TRY(batch_.add(detail::partition_of(place_), time_ms, event_, cells_));
             TRY(waiting_->erase({}, moment));
             if (batch_.is_full()) TRY(batch_.write_all(on_joined));
             TRY(timelines_.step());
@@ -446,7 +457,7 @@ class Over final : public EventOperator, private detail::WaitingInput {
             if (until_ms < next_ms)
                 TRY(frames_->erase_all(key));
             else
-                TRY(expiries_->put({}, {until_ms, ++expiry_number_}, key));
+                TRY(expiries_->put({}, {until_ms, ++running_number_}, key));
             TRY(timelines_.step());
         }
         return {};
@@ -459,7 +470,7 @@ class Over final : public EventOperator, private detail::WaitingInput {
     Timeline *waiting_ = nullptr, *frames_ = nullptr, *expiries_ = nullptr;
     std::unique_ptr<store::Expression> expressions_;  // the values that are no columns; null: all are
     std::int64_t first_ms_ = INT64_MAX;               // of the events that wait
-    std::uint64_t expiry_number_ = 0;
+    std::uint64_t running_number_ = 0;
     JoinCounts counts_;
 
     // Of one call; members so that their memory is kept.
@@ -467,6 +478,7 @@ class Over final : public EventOperator, private detail::WaitingInput {
     std::string item_, cells_, scratch_;
     std::string_view event_;     // in item_
     std::vector<Value> values_;  // their text is in item_
+    Moment place_;               // its tie has the partition and offset of event_
     store::Evaluated evaluated_;
     detail::KeyWriter key_;
 };

@@ -126,3 +126,22 @@ def test_event_order_arrival_moves_the_watermark_only_while_no_event_has_a_time(
         [[arrival]] = server.sql("SELECT epoch_ms(_append_time) FROM timeless")
         assert server.sql("SELECT view, epoch_ms(watermark) FROM sys.watermarks ORDER BY 1") == [
             ["of_kept", PAST], ["of_lines", PAST], ["of_timeless", arrival]]
+
+
+def test_event_order_over_takes_ties_as_sent_and_forgets_deleted_events():
+    select = "SELECT id, state, lag(state) OVER (PARTITION BY id ORDER BY ts) AS earlier FROM orders LATENESS 1m"
+    with Server() as server:
+        server.sql("CREATE STREAM orders (id INTEGER, state TEXT, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 4")
+        create(server, "STREAM", "steps", select)
+        for state in STATES:
+            for order in range(5):
+                send(server, "orders", {"id": order, "state": state, "ts": PAST})
+            restart_after_doctor(server)
+        server.sql("DELETE FROM orders WHERE id = 1")
+        create(server, "STREAM", "built", select)
+        for name in "steps", "built":
+            server.sql(f"FLUSH {name}")
+            assert server.sql(f"SELECT state, earlier, count(*) FROM {name} GROUP BY 1, 2 ORDER BY 1") == \
+                [["new", None, 4], ["paid", "new", 4], ["sent", "paid", 4]], name
+            assert server.sql(f"SELECT id, state, _partition FROM {name} ORDER BY 1, 2") == \
+                server.sql("SELECT id, state, _partition FROM orders ORDER BY 1, 2"), name

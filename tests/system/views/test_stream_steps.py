@@ -72,7 +72,7 @@ def check_flows(ask, suffix=""):
             late.append(number)
         highest[partition] = max(ms, highest.get(partition, 0))
     assert late and ask(f"SELECT raw ->> 'id' FROM framed{suffix}_late ORDER BY 1") == [[n] for n in sorted(late)]
-    query = FRAMED.replace("BY_TIME", "ts, _partition, _offset").replace(
+    query = FRAMED.replace("BY_TIME", "ts, _weir_arrival, _offset").replace(
         "AND_IN_TIME", f"AND id < 1000 AND id NOT IN ({', '.join(map(str, late))})")
     got, wanted = ask(f"SELECT * FROM framed{suffix} ORDER BY id"), ask(query + " ORDER BY id")
     assert len(got) == len(wanted) > 100
