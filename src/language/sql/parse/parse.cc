@@ -18,7 +18,7 @@ namespace {
 
 // Statements that are understood and not offered, and what to do in their place.
 constexpr std::pair<std::string_view, std::string_view> refused[] = {
-    {"REPLACE", "REPLACE: use INSERT, which replaces a table's row of the same key"},
+    {"REPLACE", "REPLACE: use INSERT OR REPLACE, which replaces a table's row of the same key"},
     {"TRUNCATE", "TRUNCATE: DELETE and RETAIN remove events; DROP removes a stream"},
     {"TEST", "TEST MATERIALIZED VIEW is not built yet"},
     {"SET", "SET: there are no session settings; options are part of each statement"},
