@@ -38,17 +38,11 @@ Result<Warnings> LocalCatalog::check_masked_name(const sql::CreateStream& statem
     if (statement.query) return Warnings();
     const std::vector<record::Mask> lost = TRY(masks_lost_by(statement.name, statement.schema.masks));
     if (lost.empty()) return Warnings();
-    const char* const noun = statement.is_table ? "TABLE " : "STREAM ";
-    const std::string before = concat("the name ", statement.name, " had", sql::masks_text(lost));
-    if (statement.may_unmask_name)
-        return Warnings{{WarningCode::unmasked_values,
-                         concat(before, ", and those values are now stored in clear text. To mask them, run ALTER ",
-                                noun, sql::quoted_if_needed(statement.name), " ADD", sql::masks_text(lost))}};
     if (statement.schema.lenient) return apply::masked_name_error(statement.name);
-    return make_error(Errc::conflict, before,
-                      " until a DROP or RENAME, and those values would now be stored in clear text. Run CREATE ", noun,
-                      sql::quoted_if_needed(statement.name),
-                      " with that MASK. To end the mask, leave out MASK, IF NOT EXISTS and OR REPLACE");
+    const std::string named = concat(statement.is_table ? "TABLE " : "STREAM ", sql::quoted_if_needed(statement.name));
+    return make_error(Errc::conflict, "the name ", statement.name, " had", sql::masks_text(lost),
+                      " until a DROP or RENAME, and those values would now be stored in clear text. Run CREATE ", named,
+                      " with that MASK. To end the mask, then run ALTER ", named, ' ', sql::drop_masks_text(lost));
 }
 
 }  // namespace weir::catalog

@@ -12,7 +12,7 @@ from support.kafka import batch, new_producer, produce
 from support.kafka_port import KafkaServer, Wire, kcat
 from support.kafka_transactions import Producer
 from support.sharded import Sharded
-from support.statements import answer_of, refusal, sender
+from support.statements import refusal, sender
 from support.targets import Folder, becomes, settings
 from support.tcp import connect, listeners, wait_for_lines
 
@@ -179,7 +179,7 @@ def test_mask_keeps_senders_from_creating_its_stream_again() -> None:
             assert wire.create("s") == wire.metadata("s", create=True)["codes"]["s"] == LEADER_NOT_AVAILABLE
             assert b"had MASK" in server.cli("produce", "s", "-", "--declare", input=b'{"id":"a"}').stderr
             for statement in ("CREATE STREAM IF NOT EXISTS s" + COLUMNS, "CREATE OR REPLACE STREAM s" + COLUMNS,
-                              "ALTER STREAM bare RENAME TO s"):
+                              "CREATE STREAM s" + COLUMNS, "ALTER STREAM bare RENAME TO s"):
                 assert "had MASK" in refusal(server, statement)
             server.sql("ALTER STREAM old RENAME TO s" if "RENAME" in removal else
                        "CREATE STREAM IF NOT EXISTS s" + COLUMNS + MASK)
@@ -194,10 +194,15 @@ def test_mask_keeps_senders_from_creating_its_stream_again() -> None:
         server.sql("DROP STREAM s")
         server.sql("CREATE STREAM s" + COLUMNS + MASK)
         server.sql("DROP STREAM s")
-        (warning,) = answer_of(server, "CREATE STREAM s" + COLUMNS)[1]
-        server.sql(advice_in(warning, "ALTER STREAM"))
+        done = server.cli("apply", "-", "--dry-run", input=b"CREATE STREAM s" + COLUMNS.encode())
+        assert done.returncode == 6 and b"had MASK" in done.stdout + done.stderr, done
+        detail = refusal(server, "CREATE STREAM s" + COLUMNS + " MASK ('$.password' AS NULL)")
+        server.sql("CREATE STREAM s" + COLUMNS + MASK)
         server.post("s", event("again"))
         assert masked_ids(server, "s") == ["again"]
+        server.sql(advice_in(detail, "ALTER STREAM"))
+        server.post("s", event("clear"))
+        assert server.sql("SELECT email FROM s WHERE id = 'clear'") == [["SECRET@example.com"]]
 
 
 def test_mask_makes_a_drop_wait_for_its_format() -> None:

@@ -87,7 +87,7 @@ class StreamHistory:
             f"ALTER STREAM {name} ALTER COLUMN {column} SET FROM '$.{member}'",
             f"ALTER STREAM {name} RENAME TO {other}", f"ALTER STREAM {name} SWAP WITH {other}",
             f"CREATE OR REPLACE STREAM {name} {COLUMNS} {some}", f"CREATE STREAM IF NOT EXISTS {name} {COLUMNS} {some}",
-            f"CREATE STREAM {name} {COLUMNS} {mask_of(MEMBERS)}", f"DROP STREAM {name}"]
+            f"CREATE STREAM {name} {COLUMNS} {choose([some, mask_of(MEMBERS)])}", f"DROP STREAM {name}"]
         kind = self.random.random()
         if kind < 0.02:
             self.run(f"ALTER STREAM {name} DROP MASK '$.m0'")
@@ -95,7 +95,7 @@ class StreamHistory:
             self.run(f"DROP STREAM {name}")
             self.send()
             self.undo(name)
-        elif kind < 0.11 and name in self.names():  # for a free name, a plan is an admin's CREATE
+        elif kind < 0.11:
             done = self.server.cli("apply", "-", input=f"CREATE STREAM {name} {COLUMNS} {some}".encode())
             self.done.append(f"{done.returncode} apply {name} {some}")
         elif kind < 0.15:
@@ -104,9 +104,6 @@ class StreamHistory:
         else:
             self.run(choose(statements))
         self.send()
-
-    def names(self) -> list[str]:
-        return [name for name, in self.server.sql("SELECT name FROM sys.streams")]
 
 
 @pytest.mark.costly

@@ -411,8 +411,6 @@ Outcome perform(const Run& run, const sql::CreateStream& as_written) {
     if (!create.schema.masks.empty()) TRY(check_takes_json(run, "MASK", create.name, create.schema.subject));
     if (!create.query && record::has_now_defaults(create.schema))
         TRY(check_takes_json(run, "DEFAULT now()", create.name, create.schema.subject));
-    // Programs send IF NOT EXISTS and OR REPLACE without knowing what has had the name.
-    create.may_unmask_name = !create.if_not_exists && !create.or_replace;
     Outcome outcome = changed(run, catalog.create(create));
     if (const record::StreamPtr made = catalog.snapshot()->stream(create.name); made != nullptr && outcome.has_changed)
         std::ranges::move(warnings_of_columns(create, *made), std::back_inserter(outcome.summary.value().warnings));
