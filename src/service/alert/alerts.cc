@@ -5,6 +5,7 @@
 #include "alert/detail/conditions.h"
 #include "alert/detail/watcher.h"
 #include "base/json.h"
+#include "cluster/shard_calls.h"
 #include "definitions/customer_rows.h"
 #include "definitions/plain_view.h"
 #include "record/time.h"
@@ -122,8 +123,9 @@ void hide_quoted_rows(const catalog::CatalogSnapshot& all, const sql::StreamScop
 }
 
 // An alert's messages and objects are the rows of its query. System tables and those of other shards can have any rows.
-bool shows_customer_rows(const catalog::CatalogSnapshot& all, const Definition& alert) {
-    return apply::has_any_customer_rows(*all.objects) &&
+// If no shard has customers' rows, the query asks with a scope for all customers (statement/reading/gather.cc).
+bool shows_customer_rows(const Parts& parts, const catalog::CatalogSnapshot& all, const Definition& alert) {
+    return (cluster::is_sharded(parts.statements.shards) || apply::has_any_customer_rows(*all.objects)) &&
            std::ranges::any_of(
                statement::tables_behind(alert.said.query, *all.objects), [&all](const std::string& table) {
                    return all.source(table) != nullptr ? apply::has_customer_rows(all, table, apply::Shown::rows)
@@ -136,7 +138,8 @@ std::vector<AlertStatus> visible_statuses(const Parts& parts, const Watcher& wat
     std::vector<AlertStatus> statuses;
     for (AlertStatus& status : alert_statuses(parts, watcher, *all->objects)) {
         if (status.definition && !status.definition->is_visible(scope, *visible)) continue;
-        if (status.definition && scope.is_for_no_customer() && shows_customer_rows(*all, *status.definition)) continue;
+        if (status.definition && scope.is_for_no_customer() && shows_customer_rows(parts, *all, *status.definition))
+            continue;
         if (status.built_in != nullptr)
             for (auto& [object, instance] : status.state.instances)
                 hide_quoted_rows(*all, scope, instance.finding);

@@ -54,6 +54,11 @@ query::RowsFrom rows_from(const Context& context, const std::string& name) {
     return query::RowsFrom::this_node;
 }
 
+bool lists_alerts(const std::string& system_table) {
+    return system_table == "sys.alerts" || system_table == "sys.alert_firings" || system_table == "sys.conditions" ||
+           system_table == "sys.silenced_conditions";
+}
+
 class Gatherer {
   public:
     Gatherer(const Run& run, query::QueryRequest& query, Freshness& freshness)
@@ -133,6 +138,17 @@ class Gatherer {
         return answer;
     }
 
+    // True also if a shard does not answer.
+    bool may_have_customer_rows(const std::vector<ShardId>& where) {
+        query::QueryRequest any;
+        any.sql = "SELECT 1 FROM sys.customer_access WHERE access = 'per customer' OR reason IS NOT NULL LIMIT 1";
+        const Result<std::vector<std::string>> results = run_in(where, std::move(any), true);
+        return !results || std::ranges::any_of(results.value(), [](const std::string& result) {
+            query::TableRows found;
+            return !query::append_rows(result, found) || !found.rows.empty();
+        });
+    }
+
     Status add(const std::string& name, const std::vector<ShardId>& where, bool is_system) {
         query::QueryRequest all;
         all.sql = "SELECT * FROM " + (is_system ? name : sql::quoted_name(name));
@@ -140,6 +156,9 @@ class Gatherer {
         all.now_ms = query_.now_ms;
         all.append_ms = query_.append_ms;
         all.scope = query_.scope;
+        // A shard cannot tell whether the others have customers' rows, so it hides each alert that reads them.
+        if (is_system && lists_alerts(name) && all.scope.is_for_no_customer() && !may_have_customer_rows(where))
+            all.scope = all.scope.for_all_customers();
         all.leader = query_.leader;
         all.is_admin = query_.is_admin;
         Error too_large{Errc::too_large,
