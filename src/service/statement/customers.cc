@@ -1,6 +1,7 @@
 #include "statement/customers.h"
 
 #include "base/ascii.h"
+#include "base/json.h"
 #include "base/reason.h"
 #include "base/text.h"
 #include "binder/companions.h"
@@ -16,6 +17,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
 #include <utility>
 #include <variant>
 
@@ -223,7 +225,165 @@ std::vector<std::string> relations_behind(const apply::Definitions& present, con
     return names;
 }
 
+// What a statement changes about the inputs of relations.
+struct LineageChange {
+    std::set<ObjectId> dropped = {};
+    std::string dropped_sink = {};
+    ObjectId replaced = {};                // a flow that gets another SELECT
+    std::vector<std::string> inputs = {};  // of that SELECT
+    bool keeps_rows = false;               // the replaced flow does
+};
+
+LineageChange lineage_change_of_drop(const apply::Definitions& present, ObjectId relation) {
+    LineageChange change{.dropped = {relation}};
+    const auto is_dropped = [&change](ObjectId id) { return change.dropped.contains(id); };
+    for (const apply::ViewPtr& flow : present.flows_in_order())
+        if (std::ranges::any_of(flow->sources, is_dropped)) change.dropped.insert(flow->id);
+    return change;
+}
+
+// Returns null for a statement that replaces no flow, or that protects or opens it by a clause of its own.
+record::StreamPtr flow_left_to_inputs(const apply::Definitions& visible, const auto& create) {
+    const bool decides = create.customers.kind == sql::CustomerClause::Kind::per_customer;
+    const record::StreamPtr old = visible.source(create.name);
+    const bool is_flow = old != nullptr && (old->is_derived || old->view);
+    return create.or_replace && is_flow && !decides && !create.customers.allows_mixing ? old : nullptr;
+}
+
+// Nothing: the statement takes no input away, or is about a name that the caller does not see.
+std::optional<LineageChange> lineage_change_of(const apply::Definitions& present, const apply::Definitions& visible,
+                                               const sql::Statement& statement) {
+    if (const auto* drop = std::get_if<sql::DropObject>(&statement)) {
+        const record::StreamPtr old = visible.source(drop->name);
+        if (old == nullptr || drop->is_view != old->view.has_value()) return std::nullopt;
+        return lineage_change_of_drop(present, old->id);
+    }
+    if (const auto* create = std::get_if<sql::CreateView>(&statement)) {
+        const record::StreamPtr old = flow_left_to_inputs(visible, *create);
+        if (old == nullptr) return std::nullopt;
+        LineageChange change{.replaced = old->id, .keeps_rows = create->keeps_history};
+        change.inputs = relations_behind(present, {create->query.sql});
+        change.inputs.push_back(create->stream);
+        return change;
+    }
+    const auto* create = std::get_if<sql::CreateStream>(&statement);
+    const record::StreamPtr old = create != nullptr ? flow_left_to_inputs(visible, *create) : nullptr;
+    if (old == nullptr || !create->query) return std::nullopt;
+    LineageChange change{.replaced = old->id, .keeps_rows = true};
+    for (const sql::FlowQuery* select : create->query->selects()) {
+        change.inputs.push_back(select->stream);
+        for (const sql::Join& join : select->joins)
+            if (join.kind != sql::Join::Kind::each) change.inputs.push_back(join.name);
+    }
+    return change;
+}
+
+std::map<ObjectId, std::vector<ObjectId>> inputs_after(const apply::Definitions& present, const LineageChange& change) {
+    constexpr std::size_t text_member = 2;  // of definitions/kinds/revised.cc
+    std::map<ObjectId, std::vector<ObjectId>> inputs;
+    for (const auto& flow : present.views)
+        if (flow.value->id != change.replaced) inputs[flow.value->id] = flow.value->sources;
+    for (const std::string& name : change.inputs)
+        if (const record::StreamPtr input = present.source(name)) inputs[change.replaced].push_back(input->id);
+    for (const auto& named : apply::objects_of(*present.objects, *apply::find_catalog_kind("connector"))) {
+        const Json sink = json_or_null<Json>(named.second->body[text_member]);
+        if (!sink.is_object() || named.first == change.dropped_sink) continue;
+        if (const std::uint64_t answers = sink.value("answers_id", std::uint64_t{0}); answers != 0)
+            inputs[ObjectId::from_packed(answers)].push_back(
+                ObjectId::from_packed(sink.value("relation_id", std::uint64_t{0})));
+    }
+    for (const ObjectId id : change.dropped)
+        inputs.erase(id);
+    return inputs;
+}
+
+// Returns a relation that keeps customers' rows, and that every reader could read after the change. Null: none.
+record::StreamPtr exposed_by(const apply::Definitions& present, const LineageChange& change) {
+    std::map<ObjectId, record::StreamPtr> relations;
+    for (const auto& stream : present.streams)
+        relations[stream.value->id] = stream.value;
+    for (const auto& flow : present.views)
+        if (flow.value->as_table != nullptr) relations.try_emplace(flow.value->id, flow.value->as_table);
+    std::erase_if(relations, [&change](const auto& item) { return change.dropped.contains(item.first); });
+    std::map<ObjectId, CustomerAccess> stated;  // without the access that a flow has only from its inputs
+    for (const auto& [id, relation] : relations) {
+        const std::optional<CustomerAccess> access = CustomerAccess::find(*present.objects, id);
+        if (!access || id == change.replaced) continue;
+        const apply::ViewPtr view = relation->view ? present.flow(relation->name) : nullptr;
+        const std::string& text = view != nullptr ? view->statement : relation->statement;
+        if (!sql::may_have_customer_clause(text)) continue;
+        const Result<sql::CreateView> stored = view != nullptr ? sql::stored_view(text) : sql::CreateView();
+        if (view != nullptr ? stored && stored.value().customers.is_said() : clause_in(text).is_said())
+            stated[id] = *access;
+    }
+    std::map<ObjectId, std::vector<ObjectId>> inputs = inputs_after(present, change);
+    const apply::AccessLineage after{[&stated](ObjectId id) -> Result<CustomerAccess> { return stated[id]; },
+                                     [&inputs](ObjectId id) -> Result<std::vector<ObjectId>> { return inputs[id]; }};
+    for (const auto& [id, relation] : relations)
+        if ((id != change.replaced || change.keeps_rows) &&
+            !apply::has_customer_rows(after, id, apply::Shown::rows).value() &&
+            apply::has_customer_rows(present, relation->name, apply::Shown::rows))
+            return relation;
+    return nullptr;
+}
+
+Error exposed_rows_error(const record::Stream& relation, bool is_replaced) {
+    const bool is_flow = relation.is_derived || relation.view;
+    const char* const noun = relation.view ? "MATERIALIZED VIEW " : relation.is_table() ? "TABLE " : "STREAM ";
+    const std::string alter = concat("ALTER ", noun, sql::quoted_if_needed(relation.name));
+    const std::string cure =
+        is_replaced ? "write PER CUSTOMER (column) ALLOW MIXING after its name"
+        : is_flow   ? concat("first run ", alter, " SET PER CUSTOMER (column) ALLOW MIXING")
+                    : concat("first run ", alter, " ADD COLUMN with the customer, such as org INTEGER FROM ",
+                             "'$.input.org', and then ", alter, " SET PER CUSTOMER (org)");
+    return make_error(Errc::conflict, "after this statement, every reader could read the customers' rows that ",
+                      relation.name, " keeps, because only its inputs protect them. Drop ", relation.name, ", or ",
+                      cure, ". If those rows are not private, use FOR ALL CUSTOMERS as that clause");
+}
+
+Status check_swapped_customers(const apply::Definitions& present, const record::Stream& old,
+                               const record::Stream& next) {
+    if (old.is_derived || next.is_derived || CustomerAccess::find(*present.objects, next.id) ||
+        !apply::has_customer_rows(present, old.name, apply::Shown::rows))
+        return {};
+    return make_error(Errc::conflict, old.name, " has customers' rows, and ", next.name,
+                      " has no PER CUSTOMER, so every reader could read the next events of ", old.name,
+                      ". First run ALTER STREAM ", sql::quoted_if_needed(next.name),
+                      " SET PER CUSTOMER (column). To end that protection instead, run ALTER STREAM ",
+                      sql::quoted_if_needed(old.name), " SET PER CUSTOMER NONE");
+}
+
 }  // namespace
+
+Status check_rows_stay_protected(const catalog::Catalog& catalog, const sql::StreamScope& scope,
+                                 const sql::Statement& statement) {
+    const auto* alter = std::get_if<sql::AlterStream>(&statement);
+    const auto* sink = std::get_if<sql::ChangeConnector>(&statement);
+    const bool swaps = alter != nullptr && alter->is_swap;
+    const bool drops_sink =
+        sink != nullptr && sink->verb == sql::ChangeConnector::Verb::drop && !sink->is_source && !scope.is_limited();
+    if (!swaps && !drops_sink && !std::holds_alternative<sql::DropObject>(statement) &&
+        !std::holds_alternative<sql::CreateStream>(statement) && !std::holds_alternative<sql::CreateView>(statement))
+        return {};
+    const auto present = catalog.snapshot();
+    if (!apply::has_any_customer_rows(*present->objects)) return {};
+    const auto visible = catalog::within(present, scope);
+    if (swaps) {
+        const record::StreamPtr first = visible->stream(visible->declared_name(alter->name));
+        const record::StreamPtr second = visible->stream(visible->declared_name(alter->new_name));
+        if (first == nullptr || second == nullptr || first == second) return {};
+        TRY(check_swapped_customers(*present, *first, *second));
+        return check_swapped_customers(*present, *second, *first);
+    }
+    const std::optional<LineageChange> change =
+        drops_sink ? LineageChange{.dropped_sink = sink->name} : lineage_change_of(*present, *visible, statement);
+    const record::StreamPtr exposed = change ? exposed_by(*present, *change) : nullptr;
+    if (exposed == nullptr) return {};
+    if (visible->source(exposed->name) != nullptr) return exposed_rows_error(*exposed, exposed->id == change->replaced);
+    return Error{Errc::conflict,
+                 "after this statement, every reader could read the customers' rows in a relation that this key does "
+                 "not see. Ask an admin whose key is not limited"};
+}
 
 bool only_sends_events(const sql::Statement& statement) {
     const auto* insert = std::get_if<sql::Insert>(&statement);

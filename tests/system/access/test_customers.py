@@ -235,8 +235,12 @@ def test_customers_flows_open_and_close_with_their_inputs_and_their_past() -> No
         sql(server, "ALTER STREAM refunds RENAME COLUMN org TO account")
         sql(server, "ALTER MATERIALIZED VIEW pages RENAME COLUMN org TO account")
         sql(server, "CREATE STREAM spare (n INTEGER)")
+        for swap in "spare SWAP WITH refunds", "refunds SWAP WITH spare":
+            assert "ALTER STREAM spare SET PER CUSTOMER (column)" in refused(server, "ALTER STREAM " + swap, 409)
+        sql(server, "ALTER STREAM spare SET FOR ALL CUSTOMERS")
         sql(server, "ALTER STREAM spare SWAP WITH refunds")
-        assert [access(server)[name] for name in ("spare", "refunds", "pages")] == ["account", "closed", "account"]
+        assert [access(server)[name] for name in ("spare", "refunds", "pages")] == ["account", "common", "account"]
+        sql(server, "ALTER STREAM refunds SET PER CUSTOMER NONE")
 
         sql(server, "ALTER MATERIALIZED VIEW pages SET PER CUSTOMER (account)")
         unique = "KEY UNIQUE ACROSS CUSTOMERS"

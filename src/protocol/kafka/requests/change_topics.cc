@@ -6,6 +6,7 @@
 #include "kafka/detail/broker.h"
 #include "kafka/detail/topics.h"
 #include "kafka/requests/readers.h"
+#include "statement/customers.h"
 #include "statement/execute.h"
 
 #include <map>
@@ -92,6 +93,9 @@ Refusal delete_topic(const Call& call, std::string_view name) {
     sql::DropObject drop;
     drop.name = name;
     drop.sent.key = call.client->caller.name;
+    const Status is_safe =
+        statement::check_rows_stay_protected(call.broker.parts.catalog, call.client->caller.streams, drop);
+    if (!is_safe) return refusal_of_drop(call, is_safe.error());
     const auto unwritten = catalog::count_unwritten_events(call.broker.parts.catalog, drop.name);
     const auto dropped = call.broker.parts.catalog.drop(drop);
     if (!dropped)
