@@ -246,8 +246,11 @@ class HttpClient::State {
 
     Attempt outcome_of(CURLcode code, Reception& in) const {
         if (!in.taken) return {in.taken.error()};
+        // libcurl reads no further than a header line without a colon.
+        in.response.is_malformed = code == CURLE_WEIRD_SERVER_REPLY && in.response.status >= 200;
         // A server may refuse a request by its head, and close the connection while the body still goes out.
-        if (code == CURLE_OK || in.is_cut() || (code == CURLE_SEND_ERROR && in.response.status >= 400)) {
+        if (code == CURLE_OK || in.is_cut() || (code == CURLE_SEND_ERROR && in.response.status >= 400) ||
+            (in.response.is_malformed && in.request.takes_malformed)) {
             if (const auto pause = in.response.headers.find("retry-after"); pause != in.response.headers.end())
                 in.response.retry_after_ms = retry_after_ms(pause->second, os::RealClock().wall_ms());
             return {std::move(in.response)};
@@ -256,6 +259,9 @@ class HttpClient::State {
         if (const Status allowed = in.sockets.refusal(); !allowed) return {allowed.error()};
         if (!in.is_connected()) return not_connected(code);
         const bool may_pass = !in.has_passed_on || in.request.on_attempt;
+        if (in.response.is_malformed)
+            return {make_error(Errc::io, origin_, " answered ", in.response.status, " with a malformed header line"),
+                    may_pass};
         if (code == CURLE_UNSUPPORTED_PROTOCOL || code == CURLE_WEIRD_SERVER_REPLY)
             return {make_error(Errc::io, origin_, " does not answer in HTTP; check its port"), may_pass};
         return {make_error(Errc::io, origin_, " closed the connection, or did not answer within ", options_.transfer_s,

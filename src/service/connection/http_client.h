@@ -31,6 +31,7 @@ struct HttpResponse {
     std::string body;
     HttpHeaders headers = {};         // with names in lower case
     std::int64_t retry_after_ms = 0;  // the pause that it asks for; at most an hour
+    bool is_malformed = false;        // at one of its header lines, so the later ones and the body are missing
     bool is_success() const { return status >= 200 && status < 300; }
 };
 
@@ -49,6 +50,8 @@ struct HttpRequest {
     std::function<Error(const HttpResponse&)> explain = {};
     // A body of more than 1 MiB waits for the server's 100 Continue, so a refusal comes before the upload.
     bool expects_continue = false;
+    // A response with a malformed header line is returned for its status, and is no error.
+    bool takes_malformed = false;
 };
 
 // A pause after a passing error.

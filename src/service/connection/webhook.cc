@@ -181,6 +181,7 @@ Result<HttpResponse> WebhookSender::exchange(const WebhookMessage& message,
     const std::string path = path_with_segments(url.path.empty() ? "/" : url.path, message.path);
     const std::string query = concat(url.query, url.query.empty() || message.query.empty() ? "" : "&", message.query);
     HttpRequest request{message.method, concat(path, query.empty() ? "" : "?", query), message.headers, message.body};
+    request.takes_malformed = true;  // the receiver has handled the message, and would get it again and again
     bool has_passed_on = false;
     if (on_body) {
         request.on_body = [&](std::string_view piece) {

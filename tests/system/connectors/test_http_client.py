@@ -6,8 +6,8 @@ from typing import Any
 from support.harness import Server
 from support.logins import KEYS, bearer
 from support.networks import Http, Listener
-from support.sinks import connections
-from support.targets import settings
+from support.sinks import connections, has_written
+from support.targets import becomes, settings
 
 
 class Recorder(Http):
@@ -51,3 +51,17 @@ def test_http_a_port_of_another_protocol_is_named() -> None:
     with tempfile.TemporaryDirectory() as folder, Listener(greet) as other, \
             Server(env=settings(folder, hook=other.url)) as server:
         assert b"does not answer in HTTP" in server.cli("connection", "test", "hook").stderr
+
+
+def test_http_a_header_line_without_a_colon_does_not_repeat_the_request() -> None:
+    malformed = 200, "{}", {"X-Note": "a\r\nno colon"}
+    with Recorder(*malformed) as hook, Recorder(*malformed) as service, \
+            Server(env=settings(None, hook=hook.url, service=service.url)) as server:
+        server.sql("CREATE STREAM s (n INTEGER)")
+        server.sql("INSERT INTO s VALUES (1)")
+        server.sql("CREATE SINK a FROM s INTO hook FROM BEGINNING")
+        server.sql("CREATE SINK b FROM s INTO service RETURNING INTO answers FROM BEGINNING")
+        has_written(server, "a", 1)
+        becomes(lambda: server.sql("SELECT sink, error LIKE '%malformed header line%' FROM sys.sink_dead_letters"),
+                [["b", True]], "the dead letter")
+        assert (len(hook.seen), len(service.seen)) == (1, 1)

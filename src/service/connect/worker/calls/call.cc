@@ -163,9 +163,15 @@ CallOutcome make_call(connection::WebhookSender& sender, const connection::Webho
     if (!sent && !sender.has_connected()) return {unreachable, sent.error().detail};
     if (!sent) return {sent.error().code == Errc::too_large ? refused : unavailable, sent.error().detail};
     connection::HttpResponse& response = sent.value();
+    if (!response.is_success()) {
+        Error meaning = sender.explain(response);
+        if (meaning.code != Errc::already_exists) return outcome_of_failure(response, std::move(meaning.detail));
+    }
+    if (response.is_malformed)
+        return {refused, concat("the service answered ", response.status,
+                                " with a malformed header line, such as one without a colon, so its answer cannot be "
+                                "read. Correct the service, and resend the event")};
     if (response.is_success()) return outcome_of_answer(response, std::move(body));
-    Error meaning = sender.explain(response);
-    if (meaning.code != Errc::already_exists) return outcome_of_failure(response, std::move(meaning.detail));
     if (response.body.size() >= connection::HttpResponse::body_bytes_max)
         return {refused, concat("an answer with the status ", response.status, " must be smaller than 4 KiB")};
     return outcome_of_answer(response, response.body);
