@@ -32,6 +32,24 @@ std::vector<FolderKey> folder_keys(const std::vector<record::FolderLevel>& level
     return keys;
 }
 
+std::string folder_layout(const std::vector<FolderKey>& keys) {
+    std::string layout;
+    for (const FolderKey& key : keys)
+        append_all(layout, layout.empty() ? "" : "/", escaped_in_folder(key.name), "=*");
+    return layout;
+}
+
+std::string folder_layout_of_file(std::string_view path) {
+    std::string layout;
+    for (std::size_t end = path.find('/'); end != std::string_view::npos; end = path.find('/')) {
+        const std::size_t equals = path.find('=');
+        if (equals > end) return {};
+        append_all(layout, layout.empty() ? "" : "/", path.substr(0, equals), "=*");
+        path.remove_prefix(end + 1);
+    }
+    return layout;
+}
+
 // Hive and Spark decode each %XX as a character of its own, so UTF-8 stays as it is.
 std::string escaped_in_folder(std::string_view text) {
     if (text.empty()) return std::string(null_folder_value);

@@ -30,6 +30,11 @@ struct FolderKey {
 std::vector<FolderKey> folder_keys(const std::vector<record::FolderLevel>& levels,
                                    const std::vector<std::string>& first_columns, Format created_in);
 
+// Returns the folders without their values: country=*/day=*.
+std::string folder_layout(const std::vector<FolderKey>& keys);
+// The same for the path of a file below its target. Empty: it has no folder, or one that is not KEY=VALUE.
+std::string folder_layout_of_file(std::string_view path);
+
 // Different texts give different results, and none of those reads as NULL. The empty text is NULL, as in Hive.
 std::string escaped_in_folder(std::string_view text);
 // The value of a folder of the kind `day` or `hour`.

@@ -110,6 +110,29 @@ def test_folders_that_cannot_work_are_refused() -> None:
         assert "source back" in warnings(server, "CREATE SINK a FROM s INTO out('a') PARTITION BY (shop, HOUR)")
 
 
+def test_folders_of_two_layouts_cannot_share_a_target() -> None:
+    with Folder() as files, Server(env=settings(None, out=files.url)) as server:
+        server.sql(STREAM)
+        send(server, {"shop": "a"})
+        server.sql("CREATE SINK first FROM s INTO out('t') PARTITION BY (shop) EVERY 10ms")
+        has_written(server, "first", 1)
+        for clause in "", "PARTITION BY (shop, HOUR)":
+            status, _, answer = server.sql_answer("CREATE SINK a FROM s INTO out('t') " + clause)
+            assert status == 409 and b"sink first writes the folders shop=*" in answer, answer
+        server.sql("CREATE SINK same FROM s INTO out('t') PARTITION BY (SHOP) EVERY 10ms")
+        has_written(server, "same", 1)
+        for name in "first", "same":
+            server.sql("DROP SINK " + name)
+
+        server.sql("CREATE SINK a FROM s INTO out('t') EVERY 10ms")
+        sink_says(server, "error", "has files in the folders shop=*, and readers cannot mix them with day=*")
+        assert folders(files, "t") == ["shop=a"] * 2
+        pathlib.Path(files.path, "t").rename(files.path + "/old")
+        server.sql("RESUME SINK a")
+        has_written(server, "a", 1)
+        assert folders(files, "t") == ["day=2026-01-31"]
+
+
 def test_folders_wait_for_format_11() -> None:
     with Folder() as files, Server(env=settings(None, out=files.url) | {"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
         server.sql(STREAM)

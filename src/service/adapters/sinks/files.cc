@@ -3,6 +3,7 @@
 // describes the names, and partition_folders.h the folders.
 #include "adapters/file_store.h"
 #include "adapters/files/data_file.h"
+#include "adapters/partition_folders.h"
 #include "adapters/record_lines.h"
 #include "adapters/sinks/sinks.h"
 #include "base/encodings.h"
@@ -26,6 +27,7 @@ class FilesTarget final : public Target {
 
     Result<std::optional<Position>> begin() override {
         TRY(files_.check_folder_columns());
+        if (!sink_.has_begun && sink_.created_in >= since::sink_folders) TRY(check_layout());
         return std::optional<Position>();
     }
 
@@ -49,6 +51,29 @@ class FilesTarget final : public Target {
     }
 
   private:
+    // An earlier sink may have left files in other folders, and readers cannot mix two layouts. The first file decides.
+    Status check_layout() const {
+        constexpr int listed_files_max = 1'000;
+        const std::string prefix = sink_.target + '/';
+        std::string found;
+        int count = 0;
+        const auto look_at = [&](const StoredFile& file) -> Status {
+            if (file.path.ends_with(extension_of(sink_.format, sink_.is_lossless)))
+                found = folder_layout_of_file(std::string_view(file.path).substr(prefix.size()));
+            if (found.empty() && ++count < listed_files_max) return {};
+            return Error{Errc::already_exists, "the listing has shown enough"};
+        };
+        Status listed = file_store(sink_.connection)->list(prefix, look_at);
+        // A sink without PARTITION BY also works with a key that may not list.
+        if (!listed && listed.error().code != Errc::already_exists && !sink_.folders.empty()) return listed;
+        const std::string own = folder_layout(folder_keys(sink_.folders, sink_.first_columns, sink_.created_in));
+        if (found.empty() || found == own) return {};
+        return make_error(Errc::unsupported, store_->uri(prefix), " has files in the folders ", found,
+                          ", and readers cannot mix them with ", own,
+                          ". Create the sink with another target, or move those files away and use RESUME SINK ",
+                          sink_.name);
+    }
+
     const Sink& sink_;
     const std::unique_ptr<FileStore> store_;
     DataFiles files_;

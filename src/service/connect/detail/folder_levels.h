@@ -64,4 +64,17 @@ inline Status bind_folder_levels(const catalog::CatalogSnapshot& present, connec
     return require_format(present.format, since::sink_folders, "a sink's PARTITION BY");
 }
 
+// Readers cannot mix two layouts, so sinks that write one format into one target need the same folders.
+// Errors: conflict.
+inline Status check_same_folders(const Definition& sink, const Definition& other) {
+    if (sink.said.folders.empty() && other.said.folders.empty()) return {};
+    const auto layout_of = [](const Definition& one) {
+        return adapters::folder_layout(adapters::folder_keys(one.said.folders, one.columns, one.created_in));
+    };
+    if (sink.file_format() != other.file_format() || layout_of(sink) == layout_of(other)) return {};
+    return make_error(Errc::conflict, "sink ", other.said.name, " writes the folders ", layout_of(other),
+                      " into that target, and readers cannot mix them with ", layout_of(sink),
+                      ". Use another target, or the same PARTITION BY");
+}
+
 }  // namespace weir::connect

@@ -381,11 +381,13 @@ Result<Definition> new_definition(const Parts& parts, const AskWorker& ask, cons
     if (kind == Kind::postgresql) TRY(adapters::check_postgres_names(said.target, definition.columns));
     definition.checks_target = !said.overwrites;
     for (const Definition& other : definitions_in(*parts.catalog.snapshot()->objects)) {
-        if (!other.said.is_source && other.said.connection == said.connection && other.said.target == said.target &&
-            (other.is_keyed || definition.is_keyed || !other.said.key.empty() || !said.key.empty()))
+        if (other.said.is_source || other.said.connection != said.connection || other.said.target != said.target)
+            continue;
+        if (other.is_keyed || definition.is_keyed || !other.said.key.empty() || !said.key.empty())
             return make_error(
                 Errc::conflict, "sink ", other.said.name,
                 " writes to that target already, and a sink of a view or table, or one with KEY, needs one of its own");
+        TRY(check_same_folders(definition, other));
     }
     return definition;
 }
