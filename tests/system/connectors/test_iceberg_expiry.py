@@ -29,6 +29,7 @@ class Catalog(Http):
     def __init__(self) -> None:
         self.table: dict[str, Any] = {}
         self.ignores_expiry = False
+        self.refusals = self.lost_answers = 0
         self.throttles, self.committed_at = 0, [0.0]
         super().__init__()
 
@@ -42,12 +43,18 @@ class Catalog(Http):
             if "updates" in body and self.throttles:
                 self.throttles -= 1
                 return 429, "{}", {"Retry-After": "1.5"}
+            if "updates" in body and self.refusals:
+                self.refusals -= 1
+                return 403, "{}"
             if "schema" in body:
                 self.create(body)
             elif body and body["requirements"][1]["snapshot-id"] != self.table.get("current-snapshot-id"):
                 return 409, "{}"
             for update in body.get("updates", []):
                 self.update(update)
+            if "updates" in body and self.lost_answers:
+                self.lost_answers -= 1
+                return 502, "{}"
             return (200, json.dumps({"metadata": self.table})) if self.table else (404, "{}")
 
     def create(self, body: dict[str, Any]) -> None:
@@ -228,3 +235,14 @@ def test_a_commit_waits_for_as_long_as_the_catalog_asks() -> None:
         lake.catalog.throttles = 1
         lake.commit()
         assert lake.catalog.committed_at[-1] - lake.catalog.committed_at[-2] >= 1.5
+
+
+@pytest.mark.parametrize("relation", ["STREAM", "TABLE"])
+def test_a_refused_commit_leaves_no_files_and_one_without_an_answer_keeps_them(relation: str) -> None:
+    with lake_of(relation) as lake:
+        lake.catalog.refusals = 2
+        lake.commit()
+        assert lake.stored() == lake.named()
+        lake.catalog.lost_answers = 1
+        lake.commit(2)
+        assert lake.stored() == lake.named() and verify(lake.server, "a") == {}

@@ -191,13 +191,16 @@ Status CatalogTable::create(const TableMetadata& table) {
 Result<CatalogTable::Outcome> CatalogTable::commit(const TableMetadata& next) {
     Json request = next.commit_request(TableMetadata(base_));
     request["identifier"] = {{"namespace", namespace_}, {"name", name_}};
+    possible_commits_++;
     const auto answer = client_.send_once(concat(tables_path(), '/', percent_encoded(name_)), request, token_);
     if (!answer) return look_after(answer.error(), next);
     const int status = answer.value().status;
     if (status >= 500 || status == 408 || status == 429)
         return look_after(answer.value().failure, next, answer.value().retry_after_ms);
     unknown_outcomes_ = 0;
+    // A gateway that repeats a successful commit gets a 409, so that status proves nothing.
     if (status == 409) return Outcome{};
+    if (status >= 400) possible_commits_--;
     if (!answer.value().is_success()) return answer.value().failure;
     if (!answer.value().body.contains("metadata")) return Outcome{true};
     base_ = json_text(answer.value().body.at("metadata"));

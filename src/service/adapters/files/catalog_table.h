@@ -45,6 +45,8 @@ class CatalogTable {
     };
     // Commits what `next` changes in the metadata that was last loaded or committed, unless others have changed that.
     Result<Outcome> commit(const TableMetadata& next);
+    // How many commits were sent, without those that the catalog has refused and so will never apply.
+    std::int64_t possible_commits() const { return possible_commits_; }
 
     // These three need a loaded table.
     FileStore& store() { return *store_; }
@@ -67,6 +69,7 @@ class CatalogTable {
     Json access_;        // the catalog's settings for the table's files
     std::string token_;  // for its commits; each load renews it
     std::int64_t renew_keys_ms_ = 0;
+    std::int64_t possible_commits_ = 0;
     int unknown_outcomes_ = 0;  // in a row
     std::unique_ptr<FileStore> store_;
     std::string root_;  // the URI of store_, with a slash at its end

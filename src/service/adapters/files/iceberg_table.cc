@@ -139,6 +139,18 @@ Error IcebergTable::unusable(const std::string& why, Errc code) const {
     return make_error(code, "the Iceberg table ", place(), ' ', why);
 }
 
+Status IcebergTable::commit_or_remove(std::vector<std::string> data_paths, const std::function<Status()>& work) {
+    if (!catalog_) return guarded(work);
+    new_paths_ = std::move(data_paths);
+    const std::int64_t before = catalog_->possible_commits();
+    Status done = guarded(work);
+    const std::vector<std::string> paths = std::exchange(new_paths_, {});
+    if (done || catalog_->possible_commits() != before) return done;
+    for (const std::string& path : paths)
+        if (!store().remove(path)) break;  // the commit's own error says more
+    return done;
+}
+
 Error IcebergTable::busy() const {
     return unusable("is changed by others so often that the sink cannot commit", Errc::conflict);
 }
@@ -383,6 +395,7 @@ Status IcebergTable::put_manifest(ManifestWriter& manifest, ManifestKind kind) {
                                                  : concat(manifest_prefixes.at(static_cast<std::size_t>(kind)),
                                                           listed.sequence, '-', listed.snapshot, ".avro"));
     TRY(store().put(path, manifest.finish(uri_of(path), table_.manifest_metadata(listed.spec))));
+    if (catalog_) new_paths_.push_back(path);
     manifests_.push_back(manifest.listed());
     return {};
 }
@@ -510,6 +523,7 @@ Result<bool> IcebergTable::commit_snapshot(std::int64_t snapshot, Json summary, 
         summary[ranges_member] = uri_of(list);
     }
     TRY(store().put(list, encode_manifest_list(manifests_, std::move(of_list))));
+    if (catalog_) new_paths_.push_back(list);
     forget_empty_manifests();
     std::int64_t files = 0, rows = 0;
     for (const Manifest& one : manifests_) {

@@ -23,6 +23,7 @@
 #include "os/clock.h"
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -48,6 +49,9 @@ class IcebergTable {
             return unusable(concat("has metadata that cannot be read: ", failure.what()));
         }
     }
+    // As guarded(), for work that commits these new data files. If it fails, and the catalog cannot have got a commit,
+    // the new files are removed. Otherwise each retry would leave a copy of the rows, which no later deletion reaches.
+    Status commit_or_remove(std::vector<std::string> data_paths, const std::function<Status()>& work);
     Error unusable(const std::string& why, Errc code = Errc::unsupported) const;
     Error busy() const;
     std::string warning(const std::string& own) const;  // `own`, together with this table's
@@ -142,6 +146,7 @@ class IcebergTable {
     std::int64_t checked_us_ = 0;  // when version_ was last known to be the newest
     std::int64_t next_removal_ms_ = 0, next_cleaning_ms_ = 0, next_expiry_ms_ = 0;
     std::string position_;
+    std::vector<std::string> new_paths_;  // with a catalog: of the files of the commit that is under way
     ExpiredFiles expired_files_;
     std::optional<KnownColumns> known_;  // as follow_renames() has found them
     std::string store_warning_, snapshots_warning_, names_warning_, dropped_warning_, types_warning_;

@@ -36,6 +36,7 @@ constexpr const char* round_property = "weir.merged-at-ms";  // when the last ro
 // Of one snapshot.
 struct Change {
     std::vector<std::pair<std::string, DataFile>> added = {};  // with their URIs
+    std::vector<std::string> added_paths = {};                 // of those, in the store
     std::vector<OwnFile> removed = {};
     bool removes_mixed = false;
 };
@@ -67,7 +68,7 @@ class IcebergTarget final : public Target {
     Status commit(const std::string& id, const Position& after) override {
         Change change;
         TRY(put_files(*files_, concat(id, '-', sink_.run), change));
-        return lake_.guarded([&]() -> Status {
+        return lake_.commit_or_remove(change.added_paths, [&]() -> Status {
             for (int attempt = 0; attempt < IcebergTable::commit_attempts_max; attempt++) {
                 if (!TRY(lake_.is_current())) TRY(follow_others());
                 if (TRY(add_snapshot(change, after.text()))) return lake_.remove_old_versions();
@@ -176,6 +177,7 @@ class IcebergTarget final : public Target {
                                          ? concat(lake_.data_folder(), name, '-', change.added.size(), ".parquet")
                                          : concat(lake_.data_folder(), file.folder, '/', name, ".parquet");
             TRY(lake_.store().put(path, std::move(file.bytes)));
+            change.added_paths.push_back(path);
             change.added.emplace_back(lake_.uri_of(path), std::move(file));
         }
         return {};

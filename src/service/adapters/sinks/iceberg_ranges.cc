@@ -109,7 +109,11 @@ class IcebergRangesTarget final : public Target {
     Status commit(const std::string& /*id*/, const Position& after) override {
         const bool has_same_files = added_.empty() && files_.size() == listed_.size() && !has_foreign_files_;
         if (has_same_files && !has_new_schema_ && !list_.empty() && after.text() == lake_.position()) return {};
-        return lake_.guarded([&]() -> Status {
+        std::vector<std::string> paths;
+        paths.reserve(added_.size());
+        for (const auto& file : added_)
+            paths.push_back(data_path(file.first));
+        return lake_.commit_or_remove(std::move(paths), [&]() -> Status {
             for (int attempt = 0; attempt < IcebergTable::commit_attempts_max; attempt++) {
                 TRY(follow_others());
                 if (is_outdated_) return outdated();
