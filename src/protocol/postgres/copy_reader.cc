@@ -22,6 +22,16 @@ bool is_valid_text(std::string_view text) {
     return text.find('\0') == std::string_view::npos && record::is_utf8(text);
 }
 
+// A file whose lines end with only a carriage return is one line, and all its rows would be skipped as the header.
+bool has_stray_return(std::string_view header, const CopyOptions& options) {
+    bool is_quoted = false;
+    for (std::size_t at = 0; at + 1 < header.size(); ++at) {
+        if (options.format == CopyOptions::Format::csv && header[at] == options.quote) is_quoted = !is_quoted;
+        if (header[at] == '\r' && header[at + 1] != '\r' && !is_quoted) return true;
+    }
+    return false;
+}
+
 // What is no value of the type stays text, and makes a dead letter.
 void pack_field(std::string& values, pgsql::Type type, std::string_view text) {
     using statement::pack_value;
@@ -76,8 +86,15 @@ Checked<> CopyReader::read(std::string_view bytes, std::string& values) {
 
 Checked<> CopyReader::finish(std::string& values) {
     if (options_.format != CopyOptions::Format::binary) {
-        if (const Status decoded = decoder_.finish(unread_); !decoded) return fault("22021", decoded.error().detail);
-        unread_.erase(0, TRY(read_lines(values)));
+        const Status decoded = decoder_.finish(unread_);
+        if (decoded) unread_.erase(0, TRY(read_lines(values)));
+        // psql cuts each line at its first zero byte, so only a scrap of such a file arrives.
+        if (record::is_utf16(decoder_.encoding()) && !is_past_header_ &&
+            (!decoded || options_.has_header || unread_.empty()))
+            return fault("22021",
+                         "the UTF-16 text has no whole line. psql cannot send UTF-16, so convert the file to UTF-8, or "
+                         "use weir produce");
+        if (!decoded) return fault("22021", decoded.error().detail);
         return unread_.empty() ? Checked<>() : read_line(unread_, values);
     }
     return unread_.empty() && is_past_header_ ? Checked<>() : fault("22P04", "unexpected end of the binary data");
@@ -110,6 +127,9 @@ Checked<> CopyReader::read_line(std::string_view line, std::string& values) {
     has_ended_ = line == "\\." || line == "\\.\r";
     if (has_ended_) return {};
     const bool is_header = options_.has_header && !is_past_header_;
+    if (is_header && has_stray_return(line, options_))
+        return fault("22P04",
+                     "a carriage return inside a line. If lines end that way, convert the file, or use weir produce");
     if (is_header && !options_.matches_header) {
         is_past_header_ = true;
         return {};

@@ -156,6 +156,9 @@ def test_encodings_copy_takes_the_option() -> None:
         assert refusal.startswith("22021 row 2") and "(ENCODING 'windows-1252')" in refusal, refusal
         assert copy(", ENCODING 'WIN1250'", TOWNS.rstrip().encode("cp1250")) == ""
         assert copy("", TOWNS.encode("utf-16")) == ""
+        for scrap in b"\xff\xfet", b"\xfe\xff":  # all that psql sends of such a file
+            assert "psql cannot send UTF-16" in copy("", scrap)
+        assert "carriage return" in copy("", TOWNS.replace("\n", "\r").encode())
         assert towns(server) == ["Cluj"] * 2 + ["Brăila"] * 2
 
 

@@ -41,6 +41,8 @@ TEST_CASE("COPY reads PostgreSQL's formats, wherever the data is cut") {
     f("", "\\0\tb\n", "22021 row 1");
     f("", "\xff\tb\n", "22021 row 1");
     f("CSV HEADER", "x\n,\"\"\r\n\"a,\n\"\"\",b\"c\"d\n", "NULL||a,\n\"|bcd|");
+    f("CSV HEADER", "a,b\r1,2\r3,4\r", "22P04 the header");
+    f("CSV HEADER", "\"a\r\nx\",b\r\n1,2\r\n", "1|2|");
     f("CSV ESCAPE '\\'", "\"a\\\"\\\\\",\\\n", "a\"\\|\\|");
     f("CSV", "a,\"b\n", "22P04 row 1");
     f("(FORMAT csv, HEADER match)", "a,b\n1,2", "1|2|");
