@@ -91,6 +91,16 @@ def test_encodings_produce_stores_nothing_of_a_table_that_it_refuses(tmp_path: p
         assert told.returncode == 0 and towns(server) == ["Cluj", "Brăila"], told
 
 
+def test_encodings_produce_says_which_files_it_has_sent(tmp_path: pathlib.Path) -> None:
+    (tmp_path / "a.csv").write_bytes(TOWNS.encode())
+    (tmp_path / "b.csv").write_bytes(TOWNS.encode("cp1250"))
+    with Server() as server:
+        server.sql(STREAM)
+        told = server.cli("produce", "s", str(tmp_path / "a.csv"), str(tmp_path / "b.csv"))
+        assert told.returncode == 1 and b"Send this file by itself" in told.stderr, told
+        assert towns(server) == ["Cluj", "Brăila"]
+
+
 def test_encodings_produce_reads_characters_across_its_reads(tmp_path: pathlib.Path) -> None:
     word = "東京ソ" * 1000  # one of the two files has a character on each border
     with Server() as server:

@@ -360,7 +360,12 @@ Status EventInput::State::read_more() {
         if (to_come.empty() || !lines.empty()) return {};  // what is there is taken first
         TRY(open_next());
     }
-    TRY(prefixed(advance_trial(), name, ": "));
+    // Repeating the whole command with --encoding would store the earlier files twice, and garble those in UTF-8.
+    if (const Status valid = prefixed(advance_trial(), name, ": "); !valid) {
+        Error error = valid.error();
+        if (made > 0) error.detail += ". Send this file by itself: the files before it were sent, and no later one was";
+        return error;
+    }
     if (trial) return {};
     std::string text = std::exchange(peeked, {});
     if (text.empty()) TRY(read_text(text));
