@@ -1,12 +1,13 @@
 """Stopped or incomplete rows fail a statement unless it allows them. What single events cause only warns."""
 import json
+import threading
 
 from support.applying import applies, definitions, matches_its_definitions
 from support.databases import LogicalPostgres
 from support.harness import Server, wait_for, wait_live
 from support.health import PAIRS, stale_error, too_many_pairs, unhealthy
 from support.mirrors import Case, agrees, begin
-from support.postgres import FLAG, PostgresServer, connect, port_in, state
+from support.postgres import FLAG, PostgresServer, connect, driver, port_in, state
 from support.sharded import Sharded
 from support.statements import answer_of
 from support.targets import becomes, settings
@@ -137,3 +138,32 @@ def test_stale_a_value_that_a_mirror_cannot_hold_warns_the_readers_of_its_column
         becomes(lambda: unhealthy(server), {}, "the health")
         t.there("INSERT INTO s.a VALUES (3, 'NaN')")
         becomes(lambda: unhealthy(server).get("total"), "incomplete", "the health")
+
+
+def test_stale_a_verification_of_a_source_fails_if_rows_were_unchecked():
+    with LogicalPostgres() as postgres, Server(env=settings(None, pg=postgres.url)) as server:
+        t = Case(postgres, server, "s")
+        begin(t, "CREATE TABLE a (id int PRIMARY KEY, n int); INSERT INTO a VALUES (1, 0)")
+        agrees(t, "a")
+        assert server.cli("source", "verify", "s").returncode == 0
+        has_ended = threading.Event()
+
+        def change_the_row():
+            with driver().connect(postgres.url_of("postgres"), autocommit=True) as session:
+                while not has_ended.is_set():
+                    session.execute("UPDATE s.a SET n = n + 1")
+
+        def has_unchecked_rows():
+            done = server.cli("source", "verify", "s", "-o", "json")
+            unchecked = json.loads(done.stdout)["unchecked"]
+            assert done.returncode == (7 if unchecked else 0), done
+            return unchecked > 0
+
+        writer = threading.Thread(target=change_the_row)
+        writer.start()
+        try:
+            wait_for(has_unchecked_rows, "the row changes during a verification")
+        finally:
+            has_ended.set()
+            writer.join()
+        assert server.sql("SELECT state FROM sys.source_verifications") == [["unchecked"]]

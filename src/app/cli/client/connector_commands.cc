@@ -125,7 +125,7 @@ Exit run_sink_discard(const Asking& ask, const std::string& name) {
     return print_object(ask.console, json_object({{"discarded", before->kept}}), ask.format);
 }
 
-// Waits for as long as the connector runs. Exit::partial: there are differences, or a sink has unchecked rows.
+// Waits for as long as the connector runs. Exit::partial: there are differences or unchecked rows.
 Exit run_verify(const Asking& ask, const std::string& noun, const std::string& name) {
     ConnectorCommand connector(ask, noun, name);
     auto before = connector.verification();
@@ -197,8 +197,9 @@ void declare_sink(Command& weir) {
 void declare_source(Command& weir) {
     Command& source = weir.add("source", "compare a source's mirrors with their database or with Kafka");
     source.help = {"verify NAME", "  weir source verify shop\n",
-                   "Sources are created and listed in SQL: weir sql 'SHOW SOURCES'. Exit code 7: a mirror differs.\n"
-                   "RESUME SOURCE name FROM BEGINNING repairs it.\n"};
+                   "Sources are created and listed in SQL: weir sql 'SHOW SOURCES'. Exit code 7: a mirror differs,\n"
+                   "or some rows could not be checked, such as those that changed during the verification.\n"
+                   "RESUME SOURCE name FROM BEGINNING repairs a mirror that differs.\n"};
     source.is_minor = true;
     auto& name = source.keep<std::string>();
 

@@ -550,8 +550,7 @@ query::OwnedRows verification_rows(const Parts& parts, bool of_sources) {
         if (asked == 0 || one.said.is_source != of_sources) continue;
         Verification last = decode_verification(find_state(*objects, one.id, verification_part).text);
         if (last.number != asked) (last = {}).state = VerificationState::waiting;
-        if (!of_sources && last.state == VerificationState::equal && last.unchecked > 0)
-            last.state = VerificationState::unchecked;
+        if (last.state == VerificationState::equal && last.unchecked > 0) last.state = VerificationState::unchecked;
         auto& row = rows.emplace_back();
         row = {text_or_null(one.said.name), text_or_null(one.said.relation), number_or_null(asked),
                text_or_null(enum_name(last.state)),
