@@ -12,6 +12,8 @@
 #include "sql/statement.h"
 
 #include <algorithm>
+#include <iterator>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -121,6 +123,27 @@ std::string missed_change_text(const apply::MissedChange& missed, const record::
                   accept_statement(stream));
 }
 
+// Such a change only leaves values out, as an undecoded record does. Any producer can register it.
+bool only_omits_values(const apply::SchemaChange& change) {
+    return change.kind == schemas::PathChange::Kind::dropped || change.kind == schemas::PathChange::Kind::added;
+}
+
+// Returns the fault, without its relation, of a reader that has not followed a change. `reader` names it in the text.
+std::optional<Fault> missed_change_fault(const std::vector<apply::SchemaChange>& changes,
+                                         const std::vector<apply::ValueRead>& reads, bool keeps_all,
+                                         const record::Stream& stream, const std::string& reader) {
+    apply::MissedChange missed = apply::missed_change(changes, reads, keeps_all);
+    if (missed.change == nullptr) return std::nullopt;
+    std::vector<apply::SchemaChange> others;  // a change that only warns must not hide a later one that fails
+    if (only_omits_values(*missed.change)) {
+        std::ranges::remove_copy_if(changes, std::back_inserter(others), only_omits_values);
+        apply::MissedChange worse = apply::missed_change(others, reads, keeps_all);
+        if (worse.change != nullptr) missed = std::move(worse);
+    }
+    return lost_column("", "", missed.change->since_ms, missed_change_text(missed, stream, reader),
+                       only_omits_values(*missed.change) ? Fails::deletes : Fails::all);
+}
+
 std::vector<apply::NamedObject> bindings_with_findings(const apply::ObjectMap& objects) {
     std::vector<apply::NamedObject> found;
     for (auto at = objects.lower_bound({apply::stream_schemas_kind_name, ""});
@@ -180,14 +203,16 @@ bool SchemaFaults::holds_for(const apply::Definitions& present) const {
 
 void SchemaFaults::add_changes(const record::StreamPtr& stream, std::vector<apply::SchemaChange> changes) {
     for (const record::Column& column : stream->schema.columns) {
-        const std::string lost = apply::affects_all_readers(stream->schema, column) ? "" : column.name;
-        const auto is_its_misfit = [&](const Fault& one) { return one.relation == stream->name && one.column == lost; };
-        const apply::MissedChange missed =
-            apply::missed_change(changes, {{.column = &column}}, stream->schema.keeps_all());
-        if (missed.change == nullptr || std::ranges::any_of(faults_, is_its_misfit)) continue;
-        faults_.push_back(
-            lost_column(stream->name, lost, missed.change->since_ms,
-                        missed_change_text(missed, *stream, concat("column ", column.name, " of ", stream->name))));
+        std::optional<Fault> fault = missed_change_fault(changes, {{.column = &column}}, stream->schema.keeps_all(),
+                                                         *stream, concat("column ", column.name, " of ", stream->name));
+        if (!fault) continue;
+        Fault& found = *fault;
+        found.relation = stream->name;
+        if (!apply::affects_all_readers(stream->schema, column)) found.column = column.name;
+        const auto covers_it = [&found](const Fault& one) {
+            return one.relation == found.relation && one.column == found.column && one.fails <= found.fails;
+        };
+        if (std::ranges::none_of(faults_, covers_it)) faults_.push_back(std::move(found));
     }
     changed_.emplace(
         stream->name,
@@ -237,10 +262,11 @@ void SchemaFaults::add_missed(const std::vector<sql::MemberRead>& reads, const s
             if (column != nullptr && column->type == record::ColumnType::json)
                 values.push_back({flow.empty() ? By::query : By::flow, column, read.steps});
         }
-        const apply::MissedChange missed = apply::missed_change(*changed.changes, values, true);
-        if (missed.change == nullptr) continue;
-        faults.push_back({flow.empty() ? name : flow, Health::incomplete, missed.change->since_ms,
-                          missed_change_text(missed, *changed.stream, flow.empty() ? "this query" : flow)});
+        std::optional<Fault> fault =
+            missed_change_fault(*changed.changes, values, true, *changed.stream, flow.empty() ? "this query" : flow);
+        if (!fault) continue;
+        fault->relation = flow.empty() ? name : flow;
+        faults.push_back(std::move(*fault));
     }
 }
 

@@ -1,4 +1,4 @@
-"""A new version of a schema is followed, or its readers fail. Those of records that are not decoded are warned."""
+"""A new version of a schema is followed, or its readers fail. Dropped fields and undecoded records only warn."""
 import json
 import struct
 
@@ -39,6 +39,11 @@ def has(server, source, value, warning=""):
     becomes(lambda: server.sql(f"SELECT * FROM {source} ALLOW STALE"), [[value]], source)
     said = warnings_of(server, f"SELECT * FROM {source}")
     assert warning in said if warning else said == "", (source, said)
+
+
+def warns(server, source, value, warning):
+    has(server, source, value, warning)
+    assert server.sql(f"SELECT * FROM {source}") == [[value]], source
 
 
 def fails(server, source, value, error):
@@ -119,8 +124,25 @@ def test_schema_changes_a_replaced_field_is_incomplete_in_each_format():
             assert Wire(server.kafka).create(name) == 0
             register(server, f"{name}-value", schema("amount", 1))
             register(server, f"{name}-value", schema("amount_cents", 2))
-            fails(server, f"(SELECT sum(amount) FROM {name})", None, "dropped $.amount and added amount_cents")
+            warns(server, f"(SELECT sum(amount) FROM {name})", None, "dropped $.amount and added amount_cents")
             has(server, f"(SELECT sum(amount_cents) FROM {name})", None)
+
+
+def test_schema_changes_a_producer_without_an_optional_field_fails_no_reader():
+    def seen(logical):
+        return field("seen", {"type": "long", "logicalType": logical})
+
+    with KafkaServer() as server:
+        first = topic(server, record(field("note", ["null", "string"], default=None), seen("timestamp-micros")))
+        publish(server, first, varint(1) + string("a") + varint(1))
+        views(server, notes="count(note) AS v FROM t")
+        publish(server, register(server, "t-value", record(seen("timestamp-micros"))), varint(2))
+        for source in "notes", "(SELECT count(note) FROM t)", "(SELECT count(payload ->> 'note') FROM t)":
+            warns(server, source, 1, "dropped $.note")
+            stale_error(server, f"SELECT * FROM {source}", require_current=True)
+        register(server, "t-value", record(seen("time-micros")))
+        both = "(SELECT count(payload ->> 'note') + count(payload ->> 'seen') FROM t)"
+        fails(server, both, 3, "from timestamp to time-micros")
 
 
 def test_schema_changes_a_time_of_day_is_no_timestamp():
@@ -151,7 +173,7 @@ def test_schema_changes_of_the_event_time_warn_readers_that_do_not_name_it():
             publish(server, first, varint(1) + varint(1_700_000_000_000_000))
             register(server, "t-value", record(field("n", "int"), *fields))
             for source in "(SELECT v FROM of_t)", "(SELECT v FROM of_below)", "(SELECT last(n) FROM t)":
-                fails(server, source, 1, warning)
+                (fails if fields else warns)(server, source, 1, warning)
             server.sql("ALTER STREAM t ACCEPT SCHEMA CHANGES")
             has(server, "(SELECT v FROM of_below)", 1)
 
@@ -164,7 +186,7 @@ def test_schema_changes_the_default_of_a_dropped_key_makes_no_duplicates():
         second = register(server, "t-value", record(field("n", "int")))
         for n in 2, 3, 4:
             publish(server, second, varint(n))
-        fails(server, "(SELECT count(*) + (SELECT count(*) FROM t_dead_letters) FROM t)", 4, "dropped $.id")
+        warns(server, "(SELECT count(*) + (SELECT count(*) FROM t_dead_letters) FROM t)", 4, "dropped $.id")
 
 
 def test_schema_changes_a_field_behind_a_built_in_column_gets_its_own():
