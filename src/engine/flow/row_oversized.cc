@@ -102,7 +102,8 @@ std::optional<std::set<std::size_t>> RowFlow::oversized_columns() const {
     std::set<std::size_t> all;
     for (const OversizedGroups::Summary::Column& origin : oversized_.summary().columns) {
         const Step* step = &steps_.at(origin.step);
-        if (step->plan.kind == sql::RowStep::Kind::top || step->plan.kind == sql::RowStep::Kind::join)
+        if (step->plan.kind == sql::RowStep::Kind::top || step->plan.kind == sql::RowStep::Kind::join ||
+            step->plan.kind == sql::RowStep::Kind::each)
             return std::nullopt;
         AffectedColumns columns = std::set{origin.column};
         for (std::size_t call = 1; call < step->plan.calls.size(); ++call)

@@ -27,7 +27,8 @@ std::string oversized_reason(const std::string& view, const apply::OversizedColu
     return concat("some groups of the view ", view, " are too large, so ",
                   column.empty() ? "they lack values or rows" : concat("its column ", column, " lacks their values"),
                   ". The limits are 4 MiB for string_agg and array_agg, 100,000 rows or 64 MiB for window functions, "
-                  "16 MiB for a group's first rows, and 1 million pairs or MAX PAIRS PER KEY for one key of a join. "
+                  "16 MiB for a group's first rows, 100,000 rows or 32 MiB for json_each of one row, "
+                  "and 1 million pairs or MAX PAIRS PER KEY for one key of a join. "
                   "DELETE those groups' data, or replace the view with one that has smaller groups");
 }
 

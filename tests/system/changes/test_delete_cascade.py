@@ -3,7 +3,7 @@ import json
 from concurrent.futures import ThreadPoolExecutor
 
 from support.harness import Server, wait_for, wait_live
-from support.health import ELEMENTS, too_many_pairs
+from support.health import ELEMENTS, STOPPING, too_many_pairs
 from support.row_joins import reason_for_stop
 
 FLOWS = {
@@ -113,7 +113,7 @@ def test_delete_says_that_it_does_not_reach_a_stopped_view() -> None:
     with Server() as server:
         server.sql("CREATE TABLE a (id INTEGER PRIMARY KEY, k INTEGER)")
         server.sql("INSERT INTO a VALUES (-1, 0)")
-        for name, select in {"pairs": f"SELECT a.id, count(*) AS n FROM {ELEMENTS.format('a')} GROUP BY a.id",
+        for name, select in {"pairs": f"SELECT a.id, count(*) AS n FROM {ELEMENTS.format('a')} GROUP BY a.id{STOPPING}",
                              "fine": "SELECT id FROM a WHERE k = 0"}.items():
             server.sql(f"CREATE MATERIALIZED VIEW {name} AS {select}")
             wait_live(server, name)

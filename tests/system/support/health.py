@@ -5,10 +5,12 @@ from support.harness import wait_live
 from support.mirrors import Case
 
 ORDERS = "CREATE TABLE @ (id int PRIMARY KEY, total int, discount int); INSERT INTO @ VALUES (1, 10, 1), (2, 20, 2)"
-# It pairs each row with the elements of an array. The pairs of the row with the id 1001 are too large, and stop a view.
+# It pairs each row with the elements of an array. The pairs of the row with the id 1001 are too large, and stop a view
+# that has the rules of STOPPING.
+STOPPING = " SEMANTICS 11"
 ELEMENTS = ("(SELECT id, repeat('x', iif(id = 1001, 60000, 0)) AS pad FROM {0}) a, "
             "json_each('[' || repeat('0,', iif(a.id = 1001, 1000, 0)) || '0]') e WHERE e.key <= length(a.pad)")
-PAIRS = "SELECT count(*) AS n FROM " + ELEMENTS
+PAIRS = "SELECT count(*) AS n FROM " + ELEMENTS + STOPPING
 
 
 def answer(server, statement):

@@ -144,7 +144,7 @@ def test_row_steps_create_warns_of_expensive_changes_and_sys_views_counts_them()
 def test_row_steps_a_view_stops_at_its_limits():
     with Server() as server:
         server.sql("CREATE TABLE t (id INTEGER PRIMARY KEY, note TEXT, j JSON)")
-        create(server, "each_one", "SELECT t.id, t.note FROM t, json_each(t.j) e")
+        create(server, "each_one", "SELECT t.id, t.note FROM t, json_each(t.j) e SEMANTICS 11")
         create(server, "no_copies", "SELECT count(*) AS n FROM t, json_each(t.j) e")
         create(server, "firsts", "SELECT 1 AS one, first_value(t.note) OVER (ORDER BY t.id) AS note FROM t")
         send(server, "t",

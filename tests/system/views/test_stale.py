@@ -167,3 +167,36 @@ def test_stale_a_verification_of_a_source_fails_if_rows_were_unchecked():
             has_ended.set()
             writer.join()
         assert server.sql("SELECT state FROM sys.source_verifications") == [["unchecked"]]
+
+
+def test_stale_one_row_with_too_many_elements_stops_no_view():
+    def send(*rows):
+        assert server.post("s", "\n".join(json.dumps({"id": n, "items": items}) for n, items in rows))[0] == 200
+
+    def has(view, count, is_warned):
+        def read():
+            rows, warnings = answer_of(server, f"SELECT n FROM {view}")
+            return rows, "json_each of one row" in str(warnings)
+        becomes(read, ([[count]], is_warned), view)
+
+    with Server() as server:
+        server.sql("CREATE STREAM s (id INTEGER, items JSON)")
+        server.sql("CREATE TABLE t AS SELECT id, items FROM s PRIMARY KEY (id)")
+        for source in "s", "t":
+            server.sql(f"CREATE MATERIALIZED VIEW of_{source} AS "
+                       f"SELECT count(*) AS n FROM {source}, json_each({source}.items) e")
+            wait_live(server, f"of_{source}")
+        send((1, [1, 2]), (2, [1]))
+        has("of_t", 3, False)
+        send((2, [0] * 100_001), (3, [1, 2]))
+        has("of_s", 5, True)
+        has("of_t", 4, True)
+        server.kill()
+        server.start()
+        has("of_t", 4, True)
+        send((2, [1, 2, 3]))
+        has("of_s", 8, True)
+        has("of_t", 7, False)
+        server.sql("DELETE FROM s WHERE json_array_length(items) > 3 KEEP HISTORY")
+        server.sql("ALTER MATERIALIZED VIEW of_s REBUILD")
+        has("of_s", 8, False)

@@ -77,10 +77,21 @@ Status RowFlow::unite(Step& step, std::size_t input, std::span<RowChange> change
 }
 
 // An element's part of the key is its position, because an object can have one name twice.
+// A row beyond the limits has no elements, and is marked as oversized. If the step's `count` is 0, it stops the view.
 Status RowFlow::expand(Step& step, std::span<const RowChange> changes) {
     for (const RowChange& change : changes) {
-        std::vector<std::string> before = TRY(element_rows(step.plan, change.before));
-        std::vector<std::string> after = TRY(element_rows(step.plan, change.after));
+        std::vector<std::string> before, after;
+        const OversizedGroups::Place place{step.prefix, 0, change.key};
+        if (!TRY(oversized_.has(place))) before = TRY(element_rows(step.plan, change.before));
+        Result<std::vector<std::string>> made = element_rows(step.plan, change.after);
+        if (made) {
+            after = std::move(made).value();
+            TRY(oversized_.remove(place));
+        } else if (made.error().code == Errc::too_large && step.plan.count > 0) {
+            TRY(oversized_.add(place, made.error()));
+        } else {
+            return made.error();
+        }
         before.resize(std::max(before.size(), after.size()));
         after.resize(before.size());
         for (std::size_t i = 0; i < after.size(); ++i) {
