@@ -435,7 +435,8 @@ Status Applier::apply_retain(const log::Retain& proposed) {
         // With RETAIN FOREVER, no age ever ends the records of what MAX has removed.
         const bool goes_by_max =
             stream.def->retain_ms == record::retain_forever_ms && stream.cut_by_max_ms != INT64_MIN;
-        unlink_later(stream.trim_journal(goes_by_max ? stream.cut_by_max_ms : retain.appended_before_ms), false);
+        unlink_later(stream.trim_journal(goes_by_max ? stream.cut_by_max_ms : retain.appended_before_ms, format()),
+                     false);
     }
     note_spared_bytes(stream, retain);
     if (retain.dedup_bucket != INT64_MIN) {

@@ -64,7 +64,7 @@ Status Applier::trim(const log::Trim& trim, std::int64_t append_ms) {
     purge_->note_expired(append_ms);
     if (!is_of_letters && format() >= since::removal_times) stream.note_removal(partition, offset);
     unlink_later(partition.advance_start(offset), false);
-    if (!is_of_letters) unlink_later(stream.trim_journal(append_ms), false);
+    if (!is_of_letters) unlink_later(stream.trim_journal(append_ms, format()), false);
     stream.touched_partitions.insert(trim.partition);
     drop_late_rows(stream, trim.partition, offset);
     touch(stream);
@@ -88,7 +88,7 @@ Status Applier::trim_staging(std::int64_t append_ms, bool at_once) {
         unlink_later(lane.advance_start(start), false);
         stream.touched_partitions.insert(p);
     }
-    unlink_later(stream.trim_journal(append_ms), false);
+    unlink_later(stream.trim_journal(append_ms, format()), false);
     touch(stream);
     return {};
 }
