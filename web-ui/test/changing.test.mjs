@@ -37,6 +37,17 @@ async function open(t, path) {
   return { page, click, field, reading: (name) => page.getByRole("img", { name }).waitFor() };
 }
 
+test("a variable says that it has more choices than it has loaded, and takes any other value", async (t) => {
+  const variables = [{ name: "n", multiple: true, sql: "SELECT value FROM generate_series(1, 10500)" }];
+  await put("many", { title: "Many", variables, tiles: [{ title: "One", sql: "SELECT 1 AS one WHERE :n IS NULL OR '1' IN (:n)" }] });
+  const { page, click, field } = await open(t, "/dashboards/many");
+  await click("n: All");
+  await page.getByText(/^Only the first 10.000 choices are loaded/).waitFor();
+  await field("Find a value of n").fill("10400");
+  await page.getByRole("group", { name: "Values of n" }).getByText("10400", { exact: true }).click();
+  await page.getByRole("button", { name: "n: 10400" }).waitFor();
+});
+
 test("the share of 5xx by host goes on a dashboard, is filtered by two hosts, and becomes the p95", async (t) => {
   const { page, click, field, reading } = await open(t, "/s/http/chart?range=1h");
   await field("Measure 1").selectOption("Share");

@@ -141,6 +141,7 @@ function VariableChoice({ of, value, list }: { of: Variable; value: string | str
         name={name}
         chosen={[value].flat().filter(Boolean)}
         offered={found.filter(Boolean)}
+        cutAfter={listed.data.value?.truncated ? listed.data.value.rows.length : undefined}
         failure={listed.error.value?.detail}
         set={(next) => set(...next)}
       />
@@ -148,7 +149,7 @@ function VariableChoice({ of, value, list }: { of: Variable; value: string | str
   return (
     <label class="row tight">
       <span class="dim">{name}</span>
-      {sql && !listed.error.value && found.length <= choicesMost ? (
+      {sql && !listed.error.value && !listed.data.value?.truncated && found.length <= choicesMost ? (
         <select aria-label={name} value={value} onChange={(e) => set(e.currentTarget.value)}>
           {[...new Set(["", value, ...found])].map((one) => (
             <option key={one} value={one}>

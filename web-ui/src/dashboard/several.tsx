@@ -1,5 +1,6 @@
 // The control of a variable that takes several values. A value that the list lacks can be typed.
 import { useSignal } from "@preact/signals";
+import * as f from "../base/format.ts";
 import { Dropdown } from "../ui/dropdown.tsx";
 
 const shownMost = 200;
@@ -8,12 +9,14 @@ export function SeveralValues({
   name,
   chosen,
   offered,
+  cutAfter,
   failure,
   set,
 }: {
   name: string;
   chosen: string[];
   offered: string[];
+  cutAfter?: number; // the query of the choices had more rows than these
   failure?: string;
   set: (next: string[]) => void;
 }) {
@@ -40,6 +43,10 @@ export function SeveralValues({
               onInput={(e) => (typed.value = e.currentTarget.value)}
             />
             {failure && <p class="status err">No choices: {failure}</p>}
+            {cutAfter !== undefined && (
+              <p class="status warn">Only the first {f.full(cutAfter)} choices are loaded. Type any other value in full.</p>
+            )}
+            {matching.length > shownMost && <p class="dim">The first {shownMost} matches are shown. Type to narrow them.</p>}
             {shown.map((one) => (
               <label key={one} class="menu-item">
                 <input

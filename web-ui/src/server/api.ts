@@ -283,11 +283,11 @@ export const sql = async (statement: string, how: How = {}) =>
 
 // The same, every value as the JSON that came: what people sent is in it.
 export const tokens = async (statement: string, how: How = {}) => tokensIn(await answerTo(statement, how));
-export function tokensIn(result: string): { columns: SqlAnswer["columns"]; rows: string[][] } {
-  const answer = parse(result, { raw: "rows" }) as { columns: Json; rows: string };
+export function tokensIn(result: string): { columns: SqlAnswer["columns"]; rows: string[][]; truncated: boolean } {
+  const answer = parse(result, { raw: "rows" }) as { columns: Json; rows: string; truncated?: Json };
   const all = answer.rows;
   const rows = items(all, 0).items.map((row) => items(all, row.start).items.map((value) => all.slice(value.start, value.end)));
-  return { columns: answer.columns as unknown as SqlAnswer["columns"], rows };
+  return { columns: answer.columns as unknown as SqlAnswer["columns"], rows, truncated: answer.truncated === true };
 }
 
 // Rows as objects by column name.
