@@ -5,7 +5,7 @@ test("a stopped view shows on an open dashboard, in the pipeline, and on the scr
   const node = await Node.start({ env: { WEIR_CONNECTIONS: '{ lake = { url = "file:///nonexistent/weir-lake" } }' } });
   for (const statement of [
     "CREATE TABLE items (id INTEGER PRIMARY KEY, k INTEGER)",
-    "CREATE MATERIALIZED VIEW pairs AS SELECT count(*) AS n FROM (SELECT id, repeat('x', iif(id = 1001, 60000, 0)) AS pad FROM items) a, json_each('[' || repeat('0,', iif(a.id = 1001, 1000, 0)) || '0]') e WHERE e.key <= length(a.pad)",
+    "CREATE MATERIALIZED VIEW pairs AS SELECT count(*) AS n FROM (SELECT id, repeat('x', iif(id = 1001, 60000, 0)) AS pad FROM items) a, json_each('[' || repeat('0,', iif(a.id = 1001, 1000, 0)) || '0]') e WHERE e.key <= length(a.pad) SEMANTICS 11",
     "CREATE MATERIALIZED VIEW doubled AS SELECT 2 * n AS n FROM pairs",
     "CREATE STREAM imports (n INTEGER)",
     "CREATE SOURCE drops FROM lake('*.csv') INTO imports",

@@ -149,7 +149,7 @@ def test_stale_a_verification_of_a_source_fails_if_rows_were_unchecked():
         has_ended = threading.Event()
 
         def change_the_row():
-            with driver().connect(postgres.url_of("postgres"), autocommit=True) as session:
+            with driver().connect(postgres.address, autocommit=True) as session:
                 while not has_ended.is_set():
                     session.execute("UPDATE s.a SET n = n + 1")
 

@@ -80,18 +80,18 @@ Status RowFlow::unite(Step& step, std::size_t input, std::span<RowChange> change
 // A row beyond the limits has no elements, and is marked as oversized. If the step's `count` is 0, it stops the view.
 Status RowFlow::expand(Step& step, std::span<const RowChange> changes) {
     for (const RowChange& change : changes) {
-        std::vector<std::string> before, after;
+        bool is_oversized = false;
+        const auto elements_of = [&](std::string_view row) -> Result<std::vector<std::string>> {
+            Result<std::vector<std::string>> made = element_rows(step.plan, row);
+            is_oversized = !made && made.error().code == Errc::too_large && step.plan.count > 0;
+            if (is_oversized) return std::vector<std::string>();
+            return made;
+        };
         const OversizedGroups::Place place{step.prefix, 0, change.key};
-        if (!TRY(oversized_.has(place))) before = TRY(element_rows(step.plan, change.before));
-        Result<std::vector<std::string>> made = element_rows(step.plan, change.after);
-        if (made) {
-            after = std::move(made).value();
-            TRY(oversized_.remove(place));
-        } else if (made.error().code == Errc::too_large && step.plan.count > 0) {
-            TRY(oversized_.add(place, made.error()));
-        } else {
-            return made.error();
-        }
+        std::vector<std::string> before = TRY(elements_of(change.before));
+        if (is_oversized) TRY(oversized_.remove(place));
+        std::vector<std::string> after = TRY(elements_of(change.after));
+        if (is_oversized) TRY(oversized_.add(place, {Errc::too_large, "json_each makes too many rows of one row"}));
         before.resize(std::max(before.size(), after.size()));
         after.resize(before.size());
         for (std::size_t i = 0; i < after.size(); ++i) {
