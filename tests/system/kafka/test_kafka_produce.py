@@ -12,6 +12,7 @@ import time
 from collections.abc import Sequence
 
 from support import harness, three_nodes
+from support.evolving import doctor
 from support.harness import wait_for
 from support.kafka import (NO_OFFSET, PRODUCE, TOPIC, Record, ask, batch, consume, create_partitions, delete_records,
                            new_producer, produce, retried)
@@ -143,6 +144,19 @@ def test_kafka_deletes_records_adds_partitions_and_knows_producers_after_a_kill(
         assert consume(at, "t", "-p", "0") == b"4 5 6 7 8 9 x".split()
         assert server.sql("SELECT _partition, min(_offset), count(*) FROM t GROUP BY 1") == [[0, 4, 7], [2, 0, 10]]
         assert delete_records(at, "t", -1) == (11, 0)
+
+
+def test_kafka_a_dead_letter_does_not_keep_the_journal_of_removed_events() -> None:
+    with KafkaServer() as server:
+        server.sql("CREATE STREAM t (n INTEGER NOT NULL) MAX 1GB")
+        assert [server.post("t", event)[1]["accepted"] for event in ("{}", '{"n": 1}')] == [0, 1]
+        assert delete_records(server.kafka, "t", -1) == (1, 0)
+        server.stop()
+        server.start()
+        wait_for(lambda: not list(pathlib.Path(server.data).glob("d/shards/0/streams/*/journal/*.jnl")), "no journal")
+        assert server.sql("SELECT count(*) FROM t_dead_letters") == [[1]]
+        assert server.post("t", '{"n": 2}')[0] == 200 and server.sql("SELECT n FROM t") == [[2]]
+        doctor(server)
 
 
 def test_kafka_idempotent_producer_loses_and_repeats_nothing_through_leader_kills() -> None:
