@@ -18,6 +18,7 @@ from support.kafka_port import Wire, kafka_address
 from support.keys import Client, keys_variable
 from support.networks import Listener
 from support.postgres import PostgresServer, connect
+from support.services import Service
 from support.targets import becomes, settings
 from support.three_nodes import Cluster
 from support.undoing import START, Gate, assert_sound, run, send
@@ -277,6 +278,22 @@ def test_undo_keeps_the_rows_of_customers_in_a_copy_from_ordinary_readers():
         assert access == "closed" and "a copy from an undo" in reason, reason
         ops.sql("ALTER STREAM copy SET PER CUSTOMER (org)")
         assert ops.sql("SELECT count(*) FROM copy") == [[2]]
+
+
+def test_undo_keeps_the_answers_about_customers_from_ordinary_readers():
+    with Service(lambda request: {}) as service, Vault() as vault:
+        both = vault.env["WEIR_CONNECTIONS"].rstrip()[:-1] + f', hook = {{ url = "{service.url}" }} }}'
+        with Server(env=vault.env | keys_variable() | {"WEIR_CONNECTIONS": both}) as server:
+            ops, analyst = Client(server, "ops"), Client(server, "analyst")
+            wait_for_state(ops, "running")
+            run(ops, "CREATE STREAM s (org INTEGER) PER CUSTOMER (org)",
+                "CREATE SINK asking FROM s INTO hook RETURNING INTO answers", "INSERT INTO s VALUES (7)")
+            wait_for(lambda: ops.sql("SELECT 1 FROM answers"), "the answer")
+            run(ops, "DROP STREAM answers", "DROP SINK asking")
+            vault.env["WEIR_API_KEY"] = "ops"
+            vault.undo(server, "answers")
+            assert ops.sql("SELECT count(*) FROM answers") == [[1]]
+            assert "auth.all_customers" in str(analyst.attempt("SELECT * FROM answers"))
 
 
 def test_undo_leaves_an_erased_person_erased():

@@ -125,13 +125,17 @@ sql::CustomerClause clause_of_event_copy(const Definitions& past, const record::
 Result<std::string> wanted_statement(const Definitions& past, const record::Stream& def,
                                      const PastShard::Wanted& wanted) {
     sql::CreateStream create = TRY(stored_stream(def.name, def.statement));
-    if (wanted.name == def.name && wanted.retain_ms <= create.retain_ms && !wanted.without_flow) return def.statement;
+    // No sink is restored, so a stream of answers loses the input that has protected it.
+    const bool is_protected_by_sink =
+        !create.query && !create.customers.is_said() && has_customer_rows(past, def.name, Shown::rows);
+    const bool needs_clause = wanted.name != def.name || wanted.without_flow || is_protected_by_sink;
+    if (!needs_clause && wanted.retain_ms <= create.retain_ms) return def.statement;
     create.is_protected = create.is_protected && wanted.name == def.name;
     create.name = wanted.name;
     create.retain_ms = std::max(create.retain_ms, wanted.retain_ms);
     if (wanted.without_flow) create.query.reset();
     // A copy is closed to customers. So are derived events without their flow, because nothing could check them.
-    if (wanted.name != def.name || wanted.without_flow)
+    if (needs_clause)
         create.customers = create.query ? clause_of_flow_copy(past, def.id) : clause_of_event_copy(past, def);
     return sql::definition(std::move(create));
 }
