@@ -173,7 +173,10 @@ def commits_through_a_catalog(relation: str, commits: int) -> None:
             server.sql("RESUME SINK a")
             snapshots = table.refresh().snapshots()
             wanted = files_of(table, snapshots)
-            becomes(lambda: minio.uris("weir/") ^ wanted, set(), "only the files that a snapshot names")
+            # An idle sink deletes for one second in five, so a busy machine gets more time while the files become fewer.
+            while left := len(minio.uris("weir/") - wanted):
+                becomes(lambda: len(minio.uris("weir/") - wanted) <= left * 3 // 4, True, f"fewer than {left} files")
+            assert minio.uris("weir/") == wanted
             assert len(snapshots) <= 500 and table.snapshot_by_name("early") and verify(server, "a") == {}
         for snapshot in snapshots:
             last = snapshot.sequence_number - 1
