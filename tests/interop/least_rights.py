@@ -173,7 +173,7 @@ def commits_through_a_catalog(relation: str, commits: int) -> None:
             server.sql("RESUME SINK a")
             snapshots = table.refresh().snapshots()
             wanted = files_of(table, snapshots)
-            # An idle sink deletes for one second in five, so a busy machine gets more time while the files become fewer.
+            # An idle sink deletes for one second in five, so the test waits for as long as it makes progress.
             while left := len(minio.uris("weir/") - wanted):
                 becomes(lambda: len(minio.uris("weir/") - wanted) <= left * 3 // 4, True, f"fewer than {left} files")
             assert minio.uris("weir/") == wanted
