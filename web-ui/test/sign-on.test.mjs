@@ -163,7 +163,7 @@ test("attempts do not disturb each other, and each failure is in the log", async
   const prompt = async () => new URL(await one.begin()).searchParams.get("prompt");
   assert.equal(await prompt(), null);
   await one.ask("/login", "DELETE");
-  assert.deepEqual([...one.cookies.values()], ["out"]);
+  assert.deepEqual([...one.cookies.values()].map((value) => value.split("|")[0]), ["out", "/sso"], "the ID token stays for the logout at the provider");
   assert.equal(await prompt(), "login");
   await one.signOn({ groups: ["shop"] });
   assert.equal(await prompt(), null);

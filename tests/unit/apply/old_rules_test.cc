@@ -72,12 +72,13 @@ struct OldShard : Bench {
         REQUIRE(add({log::ViewLive{definitions->flow(name)->replacement}}));
         settle();
     }
+    // That includes the thinning of journals, which no counter shows.
     void end_rewrites() {
         settle();
-        for (int turn = 0; turn < 1000 && applier->counters().rewrites_waiting > 0; ++turn) {
+        for (int turn = 0; turn < 1000 && (applier->counters().rewrites_waiting > 0 || !jobs.empty()); ++turn) {
             clock.advance_ms(200);
-            settle();
             if (!jobs.empty()) run_job();
+            settle();
         }
         REQUIRE(applier->counters().rewrites_waiting == 0);
     }
@@ -133,6 +134,7 @@ void check_rule(Format first, const std::string& before, const std::string& afte
         const std::string result = run(shard);
         INFO(format_text(shard.applier->format()) << " gives " << result);
         CHECK(result.find(has_rule ? after : before) != std::string::npos);
+        shard.end_rewrites();
         const std::string digest = shard.digest();
         shard.jobs.clear();
         shard.reopen_and_replay();
