@@ -93,7 +93,7 @@ test("a new user goes from Prometheus's metrics to a chart of errors by service,
 
 test("a chart of 600 paths keeps its newest half, and becomes a tile, an alert on its p95 and one on unusual values", async (t) => {
   const node = await Node.start(), now = Date.now();
-  await node.sql('CREATE STREAM web (ts TIMESTAMP, path TEXT, "Store" INTEGER, level TEXT, message TEXT, duration_ms INTEGER, EVENT TIME ts)');
+  await node.sql('CREATE STREAM web (ts TIMESTAMP, path TEXT, "Store" INTEGER, level TEXT, message TEXT, duration_ms INTEGER, EVENT TIME ts) RETAIN 7d');
   const request = (back, name, duration_ms = 100) => ({ ts: now - back * minute, path: name, Store: back % 3, level: "info", message: "ok", duration_ms });
   await node.send("web", [
     ...Array.from({ length: 12_000 }, (_, i) => request(10 + Math.floor(i / 600) * 70, `/p${i % 600}`)),

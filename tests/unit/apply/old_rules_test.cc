@@ -75,7 +75,7 @@ struct OldShard : Bench {
     // That includes the thinning of journals, which no counter shows.
     void end_rewrites() {
         settle();
-        for (int turn = 0; turn < 1000 && (applier->counters().rewrites_waiting > 0 || !jobs.empty()); ++turn) {
+        for (int turn = 0; turn < 20 || (turn < 1000 && applier->counters().rewrites_waiting > 0); ++turn) {
             clock.advance_ms(200);
             if (!jobs.empty()) run_job();
             settle();
