@@ -6,6 +6,7 @@ from typing import Any
 from support.applying import applies, edited, matches_its_definitions, refuses
 from support.customers import access, answer, relations, result, rows_of, send, token_of, wait_until_live
 from support.harness import Server, wait_for
+from support.health import STOPPING
 from support.serving import KEYS, ask, bearer, mint, refusal, rows, sql, token
 
 SLIPS = [
@@ -291,7 +292,7 @@ def test_customers_a_stopped_view_does_not_open_with_its_corrected_input() -> No
         mixed = "MATERIALIZED VIEW v AS SELECT org, id, j, max(note) OVER () AS note FROM t"
         sql(server, "CREATE " + mixed)
         sql(server, "CREATE MATERIALIZED VIEW halted AS SELECT v.org, v.note, t.note AS own FROM v "
-            "JOIN t ON t.org = v.org AND t.id = v.id, json_each(t.j) e")
+            "JOIN t ON t.org = v.org AND t.id = v.id, json_each(t.j) e" + STOPPING)
         sql(server, "CREATE MATERIALIZED VIEW below AS SELECT DISTINCT org, note FROM halted")
         send(server, "t", [{"org": 9, "id": 1, "note": "a" * 60_000, "j": ["y" * 100] * 1000}])
         wait_for(lambda: sql(server, "SELECT 1 FROM sys.views WHERE name = 'below' AND state <> 'live'"), "the stop")
