@@ -8,7 +8,7 @@ import { autoMark, bucketFor, buckets, bucketsFrom } from "../dashboard/buckets.
 import { showEvents } from "../dashboard/events.ts";
 import { SaveTile } from "../dashboard/rebuild.tsx";
 import { answerIn } from "../dashboard/tile.tsx";
-import { isNarrowed, narrow } from "../events/scope.ts";
+import { isNarrowed, narrow, timeNow } from "../events/scope.ts";
 import type { Filter } from "../events/search.ts";
 import { answerTo, useResource } from "../server/api.ts";
 import { serverNow } from "../server/views.ts";
@@ -303,6 +303,7 @@ function Preview({ source, statement, display, title, height, chosen, span }: Pr
                 height={height}
                 completeUntil={source.completeUntil}
                 span={span()}
+                selected={source.age || !isNarrowed() ? span() : [timeNow("from_ms") ?? 0, (timeNow("to_ms") ?? serverNow()) + 1]}
                 zoom={(from, to) => narrow(from, to)}
                 pick={source.hasEvents ? (picked) => showEvents(statement, new Map(), picked) : undefined}
               />

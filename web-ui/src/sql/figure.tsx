@@ -26,6 +26,7 @@ export function Figure({
   height,
   history,
   span,
+  selected = span,
   completeUntil = serverNow(),
   zoom,
   pick,
@@ -36,6 +37,7 @@ export function Figure({
   height: number | "fill";
   history?: History;
   span?: [from: number, to: number];
+  selected?: [from: number, to: number]; // by the query, which may reach beyond the span that is drawn
   completeUntil?: number; // buckets that end later are still filling
   zoom?: (from: number, to: number) => void;
   pick?: (picked: Picked) => void;
@@ -64,8 +66,8 @@ export function Figure({
       <BigNumber title={title} times={times} values={lines[0]?.values.slice(0, complete) ?? []} display={display} calendar={calendar} />
     );
   }
-  const [from, to] = span?.map((ms) => wallOf(ms, calendar?.zone ?? "UTC")) ?? [];
-  const covered = span && ([from!, to! + 1] as [number, number]);
+  const [from, to] = selected?.map((ms) => wallOf(ms, calendar?.zone ?? "UTC")) ?? [];
+  const covered = selected && ([from!, to! + 1] as [number, number]);
   const windows = display.chart === "columns" ? { ends, filling, covered } : undefined;
   const instant = (ms: number) => (calendar ? instantOf(ms, calendar.zone) : ms);
   const picked = (i: number, line: number | undefined): Picked => ({
