@@ -1,5 +1,5 @@
-// The names that masked streams and tables have given up by DROP or RENAME. Their senders may still be running, so no
-// event, Kafka request or source creates such a name again.
+// The names that streams and tables with a MASK or PER CUSTOMER have given up by DROP or RENAME. Their senders may
+// still be running, so no event, Kafka request or source creates such a name again.
 //
 // Each is a catalog object of shard 0, which has the masks as sql::masks_text() writes them. It is written before the
 // name becomes free, and counts only while the name is free. So nothing has to remove it when the name is taken again.
@@ -18,6 +18,8 @@ namespace weir::apply {
 
 constexpr const char* masked_name_kind_name = "masked_name";
 constexpr std::size_t masked_names_max = 10'000;
+// In the place of the masks, for a stream that was per customer and had none.
+constexpr std::string_view former_customers = "PER CUSTOMER";
 
 ObjectName masked_name_of(std::string_view stream);
 // Takes the objects of shard 0. Empty: the name is not reserved.

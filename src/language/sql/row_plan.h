@@ -160,6 +160,7 @@ struct RowStep {
     std::vector<RowSort> order = {};
     std::size_t count = 0;
     bool is_ranked = false;
+    bool skips_oversized = false;  // of json_each: a row with too many elements is left out
 
     std::vector<std::size_t> right_keys = {};
     record::Schema right_schema = {};

@@ -46,8 +46,6 @@ struct CreateStream {
     // FOLLOW MIGRATIONS: a source may alter this table. If it is not said, only the source that has created it may.
     std::optional<bool> follows_migrations = {};
     bool is_protected = false;
-    // It may take the name of a former masked stream without its masks (definitions/masked_names.h). It is not stored.
-    bool may_unmask_name = false;
     std::int64_t retain_min_ms = -1;  // MIN; -1: none
     CustomerClause customers = {};
 };

@@ -38,6 +38,10 @@ constexpr Format dedup_if_identical = Format::v11;  // this clause of a DEDUP KE
 // Format 11: masks.
 constexpr Format masked_names = Format::v11;  // the name of a masked stream stays reserved after its DROP or RENAME
 
+// Format 11: retention.
+// A dead letter that stays does not keep its stream's journal.
+constexpr Format journal_passes_dead_letters = Format::v11;
+
 // Formats up to 10. Only a replay, or something that was stored then, can meet their absence.
 
 // Up to 10: sinks and sources, by the format that they were created in.

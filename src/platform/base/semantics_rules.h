@@ -23,6 +23,8 @@ constexpr int ties_by_arrival = 12;
 constexpr int watermarks_by_own_times = 12;
 // A table AS SELECT without DELETE WHEN filters out a null value, unless that is a tombstone.
 constexpr int tables_skip_null_values = 12;
+// A row with too many elements for json_each is left out, and does not stop its view.
+constexpr int oversized_elements_left_out = 12;
 
 // A flow can read _value without a search (sql/flow_searches.h).
 constexpr int value_without_search = 11;

@@ -720,14 +720,13 @@ Result<Changed> LocalCatalog::create(const sql::CreateStream& as_written) {
         TRY(apply::check_customers(*present, settled));
         TRY(sql::check_key_of_customers(nullptr, settled));
         TRY(check_shard(*present, statement));
-        const Warnings of_masks = TRY(check_masked_name(settled));
+        TRY(check_masked_name(settled));
         const apply::NameType type = settled.is_table ? apply::NameType::table : apply::NameType::stream;
         const std::uint64_t epoch = TRY(claim({{}, settled.name, type}, false, statement.if_not_exists));
         auto changed =
             create_object({log::ObjectKind::stream, settled.name, sql::canonical(settled), epoch, settled.sent.owner},
                           {}, settled.sent);
         if (has_lapsed(changed, epoch)) continue;
-        if (changed) add_all(changed.value().warnings, of_masks);
         if (changed && settled.query) TRY(wait_built(changed.value().id, settled.name));
         if (changed || !statement.if_not_exists || changed.error().code != Errc::already_exists) return changed;
     }

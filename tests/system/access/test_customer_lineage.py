@@ -106,3 +106,18 @@ def test_an_alert_hides_the_customers_of_another_shard() -> None:
         for node in cluster.nodes:
             for table in ALERT_TABLES:
                 assert [shows_secret(node, table, key) for key in ("ops", "app")] == [True, False], table
+
+
+@pytest.mark.parametrize("statement", ["DROP STREAM events", "ALTER STREAM events RENAME TO earlier"])
+def test_no_event_creates_a_stream_that_was_per_customer(statement: str) -> None:
+    def send() -> int:
+        return int(server.request("POST", "/v1/streams/events/events", '{"org":8,"page":"secret"}', bearer("ops"))[0])
+
+    with Server(env=KEYS) as server:
+        create = "CREATE STREAM events (org INTEGER, page TEXT) PER CUSTOMER (org)"
+        sql(server, create)
+        sql(server, statement)
+        assert send() == 503
+        assert sql(server, "SELECT 1 FROM sys.streams WHERE name = 'events'") == []
+        sql(server, create)
+        assert send() == 200 and is_protected(server, "events")

@@ -152,8 +152,7 @@ struct Applier::Stream : StreamProgress {
     // The journal goes as far as every partition went, and at most to `before_ms`. Returns the files to unlink.
     // Dead letters have their own times, and MAX never removes them. So one of them must not keep the whole journal.
     std::vector<std::string> trim_journal(std::int64_t before_ms, Format in_force) {
-        constexpr Format passes_dead_letters = since::faults_that_warn;  // both came with the same format
-        const PartitionNo first = in_force >= passes_dead_letters ? 0 : dead_letter_partition;
+        const PartitionNo first = in_force >= since::journal_passes_dead_letters ? 0 : dead_letter_partition;
         for (PartitionNo p = first; p < static_cast<PartitionNo>(partitions.size()); p++) {
             const std::vector<log::SegmentState> segments = partition(p).state().stated_segments();
             if (!segments.empty()) before_ms = std::min(before_ms, segments.front().first_append_ms);

@@ -49,9 +49,10 @@ std::optional<ObjectName> removed_masked_name(const ObjectMap& objects, const lo
 }
 
 Error masked_name_error(std::string_view stream) {
-    return make_error(Errc::recovering, stream,
-                      " had a MASK, and was dropped or renamed. A new stream would store its values in clear text, so "
-                      "nothing was stored: send it again after an admin has run CREATE STREAM or `weir archive undo`");
+    return make_error(
+        Errc::recovering, stream,
+        " had a MASK or was PER CUSTOMER, and was dropped or renamed. A new stream would not protect its "
+        "events, so nothing was stored: send it again after an admin has run CREATE STREAM or `weir archive undo`");
 }
 
 }  // namespace weir::apply

@@ -77,13 +77,13 @@ Status RowFlow::unite(Step& step, std::size_t input, std::span<RowChange> change
 }
 
 // An element's part of the key is its position, because an object can have one name twice.
-// A row beyond the limits has no elements, and is marked as oversized. If the step's `count` is 0, it stops the view.
+// A row beyond the limits has no elements, and is marked as oversized. In an old view, it stops the view.
 Status RowFlow::expand(Step& step, std::span<const RowChange> changes) {
     for (const RowChange& change : changes) {
         bool is_oversized = false;
         const auto elements_of = [&](std::string_view row) -> Result<std::vector<std::string>> {
             Result<std::vector<std::string>> made = element_rows(step.plan, row);
-            is_oversized = !made && made.error().code == Errc::too_large && step.plan.count > 0;
+            is_oversized = !made && made.error().code == Errc::too_large && step.plan.skips_oversized;
             if (is_oversized) return std::vector<std::string>();
             return made;
         };

@@ -6,12 +6,6 @@
 #include <utility>
 
 namespace weir::sql {
-namespace {
-
-// From this SEMANTICS on, a row with too many elements is left out. Before, it stops the view.
-constexpr int oversized_elements_left_out = since::tables_skip_null_values;
-
-}  // namespace
 
 bool is_json_each(const syntax::Table& table) {
     return table.form == syntax::Table::Form::function && same_word(table.name, "json_each");
@@ -28,7 +22,7 @@ Status RowViewPlanner::plan_each(RowScope& scope, const syntax::Table& table) {
     RowRelation& rows = scope.rows;
     Mapping map = all_of(rows);
     RowStep each{.kind = RowStep::Kind::each};
-    each.count = expressions_.semantics() >= oversized_elements_left_out ? 1 : 0;  // see RowFlow::expand()
+    each.skips_oversized = expressions_.semantics() >= since::oversized_elements_left_out;
     std::vector<bool> was_used;
     was_used.reserve(rows.columns.size());
     const auto is_used = [this](const RowColumn& column) {

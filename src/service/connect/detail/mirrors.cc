@@ -135,8 +135,9 @@ Status check_no_masked_mirror(const catalog::CatalogSnapshot& present, const Def
     for (const SourceTable& other : tables_of(*present.objects, source)) {
         const record::StreamPtr mirror = present.stream(other.relation);
         // A dropped mirror has left its name reserved.
-        const bool is_masked = mirror != nullptr ? !mirror->schema.masks.empty()
-                                                 : !apply::former_masks_in(*present.objects, other.relation).empty();
+        const std::string former = apply::former_masks_in(*present.objects, other.relation);
+        const bool is_masked =
+            mirror != nullptr ? !mirror->schema.masks.empty() : !former.empty() && former != apply::former_customers;
         if (!is_masked || other.target.empty() || other.target == table.target) continue;
         return make_error(Errc::conflict, "it is new, and may have the masked values of ", other.relation,
                           ". Create its mirror yourself, with a MASK if it needs one, and then RESUME SOURCE ",
