@@ -11,6 +11,7 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 from support import harness
+from support.health import STOPPING
 
 PIPELINE = """CREATE MATERIALIZED VIEW totals AS SELECT k, sum(n) AS n FROM s GROUP BY k;
 CREATE STREAM s (k TEXT, n INTEGER CHECK (n > 0));
@@ -170,8 +171,8 @@ def test_weir_test_contacts_no_other_system() -> None:
 
 
 def test_weir_test_doubts_misspelt_streams_and_stopped_views() -> None:
-    parts = """CREATE TABLE t (id INTEGER PRIMARY KEY, a JSON);
-        CREATE MATERIALIZED VIEW parts AS SELECT count(*) AS n FROM t, json_each(t.a);"""
+    parts = f"""CREATE TABLE t (id INTEGER PRIMARY KEY, a JSON);
+        CREATE MATERIALIZED VIEW parts AS SELECT count(*) AS n FROM t, json_each(t.a){STOPPING};"""
     stops = "INSERT INTO t SELECT 1, ('[' || repeat('0,', 100000) || '0]')::json;\n--> changed: 1\n"
     for pipeline, test, doubt in (
             (PIPELINE, "LOAD 'e.txt' INTO z;\n--> changed: 1\n", "t/a.sql:1: there is no stream z"),

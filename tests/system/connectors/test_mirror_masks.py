@@ -301,7 +301,7 @@ def copied_to_a_new_column(t: Users) -> None:
     t.is_in("skipped")
     t.here("RESUME SOURCE # FROM BEGINNING")
     becomes(lambda: "had MASK" in (t.state("error") or ""), True, "the refusal")
-    t.here("CREATE TABLE #_a (id INTEGER PRIMARY KEY, email TEXT) MASK ('$.email' AS HASH)")
+    t.here("CREATE TABLE #_a (id INTEGER PRIMARY KEY, email TEXT) MASK ('$.email' AS HASH, '$.email_new' AS HASH)")
     t.here("RESUME SOURCE #")
     t.is_hashed()
     assert t.clear_changes() == 0

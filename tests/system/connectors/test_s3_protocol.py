@@ -98,7 +98,8 @@ def test_s3_gives_its_reason_when_it_refuses_a_large_upload_early() -> None:
             assert server.post("s", f'{{"n":1,"text":"{"x" * 400_000}"}}\n' * 10)[0] == 200
         server.sql("CREATE SINK a FROM s INTO lake('out') FORMAT NDJSON EVERY 1s")
         sink_says(server, "error", "403 AccessDenied: no s3:PutObject")
-        assert all(head.endswith(b"Expect: 100-continue\r\n\r\n") for head in heads)
+        uploads = [head for head in heads if not head.startswith(b"GET")]
+        assert uploads and all(head.endswith(b"Expect: 100-continue\r\n\r\n") for head in uploads)
 
 
 def test_s3_asks_again_when_sts_throttles() -> None:
@@ -119,4 +120,5 @@ def test_s3_asks_again_when_sts_throttles() -> None:
             server.sql("INSERT INTO s VALUES (1)")
             server.sql("CREATE SINK a FROM s INTO lake('out') EVERY 10ms")
             has_written(server, "a", 1)
-            assert cloud.throttled == 2 and cloud.asked.count("/latest/api/token") == 1, "one search for keys"
+            # The first listing and the upload each search for keys once.
+            assert cloud.throttled == 2 and cloud.asked.count("/latest/api/token") == 2
