@@ -51,6 +51,7 @@ def test_a_disk_that_others_fill_alerts_two_weeks_ahead_also_with_daily_restarts
     calendar = Calendar(tmp_path)
     with small_disk("20g") as point, Server(point, env=OFTEN | calendar.env) as server:
         wait_for(lambda: b"a forecast needs a day" in server.cli("status").stdout, "the first check")
+        next_day(server, calendar)  # A single measurement is not stored.
         for gib in range(19, 14, -1):
             shrink = ["mount", "-o", f"remount,size={gib}g", point]
             next_day(server, calendar, lambda: subprocess.run(shrink, check=True))
