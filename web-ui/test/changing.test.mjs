@@ -41,6 +41,7 @@ test("a variable says that it has more choices than it has loaded, and takes any
   const variables = [{ name: "n", multiple: true, sql: "SELECT value FROM generate_series(1, 10500)" }];
   await put("many", { title: "Many", variables, tiles: [{ title: "One", sql: "SELECT 1 AS one WHERE :n IS NULL OR '1' IN (:n)" }] });
   const { page, click, field } = await open(t, "/dashboards/many");
+  t.after(() => node.sql("DROP DASHBOARD many"));
   await click("n: All");
   await page.getByText(/^Only the first 10.000 choices are loaded/).waitFor();
   await field("Find a value of n").fill("10400");
