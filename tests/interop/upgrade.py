@@ -375,7 +375,7 @@ def test_keys_that_read_all_customers_are_never_refused_during_an_upgrade() -> N
     with tempfile.NamedTemporaryFile("w") as secret:
         secret.write(os.urandom(32).hex())
         secret.flush()
-        env = {**KEYS, "WEIR_AUTH_TOKEN_SECRET_FILE": secret.name, HOLD: "true"}
+        env = {**KEYS, "WEIR_AUTH_TOKEN_SECRET_FILE": secret.name}
         with Sharded((3, 1), env=env, headers=bearer("ops")) as cluster:
             with running(Programs.old):
                 cluster.start()
@@ -410,7 +410,6 @@ def test_keys_that_read_all_customers_are_never_refused_during_an_upgrade() -> N
             for node in cluster.nodes:
                 node.stop()
                 node.env["WEIR_AUTH_ALL_CUSTOMERS"] = "app,bi"
-                del node.env[HOLD]
                 cluster.start()
                 check()
             wait_for(lambda: first.sql("SELECT min(format) FROM sys.nodes") == [[FORMAT]], "the format", PATIENCE)

@@ -39,7 +39,7 @@ def test_overlong_texts_make_a_view_incomplete():
 
 def test_overlong_texts_go_with_their_window():
     with Server() as server:
-        server.sql("CREATE STREAM notes (ts TIMESTAMP, body TEXT, short TEXT, EVENT TIME ts CLOCKS TRUSTED) PARTITIONS 1")
+        server.sql("CREATE STREAM notes (ts TIMESTAMP, body TEXT, short TEXT, EVENT TIME ts CLOCKS TRUSTED)")
         create(server, "kept", "max(body)", "1 KEEP 1d")
         server.post("notes", json.dumps({"ts": "2020-03-05T08:15:00Z", "body": "x" * 300_000}))
         assert incomplete(server) == {"kept"}
