@@ -446,6 +446,12 @@ def test_changes_of_rows_pass_between_an_old_and_a_new_shard() -> None:
                     assert want is None or done.fetchall() == want, statement
 
 
+class CaseOfBothPrograms(Case):
+    def here(self, statement):
+        """The old program does not know allow_stale."""
+        return self.server.sql(self.own(statement))
+
+
 def test_sources_of_postgres_run_on_without_a_copy_also_after_going_back() -> None:
     with LogicalPostgres() as postgres, tempfile.TemporaryDirectory(prefix="weir-test-") as data:
         env, copies = settings(None, pg=postgres.url), "SELECT state, copies FROM sys.source_tables"
@@ -454,15 +460,15 @@ def test_sources_of_postgres_run_on_without_a_copy_also_after_going_back() -> No
         def add_row(server: Server, number: int) -> None:
             postgres.rows(f"INSERT INTO t VALUES ({number}, 'x')")
             for name in "t", "s":
-                source = Case(postgres, server, name)
+                source = CaseOfBothPrograms(postgres, server, name)
                 wait_for(lambda: source.source("state, written") == ["running", number + 1], name, PATIENCE)
-            Case(postgres, server, "t").agrees()
+            CaseOfBothPrograms(postgres, server, "t").agrees()
 
         with running(Programs.old), Server(data, env=env) as old:
             old.sql("CREATE STREAM s " + CHANGES)
             for name in "t", "s":
                 old.sql(f"CREATE SOURCE {name} FROM pg('public.t') INTO {name}")
-                Case(postgres, old, name).is_in("running")
+                CaseOfBothPrograms(postgres, old, name).is_in("running")
             add_row(old, 1)
             assert old.sql(copies) == [["running", 1]] * 2
         with Server(data, env={**env, HOLD: "true"}) as held:
