@@ -141,6 +141,7 @@ struct Column {
     // These two limit new events, as `integer_bits` does. Format 11.
     std::uint32_t length_max = 0;  // of VARCHAR(n), in characters. 0: it has no limit
     bool limits_digits = false;    // CHECKED: a DECIMAL(p, s) rejects more digits before the point
+    bool is_local = false;         // TIMESTAMP LOCAL: a time without a zone, held as if in UTC. Format 11
 
     std::vector<ColumnPath> paths() const;  // `path` and the further ones; none if its source is not the value
     bool has_path(const std::vector<PathStep>& steps) const;

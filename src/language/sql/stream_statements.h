@@ -48,6 +48,7 @@ struct CreateStream {
     bool is_protected = false;
     std::int64_t retain_min_ms = -1;  // MIN; -1: none
     CustomerClause customers = {};
+    std::string origin = {};  // as in CreateView
 };
 
 // The stream that a stored definition makes, without its id, version and time.

@@ -140,6 +140,7 @@ struct CreateView {
     bool is_protected = false;
     std::uint64_t key_pairs_max = 0;  // MAX n PAIRS PER KEY of a row view; 0: not said
     CustomerClause customers = {};
+    std::string origin = {};  // of TRANSLATED (origin.h); empty: the query was written in our own SQL
 
     bool is_refreshed() const { return refresh.every_ms > 0; }
 };

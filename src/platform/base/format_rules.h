@@ -28,6 +28,10 @@ constexpr Format earlier_paths = Format::v11;           // stored events keep th
 constexpr Format later_if_absent = Format::v11;         // a DEFAULT gains IF ABSENT only for later events
 constexpr Format now_default_with_paths = Format::v11;  // a column with DEFAULT now() reads several members
 
+// Format 11: the PostgreSQL port.
+constexpr Format translated_flows = Format::v11;  // the clause TRANSLATED
+constexpr Format local_timestamps = Format::v11;  // TIMESTAMP LOCAL
+
 // Format 11: dashboards and alerts.
 constexpr Format link_with_choices = Format::v11;       // an older node would show the defaults, and so other rows
 constexpr Format variables_beyond_ascii = Format::v11;  // in their names
