@@ -55,6 +55,8 @@ struct QueryRequest {
     bool wants_near_misses = false;      // of its searches (near_misses.cc)
     // After limits::sql_first_rows, the timeout grows by limits::sql_long_result_ms.
     bool extends_timeout = false;
+    bool refuses_doubts = false;  // it fails for the doubts that base/doubts.h refuses in a query
+    bool is_for_change = false;   // its warnings also have the doubts that only count in a change
 };
 
 struct QueryColumn {

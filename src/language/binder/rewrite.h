@@ -131,6 +131,7 @@ struct RewrittenQuery {
     std::vector<TimeBucket> buckets;    // by result column; may be shorter than the result
     std::vector<Member> ordered_texts;  // the stored TEXT columns that min(), max() or the first key of ORDER BY reads
     std::vector<CalledSearch> searches = {};
+    Warnings doubts_in_change = {};         // more of them, if the query belongs to an INSERT, UPDATE or DELETE
     std::vector<Member> bare_columns = {};  // those that it names, of the columns with FieldColumn::reads_bare_value
 
     std::size_t user_position(std::size_t rewritten) const;

@@ -44,6 +44,9 @@ constexpr ReasonRow reason_rows[] = {
     {Reason::null_violation, "23502"},
     {Reason::check_violation, "23514"},
     {Reason::repeated_key, "21000"},
+    {Reason::several_rows, "21000"},
+    {Reason::mismatched_types, "42804"},
+    {Reason::misread_syntax, "42601"},
     {Reason::row_changed, "40001"},
     {Reason::needs_autocommit, "25001"},
 };

@@ -90,6 +90,11 @@ enum class Reason : std::uint8_t {
 
     needs_customer,  // the caller names no customer, and may not read all of them. Subject: the table
     text_too_long,   // for its VARCHAR(n)
+
+    // Doubts that refuse a statement (doubts.h).
+    mismatched_types,  // an operation does not take these types, or a number lacks its unit
+    misread_syntax,    // the text is valid, but does not mean what it seems to say
+    several_rows,      // a subquery that stands for one value has more
 };
 
 // with_reason(Reason::no_such_table, make_error(Errc::not_found, "no such table: ", name), name)

@@ -116,7 +116,7 @@ DescribedCode described(WarningCode code) {
         case WarningCode::unknown_partner:
             return {"unknown_partner", WarningClass::doubt};
         case WarningCode::unequal_to_numbers:
-            return {"unequal_to_numbers"};
+            return {"unequal_to_numbers", WarningClass::doubt};
         case WarningCode::customers:
             return {"customers", WarningClass::notice};
         case WarningCode::unknown_setting:
@@ -125,6 +125,22 @@ DescribedCode described(WarningCode code) {
             return {"copied_view", WarningClass::notice};
         case WarningCode::unread_member:
             return {"unread_member", WarningClass::notice};
+        case WarningCode::bare_number:
+            return {"bare_number", WarningClass::doubt};
+        case WarningCode::misspelt_member:
+            return {"misspelt_member", WarningClass::doubt};
+        case WarningCode::text_order:
+            return {"text_order", WarningClass::doubt};
+        case WarningCode::key_spelling:
+            return {"key_spelling", WarningClass::doubt};
+        case WarningCode::shadowed_alias:
+            return {"shadowed_alias", WarningClass::doubt};
+        case WarningCode::may_round:
+            return {"may_round", WarningClass::doubt};
+        case WarningCode::unlikely_value:
+            return {"unlikely_value", WarningClass::doubt};
+        case WarningCode::one_incident:
+            return {"one_incident", WarningClass::doubt};
     }
     return {};
 }

@@ -66,12 +66,20 @@ enum class WarningCode : std::uint8_t {
     visible_sql,
     near_miss,
     unknown_partner,
-    unequal_to_numbers,  // like not_a_number, but does not refuse a change. Clients see not_a_number
+    unequal_to_numbers,
     cut_events,
     customers,
     unknown_setting,
     copied_view,
     unread_member,
+    bare_number,
+    misspelt_member,
+    text_order,
+    key_spelling,
+    shadowed_alias,
+    may_round,
+    unlikely_value,
+    one_incident,
 };
 
 struct Warning {
