@@ -58,7 +58,8 @@ FLOWS = {
     "sessions": Flow(0.5, view("SESSION(orders, 30s)", "window_start, visitor") + " LATENESS 10s"),
     "filter": Flow(0.8, "CREATE STREAM result AS SELECT * FROM orders WHERE kind = 0", 0.1),
     "map": Flow(0.5, "CREATE STREAM result AS SELECT id, sku, cents * 2 AS doubled, ts FROM orders"),
-    "lookup": Flow(0.6, view("TUMBLE(orders, 1m) o JOIN products p ON p.sku = o.sku", "window_start, p.shelf")),
+    "lookup": Flow(0.6, view("TUMBLE(orders, 1m) o JOIN products FOR SYSTEM_TIME AS OF PROCTIME() p ON p.sku = o.sku",
+                             "window_start, p.shelf")),
     # Payments are up to ten seconds out of order, and requests overtake each other.
     "join": Flow(0.3, "CREATE STREAM result AS SELECT o.id, p.cents FROM orders o JOIN payments p "
                       "ON p.id = o.id AND p.ts BETWEEN o.ts AND o.ts + 10s LATENESS 20s"),
@@ -78,7 +79,8 @@ FLOWS = {
                        "SELECT id, cents, ts FROM payments", 2),
     "lag": over("cents - lag(cents) OVER (PARTITION BY visitor ORDER BY ts)"),
     "moving-sum": over("sum(cents) OVER (PARTITION BY visitor ORDER BY ts RANGE 5s PRECEDING)"),
-    "asof": Flow(0.4, view("TUMBLE(orders, 1m) o ASOF JOIN tiers t ON t.low <= o.id", "window_start, t.shelf")),
+    "asof": Flow(0.4, view("TUMBLE(orders, 1m) o ASOF JOIN tiers FOR SYSTEM_TIME AS OF PROCTIME() t ON t.low <= o.id",
+                           "window_start, t.shelf")),
 }
 
 

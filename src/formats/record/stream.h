@@ -19,7 +19,7 @@ constexpr std::int64_t week_ms = 7LL * 86'400'000;
 // Rows go when the KEEP of a view removes their window.
 struct Expiry {
     std::string view;
-    std::int64_t keep_ms = 0;
+    std::int64_t keep_ms = 0;       // retain_forever_ms: it has no KEEP yet
     std::vector<int> columns = {};  // that tell a row's window
     auto operator<=>(const Expiry&) const = default;
 };

@@ -86,7 +86,10 @@ std::string event_time_text(const record::Schema& schema) {
                   schema.event_zone ? " ZONE " + quote_string(schema.event_zone->zone()) : "");
 }
 
-std::string joins_text(const std::string& alias, const std::vector<Join>& joins) {
+namespace {
+
+// `when` follows the name of each table.
+std::string joins_text_with(const std::string& alias, const std::vector<Join>& joins, std::string_view when) {
     std::string out = alias.empty() ? "" : " AS " + quoted_if_needed(alias);
     for (const Join& join : joins) {
         const std::string as = " AS " + quoted_if_needed(join.alias);
@@ -97,9 +100,15 @@ std::string joins_text(const std::string& alias, const std::vector<Join>& joins)
         out += join.is_asof ? " ASOF" : "";
         if (join.only_filters) out += join.kind == Join::Kind::left ? " ANTI" : " SEMI";
         out += join.kind == Join::Kind::left && !join.only_filters ? " LEFT JOIN " : " JOIN ";
-        out += concat(quoted_if_needed(join.name), join.alias == join.name ? "" : as, " ON ", join.on.sql);
+        out += concat(quoted_if_needed(join.name), when, join.alias == join.name ? "" : as, " ON ", join.on.sql);
     }
     return out;
+}
+
+}  // namespace
+
+std::string joins_text(const std::string& alias, const std::vector<Join>& joins) {
+    return joins_text_with(alias, joins, "");
 }
 
 std::string query_text(const FlowQuery& query) {
@@ -233,7 +242,10 @@ std::string canonical(const CreateView& statement) {
         if (&item != statement.items.data()) out += ", ";
         out += item_text(statement, item) + " AS " + quoted_if_needed(item.name);
     }
-    out += " FROM " + source_text(statement) + joins_text(statement.alias, statement.joins);
+    out +=
+        " FROM " + source_text(statement) +
+        joins_text_with(statement.alias, statement.joins,
+                        statement.semantics >= since::flows_equal_queries ? " FOR SYSTEM_TIME AS OF PROCTIME()" : "");
     if (!statement.where_sql.empty()) out += " WHERE " + statement.where_sql;
     for (std::size_t i = 0; i < statement.keys.size(); ++i)
         out += (i == 0 ? " GROUP BY " : ", ") + statement.keys[i].sql;

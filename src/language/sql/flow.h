@@ -40,7 +40,7 @@ struct Join {
     // It adds no columns. SEMI JOIN is such an inner join, and ANTI JOIN a left one that keeps the rows without a
     // partner.
     bool only_filters = false;
-    bool says_arrival = false;  // FOR SYSTEM_TIME AS OF PROCTIME(), which canonical() leaves out
+    bool says_arrival = false;  // FOR SYSTEM_TIME AS OF PROCTIME(), which only the definition of a view prints
 };
 
 struct FlowItem {

@@ -126,8 +126,9 @@ record::Stream view_as_table(const CreateView& view, const TableShape& shape) {
     rows.has_windows = view.window.kind != WindowKind::none;
     rows.has_sessions = view.window.kind == WindowKind::session;
     rows.keep_ms = view.keep_ms;
-    if (rows.has_windows && view.keep_ms >= 0) {
-        record::Expiry& expiry = rows.expiries.emplace_back(record::Expiry{view.name, view.keep_ms});
+    if (rows.has_windows) {
+        record::Expiry& expiry = rows.expiries.emplace_back(
+            record::Expiry{view.name, view.keep_ms < 0 ? record::retain_forever_ms : view.keep_ms});
         for (const ViewItem& item : view.items)
             if (item.key >= 0 && view.keys[static_cast<std::size_t>(item.key)].kind != ViewKey::Kind::expression)
                 expiry.columns.push_back(static_cast<int>(&item - view.items.data()));

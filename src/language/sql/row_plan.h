@@ -179,6 +179,8 @@ struct RowPlan {
     Warnings warnings;
     std::vector<record::Expiry> expiries = {};    // of the view's rows
     std::vector<std::string> wrong_results = {};  // warnings of its older SEMANTICS, which its readers get too
+    std::vector<record::Expiry> shrinking = {};   // the KEEPs that take rows out of its totals
+    bool can_roll_up = false;                     // it is a rollup, or would be one with a KEEP
 };
 
 // Whether an expression over such rows compiles. Errors have positions in it.

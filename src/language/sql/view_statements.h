@@ -196,6 +196,8 @@ struct CreatePlainView {
     std::int64_t query_position = 0;  // in the statement that was parsed
     std::string fields_of;            // AS FIELDS OF this stream, in the place of a query
     bool follows_rename = false;      // the server has written the query, which means what the old one did
+    // REBUILD or KEEP RESULTS: what becomes of the materialized views that have a copy of its old text.
+    enum class Copies : std::uint8_t { unsaid, rebuild, keep } copies = Copies::unsaid;
 };
 
 struct RefreshView {

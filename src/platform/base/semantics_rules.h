@@ -23,6 +23,13 @@ constexpr int ties_by_arrival = 12;
 constexpr int watermarks_by_own_times = 12;
 // A table AS SELECT without DELETE WHEN filters out a null value, unless that is a tombstone.
 constexpr int tables_skip_null_values = 12;
+// A bare JOIN in a view follows its table, so a definition prints PROCTIME for a join on arrival. What would mean
+// something else than in a query is refused (planner/new_flows.h).
+constexpr int flows_equal_queries = 12;
+// An event for which an expression of a derived stream or table fails is a dead letter. Before, the value is NULL.
+constexpr int failures_are_dead_letters = 12;
+// TRY_CAST converts without counting a failure.
+constexpr int quiet_try_casts = 12;
 // A row with too many elements for json_each is left out, and does not stop its view.
 constexpr int oversized_elements_left_out = 12;
 

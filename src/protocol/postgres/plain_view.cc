@@ -65,8 +65,12 @@ class PlainViewCreation {
         const std::string_view verb = view.or_replace      ? "CREATE OR REPLACE VIEW "
                                       : view.if_not_exists ? "CREATE VIEW IF NOT EXISTS "
                                                            : "CREATE VIEW ";
+        using Copies = sql::CreatePlainView::Copies;
+        const std::string_view clause = view.copies == Copies::rebuild ? " REBUILD"
+                                        : view.copies == Copies::keep  ? " KEEP RESULTS"
+                                                                       : "";
         Answer answer = TRY(engine_.run_own(job_, command,
-                                            {.text = concat(verb, sql::quoted_name(view.name), columns, " AS ",
+                                            {.text = concat(verb, sql::quoted_name(view.name), columns, clause, " AS ",
                                                             sql::marked_as_translated(translation.sql, typed)),
                                              .is_translated = true}));
         add_all(answer.warnings, WarningCode::postgres_difference, translation.notices);

@@ -26,6 +26,7 @@
 #include "os/clock.h"
 #include "planner/customers.h"
 #include "planner/flow_plan.h"
+#include "planner/new_flows.h"
 #include "planner/protection.h"
 #include "planner/replace_view.h"
 #include "planner/restate.h"
@@ -375,6 +376,24 @@ Result<sql::CreateView> with_own_searches(const CatalogSnapshot& present, const 
     return with_members(present, view, newest_semantics(present.format));
 }
 
+// The view as it was sent, as the kind of view that gives the result of its query.
+Result<sql::CreateView> as_its_query_means(const CatalogSnapshot& present, const sql::CreateView& sent) {
+    sql::CreateView view = TRY(with_own_searches(present, sent));
+    if (const ViewPtr old = present.flow(present.declared_name(view.name))) {
+        if (!view.or_replace || old->kind != apply::FlowKind::view) return view;  // nothing is created
+        const sql::CreateView stored = TRY(sql::stored_view(old->statement));
+        TRY(apply::check_join_is_said(present, stored, view));
+        sql::CreateView compared = view;
+        compared.is_protected = stored.is_protected;
+        compared.customers = stored.customers;
+        compared.allows_partial = false;
+        if (is_unchanged(present, old->statement, std::move(compared))) return view;
+    }
+    if (TRY(apply::choose_steps(present, view))) return as_row_view(std::move(view));
+    TRY(apply::check_means_its_query(present, view));
+    return view;
+}
+
 // The statement that a stream of the snapshot was made by, or altered to.
 Result<sql::CreateStream> stream_of(const record::Stream& stream) {
     return prefixed(sql::parse_as<sql::CreateStream>(stream.statement), "the definition of ", stream.name, ": ");
@@ -706,6 +725,7 @@ Result<Changed> LocalCatalog::create(const sql::CreateStream& as_written) {
             if (statement.query) {
                 statement = TRY(apply::settle_flow(statement, &before, streams_of(*present), present->format));
                 TRY(check_no_staging_column(*present, *statement.query));
+                TRY(apply::check_no_outdated_rows(*as_written.query, statement, &before));
             }
             return replace(*taken->value, statement);
         }
@@ -716,6 +736,7 @@ Result<Changed> LocalCatalog::create(const sql::CreateStream& as_written) {
             statement.query ? TRY(apply::settle_flow(statement, nullptr, streams_of(*present), present->format))
                             : TRY(with_defaults(statement));
         if (settled.query) TRY(check_no_staging_column(*present, *settled.query));
+        if (settled.query) TRY(apply::check_no_outdated_rows(*as_written.query, settled, nullptr));
         TRY(check_checks(settled));
         TRY(apply::check_customers(*present, settled));
         TRY(sql::check_key_of_customers(nullptr, settled));
@@ -894,7 +915,7 @@ Result<Changed> LocalCatalog::alter(const sql::AlterStream& as_written) {
 
 Result<Changed> LocalCatalog::create(const sql::CreateView& sent) {
     TRY(may_change());
-    sql::CreateView as_written = TRY(with_own_searches(*snapshot(), sql::without_history(sent)));
+    sql::CreateView as_written = TRY(as_its_query_means(*snapshot(), sql::without_history(sent)));
     as_written.allows_partial = false;  // it only concerns plans
     TRY(sql::check_name(as_written.name));
     // OR REPLACE never removes a view's protection. Adding protection or changing who may read the view needs no build.
@@ -965,6 +986,8 @@ Result<Changed> LocalCatalog::create(const sql::CreateView& sent) {
             sql::keep_first_names(statement, *replaced);
         }
         TRY(apply::check_customers(*present, statement));
+        if (replaced || present->views.find(statement.name) == nullptr)
+            TRY(apply::check_totals_stay(*present, statement));
         const std::uint64_t epoch = TRY(claim({{}, statement.name, apply::NameType::view},
                                               present->views.find(statement.name) != nullptr, statement.if_not_exists));
         auto changed = create_object({log::ObjectKind::view, statement.name, sql::canonical(statement), epoch},
@@ -1043,6 +1066,7 @@ Result<Changed> LocalCatalog::alter(const sql::AlterView& statement) {
     for (const sql::AlterView::Dropped& dropped : statement.dropped)
         TRY(apply::check_unguarded(*present, view->name, concat("column ", dropped.name, " would be dropped")));
     if (statement.changes_columns()) next = TRY(with_members(*present, std::move(next), stored.semantics));
+    if (!statement.added.empty()) TRY(apply::check_new_columns(*present, next));
     // Its positions are in the stored text, which the sender has not seen.
     if (Status sound = settle_view(*present, *root, next); !sound)
         return Error{sound.error().code, sound.error().detail};

@@ -10,7 +10,7 @@ room(statement LEVEL 11 SOURCES
   deleting/lineage.cc deleting/missing_member.cc deleting/reach.cc
   defining/change.cc defining/column_changes.cc defining/copied_views.cc defining/field_view.cc
   defining/id_changes.cc defining/path_changes.cc defining/type_changes.cc
-  defining/protection.cc defining/replacing.cc defining/schema_steps.cc defining/view_renames.cc
+  defining/protection.cc defining/replacing.cc defining/rollup_sources.cc defining/schema_steps.cc defining/view_renames.cc
   refreshing/refresh_run.cc refreshing/refreshed_views.cc
   warnings/column_warnings.cc warnings/definition_doubts.cc warnings/keyless_records.cc warnings/name_doubts.cc
   warnings/outdated_views.cc warnings/stored_members.cc warnings/untyped_columns.cc warnings/wait_warning.cc

@@ -8,6 +8,7 @@
 #include "catalog/trial.h"
 #include "cluster/shard_calls.h"
 #include "definitions/registry.h"
+#include "planner/new_flows.h"
 #include "planner/restate.h"
 #include "record/now_default.h"
 #include "sql/alter_view.h"
@@ -22,6 +23,7 @@
 #include "statement/customers.h"
 #include "statement/defining/copied_views.h"
 #include "statement/defining/path_changes.h"
+#include "statement/defining/rollup_sources.h"
 #include "statement/defining/type_changes.h"
 #include "statement/detail/run.h"
 #include "statement/freshness.h"
@@ -307,6 +309,7 @@ class Planner {
         TRY(check_ignored_columns(context_, caller_.streams, parsed));
         TRY(check_rows_stay_protected(context_.catalog, caller_.streams, parsed));
         TRY(check_definition(run, parsed));
+        if (const auto* view = std::get_if<sql::CreateView>(&parsed)) TRY(check_rollup_source(*view));
         fate = TRY(row_fate(*context_.catalog.snapshot(), past_of_, parsed));
         const auto before = context_.catalog.snapshot();
         Outcome outcome = std::visit([&run](const auto& one) { return perform(run, one); }, parsed);
@@ -322,6 +325,14 @@ class Planner {
             for (Warning& warning : warnings_of_new_paths({running_, caller_, request, none}, *alter))
                 outcome.summary.value().warnings.push_back(std::move(warning));
         return outcome;
+    }
+
+    // Only the running shard knows which windows are gone. A source that the plan replaces has them all again.
+    Status check_rollup_source(const sql::CreateView& view) const {
+        const auto running = running_.catalog.snapshot(), tried = context_.catalog.snapshot();
+        const record::StreamPtr before = running->source(view.stream), after = tried->source(view.stream);
+        const bool stays = before != nullptr && after != nullptr && before->id == after->id;
+        return stays ? check_source_has_its_windows(running_, view) : Status();
     }
 
     // The directory does not know what the trial has created, so it cannot place all that reads those objects.
@@ -554,12 +565,17 @@ class Planner {
             proposals[0].note =
                 "it has PostgreSQL's meaning now and gets Weirhouse's, so results of LIKE, division or ->> can change. "
                 "To keep the meaning, first send the file's text to the PostgreSQL port, with CREATE OR REPLACE VIEW";
+        if (proposals.empty()) return proposals;
+        // Later steps replace the materialized views that have a copy of it.
+        proposals.push_back(proposals[0]);
+        proposals[1].statement = keeping_results(proposals[1].statement);
         return proposals;
     }
 
     Result<std::vector<Proposal>> propose_for_view(Goal& goal, const catalog::CatalogSnapshot& present,
                                                    const catalog::ViewDefinition& view) const {
         const sql::CreateView& wanted = *goal.object->as<sql::CreateView>();
+        TRY(apply::check_join_is_said(present, TRY(sql::stored_view(latest_statement(view))), wanted));
         const bool is_same = view_difference(present, TRY(sql::stored_view(latest_statement(view))), wanted) ==
                              sql::ViewDifference::none;
         goal.notes.clear();

@@ -118,7 +118,8 @@ def test_view_columns_equal_a_view_that_had_them_from_the_start():
         names = ["kinds", "mid"]
         for form, (keys, rest) in forms.items():
             for name, some in (form, names), (form + "_all", columns):
-                replace(server, name, f"SELECT {keys}, {', '.join(f'{columns[c]} AS {c}' for c in some)} FROM {rest}")
+                replace(server, name, f"SELECT {keys}, {', '.join(f'{columns[c]} AS {c}' for c in some)} FROM {rest} "
+                                      "SEMANTICS 11")  # it has percentiles with every window
         for step, (added, dropped) in enumerate((("hs c", ""), ("high mean cents", "kinds"), ("kinds late", "mid c"),
                                                  ("word odd spread total", "hs"), ("", "mean"))):
             def more_events():

@@ -18,7 +18,8 @@ FLOWS = {
             "max(n * 2) AS most, sum(n + 1) FILTER (WHERE n > 3) AS some, last(n) AS latest, count(DISTINCT g) AS one, "
             "sum(n) - 1 AS less, max(d) AS dearest, sum(d) AS money FROM @s WHERE n <> 13 GROUP BY g",
     "hours": "MATERIALIZED VIEW @hours AS SELECT window_start, sum(n) AS total, percentile_disc(0.5) WITHIN GROUP "
-             "(ORDER BY n) AS middle FROM TUMBLE(@s, 1h) GROUP BY window_start LATENESS 1h EMIT FINAL",
+             "(ORDER BY n) AS middle FROM TUMBLE(@s, 1h) GROUP BY window_start LATENESS 1h EMIT FINAL "
+             "SEMANTICS 11",
     "visits": "MATERIALIZED VIEW @visits AS SELECT window_start, g, sum(n) AS total FROM SESSION(@s, 2h) "
               "GROUP BY window_start, g",
     "early": "MATERIALIZED VIEW @early AS SELECT window_start, sum(n) AS total, max(n) AS most FROM TUMBLE(@s, 1d) "

@@ -244,7 +244,7 @@ def test_microseconds_of_an_event_time_count_as_milliseconds_in_windows():
     with Server() as server:
         server.sql("CREATE STREAM s (at TIMESTAMP(6), n INTEGER, EVENT TIME at) PARTITIONS 1")
         server.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start, last(at) AS at, median(at) AS middle, "
-                   "avg(at) AS mean, count(*) AS n FROM TUMBLE(s, 1m) GROUP BY window_start")
+                   "avg(at) AS mean, count(*) AS n FROM TUMBLE(s, 1m) GROUP BY window_start SEMANTICS 11")
         server.sql("CREATE STREAM o AS SELECT n, lag(at) OVER (ORDER BY at) AS before FROM s LATENESS 0s")
         send(server, "s", f'{{"at":"{FIRST}","n":1}}', f'{{"at":"{SECOND}","n":2}}', '{"at":"2026-03-05T09:00Z","n":3}')
         comes_to(server, "SELECT * FROM v WHERE n = 2", [f"{WHOLE}|{SECOND}|{WHOLE}|{WHOLE}|2"])

@@ -12,6 +12,7 @@ from support.statements import refusal, settled
 
 STREAM = "CREATE STREAM s (org TEXT, n INTEGER, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1"
 STAGED = "CREATE OR REPLACE VIEW staged (org, amount, ts) AS SELECT org, n * 10, ts FROM s WHERE n > 1"
+KEEPING = STAGED.replace(" AS ", " KEEP RESULTS AS ")
 OUTER = "CREATE VIEW outer_view AS SELECT * FROM staged"
 TOTALS = "CREATE OR REPLACE MATERIALIZED VIEW totals AS SELECT org, sum(amount) AS total FROM outer_view GROUP BY 1"
 EVENTS = "INSERT INTO s VALUES ('a', 1, now()), ('a', 2, now()), ('b', 3, now())"
@@ -28,7 +29,7 @@ def test_copied_views_keep_their_text_until_they_are_replaced() -> None:
             server.sql(statement)
         assert "its own copy of staged, outer_view" in change(server, TOTALS)[1]
         assert change(server, STAGED) == change(server, TOTALS) == ("", "")
-        assert "have the old text of staged: totals" in change(server, STAGED.replace("> 1", "> 0"))[1]
+        assert "have the old text of staged: totals" in change(server, KEEPING.replace("> 1", "> 0"))[1]
         assert totals(server) == {"a": 20, "b": 30}
         server.sql(TOTALS)
         assert totals(server) == {"a": 30, "b": 30}
@@ -120,7 +121,7 @@ def test_copied_views_run_in_the_shard_of_their_streams() -> None:
         for statement in STREAM + " SHARD 1", EVENTS, STAGED, OUTER, TOTALS:
             first.sql(statement)
         assert totals(second) == {"a": 20, "b": 30}
-        assert "have the old text of staged: totals" in change(second, STAGED.replace("> 1", "> 0"))[1]
+        assert "have the old text of staged: totals" in change(second, KEEPING.replace("> 1", "> 0"))[1]
         second.sql(TOTALS)
         assert totals(first) == {"a": 30, "b": 30}
 

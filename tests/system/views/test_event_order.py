@@ -92,7 +92,8 @@ def test_event_order_an_event_without_a_time_makes_no_import_late():
              "chained": ("MATERIALIZED VIEW", MINUTES.format("derived") + " LATENESS 0s"),
              "sessions": ("MATERIALIZED VIEW", MINUTES.format("s").replace("TUMBLE", "SESSION") + " LATENESS 0s"),
              "joined": ("MATERIALIZED VIEW", "SELECT window_start, count(t.name) AS n FROM TUMBLE(s, 1m) "
-                                             "LEFT JOIN t ON t.name = event_type GROUP BY 1 LATENESS 0s"),
+                                             "LEFT JOIN t FOR SYSTEM_TIME AS OF PROCTIME() "
+                                             "ON t.name = event_type GROUP BY 1 LATENESS 0s"),
              "running": ("STREAM", "SELECT count(*) OVER (ORDER BY event_time) AS n FROM s LATENESS 0s")}
     with Server() as server:
         send(server, "s", {"timestamp": PAST})

@@ -28,12 +28,13 @@ FLOWS = {
     "lines": "STREAM lines% AS SELECT o.id, i.key AS line, i.value ->> '$.sku' AS sku, i.value ->> '$.n' AS n "
              "FROM large% o, json_each(o.items) i WHERE i.value ->> '$.n' > 1",
     "by_kind": "MATERIALIZED VIEW by_kind% AS SELECT p.kind, count(*) AS n, sum(l.n) AS units FROM lines% l "
-               "LEFT JOIN products p ON p.sku = l.sku GROUP BY p.kind",
+               "LEFT JOIN products FOR SYSTEM_TIME AS OF PROCTIME() p ON p.sku = l.sku GROUP BY p.kind",
     "priced": "STREAM priced% AS SELECT o.id, c.tier, qty * cents AS total FROM orders o "
               "JOIN customers% c ON c.id = o.customer AND c.tier <> 'banned' "
               "ASOF LEFT JOIN prices p ON p.sku = o.sku AND o.ts >= p.since",
     "hourly": "MATERIALIZED VIEW hourly% AS SELECT epoch_ms(window_start) AS start, kind, sum(qty) AS qty "
-              "FROM TUMBLE(orders, 1h) o JOIN products p ON p.sku = o.sku GROUP BY window_start, p.kind"}
+              "FROM TUMBLE(orders, 1h) o JOIN products FOR SYSTEM_TIME AS OF PROCTIME() p ON p.sku = o.sku "
+              "GROUP BY window_start, p.kind"}
 
 
 def create_flows(server: Any, suffix: str = "") -> None:

@@ -115,13 +115,13 @@ def test_rollups_remove_old_groups_which_sinks_keep():
     with Receiver() as hook, Server(env=settings(hook.folder, hook=hook.url)) as server:
         define(server)
         create(server, "v", COUNTS + " KEEP 2h")
-        create(server, "reader", "SELECT sum(events) AS events FROM v")
+        create(server, "reader", "SELECT g FROM v")
         server.sql("CREATE SINK out FROM v INTO hook")
         send(server, "s", [{"g": 1, "ts": START}, {"g": 2, "ts": START + HOUR}, {"g": 3, "ts": START + 3 * HOUR - 1}])
         becomes(hook.counts, {1: 1, 2: 1, 3: 1}, "all groups")
         send(server, "s", [{"g": 4, "ts": START + 3 * HOUR}])
         assert server.sql("SELECT g FROM v ORDER BY g") == [[2], [3], [4]]
-        assert server.sql("SELECT * FROM reader") == [[3]]
+        assert server.sql("SELECT count(*) FROM reader") == [[3]]
         becomes(hook.counts, {1: 1, 2: 1, 3: 1, 4: 1}, "KEEP is no deletion")
         server.sql("DELETE FROM v WHERE g = 2")
         becomes(hook.counts, {1: 1, 3: 1, 4: 1}, "DELETE is one")
@@ -190,7 +190,7 @@ def test_rollups_create_says_when_keep_is_missing_or_cannot_work():
     with Server() as server:
         define(server)
         create(server, "visits", "SELECT window_start, count(*) AS n FROM SESSION(s, 1m) GROUP BY 1 KEEP 5m")
-        assert "KEEP FOREVER" in warnings_of(server, "CREATE MATERIALIZED VIEW follows AS " + COUNTS)
+        assert "KEEP FOREVER" in refusal(server, "CREATE MATERIALIZED VIEW follows AS " + COUNTS)[0]
         assert not warnings_of(server, f"CREATE MATERIALIZED VIEW keeps AS {COUNTS} KEEP FOREVER")
         create(server, "hourly", "SELECT bucket(window_start, '1h') AS h, sum(n) AS n FROM minutes GROUP BY 1 KEEP 9d")
         for select, words in [

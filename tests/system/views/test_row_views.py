@@ -203,8 +203,8 @@ def test_row_views_refusals_say_where_why_and_what_works():
         assert "MATERIALIZED VIEW" in refusal(server, "CREATE STREAM s AS SELECT * FROM sold")[0]
         create(server, "open", "SELECT * FROM items WHERE qty > 0")
         assert "open" in refusal(server, "DROP TABLE items")[0]
-        answer = server.sql_answer("CREATE TABLE t AS SELECT item, qty FROM sales WHERE qty > 1 PRIMARY KEY (item)")
-        assert b"SELECT * FROM t WHERE" in answer[-1], answer
+        filtered = "CREATE TABLE t AS SELECT item, qty FROM sales WHERE qty > 1 PRIMARY KEY (item)"
+        assert "DELETE WHEN (qty > 1) IS NOT TRUE" in refusal(server, filtered)[0]
 
 
 def test_row_views_reach_tails_sinks_and_alerts():

@@ -82,7 +82,7 @@ def test_view_meaning_spellings_of_windows():
         assert "same columns" in refusal(server, "CREATE MATERIALIZED VIEW v AS " + sessions.format("(k, v)"))[0]
 
 
-def test_view_meaning_warns_wherever_keep_shrinks_a_total():
+def test_view_meaning_refuses_wherever_keep_shrinks_a_total():
     with Server() as server:
         for statement in HOURS:
             server.sql(statement)
@@ -98,8 +98,11 @@ def test_view_meaning_warns_wherever_keep_shrinks_a_total():
                 ("SELECT sum(v) AS v FROM hours WHERE window_start > now() - 1h", False),
                 ("SELECT window_start::date AS day, sum(v) AS v FROM hours GROUP BY 1 KEEP 3d", False),
                 ("SELECT sum(v) AS v FROM v8", True)]):
-            said = warnings_of(server, f"CREATE MATERIALIZED VIEW v{number} AS {select}")
-            assert ("shrink when the KEEP of" in said) == shrinks, (select, said)
+            statement = f"CREATE MATERIALIZED VIEW v{number} AS {select}"
+            if shrinks:
+                assert "shrink when the KEEP of" in refusal(server, statement)[0], select
+            else:
+                server.sql(statement)
 
 
 def test_view_meaning_a_rollup_groups_by_date_and_reads_a_rollup():

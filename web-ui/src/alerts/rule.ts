@@ -150,7 +150,10 @@ export function streamRule(subject: StreamSubject, c: Form, match: Filter, among
   const isForView = !/counter_|histogram_/.test(on.value) && [by, measure.of].every((field) => !field || isForFlows(field));
   const name = [metric ? columnName(metric.name) : info.name, wordsOf(match.text).slice(0, 3).join("_").slice(0, 40)];
   const viewName = `${columnName(name.filter(Boolean).join("_")).slice(0, 80)}_${column}${by ? `_by_${columnName(labelName(by.name))}` : ""}_${window}`;
-  const viewValue = isShare ? aggregateOf(metric, measure, condition || "true") : on.value;
+  // A view with KEEP has no exact percentiles.
+  const viewValue = isShare
+    ? aggregateOf(metric, measure, condition || "true")
+    : on.value.replace(/^percentile_cont\(/, "approx_quantile(");
   const view = {
     name: viewName,
     statement: `CREATE MATERIALIZED VIEW ${ident(viewName)} AS

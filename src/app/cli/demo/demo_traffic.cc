@@ -296,7 +296,7 @@ std::vector<std::string> demo_statements() {
         "CREATE TABLE IF NOT EXISTS countries (code TEXT PRIMARY KEY, name TEXT, region TEXT)",
         R"(CREATE MATERIALIZED VIEW IF NOT EXISTS regions_1m AS
   SELECT window_start, c.region AS region, count(*) AS orders, sum(total_cents) AS cents
-  FROM TUMBLE(orders, 1m) o LEFT JOIN countries c ON c.code = o.country
+  FROM TUMBLE(orders, 1m) o LEFT JOIN countries FOR SYSTEM_TIME AS OF PROCTIME() c ON c.code = o.country
   GROUP BY window_start, c.region LATENESS 1h)",
         R"(CREATE ALERT IF NOT EXISTS checkout_fails AS
   SELECT sum(n) AS errors FROM requests_1m WHERE status = 503 AND window_start > ago('1m') HAVING sum(n) > 20)"};

@@ -41,6 +41,10 @@ Result<CreatePlainView> parse_plain_view(Cursor& cursor, bool or_replace) {
             view.columns += (view.columns.empty() ? "(" : ", ") + quoted_name(column.name);
         view.columns += ")";
     }
+    if (or_replace && cursor.accept({"REBUILD"}))
+        view.copies = CreatePlainView::Copies::rebuild;
+    else if (or_replace && cursor.accept({"KEEP", "RESULTS"}))
+        view.copies = CreatePlainView::Copies::keep;
     TRY(cursor.expect({"AS"}));
     if (view.columns.empty() && cursor.accept({"FIELDS"})) {
         TRY(cursor.expect({"OF"}));

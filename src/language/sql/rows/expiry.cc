@@ -1,6 +1,5 @@
-// Follows the windows of a view with KEEP through the steps of a row view, and warns where a result covers several.
+// Follows the windows of a view with KEEP through the steps of a row view, and finds results that cover several.
 // Such a result shrinks when the oldest of them is removed.
-#include "record/time.h"
 #include "sql/rows/planner.h"
 
 #include <algorithm>
@@ -60,20 +59,13 @@ std::optional<std::vector<int>> origins_of(const RowStep& step) {
 
 }  // namespace
 
-void RowViewPlanner::follow_expiry(bool could_roll_up) {
+void RowViewPlanner::follow_expiry() {
     std::vector<Expiries> by_step;
     for (const RowStep& step : plan_.steps) {
         Expiries all = step.rollup ? Expiries() : expiries_of_inputs(step, by_step);
         std::erase_if(all, [&](const record::Expiry& expiry) {
             if (!covers_windows(step, expiry)) return leaves_earlier(step, expiry);
-            plan_.warnings.emplace_back(
-                WarningCode::flow_behavior,
-                concat(step.calls.empty() ? "the groups of " : "the totals with OVER in ", view_.name,
-                       " shrink when the KEEP of ", expiry.view, " removes windows, after ",
-                       record::format_duration(expiry.keep_ms), ". To go on counting those, ",
-                       could_roll_up ? "end the statement with a KEEP of its own, such as KEEP 400d or KEEP FOREVER"
-                                     : concat("read a view that groups ", expiry.view,
-                                              " by bucket() of its time and ends with KEEP FOREVER")));
+            (expiry.keep_ms == record::retain_forever_ms ? totalled_ : plan_.shrinking).push_back(expiry);
             return true;
         });
         const std::optional<std::vector<int>> origins = origins_of(step);

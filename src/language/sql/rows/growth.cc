@@ -62,6 +62,14 @@ std::string growth_by_keys(const std::vector<RowStep>& steps, const RowStep& ste
     return {};
 }
 
+// A KEEP of the source alone would shrink a total over several of its windows.
+std::string keep_advice(const std::string& source, const RowPlan& plan, const std::vector<record::Expiry>& totalled) {
+    if (std::ranges::count(totalled, source, &record::Expiry::view) == 0) return concat("Give ", source, " a KEEP");
+    if (plan.can_roll_up) return concat("End this view with KEEP FOREVER, and then give ", source, " a KEEP");
+    return concat("Read a rollup that groups ", source,
+                  " by bucket() of its time and ends with KEEP FOREVER, and then give ", source, " a KEEP");
+}
+
 }  // namespace
 
 void RowViewPlanner::warn_of_growth() {
@@ -86,7 +94,7 @@ void RowViewPlanner::warn_of_growth() {
             const record::Stream& source = *step.source;
             if (!source.is_table()) growth.stream = source.name;
             if (source.view && source.view->has_windows && source.view->keep_ms < 0)
-                warning = growth_warning("each window of " + source.name, concat("Give ", source.name, " a KEEP"));
+                warning = growth_warning("each window of " + source.name, keep_advice(source.name, plan_, totalled_));
         } else if (step.only_grows && (step.kind == Kind::group || step.kind == Kind::top)) {
             warning = growth_by_keys(steps, step, growth);
         } else if (step.kind == Kind::join && !step.keys.empty()) {

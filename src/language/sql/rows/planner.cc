@@ -25,7 +25,8 @@ Result<RowPlan> RowViewPlanner::plan(const syntax::Query& query) {
             cursor_.error(0,
                           "a view needs an aggregate or GROUP BY, or ORDER BY ... LIMIT, if it reads a stream; "
                           "CREATE STREAM ... AS SELECT filters and reshapes events"));
-    follow_expiry(TRY(plan_rollup()));
+    plan_.can_roll_up = TRY(plan_rollup());
+    follow_expiry();
     const auto has_pairs = [](const RowStep& step) {
         return step.kind == RowStep::Kind::join && step.join.kind != RowJoin::Kind::look_up;
     };

@@ -326,7 +326,7 @@ class RowViewPlanner {
 
     // ---- expiry.cc
 
-    void follow_expiry(bool could_roll_up);  // of the finished plan
+    void follow_expiry();  // of the finished plan
 
     // ---- costs.cc
 
@@ -345,6 +345,7 @@ class RowViewPlanner {
     RowPlan plan_;
     std::size_t columns_made_ = 0, queries_ = 0, blocks_ = 0;
     std::vector<std::size_t> event_groups_;  // the steps that group events although the statement does not say so
+    std::vector<record::Expiry> totalled_;   // the views without KEEP of which it adds up several windows
     RowScope* enclosing_ = nullptr;          // of the subquery in an expression that is being planned
 };
 

@@ -1,5 +1,4 @@
 // Statements that make, change and drop definitions. To a limited key, what lies outside of its scope does not exist.
-#include "base/limits.h"
 #include "base/text.h"
 #include "binder/rewrite.h"
 #include "binder/tokens.h"
@@ -17,6 +16,7 @@
 #include "statement/defining/id_changes.h"
 #include "statement/defining/path_changes.h"
 #include "statement/defining/replacing.h"
+#include "statement/defining/rollup_sources.h"
 #include "statement/defining/schema_steps.h"
 #include "statement/defining/type_changes.h"
 #include "statement/defining/view_renames.h"
@@ -87,22 +87,6 @@ void warn_of_members(const Run& run, const sql::CreateView& view, Outcome& outco
 // A row view that has no window is a query, and LIMIT 0 reads no event.
 void warn_of_members_in_query(const Run& run, const std::string& query, Outcome& outcome) {
     if (outcome.summary) warn_of_members(run, {}, concat("(", query, "\n)"), outcome);
-}
-
-// Says what the view means where it joins a stream with a table as that was on arrival.
-void warn_of_arrival(const sql::CreateView& view, Outcome& outcome) {
-    const auto silent = std::ranges::find(view.joins, false, &sql::Join::says_arrival);
-    if (!outcome.summary || !outcome.has_changed || silent == view.joins.end()) return;
-    const bool can_follow = !view.lateness_ms && view.keep_ms < 0 && view.emit == sql::EmitMode::changes &&
-                            !view.from_now && view.window.kind != sql::WindowKind::session;
-    outcome.summary.value().warnings.emplace_back(
-        WarningCode::flow_behavior,
-        concat("each event is joined with ", silent->name,
-               " as it is when the event arrives, so later changes of it do not change ", view.name, ". ",
-               can_follow ? "To follow them, end the statement with FOLLOW TABLES"
-                          : "To follow them, group the stream without the join, and join that view in a second one",
-               ". To keep this meaning without a warning, write JOIN ", sql::quoted_if_needed(silent->name),
-               " FOR SYSTEM_TIME AS OF PROCTIME()"));
 }
 
 using Snapshot = std::shared_ptr<const catalog::CatalogSnapshot>;
@@ -433,14 +417,6 @@ Outcome perform(const Run& run, const sql::CreateStream& as_written) {
                 "For the last record of each key, use CREATE TABLE ",
                 sql::quoted_if_needed(create.name), " FROM TOPIC ", sql::quoted_if_needed(source->name)));
     }
-    if (outcome.summary && create.is_table && !as_written.query->where.sql.empty()) {
-        outcome.summary.value().warnings.emplace_back(
-            WarningCode::flow_behavior,
-            concat("WHERE leaves changes out, so a row stays in ", create.name,
-                   " after it has stopped matching. If it should go, create the table without WHERE, and then CREATE "
-                   "MATERIALIZED VIEW ... AS SELECT * FROM ",
-                   sql::quoted_if_needed(create.name), " WHERE ...; or use DELETE WHEN"));
-    }
     for (const sql::FlowQuery* select : as_written.query->selects())
         warn_of_members(run, *select, outcome);
     return outcome;
@@ -457,6 +433,7 @@ Outcome perform(const Run& run, const sql::CreateView& as_written) {
     catalog::Catalog& catalog = run.context.catalog;
     const bool writes = !create.if_not_exists || catalog.snapshot()->views.find(create.name) == nullptr;
     if (writes) TRY(check_disk_space(run.context));
+    TRY(check_source_has_its_windows(run.context, create));
     Warnings of_sinks = create.or_replace ? replaced_view_warnings(run, create.name) : Warnings();
     Outcome outcome = changed(run, catalog.create(create));
     if (outcome.has_changed) outcome.summary.value().warnings = std::move(of_sinks);
@@ -473,19 +450,9 @@ Outcome perform(const Run& run, const sql::CreateView& as_written) {
         if (writes) warn_of_members_in_query(run, create.query.sql, outcome);
         return outcome;
     }
-    warn_of_arrival(create, outcome);
     warn_of_members(run, as_written, outcome);
     if (outcome.summary && !create.window.warning.empty())
         outcome.summary.value().warnings.emplace_back(WarningCode::flow_behavior, create.window.warning);
-    const auto is_percentile = [](const sql::ViewItem& item) {
-        return item.aggregate >= sql::AggregateKind::percentile_cont;
-    };
-    if (outcome.summary && (std::ranges::any_of(create.items, is_percentile) ||
-                            std::ranges::any_of(create.inner_aggregates, is_percentile)))
-        outcome.summary.value().warnings.emplace_back(
-            WarningCode::flow_behavior,
-            concat("in a view, medians and percentiles are exact while a group has at most ",
-                   limits::percentile_values_max, " distinct numbers, and within 1 % beyond that"));
     return outcome;
 }
 

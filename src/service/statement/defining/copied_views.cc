@@ -4,9 +4,11 @@
 #include "base/text.h"
 #include "binder/tokens.h"
 #include "cluster/shard_calls.h"
+#include "sql/definition_text.h"
 #include "sql/same_sql.h"
 #include "statement/freshness.h"
 #include "statement/other_shards.h"
+#include "statement/plan.h"
 #include "statement/plans/pipeline.h"
 #include "syntax/parser.h"
 
@@ -78,6 +80,32 @@ std::string query_with_copy(const apply::PlainView& view) {
                   view.sql.empty() ? "SELECT NULL" : view.sql, ") SELECT 1");
 }
 
+// Returns the materialized views that have another text of this plain view.
+std::vector<std::string> views_with_old_copies(const Run& run, const apply::PlainView& view) {
+    const std::string copy = query_with_copy(view);
+    std::vector<std::string> readers;
+    for (const auto& [name, query] : stored_queries(run))
+        if (!changed_copy(query, copy).empty()) readers.push_back(name);
+    return readers;
+}
+
+// Returns a view's definition as its author wrote it, apart from the copies of plain views that are gone.
+Result<std::string> without_copies(const Run& run, const catalog::ViewDefinition& flow) {
+    sql::CreateView view = TRY(sql::stored_view(latest_statement(flow)));
+    const auto parsed = TRY(syntax::read_query(view.query.sql, syntax::Grammar::weir));
+    std::vector<std::string> kept;
+    std::size_t end = 0;
+    for (const syntax::CommonTable& named : parsed.root->with) {
+        const syntax::TokenSpan span{named.token, named.query->span.last + 1};
+        end = parsed.tree.end(span);
+        if (named.is_materialized != false || !TRY(look_up_view(run, named.name)))
+            kept.emplace_back(parsed.tree.text(span));
+    }
+    std::string query = concat(kept.empty() ? "" : "WITH ", join_with(kept, ", "), view.query.sql.substr(end));
+    view.query = {std::move(query)};
+    return sql::written_text(std::move(view));
+}
+
 }  // namespace
 
 Result<std::optional<ExpandedQuery>> copy_plain_views(const Run& run, const std::string& text,
@@ -113,9 +141,8 @@ void explain_copies(const ExpandedQuery& copies, Outcome& outcome) {
     else if (outcome.has_changed)
         outcome.summary.value().warnings.emplace_back(
             WarningCode::copied_view,
-            concat(
-                "this view has its own copy of ", join_with(copies.names(), ", "),
-                ", which computes in UTC. After you replace a plain view, send this statement again with OR REPLACE"));
+            concat("this view has its own copy of ", join_with(copies.names(), ", "),
+                   ", which computes in UTC. Replacing a plain view then needs REBUILD or KEEP RESULTS"));
 }
 
 std::string changed_copy(std::string_view stored, std::string_view wanted) {
@@ -147,12 +174,59 @@ std::vector<std::string> old_copies(const Run& run, std::string_view definition)
     return names;
 }
 
+// A plan tries all replacements first, so that a refusal changes nothing.
+Result<std::vector<std::string>> plan_new_copies(const Run& run, const sql::CreatePlainView& create,
+                                                 const apply::PlainView& view) {
+    using Copies = sql::CreatePlainView::Copies;
+    std::vector<std::string> statements;
+    if (create.copies == Copies::keep || create.follows_rename) return statements;
+    const std::vector<std::string> readers = views_with_old_copies(run, view);
+    if (readers.empty()) return statements;
+    const auto present = run.context.catalog.snapshot();
+    const bool can_rebuild = !run.caller.streams.is_limited() &&
+                             std::ranges::all_of(readers, [&](const auto& name) { return has_name(*present, name); });
+    const std::string head = concat("CREATE OR REPLACE VIEW ", sql::quoted_if_needed(view.name), view.columns);
+    const std::string keep =
+        concat("To leave them as they are until you replace them, write ", head, " KEEP RESULTS AS ...");
+    if (create.copies == Copies::unsaid || !can_rebuild)
+        return make_error(Errc::conflict, "these materialized views are computed with the old text of ", view.name,
+                          ": ", join_with(readers, ", "), ". ",
+                          can_rebuild ? concat("To compute them again, write ", head, " REBUILD AS ... ") : "", keep);
+    std::string script = concat(head, " AS ", view.sql);
+    for (const std::string& name : readers)
+        append_all(script, "\n;\n", TRY(without_copies(run, *present->flow(name))));
+    const std::int64_t deadline_us = run.request.arrived_us + run.request.timeout_ms * 1000;
+    for (PlanStep& step : TRY(make_plan(run.context, run.caller, {script, {}, deadline_us}))) {
+        if (step.action == "refused")
+            return make_error(Errc::conflict, step.name, " cannot be replaced: ", join_with(step.notes, ". "), ". ",
+                              keep);
+        if (step.kind == "view" && !step.statement.empty()) statements.push_back(std::move(step.statement));
+    }
+    return statements;
+}
+
+Status renew_copies(const Run& run, const std::vector<std::string>& statements) {
+    for (const std::string& text : statements) {
+        EachRow none;
+        const Request request{.text = text, .arrived_us = run.context.clock.monotonic_us(), .was_passed = true};
+        if (const Outcome done = execute(run.context, run.caller, request, none); !done.summary)
+            return make_error(done.summary.error().code,
+                              "the plain view was replaced, but a materialized view still has its old text: ",
+                              done.summary.error().detail, ". Send the statement again");
+    }
+    return {};
+}
+
+std::string keeping_results(std::string statement) {
+    sql::Token token = sql::next_token(statement, 0);
+    while (token.kind != sql::TokenKind::end && !token.is_word("AS"))
+        token = sql::next_token(statement, token.end());
+    return statement.insert(token.position, "KEEP RESULTS ");
+}
+
 void warn_of_old_copies(const Run& run, const apply::PlainView& view, Outcome& outcome) {
     if (!outcome.summary || !outcome.has_changed) return;
-    const std::string copy = query_with_copy(view);
-    std::vector<std::string> readers;
-    for (const auto& [name, query] : stored_queries(run))
-        if (!changed_copy(query, copy).empty()) readers.push_back(name);
+    const std::vector<std::string> readers = views_with_old_copies(run, view);
     if (!readers.empty())
         outcome.summary.value().warnings.emplace_back(
             WarningCode::copied_view,

@@ -27,6 +27,13 @@ void explain_copies(const ExpandedQuery& copies, Outcome& outcome);
 std::string changed_copy(std::string_view stored, std::string_view wanted);
 // Takes a view's stored definition. Returns the plain views whose text differs from its copy of them.
 std::vector<std::string> old_copies(const Run& run, std::string_view definition);
+// Returns the statements that give the materialized views the new text of a plain view, once that is stored.
+// Errors: conflict, if some have a copy and `create` does not say what becomes of them, or one cannot be replaced.
+Result<std::vector<std::string>> plan_new_copies(const Run& run, const sql::CreatePlainView& create,
+                                                 const apply::PlainView& view);
+Status renew_copies(const Run& run, const std::vector<std::string>& statements);  // errors: those of the first to fail
+// Returns a CREATE OR REPLACE VIEW with KEEP RESULTS.
+std::string keeping_results(std::string statement);
 // Names the materialized views that keep another text of a plain view that was just stored. A view without SQL
 // was dropped.
 void warn_of_old_copies(const Run& run, const apply::PlainView& view, Outcome& outcome);

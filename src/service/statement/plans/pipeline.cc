@@ -6,6 +6,7 @@
 #include "definitions/plain_view.h"
 #include "definitions/tables.h"
 #include "planner/flow_plan.h"
+#include "planner/new_flows.h"
 #include "sql/flow_searches.h"
 #include "sql/joined_row.h"
 #include "sql/same_definition.h"
@@ -228,7 +229,8 @@ sql::CreateView as_stored(const catalog::CatalogSnapshot& present, const sql::Cr
     // An error is ignored here, because creating the view reports it.
     (void)sql::write_searches(wanted, sources_in(present), stored.semantics);
     const record::StreamPtr source = present.source(wanted.stream);
-    wanted.is_row_view = wanted.is_row_view || (source != nullptr && source->is_table());
+    wanted.is_row_view = wanted.is_row_view || (source != nullptr && source->is_table()) ||
+                         (stored.is_row_view && apply::prefers_steps(wanted));
     if (source == nullptr || wanted.is_row_view || (stored.is_row_view && wanted.joins.empty()) ||
         sql::view_difference(stored, wanted) == sql::ViewDifference::none)
         return wanted;

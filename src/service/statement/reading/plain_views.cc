@@ -267,8 +267,13 @@ Outcome perform(const Run& run, const sql::CreatePlainView& create) {
     }
     // The same query has other columns after an ALTER of what it reads.
     const auto bound = apply::bound_plain_view(*run.context.catalog.snapshot()->objects, view.name);
+    // A statement that repeats the text needs no clause. With REBUILD, it renews the copies that were kept earlier.
+    const bool concerns_copies =
+        view.revision > 1 && (!same_query_columns || create.copies == sql::CreatePlainView::Copies::rebuild);
+    const std::vector<std::string> renewals =
+        concerns_copies ? TRY(plan_new_copies(run, create, view)) : std::vector<std::string>();
     if (same_query_columns == columns && plain_view_works(run.context, view.name) &&
-        (!bound || bound->replacement_doubt().empty()))
+        (!bound || bound->replacement_doubt().empty()) && renewals.empty())
         return changed(run, catalog::Changed{});
     TRY(check_disk_space(run.context));
     apply::ObjectBody body = view.body();
@@ -276,6 +281,7 @@ Outcome perform(const Run& run, const sql::CreatePlainView& create) {
     Outcome outcome = changed(run, save_sql(run.context, kind_of_plain_views(), view.name, std::move(body)));
     if (outcome.summary)
         std::ranges::move(described.value().warnings, std::back_inserter(outcome.summary.value().warnings));
+    if (outcome.summary) TRY(renew_copies(run, renewals));
     warn_of_untyped_columns(run, view.name, view.sql, outcome);
     if (!create.follows_rename) warn_of_old_copies(run, view, outcome);
     return outcome;
