@@ -252,7 +252,11 @@ Result<CatalogReader::Table> CatalogReader::table_of(Object object) {
             const auto create = sql::stored_view(object.statement);
             if (!create) return unreadable();
             known = {table.stream, object.statement, TRY(shape_of_view(create.value(), *table.stream))};
-            known.shape.identities = sql::column_identities(sql::view_as_table(create.value(), known.shape));
+            const record::Stream as_table = sql::view_as_table(create.value(), known.shape);
+            known.shape.identities = sql::column_identities(as_table);
+            if (std::ranges::count(as_table.primary_key, -1) == 0)
+                for (const int column : as_table.primary_key)
+                    known.shape.key.push_back(as_table.schema.columns[static_cast<std::size_t>(column)].name);
             known.shape.buckets = buckets_of_view(create.value(), *table.stream);
         }
         table.shape = known.shape;

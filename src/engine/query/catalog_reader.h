@@ -118,7 +118,7 @@ class CatalogReader {
     Warnings near_misses(sql::RewrittenQuery& query, std::string_view zone, std::int64_t deadline_us);
 
     // Returns those doubts about a query's names (binder/names.h) that the samples confirm. Errors: corrupt, io.
-    Result<Warnings> name_doubts(std::string_view query);
+    Result<Warnings> name_doubts(std::string_view query, bool is_stored);
 
     // Returns a doubt for each of these TEXT columns whose first rows have only numbers. Call it after add_tables().
     // It runs statements, so it replaces the reader's warnings.

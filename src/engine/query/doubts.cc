@@ -109,7 +109,7 @@ Warnings CatalogReader::numbers_in_text(const std::vector<sql::Member>& columns,
         (void)reader_.run(concat("SELECT ", name, " FROM ", sql::quoted_name(column.stream), " LIMIT ", sampled_rows),
                           {}, limits, sample);
         if (sample.sort_as_text())
-            warnings.emplace_back(WarningCode::mixed_types,
+            warnings.emplace_back(WarningCode::text_order,
                                   concat("column ", name, " of ", column.stream,
                                          " is TEXT that holds numbers, so '9' comes after '10' in ORDER BY, min() and "
                                          "max(); write CAST(",

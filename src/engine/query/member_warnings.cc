@@ -1,5 +1,5 @@
 // A bare name that is no column reads a member, so a slip of the pen gives NULLs. The sample behind sys.fields tells
-// which names to doubt. Each node has its own sample, so nothing but a warning may depend on it.
+// which names to doubt. Each node has its own sample, so stored SQL never fails because of it.
 #include "base/text.h"
 #include "binder/names.h"
 #include "binder/tokens.h"
@@ -31,12 +31,12 @@ Result<std::vector<std::string>> members_in_sample(store::Reader& reader, const 
 
 }  // namespace
 
-Result<Warnings> CatalogReader::name_doubts(std::string_view query) {
+Result<Warnings> CatalogReader::name_doubts(std::string_view query, bool is_stored) {
     Warnings doubts;
     std::map<std::string, std::vector<std::string>> sampled;  // by relation
     for (sql::DoubtfulName& name : sql::doubtful_names(query, [this](std::string_view table) { return find(table); })) {
-        // This doubt refuses a statement, so it must not depend on a sample. hidden_member reports the same name.
-        if (name.warning.code == WarningCode::unbound_condition) continue;
+        // A sender's new member must not break SQL that was checked when it was saved. hidden_member reports the name.
+        if (is_stored && name.warning.code == WarningCode::unbound_condition) continue;
         if (!name.relation.empty()) {
             const auto [members, is_new] = sampled.try_emplace(name.relation);
             if (const record::StreamPtr stream = is_new ? stream_named(name.relation) : nullptr)

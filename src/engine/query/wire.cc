@@ -106,14 +106,15 @@ void identity_fields(auto& wire, auto& identities) {
 bool has_binding_fields(const QueryRequest& request) {
     return !request.bindings.empty() || request.has_exact_parameters || request.wants_identities ||
            request.searches_added_digits || request.wants_near_misses || request.extends_timeout ||
-           request.scope.is_for_no_customer();
+           request.scope.is_for_no_customer() || request.refuses_doubts || request.is_for_change;
 }
 
 void binding_fields(auto& wire, auto& request) {
     wire.list(request.bindings, [&](auto& one) { wire(one.view, one.encoded); });
     bool is_for_no_customer = request.scope.is_for_no_customer();
     wire.flags(request.has_exact_parameters, request.wants_identities, request.searches_added_digits,
-               request.wants_near_misses, request.extends_timeout, is_for_no_customer);
+               request.wants_near_misses, request.extends_timeout, is_for_no_customer, request.refuses_doubts,
+               request.is_for_change);
     if constexpr (!std::is_const_v<std::remove_reference_t<decltype(request)>>)
         if (is_for_no_customer) request.scope = request.scope.for_no_customer();
     for (auto& table : request.tables)

@@ -3,6 +3,7 @@
 // Nothing here tries to survive what a query does to its own process: an allocation that fails ends it, and the parent
 // spawns another.
 #include "base/ascii.h"
+#include "base/doubts.h"
 #include "base/number_text.h"
 #include "base/reason.h"
 #include "base/sanitizer.h"
@@ -560,8 +561,13 @@ class QueryWorker {
             arguments_of(request), request.time_zone);
         TRY(Status(catalog_->status()));
         sql::RewrittenQuery query = TRY(std::move(rewritten));
+        // DESCRIBE only reports the doubts, so that a program can find them.
+        const bool refuses_doubts = request.refuses_doubts && (!explain || !explain->lists_columns);
+        const bool is_stored = !refuses_doubts || !request.bindings.empty() || request.has_exact_parameters ||
+                               request.scope.has_customers();
         if (!query.tables.empty())
-            add_all(query.warnings, TRY(catalog_->name_doubts(explain ? explain->text : request.sql)));
+            add_all(query.warnings, TRY(catalog_->name_doubts(explain ? explain->text : request.sql, is_stored)));
+        if (request.is_for_change) add_all(query.warnings, query.doubts_in_change);
         if (query.tables.size() == 1) identify(request, query.tables[0]);
         TRY(catalog_->add_tables(query.tables, !explain || !explain->lists_columns));
         std::vector<store::Value> parameters;
@@ -571,6 +577,10 @@ class QueryWorker {
             return make_error(Errc::invalid_argument, "the statement has ", query.written_parameters,
                               " parameters, but ", parameters.size(), " values were given");
         if (query.written_parameters != 0) parameters.resize(sql::parameter_count(query.sql));
+        if (const Status meant = refuse_doubts(SqlUse::query, query.warnings); refuses_doubts && !meant) {
+            const auto columns = compile_query(*reader_, query.sql, parameters);  // its error says more
+            return columns ? meant.error() : in_text_of(query, columns.error());
+        }
         if (explain && explain->lists_columns) {
             const auto columns = compile_query(*reader_, query.sql, parameters);
             if (!columns) return in_text_of(query, columns.error());
@@ -637,11 +647,12 @@ class QueryWorker {
                  "CASE WHEN json_valid(log) THEN log::json ->> 'level' END"});
         if (!ran) return in_text_of(query, std::move(ran).error());
         if (!sink.fault().empty()) return Error{Errc::too_large, sink.fault()};
-        sink.finish();
         Warnings of_values = reader_->warnings();
         add_all(query.warnings, catalog_->cut_warnings());  // before the statements below scan other times
         if (is_merged && !of_values.empty())
             if (std::optional<Warnings> own = unmerged_warnings(statement, read_limits)) of_values = std::move(*own);
+        if (refuses_doubts) TRY(refuse_doubts(SqlUse::query, of_values));
+        sink.finish();
         const std::int64_t now_us = clock_.monotonic_us();
         if (request.wants_near_misses && !request.scope.has_customers())
             add_all(query.warnings,

@@ -77,7 +77,7 @@ bool takes_json(const Node& node, std::size_t index) {
 // Whether its text shows that it has at most one row, or that its author chose one.
 bool has_one_row(const Query& query) {
     const Select& select = *query.selects.back();
-    if (query.limit != nullptr || !select.rows.empty()) return true;
+    if (query.limit != nullptr || !query.order_by.empty() || !select.rows.empty()) return true;
     const auto aggregates = [](const syntax::Item& item) {
         return item.value != nullptr && contains(*item.value, is_aggregate);
     };
@@ -145,6 +145,7 @@ struct Outputs {
     bool is_whole = true;   // those are all
     std::size_t token = 0;  // of UNION, INTERSECT or EXCEPT before it; 0: none, or ALL
     const Select* select = nullptr;
+    Determinants keys = {};
     std::vector<std::size_t> aliased = {};  // the columns that its other clauses can read by their names
 
     void keep_all_digits(TypedTree& typed) {
@@ -188,14 +189,13 @@ class Binder {
         Node* all = typed_.part({0, whole.span.last});
         Outputs outputs;
         outermost_ = &whole;
-        if (whole.selects.size() == 1 && whole.selects[0]->where != nullptr)
-            typed_.note_sought_values(*whole.selects[0]->where);
         all->holes = {{tree_.text(whole.span), query(whole, nullptr, outputs)}};
         Placed printed = TRY(typed_.print(*all));
         out_.sql = std::move(printed.sql);
         out_.positions = std::move(printed.places);
         out_.positions.emplace_back(out_.sql.size(), tree_.end(whole.span));
         out_.warnings = typed_.warnings();
+        out_.doubts_in_change = typed_.doubts_in_change();
         for (const Expr& expr : tree_.exprs)
             if (expr.kind == Kind::parameter && typed_.has_arguments())
                 out_.written_parameters = std::max<std::size_t>(out_.written_parameters, expr.number);
@@ -720,7 +720,7 @@ class Binder {
         time_of_day_to_interval(typed_, key);
         if (key.type.has(of::decimal)) {
             typed_.warn(
-                WarningCode::lost_digits,
+                WarningCode::may_round,
                 "RANGE measures a DECIMAL as a REAL, so a row at its edge may be missed; order by whole units, such as "
                 "CAST(x * 100 AS INTEGER)");
             decimal_to_real(typed_, key);
@@ -786,6 +786,8 @@ class Binder {
         unite_decimals(branches, owner, is_recursive);
         unite_spellings(branches, owner);
         outputs = combined(branches);
+        if (branches.size() == 1 && &whole != outermost_ && outputs.is_whole && converts_)
+            outputs.keys = result_keys(tree_, scopes.front(), whole, is_aggregate);
         commons_.resize(outer);
         sort_holes(owner);
         return &owner;
@@ -835,6 +837,7 @@ class Binder {
 
     static Source source_from(const Outputs& outputs, std::string qualifier) {
         Source source{std::move(qualifier), outputs.columns, outputs.is_whole};
+        source.keys = outputs.keys;
         for (Column& column : source.columns)
             column.type = common_type(column.type);
         return source;
@@ -1305,9 +1308,9 @@ class Binder {
                                 Errc::unsupported);
                 if (left->type.has(of::uuid) != column.type.has(of::uuid) || column.type.is(of::json) ||
                     (left->type.is_json() != column.type.is_json() && (left->type.is_text() || column.type.is_text())))
-                    typed_.warn(WarningCode::mixed_types, concat("USING and NATURAL compare column ", column.name,
-                                                                 " by its text; to compare its values, write ON a.",
-                                                                 column.name, " = b.", column.name));
+                    typed_.warn(WarningCode::unmatched_key, concat("USING and NATURAL compare column ", column.name,
+                                                                   " by its text; to compare its values, write ON a.",
+                                                                   column.name, " = b.", column.name));
                 check_joined(typed_, left->type, column.type);
                 if (never_equal(left->type, column.type))
                     refuse_pair(word, concat(tree_.tokens[word].text, " ", column.name),
@@ -1343,14 +1346,29 @@ class Binder {
         group_by_value(typed_, key);
         if (term.kind != Kind::column || term.path.size() != 1 || is_view_) return;
         const std::string& name = term.path[0].text;
-        const auto is_other = [&name](const syntax::Item& other) {
-            return other.alias && same_word(*other.alias, name) && other.value->bare().kind != Kind::column;
+        const syntax::Item* named = one.aliased(term);
+        const std::optional<std::size_t> output = output_named(term, outputs);
+        if (named == nullptr || !output || *output >= outputs.values.size() || outputs.values[*output] == nullptr)
+            return;
+        const Expr& written = named->value->bare();
+        const auto is_its_number = [&](const Expr* other) {
+            return other->kind == Kind::number && output_named(*other, outputs) == output;
         };
         const auto has_it = [&name](const Source& source) { return source.find(name) != nullptr; };
-        if (std::ranges::any_of(one.items, is_other) && std::ranges::any_of(scope.sources, has_it))
-            typed_.warn(WarningCode::misleading_syntax,
-                        concat("GROUP BY ", name, " groups by the table's column, not by the expression that is named ",
-                               name, "; for that, write its number, such as GROUP BY 1"));
+        const auto source = std::ranges::find_if(scope.sources, has_it);
+        if (source == scope.sources.end() || written.kind == Kind::column || contains(written, is_aggregate) ||
+            written.is_call("coalesce") || written.is_call("ifnull") ||
+            std::ranges::any_of(one.group_by, is_its_number))
+            return;
+        // Nobody wants a group for each millisecond under the name of its day. Other expressions may only format a key.
+        const Column& column = *source->find(name);
+        const Node& value = *outputs.values[*output];
+        const bool is_raw_time = column.is_event_time || (!source->table.empty() && column.bucket.size.empty() &&
+                                                          column.type.is(of::stamp | of::microseconds));
+        const bool is_coarser = !bucket_of(value).size.empty() || value.type.is(of::date);
+        typed_.warn(is_raw_time && is_coarser ? WarningCode::misleading_syntax : WarningCode::shadowed_alias,
+                    concat("GROUP BY ", name, " groups by the table's column, not by the expression that is named ",
+                           name, "; for that, write its number, such as GROUP BY ", *output + 1));
     }
 
     // The column of the result that a number or a name in ORDER BY means.
@@ -1375,7 +1393,7 @@ class Binder {
             if (!column && term.bare().path.size() != 1) expression(term, scope, owner);
             if (column && first.columns[*column].type.is_json())
                 typed_.warn(
-                    WarningCode::mixed_types,
+                    WarningCode::text_order,
                     "ORDER BY after UNION sorts text from JSON as text, so '10' is before '9'; write CAST(x AS REAL)");
             return nullptr;
         }

@@ -2,6 +2,7 @@
 #include "binder/names.h"
 
 #include "base/ascii.h"
+#include "binder/binder.h"
 #include "binder/clauses/spellings.h"
 #include "binder/typing/name_uses.h"
 #include "syntax/parser.h"
@@ -9,6 +10,7 @@
 #include <algorithm>
 #include <iterator>
 #include <map>
+#include <numeric>
 #include <set>
 #include <span>
 #include <utility>
@@ -48,6 +50,11 @@ std::vector<const syntax::Expr*> condition_terms(const syntax::Select& select) {
     return terms;
 }
 
+bool needs_condition(const syntax::Table* table) {
+    return table->join != syntax::Join::comma && table->join != syntax::Join::cross &&
+           table->keeps == syntax::Keeps::pairs;
+}
+
 class NameJudge {
   public:
     using Expr = syntax::Expr;
@@ -72,7 +79,7 @@ class NameJudge {
         }
     }
 
-    DoubtfulNames run(bool is_deletion = false) {
+    DoubtfulNames run(const FindShape& find, bool is_deletion = false) {
         for (const Select& select : tree_.selects)
             read_conditions(select);
         if (change_ != nullptr) read_conditions(*change_);
@@ -87,6 +94,9 @@ class NameJudge {
                     add(WarningCode::hidden_member, use, &rival,
                         concat(use.name, " is ambiguous: it names ", meaning_of(use), ", and events of ",
                                rival.relation, " have a member of that name", risk_of(use)));
+        if (change_ != nullptr) check_joins(*change_, find);
+        for (const Select& select : tree_.selects)
+            check_joins(select, find);
         return std::move(found_);
     }
 
@@ -216,6 +226,60 @@ class NameJudge {
                             concat(use.name, " means ", meaning_of(use), " and not the member of ", rival.relation,
                                    ", so its condition reads nothing of the subquery"));
         }
+    }
+
+    // Finds a JOIN of a stored relation that no condition connects with the tables before it. A comma, CROSS JOIN, ON
+    // true and an ON that only filters the joined relation all say that every pair is meant.
+    void check_joins(const Select& select, const FindShape& find) {
+        const std::vector<const syntax::Table*> tables = syntax::tables_of(select.from);
+        // A value that is compared with itself has a better message.
+        if (!faulty_.empty() || std::ranges::none_of(tables, needs_condition)) return;
+        std::vector<std::size_t> first(tables.size());  // the first table that each is connected with
+        std::iota(first.begin(), first.end(), 0);
+        const auto connect = [&first](std::size_t a, std::size_t b) {
+            const std::size_t kept = std::min(first[a], first[b]), merged = std::max(first[a], first[b]);
+            std::ranges::replace(first, merged, kept);
+        };
+        for (std::size_t t = 1; t < tables.size(); ++t)
+            if (tables[t]->is_natural || !tables[t]->using_columns.empty() || !tables[t]->args.empty())
+                for (std::size_t earlier = 0; earlier < t; ++earlier)
+                    connect(earlier, t);
+        for (const Expr* term : condition_terms(select)) {
+            const std::set<std::size_t> read = tables_read(*term, select);
+            if (read.contains(SIZE_MAX)) return;
+            for (const std::size_t t : read)
+                connect(*read.begin(), t);
+        }
+        const auto is_stored = [&](const syntax::Table* table) {
+            const auto defines_it = [table](const syntax::Query& query) {
+                return find_named(query.with, table->name, &syntax::CommonTable::name) != nullptr;
+            };
+            return table->form == syntax::Table::Form::name && std::ranges::none_of(tree_.queries, defines_it) &&
+                   find(table->name) != nullptr;
+        };
+        for (std::size_t t = 1; t < tables.size(); ++t) {
+            const syntax::Table& table = *tables[t];
+            if (!needs_condition(&table) || first[t] < t || means_all_pairs(table, t, select) || !is_stored(&table) ||
+                std::ranges::none_of(std::span(tables).first(t), is_stored))
+                continue;
+            found_.push_back({Warning(WarningCode::misleading_syntax,
+                                      concat("no condition connects ", table.qualifier(),
+                                             " with the tables before it, so each of its rows is paired with each of "
+                                             "theirs; write ON a.x = b.x, or CROSS JOIN if that is meant"))});
+            return;
+        }
+    }
+
+    bool means_all_pairs(const syntax::Table& table, std::size_t place, const Select& select) const {
+        if (table.on == nullptr) return false;
+        const auto is_outer = [&select](const NameUse& use) { return use.owner != &select; };
+        const std::set<std::size_t> read = tables_read(*table.on, select);
+        if (read.empty() || std::ranges::any_of(uses_in(table.on->span), is_outer)) return true;
+        const auto equates_names = [this](const Expr* term) {
+            return term->is(syntax::Op::equal) && !uses_in(term->args[0]->span).empty() &&
+                   !uses_in(term->args[1]->span).empty();
+        };
+        return read.contains(place) && std::ranges::none_of(syntax::conjuncts(table.on), equates_names);
     }
 
     // Whether FROM has a table that no condition joins to another one.
@@ -408,7 +472,7 @@ bool may_have_doubts(const syntax::Tree& tree, const syntax::Change* change) {
         for (const syntax::Item& item : select.items)
             if (item.alias) aliases.insert(lower_ascii(*item.alias));
     }
-    if (change != nullptr && tables.size() > 1) return true;
+    if ((change != nullptr && tables.size() > 1) || std::ranges::any_of(tables, needs_condition)) return true;
     for (const syntax::Table* table : tables)
         qualifiers.insert(lower_ascii(table->qualifier()));
     bool has_unqualified = false, has_path = false;
@@ -424,6 +488,14 @@ bool may_have_doubts(const syntax::Tree& tree, const syntax::Change* change) {
 
 }  // namespace
 
+DoubtfulNames bare_members(const syntax::Tree& tree, const syntax::Query& query, const FindShape& find, RunBy run_by) {
+    DoubtfulNames members;
+    for (const ColumnRead& read : binder::query_reads(tree, query, find, run_by != RunBy::query).columns)
+        if (read.by == ColumnRead::By::member && !read.table.empty() && !read.member.empty())
+            members.push_back({Warning(WarningCode::misspelt_member, ""), read.table, read.member});
+    return members;
+}
+
 DoubtfulNames doubtful_names(std::string_view query, const FindShape& find, RunBy run_by) {
     const auto parsed = syntax::read_query(query, syntax::Grammar::weir);
     return parsed ? doubtful_names(parsed.value().tree, *parsed.value().root, find, run_by) : DoubtfulNames();
@@ -434,7 +506,7 @@ DoubtfulNames doubtful_names(const syntax::Tree& tree, const syntax::Query& quer
     if (!may_have_doubts(tree, nullptr)) return {};
     NameJudge judge(tree, binder::name_uses(tree, query, find, run_by != RunBy::query), nullptr);
     if (run_by == RunBy::event_flow) judge.prefer_members_to_aliases();
-    return judge.run();
+    return judge.run(find);
 }
 
 DoubtfulNames doubtful_names(const syntax::Tree& tree, const syntax::Change& change, const FindShape& find) {
@@ -445,8 +517,8 @@ DoubtfulNames doubtful_names(const syntax::Tree& tree, const syntax::Change& cha
     const TokenSpan all{0, tree.tokens.size() - 1};
     const auto judge = [&](const syntax::Select& select, const syntax::Select* of_target) {
         const syntax::Query query{.span = all, .selects = {&select}};
-        DoubtfulNames more =
-            NameJudge(tree, binder::name_uses(tree, query, find, false), of_target).run(change.verb == Verb::deletion);
+        DoubtfulNames more = NameJudge(tree, binder::name_uses(tree, query, find, false), of_target)
+                                 .run(find, change.verb == Verb::deletion);
         std::ranges::move(more, std::back_inserter(found));
     };
     syntax::Select values{.span = all, .group_end = all.last};

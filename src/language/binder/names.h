@@ -20,6 +20,7 @@ namespace weir::sql {
 // - outer_result: it makes the result of an IN subquery read only outer columns. In an UPDATE or DELETE, also:
 // - outer_name: a subquery selects it as its one value, and it is an outer column.
 // - unbound_condition: it hides a member, and its condition then says nothing about that stream's events.
+// - misleading_syntax: no condition connects a JOIN with the tables before it.
 struct DoubtfulName {
     Warning warning;
     // If these are set, the doubt only holds if an event of that relation has that member in its `payload`.
@@ -43,5 +44,9 @@ DoubtfulNames doubtful_names(std::string_view query, const FindShape& find, RunB
 DoubtfulNames doubtful_names(const syntax::Tree& tree, const syntax::Query& query, const FindShape& find,
                              RunBy run_by = RunBy::query);
 DoubtfulNames doubtful_names(const syntax::Tree& tree, const syntax::Change& change, const FindShape& find);
+
+// Returns the members that the query reads by bare names, with the code misspelt_member and no text. Unlike the other
+// doubts, such a one only holds if no event has the member.
+DoubtfulNames bare_members(const syntax::Tree& tree, const syntax::Query& query, const FindShape& find, RunBy run_by);
 
 }  // namespace weir::sql

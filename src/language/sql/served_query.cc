@@ -66,17 +66,10 @@ Status check_parameter_condition(std::string_view condition) {
 
 Status check_types_strictly(std::string_view query) {
     const FindShape no_tables = [](std::string_view) -> const TableShape* { return nullptr; };
-    // Stored queries must also pass this check, so it cannot refuse more than version 0.6 did. It therefore ignores the
-    // doubts about mixed types, and binds '6M' as '6m'. The author gets those doubts when saving the query.
+    // Stored queries must also pass this check, so it ignores doubts. Those refuse a query when it is saved.
     const auto parsed = TRY(syntax::read_query(query, syntax::Grammar::weir));
-    std::string in_minutes(query);
-    for (const Token& token : parsed.tree.tokens)
-        if (token.text.ends_with("M'") && token.text.find_first_not_of("'0123456789 ") == token.text.size() - 2)
-            in_minutes[token.end() - 2] = 'm';
-    const Result<RewrittenQuery> bound = rewrite_query(in_minutes, no_tables);
+    const Result<RewrittenQuery> bound = rewrite_query(query, no_tables);
     if (!bound) return Error{Errc::invalid_argument, bound.error().detail};
-    for (const Warning& warning : bound.value().warnings)
-        if (warning.code != WarningCode::mixed_types) return Error{Errc::invalid_argument, warning.text};
     const auto for_sqlite = TRY(syntax::read_query(bound.value().sql, syntax::Grammar::sqlite));
     for (const syntax::Expr& expr : for_sqlite.tree.exprs)
         if (expr.kind == syntax::Kind::call && !expr.text.starts_with("weir_") &&

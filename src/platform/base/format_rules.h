@@ -39,6 +39,9 @@ constexpr Format variables_beyond_ascii = Format::v11;  // in their names
 // Format 11: duplicates.
 constexpr Format dedup_if_identical = Format::v11;  // this clause of a DEDUP KEY
 
+// Format 11: doubts.
+constexpr Format sent_doubt_rules = Format::v11;  // a query for another shard says which doubts count
+
 // Format 11: masks.
 constexpr Format masked_names = Format::v11;  // the name of a masked stream stays reserved after its DROP or RENAME
 

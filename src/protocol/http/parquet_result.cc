@@ -166,7 +166,7 @@ Warnings ParquetResult::warnings() const {
         if (const auto digits = record::DecimalType::named(column.type);
             digits && digits->in_files().scale != digits->scale)
             all.emplace_back(
-                WarningCode::lost_digits,
+                WarningCode::may_round,
                 concat("column ", column.name, " is rounded to ", digits->in_files().scale,
                        " places, because Parquet needs a scale; CAST(x AS DECIMAL(38, 18)) chooses another"));
     return all;

@@ -337,7 +337,7 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
     add_all(notices, WarningCode::postgres_difference, portal.translation.notices);
     if (portal.translation.error && !notices.empty()) notices.back().code = WarningCode::other_dialect;
     if (portal.translation.error && tag != "EXPLAIN") {
-        const Status allowed = statement::check_doubts(engine.context(), caller_, statement::SqlUse::change, notices);
+        const Status allowed = statement::check_doubts(engine.context(), caller_, SqlUse::change, notices);
         if (!allowed) return Problem{portal.translation.error->state, allowed.error().detail};
     }
     notify("NOTICE", "00000", notices);
@@ -377,7 +377,7 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
     for (const Problem& difference : differences)
         doubts.emplace_back(WarningCode::other_dialect, difference.message);
     if (command.kind == Command::Kind::own_change && tag != "EXPLAIN") {
-        const Status allowed = statement::check_doubts(engine.context(), caller_, statement::SqlUse::change, doubts);
+        const Status allowed = statement::check_doubts(engine.context(), caller_, SqlUse::change, doubts);
         if (!allowed) return Problem{differences.front().state, allowed.error().detail};
     }
     for (const Problem& habit : habits)

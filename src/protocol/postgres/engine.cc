@@ -199,16 +199,15 @@ Checked<pgsql::Relation> describe_relation(const statement::Context& context, co
 
 // The translation qualifies all names, so only the client's own text shows which are doubtful.
 Result<Warnings> doubts_in_text(const statement::Context& context, const Job& job, const statement::Request& request,
-                                statement::SqlUse use, std::string_view text) {
+                                SqlUse use, std::string_view text) {
     return statement::name_doubts(context, job.caller, request, use, [&](const sql::FindShape& find) {
-        return pgsql::doubtful_names(text, use == statement::SqlUse::change, find);
+        return pgsql::doubtful_names(text, use == SqlUse::change, find);
     });
 }
 
 // Returns the doubts about the names in a translated change or view, or an error if one of them refuses the statement.
 Result<Warnings> check_translated(const statement::Context& context, const Job& job, const statement::Request& request,
                                   const Command& command) {
-    using statement::SqlUse;
     if (command.query_end != 0) {
         const std::string query = command.text.substr(command.query_begin, command.query_end - command.query_begin);
         Warnings doubts = TRY(doubts_in_text(context, job, request, SqlUse::definition, query));
@@ -455,8 +454,9 @@ Checked<Answer> Engine::run_query(const Job& job, const std::string& text, const
     answer.warnings = TRY(std::move(warnings));
     // The result is already complete, so a failed look for doubts must not fail the query.
     if (translation.reads_streams)
-        if (const auto doubts = doubts_in_text(context_, job, request, statement::SqlUse::query, text))
+        if (const auto doubts = doubts_in_text(context_, job, request, SqlUse::query, text))
             add_all(answer.warnings, doubts.value());
+    if (const Status meant = refuse_doubts(SqlUse::query, answer.warnings); !meant) return problem_of(meant.error());
     TRY(answer.rows->end_block());
     return answer;
 }
@@ -480,7 +480,6 @@ Checked<Answer> Engine::run_own(const Job& job, const Command& command, const Ow
     if (!own.reads_held.empty()) request.table = &held.value();
     if (kind_ == Kind::quick || (command.has_only_values() && context_.queries.running() >= busy_workers))
         request.pool = &context_.own_queries;
-    request.refuses_failed_casts = own.is_translated;
     const Result<Warnings> doubts =
         own.is_translated || command.query_end != 0 ? check_translated(context_, job, request, command) : Warnings();
     if (!doubts) return problem_of(doubts.error());

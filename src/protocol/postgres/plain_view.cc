@@ -86,8 +86,7 @@ class PlainViewCreation {
             warnings.emplace_back(WarningCode::other_dialect, doubt.message);
         for (const Problem& notice : found.notices)
             warnings.emplace_back(WarningCode::postgres_difference, notice.message);
-        const Status allowed =
-            statement::check_doubts(engine_.context(), job_.caller, statement::SqlUse::change, warnings);
+        const Status allowed = statement::check_doubts(engine_.context(), job_.caller, SqlUse::change, warnings);
         if (!allowed) return Problem{"0A000", allowed.error().detail};
         Answer answer = TRY(engine_.run_own(job_, command_, own_));
         answer.warnings.insert(answer.warnings.begin(), warnings.begin(), warnings.end());

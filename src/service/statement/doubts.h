@@ -1,9 +1,11 @@
-// The one place that decides whether a statement's doubts refuse it. A doubt is a warning of the class `doubt`.
+// Refuses a change, a definition or a token for its doubts: for those of base/doubts.h, or for any if the caller is
+// careful. A query is refused by its worker.
 //
 // Thread-safe. name_doubts() and save_checked_sql() run queries, so they block.
 #pragma once
 
 #include "auth/authenticator.h"
+#include "base/doubts.h"
 #include "base/result.h"
 #include "base/warning.h"
 #include "binder/names.h"
@@ -17,12 +19,7 @@
 
 namespace weir::statement {
 
-enum class SqlUse : std::uint8_t {
-    query,
-    token,  // a saved query that a token's holder runs
-    definition,
-    change,  // of rows or events
-};
+inline constexpr std::string_view nothing_changed = "Nothing was changed";
 
 // Whether every doubt is an error for this caller, except in a query.
 inline bool is_careful(const Context& context, const auth::Caller& caller) {
@@ -31,6 +28,8 @@ inline bool is_careful(const Context& context, const auth::Caller& caller) {
 
 // Errors: invalid_argument, for the first doubt that refuses the statement.
 Status check_doubts(const Context& context, const auth::Caller& caller, SqlUse use, const Warnings& warnings);
+// The same for the query of a new token.
+Status check_token_query(const Context& context, const auth::Caller& caller, Warnings warnings);
 // The same for a run of a token's query. The query was checked when the token was created, so only a doubt about a
 // changed definition refuses it now. Doubts about values never do, because any sender's event could then break all
 // tokens.

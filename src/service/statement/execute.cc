@@ -169,7 +169,6 @@ void announce(const Run& run, const catalog::CatalogSnapshot& before, const sql:
             warnings.push_back(std::move(warning));
     if (!run.caller.streams.is_limited()) add_source_warnings(run.context, statement, warnings);
     warn_of_wait(run, before, *run.context.catalog.snapshot(), statement, warnings);
-    warn_of_protected_alias(run, statement, warnings);
     if (verb_of_writer(run.request, statement).empty()) {
         const auto after = run.context.catalog.snapshot();
         add_all(warnings, customer_warnings(run.context, before, *after, *catalog::within(after, run.caller.streams),
@@ -198,15 +197,6 @@ std::optional<Request> respelled_query(const Request& sent, const sql::Statement
     return request;
 }
 
-// Only check_change() needs to tell the two kinds of not_a_number apart.
-void give_public_codes(Warnings& warnings) {
-    for (Warning& warning : std::exchange(warnings, {})) {
-        if (warning.code == WarningCode::unequal_to_numbers) warning.code = WarningCode::not_a_number;
-        if (warning.code != WarningCode::not_a_number || std::ranges::count(warnings, warning) == 0)
-            warnings.push_back(std::move(warning));
-    }
-}
-
 }  // namespace
 
 Outcome execute(const Context& context, const auth::Caller& caller, const Request& request, query::ResultSink& sink) {
@@ -228,6 +218,9 @@ Outcome execute(const Context& context, const auth::Caller& caller, const Reques
     }
     if (request.rows_max != limits::sql_rows_all && !sql::is_read(parsed))  // it would cut what a change looks up
         (own ? *own : own.emplace(request)).rows_max = limits::sql_rows_all;
+    if (std::holds_alternative<sql::Insert>(parsed) || std::holds_alternative<sql::Update>(parsed) ||
+        std::holds_alternative<sql::DeleteRows>(parsed))
+        (own ? *own : own.emplace(request)).is_change = true;
     const Run run{
         .context = context, .caller = caller, .request = own ? *own : request, .sink = sink, .table = request.table};
     if (auto refused = check_role(run, parsed)) return std::move(*refused);
@@ -262,7 +255,6 @@ Outcome execute(const Context& context, const auth::Caller& caller, const Reques
     if (!outcome.summary && outcome.summary.error().reason == Reason::needs_customer)
         context.auth.note(auth::Failure::role, caller, outcome.summary.error().subject, "it names no customer");
     if (outcome.summary) add_all(outcome.summary.value().warnings, doubts);
-    if (outcome.summary) give_public_codes(outcome.summary.value().warnings);
     if (outcome.has_changed && outcome.summary) announce(run, *before, parsed, std::move(fate), outcome);
     stored_sql.finish(outcome);
     account(run, parsed, outcome, began_us);

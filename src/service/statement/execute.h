@@ -91,8 +91,8 @@ struct Request {
     std::string query_zone = {};                // of what the statement reads (binder/typing/time_zone.h); empty: UTC
     bool wants_buckets = false;                 // see query::QueryColumn
     const sql::DeleteRows* deletion = nullptr;  // execute() sets it, because a DELETE has its own rules of health
-    std::string binding = {};           // of the stored SQL that `text` was made from (definitions/stored_sql.h)
-    bool refuses_failed_casts = false;  // in a change, as PostgreSQL does
+    std::string binding = {};  // of the stored SQL that `text` was made from (definitions/stored_sql.h)
+    bool is_change = false;    // execute() sets it for an INSERT, UPDATE or DELETE
     // It reads no stored rows, so it waits for earlier definitions, but not for earlier events.
     bool needs_only_definitions = false;
 

@@ -25,7 +25,8 @@ struct InsertCall {
     std::int64_t timeout_ms = limits::sql_timeout_ms_default;
     HeldRows rows = {};
     bool holds_edits = false;
-    bool requires_current = false, refuses_failed_casts = false;
+    bool requires_current = false;
+    bool refuses_failed_casts = true;  // only version 0.9 has a choice
     bool allows_stale = false;
 };
 
@@ -103,8 +104,7 @@ Result<query::QuerySummary> change_rows_in_shard(const Context& context, ShardId
                     .time_zone = request.time_zone,
                     .timeout_ms = request.timeout_ms,
                     .holds_edits = request.holds_edits,
-                    .requires_current = request.worst_health == catalog::Health::current,
-                    .refuses_failed_casts = request.refuses_failed_casts};
+                    .requires_current = request.worst_health == catalog::Health::current};
     call.allows_stale = request.worst_health == catalog::Health::stopped;
     if (call.holds_edits && request.earlier != nullptr) call.rows = *request.earlier;
     HeldRows none;
@@ -132,8 +132,7 @@ Result<std::string> answer_insert(const Context& context, std::string_view bytes
                           .held = call.step == InsertStep::hold ? &held : nullptr,
                           .holds_edits = call.holds_edits,
                           .earlier = call.step == InsertStep::hold ? &call.rows : nullptr,
-                          .worst_health = catalog::worst_accepted(call.requires_current, call.allows_stale),
-                          .refuses_failed_casts = call.refuses_failed_casts};
+                          .worst_health = catalog::worst_accepted(call.requires_current, call.allows_stale)};
     EachRow none;
     const query::QuerySummary summary =
         TRY(call.step == InsertStep::store ? store_here(context, caller, std::move(call.rows))

@@ -9,6 +9,7 @@
 #include "definitions/saved_query.h"
 #include "sql/same_sql.h"
 #include "sql/script.h"
+#include "statement/doubts.h"
 #include "statement/freshness.h"
 #include "statement/plans/sql_check.h"
 #include "syntax/stale_clause.h"
@@ -55,12 +56,14 @@ bool has_same_parameters(const std::string& first, const std::string& second) {
     return these && those && std::ranges::equal(these.value(), those.value(), is_same);
 }
 
-Warnings type_doubts(SqlCheck& check, const sql::BoundSql& text) {
+Warnings type_doubts(SqlCheck& check, const sql::BoundSql& text, SqlUse use = SqlUse::definition) {
     Warnings doubts;
     for (const sql::ScriptStatement& statement : sql::statements_of(text.sql))
         if (const auto query =
-                sql::rewrite_query(statement.text, [&check](auto name) { return check.relations.find(name); }))
+                sql::rewrite_query(statement.text, [&check](auto name) { return check.relations.find(name); })) {
             add_all(doubts, query.value().warnings);
+            if (use == SqlUse::change) add_all(doubts, query.value().doubts_in_change);
+        }
     return doubts;
 }
 
@@ -77,13 +80,14 @@ Status check_no_schema(SqlCheck& check, const sql::BoundSql& text, const std::st
 }
 
 // Returns the doubts of the CHECKs of a saved query's parameters.
-Result<Warnings> doubts_of_checks(SqlCheck& check, const std::string& parameters) {
+Result<Warnings> doubts_of_checks(SqlCheck& check, const std::string& parameters, SqlUse use = SqlUse::definition) {
     const std::vector<apply::DeclaredParameter> declared = TRY(apply::declared_parameters(parameters));
     Warnings doubts;
     for (const apply::DeclaredParameter& one : declared) {
         for (const std::string& condition : one.checks) {
             const std::string query = TRY(apply::with_lists_read("SELECT " + condition, declared));
-            for (const Warning& doubt : type_doubts(check, {apply::with_numbered_parameters(query, declared, true)}))
+            for (const Warning& doubt :
+                 type_doubts(check, {apply::with_numbered_parameters(query, declared, true)}, use))
                 doubts.emplace_back(doubt.code, concat("CHECK (", condition, "): ", doubt.text));
         }
     }
@@ -97,6 +101,24 @@ Status check_storable(const Context& context, const std::string& text) {
         if (syntax::ends_with_allow_stale(statement.text))
             return require_format(context.catalog.snapshot()->format, since::stored_allow_stale, "storing ALLOW STALE");
     return {};
+}
+
+Status check_new_texts(const Context& context, const apply::StoredSql& object) {
+    SqlCheck check(context);
+    const auto old = apply::StoredSql::find(check.objects(), object.kind->name, object.name);
+    Warnings doubts;
+    for (const apply::StoredText& text : object.texts)
+        if (!old || old->version_like(text.bound).first == nullptr)
+            for (const Warning& doubt : type_doubts(check, text.bound))
+                doubts.emplace_back(doubt.code, concat(title_of(object, text), ": ", doubt.text));
+    TRY(refuse_doubts(SqlUse::definition, doubts, nothing_changed));
+    constexpr std::size_t parameters = apply::QueryMember::parameters;
+    if (object.kind->name != log::saved_query_kind_name || object.body.size() <= parameters ||
+        (old && has_same_parameters(old->body[parameters], object.body[parameters])))
+        return {};
+    // A CHECK guards what a token may read, so it has the rules of a change. Saving reports any other error.
+    const Result<Warnings> of_checks = doubts_of_checks(check, object.body[parameters], SqlUse::change);
+    return of_checks ? refuse_doubts(SqlUse::change, of_checks.value(), nothing_changed) : Status();
 }
 
 Result<catalog::Changed> save_sql(const Context& context, const apply::CatalogKind& kind, const std::string& name,

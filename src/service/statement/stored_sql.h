@@ -5,6 +5,7 @@
 
 #include "base/result.h"
 #include "definitions/catalog_kind.h"
+#include "definitions/stored_sql.h"
 #include "log/objects.h"
 #include "statement/context.h"
 
@@ -20,6 +21,9 @@ namespace weir::statement {
 // rename).
 Result<catalog::Changed> save_sql(const Context& context, const apply::CatalogKind& kind, const std::string& name,
                                   apply::ObjectBody body);
+
+// Errors: invalid_argument, for a doubt about types in a text or a CHECK that the stored object does not have yet.
+Status check_new_texts(const Context& context, const apply::StoredSql& object);
 
 // Checks that all nodes can read this SQL. Errors: as require_format().
 Status check_storable(const Context& context, const std::string& text);

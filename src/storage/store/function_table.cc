@@ -56,22 +56,21 @@ void ValueWarnings::add(Kind kind, std::string_view value) {
     if ((seen_ >> number & 1) != 0) return;
     seen_ |= 1U << number;
     if (kind == Kind::seconds) {
-        all_.emplace_back(WarningCode::assumed_unit,
+        all_.emplace_back(WarningCode::unlikely_value,
                           concat("rfc3339() takes milliseconds, and ", value,
                                  " looks like seconds; for seconds write CAST(x AS TIMESTAMP)"));
         return;
     }
     if (kind == Kind::digits) {
-        all_.emplace_back(WarningCode::lost_digits,
+        all_.emplace_back(WarningCode::unlikely_value,
                           concat("a value has more digits than its CAST to DECIMAL allows, and kept them all, such as ",
                                  cut_utf8(value, 40)));
         return;
     }
     if (kind == Kind::rows) {
-        all_.emplace_back(
-            WarningCode::several_rows,
-            "a subquery that stands for one value gave several rows, and the first was taken; write IN (SELECT ...), "
-            "an aggregate, or ORDER BY with LIMIT 1");
+        all_.emplace_back(WarningCode::several_rows,
+                          "a subquery that stands for one value gave several rows; write IN (SELECT ...), an "
+                          "aggregate, or ORDER BY with LIMIT 1");
         return;
     }
     constexpr std::array<std::string_view, 3> kinds = {"a number", "a time", "true or false"};

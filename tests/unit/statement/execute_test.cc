@@ -74,22 +74,22 @@ TEST_CASE("which doubts refuse which statements") {
         CHECK(refuses(code, use, false) == always);
         CHECK(refuses(code, use, true) == if_careful);
     };
-    f(WarningCode::not_a_number, SqlUse::query, false, false);
-    f(WarningCode::not_a_number, SqlUse::definition, false, true);
+    f(WarningCode::not_a_number, SqlUse::query, true, true);
     f(WarningCode::not_a_number, SqlUse::change, true, true);
     f(WarningCode::unequal_to_numbers, SqlUse::change, false, true);
-    f(WarningCode::almost_now, SqlUse::change, true, true);
-    f(WarningCode::assumed_unit, SqlUse::change, false, true);
-    f(WarningCode::self_comparison, SqlUse::token, true, true);
+    f(WarningCode::assumed_unit, SqlUse::definition, true, true);
+    f(WarningCode::hidden_member, SqlUse::query, false, false);
+    f(WarningCode::hidden_member, SqlUse::definition, true, true);
+    f(WarningCode::bare_number, SqlUse::definition, false, true);
+    f(WarningCode::bare_number, SqlUse::change, true, true);
+    f(WarningCode::stops_flows, SqlUse::change, false, true);
     f(WarningCode::behind, SqlUse::change, false, false);
 }
 
-TEST_CASE("a failed cast refuses a change only where PostgreSQL would, and the error names TRY_CAST") {
+TEST_CASE("a failed cast refuses a change, and the error names TRY_CAST") {
     World w;
     Warnings failed{{WarningCode::unreadable_value, "text that is not a number"}};
-    CHECK(check_change(w.context, w.caller, {.text = "UPDATE t SET n = 1"}, failed));
-    const Status refused =
-        check_change(w.context, w.caller, {.text = "UPDATE t SET n = 1", .refuses_failed_casts = true}, failed);
+    const Status refused = check_change(w.context, w.caller, {.text = "UPDATE t SET n = 1"}, failed);
     REQUIRE_FALSE(refused);
     CHECK(refused.error().detail.find("TRY_CAST") != std::string::npos);
 }

@@ -31,7 +31,7 @@ interface Archive {
 const archiveTones = { off: "warn", starting: "warn", running: "ok", retrying: "err", held: "warn" } as const;
 const archiveSql = "SELECT shard, history, state, lag_ms, error FROM sys.archive ORDER BY shard";
 const undosSql =
-  "SELECT replace(name, '.set-aside-by-undo', '') AS name, updated_at FROM sys.undos WHERE state IN ('filling', 'appending') GROUP BY 1 ORDER BY 1";
+  "SELECT replace(name, '.set-aside-by-undo', '') AS name, max(updated_at) AS updated_at FROM sys.undos WHERE state IN ('filling', 'appending') GROUP BY 1 ORDER BY 1";
 const nodesSql = "SELECT name, address, role, version, started_at FROM sys.nodes ORDER BY name";
 const settings = ["storage.wal_bytes", "limits.memory", "node.data_dir"];
 const configSql = `SELECT key, value FROM sys.config WHERE key IN (${settings.map((s) => `'${s}'`).join(", ")})`;

@@ -8,6 +8,7 @@
 #include "binder/typing/equality.h"
 #include "binder/typing/inference.h"
 #include "binder/typing/steps.h"
+#include "binder/typing/units.h"
 #include "record/exact_number.h"
 #include "record/json_look_up.h"
 #include "record/time.h"
@@ -151,6 +152,7 @@ class Comparisons {
                         "a < b < c compares the answer of a < b, which is 1 or 0, with c; write a < b AND b < c");
         if (node.kind == Kind::in_query) return in_query(node, *operands[0]);
         warn_of_periods(node, operands);
+        if (is_comparison(node)) warn_of_null(node);
         if (node.kind == Kind::between || binding_of(node) == Binding::order) return compared(operands, Asks::order);
         if (node.kind == Kind::in_list) return compared(operands, Asks::equality, true);
         if (is_comparison(node) || node.is(Op::is)) return compared(operands, Asks::equality);
@@ -159,6 +161,19 @@ class Comparisons {
         const Node& pattern = leftmost(*operands[1]);
         if (says_all() && says_truth(&pattern) && operands[0]->type.is_json())
             convert(*operands[0], "weir_json_like($1, $2)", {typed_.detach(pattern)});
+    }
+
+    // A parameter may be NULL, and so may both sides if a client has put its values into the text.
+    void warn_of_null(const Node& node) {
+        if (typed_.is_early() || node.written == nullptr || node.written->args.size() != 2) return;
+        for (std::size_t side = 0; side < 2; ++side) {
+            const syntax::Expr &value = *node.written->args[side], &other = *node.written->args[1 - side];
+            if (value.kind == Kind::null && binding_of(node) == Binding::equality &&
+                contains(other, [](const syntax::Expr& part) { return part.kind == Kind::column; }))
+                typed_.warn_of_value(node, WarningCode::misleading_syntax,
+                                     concat(typed_.near(node), ": a comparison with NULL is never true; write ",
+                                            node.is(Op::equal) ? "IS NULL" : "IS NOT NULL"));
+        }
     }
 
     // Warns if a date is compared with '1995' or '1995-03'. Such text sorts before the first day of its period, which
@@ -259,7 +274,7 @@ class Comparisons {
             for (const Row& row : rows)
                 if (c < row.parts.size()) parts.push_back(row.parts[c]);
             if (typed_.semantics() >= since::days_compare_with_intervals) days_to_interval(parts, all[c]);
-            if (!typed_.is_early()) warn_of_units(parts);
+            if (!typed_.is_early()) check_compared_lengths(typed_, parts);
             if (!all[c].is_time()) {
                 compare_uuids(typed_, parts);
                 if (asks == Asks::equality && compare_documents(typed_, parts)) continue;
@@ -280,13 +295,6 @@ class Comparisons {
         for (Node* part : parts)
             if (part->type.has(of::days) && part->type.is(of::number))
                 typed_.convert(*part, "86400000 * $1", of::interval | of::computed);
-    }
-
-    void warn_of_units(const Nodes& parts) {
-        if (std::ranges::none_of(parts, [](const Node* part) { return part->type.is(of::interval); })) return;
-        for (Node* part : parts)
-            if (part->type.is(of::number) && constant_of(*part))
-                check_milliseconds(typed_, *part, "that is compared with a length of time");
     }
 
     void columns_to_time(Node& query, const std::vector<TypeSet>& all) {
@@ -430,11 +438,13 @@ class Comparisons {
     void warn_of_text(const Sides& sides, const Node& literal, bool orders_json) {
         const std::string& text = literal.text;
         if (sides.has_date && text.size() > 4 && text[4] != '-' && !says_time(&literal))
-            typed_.warn(WarningCode::mixed_types,
-                        "a date is compared as text, " + typed_.near(literal) + "; write a date as '2026-03-01'");
+            typed_.warn_of_value(
+                literal, WarningCode::mixed_types,
+                "a date is compared as text, " + typed_.near(literal) + "; write a date as '2026-03-01'");
         if (sides.has_clock && text.find_first_not_of("0123456789:.") != std::string::npos)
-            typed_.warn(WarningCode::mixed_types,
-                        "a time of day is compared as text, " + typed_.near(literal) + "; write it as '17:00'");
+            typed_.warn_of_value(
+                literal, WarningCode::mixed_types,
+                "a time of day is compared as text, " + typed_.near(literal) + "; write it as '17:00'");
         if (orders_json && text.find(' ') != std::string::npos && record::parse_interval(text))
             typed_.warn(WarningCode::mixed_types,
                         concat("an interval is compared as text, ", typed_.near(literal),
@@ -514,15 +524,11 @@ class Comparisons {
         if (const auto interval = record::parse_interval(text); interval && interval->months == 0)
             text = std::to_string(interval->ms);
         if (record::number_of_text(text)) return rewrite(literal, Kind::number, text);
-        // not_a_number refuses a change, so two cases only warn: text such as '.5' or '+7' that SQLite reads as a
-        // number, and `n <> ''`, which is a common way to ask for any value.
-        const bool is_slip = literal.written != nullptr && !text.empty() && !record::ExactNumber::parse(trimmed(text));
         std::string doubt = "a number is compared with text that is not a number, " + typed_.near(literal);
-        // A client may send a word that means "no id yet". Such a parameter is meant to equal no number.
-        if (is_slip && asks != Asks::order && is_argument(&literal))
+        // SQLite reads text such as '.5' or '+7' as a number.
+        if (record::ExactNumber::parse(trimmed(text)))
             return typed_.warn(WarningCode::unequal_to_numbers, std::move(doubt));
-        if (is_slip) return typed_.warn_of_word(literal, std::move(doubt));
-        typed_.warn(WarningCode::mixed_types, std::move(doubt));
+        typed_.warn_of_word(literal, asks != Asks::order, std::move(doubt));
     }
 
     TypedTree& typed_;

@@ -374,7 +374,6 @@ class Conversions {
             } else if (all.counts_days) {
                 days_to_milliseconds(*term);
             } else if (all.measure == Measure::time) {
-                check_milliseconds(typed_, *term, "added to or subtracted from a time");
                 if (!typed_.is_early() && measure == Measure::duration && term->type.has(of::real))
                     typed_.convert(*term, "weir_interval($1)", of::interval);
             }
@@ -479,24 +478,6 @@ void convert_branch(TypedTree& typed, Node& branch, TypeSet all) {
         typed.apply(branch, "weir_timestamp($1)", of::timestamp);
     if (const auto clock = all.is(of::clock) && branch.kind == Kind::string ? padded_clock(branch.text) : std::nullopt)
         TypedTree::replace(branch, *typed.leaf(Kind::string, branch, *clock));
-}
-
-// now() - 3600 is 3.6 seconds ago. Multiples of five seconds are taken to be meant, except 100 * 86400.
-void check_milliseconds(TypedTree& typed, Node& number, std::string_view what) {
-    const Node& size = bare(number);
-    if (size.type.is(of::boolean)) return;
-    const double constant =
-        size.kind == Kind::number ? std::abs(leading_number<double>(size.text)) : constant_of(size).value_or(0);
-    const bool is_whole = constant == std::floor(constant);
-    if (constant > (is_whole ? 1e15 : 1000)) return;
-    const auto ms = static_cast<std::int64_t>(constant);
-    const bool looks_like_days = ms % 86'400 == 0 && ms % 3'600'000 != 0;
-    if (is_whole && ((ms % 5000 == 0 && !looks_like_days) || ms == 1000)) return;
-    std::string text = is_whole ? std::to_string(ms) : "";
-    if (!is_whole) append_real(text, constant);
-    typed.warn(WarningCode::assumed_unit,
-               concat("a number ", what, " is milliseconds, and so is ", text, "; for other units write INTERVAL '",
-                      text, " seconds' or INTERVAL '7 days'"));
 }
 
 }  // namespace weir::sql::binder

@@ -67,7 +67,7 @@ class Decimals {
         if (node.kind == Kind::in_query) return compared({node.args[0], &node}, true);
         if (node.is(Op::is) && is_truth_word(*node.args[1])) return to_truth(*node.args[0]);
         if (is_comparison(node) || node.is(Op::is) || node.kind == Kind::between || node.kind == Kind::in_list) {
-            warn_of_words(node.args);
+            warn_of_words(node.args, node.kind != Kind::between && binding_of(node) == Binding::equality);
             return compared(node.args, false);
         }
         if (node.kind == Kind::is_null || node.kind == Kind::row || node.is(Op::unary_plus)) return;
@@ -202,7 +202,7 @@ class Decimals {
         if (node.has_subject) tests.push_back(node.args[0]);
         for (std::size_t i = tests.size(); i + 1 < node.args.size(); i += 2)
             tests.push_back(node.args[i]);
-        if (node.has_subject) warn_of_words(tests);
+        if (node.has_subject) warn_of_words(tests, true);
         if (node.has_subject) compared(tests, false);
         for (Node* test : node.has_subject ? Nodes() : tests)
             to_truth(*test);
@@ -224,14 +224,14 @@ class Decimals {
 
     // Warns of a literal that is not a number. comparisons.cc does that for other numeric types, but beside a DECIMAL
     // the literal is already converted by then.
-    void warn_of_words(const Nodes& operands) {
+    void warn_of_words(const Nodes& operands, bool is_equality) {
         const ComparedColumns columns = compared_columns(operands, false);
         for (std::size_t c = 0; c < columns.types.size(); ++c) {
             if (!columns.types[c].has(of::decimal) || columns.types[c].measure() >= Measure::duration) continue;
             for (const Node* part : columns.parts[c])
                 if (part->kind == Kind::string && part->written != nullptr && !part->text.empty() &&
                     !ExactNumber::parse(trimmed(part->text)))
-                    typed_.warn_of_word(*part,
+                    typed_.warn_of_word(*part, is_equality,
                                         "a number is compared with text that is not a number, " + typed_.near(*part));
         }
     }
@@ -295,7 +295,7 @@ class Decimals {
         constexpr int real_digits = 15;
         if (function.name == "percentile_disc" && index == 0 &&
             (given.type.precision == 0 || given.type.precision > real_digits))
-            typed_.warn(WarningCode::lost_digits,
+            typed_.warn(WarningCode::may_round,
                         "percentile_disc() gives a DECIMAL as a REAL, so a value of more than 15 digits is rounded");
         switch (function.parameters.at(index)) {
             case common:

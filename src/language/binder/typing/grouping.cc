@@ -2,8 +2,10 @@
 
 #include "base/ascii.h"
 #include "base/number_text.h"
+#include "binder/typing/calendar_parts.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -15,10 +17,18 @@ class GroupedColumns {
   public:
     using Expr = syntax::Expr;
 
-    GroupedColumns(const syntax::Tree& tree, const Scope& scope, const syntax::Select& select, IsAggregate is_aggregate)
-        : tree_(tree), scope_(scope), select_(select), is_aggregate_(is_aggregate) {
-        for (const Expr* term : select.group_by)
-            fixed_.insert(text_of(meant_by(term->bare())));
+    // `given`: more paths that have one value in each group.
+    GroupedColumns(const syntax::Tree& tree, const Scope& scope, const syntax::Select& select, IsAggregate is_aggregate,
+                   std::set<std::string> given = {})
+        : tree_(tree), scope_(scope), select_(select), is_aggregate_(is_aggregate), fixed_(std::move(given)) {
+        for (const Expr* term : select.group_by) {
+            const Expr& key = meant_by(term->bare());
+            fixed_.insert(text_of(key));
+            if (const std::optional<CalendarPart> part = calendar_part(key)) {
+                Grain& known = grains_[text_of(*part->time)];
+                known = std::max(known, part->fixes);
+            }
+        }
         std::vector<const Expr*> tests = conjuncts(select.where);
         for (const syntax::Table* table : tables_of(select.from))
             std::ranges::copy(conjuncts(table->on), std::back_inserter(tests));
@@ -28,9 +38,12 @@ class GroupedColumns {
                 for (std::size_t side = 0; test->is(Op::equal) && side < 2; ++side)
                     if (first_loose(*test->args[side], false) == nullptr) fixed_.insert(text_of(*test->args[1 - side]));
             for (std::size_t s = 0; s < scope.sources.size(); ++s) {
-                const std::vector<std::string>& key = scope.sources[s].key;
-                const auto has = [&](const std::string& name) { return is_fixed(column_path(s, name)); };
-                if (!key.empty() && std::ranges::all_of(key, has)) fixed_.insert(concat("#", s));
+                const std::vector<Column>& columns = scope.sources[s].columns;
+                const auto has = [&](std::size_t c) {
+                    return c < columns.size() && is_fixed(column_path(s, columns[c].name));
+                };
+                for (const std::vector<std::size_t>& key : scope.sources[s].keys)
+                    if (std::ranges::all_of(key, has)) fixed_.insert(concat("#", s));
             }
         }
     }
@@ -41,6 +54,10 @@ class GroupedColumns {
         const std::string path = path_of(expr);
         if (path.empty() ? fixed_.contains(text_of(expr)) : is_fixed(path)) return nullptr;
         if (!path.empty()) return &expr;
+        if (const std::optional<CalendarPart> part = grains_.empty() ? std::nullopt : calendar_part(expr))
+            if (const auto known = grains_.find(text_of(*part->time));
+                known != grains_.end() && known->second >= part->needs)
+                return nullptr;
         for (const Expr* part : parts_of(expr))
             if (const Expr* loose = first_loose(*part, sees_aliases)) return loose;
         return nullptr;
@@ -61,6 +78,46 @@ class GroupedColumns {
                 if (!column.is_hidden && !is_fixed(column_path(s, column.name))) return &column;
         }
         return nullptr;
+    }
+
+    Determinants keys_of_result(bool has_groups) const {
+        std::vector<std::string> shown;  // by column of the result
+        for (const syntax::Item& item : select_.items) {
+            if (item.value != nullptr) shown.push_back(text_of(*item.value));
+            for (std::size_t s = 0; item.value == nullptr && s < scope_.sources.size(); ++s) {
+                if (!item.table.empty() && !same_word(dotted_name(item.table), scope_.sources[s].qualifier)) continue;
+                for (const Column& column : scope_.sources[s].columns)
+                    if (!column.is_hidden && (!column.is_merged || !item.table.empty()))
+                        shown.push_back(column_path(s, column.name));
+            }
+        }
+        Determinants keys;
+        const auto add_if_shown = [&](const std::set<std::string>& parts) {
+            std::vector<std::size_t> key;
+            for (const std::string& part : parts)
+                if (const auto place = std::ranges::find(shown, part); place != shown.end())
+                    key.push_back(static_cast<std::size_t>(place - shown.begin()));
+            if (key.size() == parts.size()) keys.push_back(std::move(key));
+        };
+        std::set<std::string> terms;
+        for (const Expr* term : select_.group_by)
+            terms.insert(text_of(meant_by(term->bare())));
+        if (has_groups) add_if_shown(terms);
+        for (std::size_t s = 0; !has_groups && s < std::min(scope_.sources.size(), rounds_max); ++s) {
+            const Source& source = scope_.sources[s];
+            for (const std::vector<std::size_t>& key : source.keys) {
+                std::set<std::string> paths;
+                for (const std::size_t c : key)
+                    if (c < source.columns.size()) paths.insert(column_path(s, source.columns[c].name));
+                const GroupedColumns by_key(tree_, scope_, select_, is_aggregate_, paths);
+                const auto is_decided = [&by_key](const syntax::Item& item) {
+                    return item.value != nullptr ? by_key.first_loose(*item.value, false) == nullptr
+                                                 : by_key.first_loose(item) == nullptr;
+                };
+                if (keys.size() < rounds_max && std::ranges::all_of(select_.items, is_decided)) add_if_shown(paths);
+            }
+        }
+        return keys;
     }
 
   private:
@@ -139,13 +196,15 @@ class GroupedColumns {
     const Scope& scope_;
     const syntax::Select& select_;
     const IsAggregate is_aggregate_;
-    std::set<std::string> fixed_;  // text_of() what has one value in each group
+    std::set<std::string> fixed_;          // text_of() what has one value in each group
+    std::map<std::string, Grain> grains_;  // by text_of() a time: the finest unit that is the same in each group
 };
 
 void warn_of_loose_column(TypedTree& typed, std::string_view name) {
     typed.warn(
         WarningCode::ungrouped_column,
-        concat(name, " is neither in GROUP BY nor in an aggregate, so its value comes from one row of each group; ",
+        concat(name,
+               " is neither in GROUP BY nor in an aggregate, so its value would come from any row of each group; ",
                "add it to GROUP BY, or write any_value(", name, ")"));
 }
 
@@ -181,6 +240,17 @@ std::vector<const syntax::Expr*> hidden_aliases(const syntax::Tree& tree, const 
     if ((!aggregates.empty() || !select.group_by.empty()) && !is_one_extreme(aggregates))
         GroupedColumns(tree, scope, select, is_aggregate).find_hidden_aliases(clause, found);
     return found;
+}
+
+Determinants result_keys(const syntax::Tree& tree, const Scope& scope, const syntax::Query& query,
+                         IsAggregate is_aggregate) {
+    const syntax::Select& select = *query.selects[0];
+    if (select.from.empty() || (query.limit != nullptr && query.limit->text == "1")) return {{}};
+    const auto aggregates = [&](const syntax::Item& item) {
+        return item.value != nullptr && contains(*item.value, is_aggregate);
+    };
+    return GroupedColumns(tree, scope, select, is_aggregate)
+        .keys_of_result(!select.group_by.empty() || std::ranges::any_of(select.items, aggregates));
 }
 
 void warn_of_ungrouped(TypedTree& typed, const Scope& scope, const syntax::Select& select,

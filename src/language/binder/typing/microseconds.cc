@@ -162,7 +162,6 @@ class Microseconds {
     // A number or a length of time counts milliseconds.
     void scale_length(Node& length) {
         decimal_to_real(typed_, length);
-        check_milliseconds(typed_, length, "added to or subtracted from a time");
         typed_.apply(length, "weir_us_of_ms($1)", computed_microseconds);
     }
 

@@ -1,8 +1,13 @@
 #include "binder/typing/operand_types.h"
 
+#include "base/ascii.h"
 #include "binder/doubts.h"
+#include "binder/tokens.h"
 #include "binder/typing/inference.h"
+#include "binder/typing/units.h"
+#include "record/exact_number.h"
 #include "record/json_syntax.h"
+#include "record/time.h"
 #include "types/functions.h"
 
 #include <algorithm>
@@ -213,6 +218,17 @@ bool is_constant(const Node* node) {
     return std::ranges::all_of(node->args, is_constant);
 }
 
+// A text that is no TIMESTAMP or INTERVAL is an error in every flow too, so the conversions refuse it.
+bool can_cast(Operation operation, std::string_view type, std::string_view written) {
+    if (written.size() > 1 && written.front() == '"' && written.back() == '"')
+        written = written.substr(1, written.size() - 2);
+    if (operation == cast_to_number) return record::ExactNumber::parse(trimmed(written)).has_value();
+    if (type == "DATE") return record::parse_time(written).has_value();
+    constexpr std::array truths{"true", "t", "yes", "y", "on", "1", "false", "f", "no", "n", "off", "0"};
+    return operation != cast_to_boolean ||
+           std::ranges::any_of(truths, [written](std::string_view word) { return same_word(written, word); });
+}
+
 class Check {
   public:
     explicit Check(TypedTree& typed) : typed_(typed) {}
@@ -227,7 +243,7 @@ class Check {
         if (is_comparison(node) || node.is(Op::is) || node.kind == Kind::between || node.kind == Kind::in_list)
             return compared(node.args, node.kind != Kind::between && binding_of(node) == Binding::equality);
         if (node.kind == Kind::cast && (node.text == "integer" || node.text == "real"))
-            return operand(cast_to_number, *node.args[0], "a CAST to a number");
+            return cast(cast_to_number, *node.args[0], "a number");
         if (node.is(Op::negate)) return operand(to_number, *node.args[0], "a minus sign");
         if (node.is(Op::bit_not)) return operand(to_count, *node.args[0], "~");
         if (is_member(node)) return operand(to_document, *node.args[0], "a JSON operator");
@@ -280,12 +296,22 @@ class Check {
                   (family & times) != 0 ? "; epoch_ms(x) gives the milliseconds of a time" : "; convert it first");
     }
 
+    void cast(Operation operation, const Node& value, std::string_view type) {
+        operand(operation, value, concat("a CAST to ", type));
+        if (value.kind != Kind::string || value.written == nullptr || typed_.argument_of(value) != nullptr) return;
+        if (!can_cast(operation, type, value.text))
+            typed_.warn_of_value(value, WarningCode::mixed_types,
+                                 concat(typed_.near(value), ": this text cannot be cast to ", type,
+                                        "; correct it, or write TRY_CAST(x AS type) to get NULL"));
+    }
+
     void sum(const Node& node) {
         const std::vector<Term> terms = terms_of(node);
         Families so_far = family_of(terms[0].value->type);
         for (const Term& term : std::span(terms).subspan(1))
             so_far = computed(term.is_taken ? subtract : add, so_far, term.is_taken ? "-" : "+",
                               family_of(term.value->type));
+        if (so_far == stamp) check_time_sum(typed_, terms);
     }
 
     static bool joins_documents(const Node& node) {
@@ -314,8 +340,8 @@ class Check {
 
     void call(const Node& node) {
         if (node.args.empty()) return;
-        if (const auto cast = std::ranges::find(casts, node.text, &Cast::function); cast != casts.end())
-            return operand(cast->operation, *node.args[0], concat("a CAST to ", cast->type));
+        if (const auto found = std::ranges::find(casts, node.text, &Cast::function); found != casts.end())
+            return cast(found->operation, *node.args[0], found->type);
         const types::Function* function = types::find_function(node.text, node.args.size());
         if (function == nullptr || function->kind == types::Kind::table) return;
         const std::string taker = function->help.empty() ? "this operation" : node.text + "()";

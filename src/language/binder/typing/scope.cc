@@ -164,7 +164,6 @@ const Column* event_of(const Source& source) {
 Source source_of(const TableShape& shape) {
     Source source{shape.name, {}, !shape.columns.empty(), shape.hidden > 0, shape.event_time};
     source.table = shape.name;
-    source.key = shape.key;
     source.event_clock = shape.event_clock;
     source.columns.reserve(shape.columns.size());
     for (const auto& [name, type] : shape.columns) {
@@ -177,6 +176,9 @@ Source source_of(const TableShape& shape) {
         if (source.columns.size() <= shape.fields.size() && shape.fields[source.columns.size() - 1].reads_bare_value)
             source.columns.back().bare_column = Member{shape.name, name};
     }
+    if (!shape.key.empty()) source.keys.emplace_back();
+    for (const std::string& name : shape.key)
+        source.keys[0].push_back(static_cast<std::size_t>(source.find(name) - source.columns.data()));
     return source;
 }
 

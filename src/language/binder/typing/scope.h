@@ -29,6 +29,10 @@ struct Column {
     bool is_event_time = false;              // of a stream, or of the stream that a subquery reads first
 };
 
+// Each entry lists the positions of some columns whose values decide those of all others, as a table's key does. An
+// entry without columns says that there is only one row.
+using Determinants = std::vector<std::vector<std::size_t>>;
+
 // An entry of FROM.
 struct Source {
     std::string qualifier;  // the alias, else the name
@@ -36,12 +40,12 @@ struct Source {
     bool is_known = true;  // false: it may have more columns than these
     bool is_stream = false;
     std::string event_time = {};
-    std::string series_name = {};       // of generate_series() AS g or AS g(i): another name for its column
-    std::string table = {};             // its name in the catalog; empty: a subquery, a WITH or a function
-    std::vector<std::string> key = {};  // of a table
-    std::string event_clock = {};       // as in TableShape
-    bool only_filters = false;          // SEMI JOIN or ANTI JOIN
-    bool runs_in_exists = false;        // such a table of a query, which bare names outside of its ON do not read
+    std::string series_name = {};  // of generate_series() AS g or AS g(i): another name for its column
+    std::string table = {};        // its name in the catalog; empty: a subquery, a WITH or a function
+    Determinants keys = {};
+    std::string event_clock = {};  // as in TableShape
+    bool only_filters = false;     // SEMI JOIN or ANTI JOIN
+    bool runs_in_exists = false;   // such a table of a query, which bare names outside of its ON do not read
 
     const Column* find(std::string_view name) const { return find_named(columns, name, &Column::name); }
     // As SQLite calls it.

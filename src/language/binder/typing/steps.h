@@ -44,8 +44,6 @@ void convert_sort_key(TypedTree& typed, Node& key);
 void convert_branch(TypedTree& typed, Node& branch, TypeSet all);
 // Makes a REAL of what chose among INTEGERs and REALs.
 void promote(TypedTree& typed, Node& number);
-// Warns if a constant number of milliseconds looks as if seconds or days were meant.
-void check_milliseconds(TypedTree& typed, Node& number, std::string_view what);
 
 // Makes both sides of a comparison what they show. SQLite puts every text above every number, so `ts < 'text'` and
 // `'9' > 10` would hold whatever the text says.

@@ -97,6 +97,11 @@ class Printer {
     Placed out_;
 };
 
+// The first warning of each code is always kept, because it may refuse the statement.
+bool has_room(const Warnings& warnings, WarningCode code) {
+    return warnings.size() < warnings_max || std::ranges::count(warnings, code, &Warning::code) == 0;
+}
+
 }  // namespace
 
 Node* TypedTree::import(const syntax::Expr& expr, const std::function<void(Node&)>& finish) {
@@ -233,26 +238,21 @@ void TypedTree::make_literal(Node& parameter, const Argument& given) {
     parameter.source = texts_.emplace_back(is_time ? quote_string(given.text) : concat("?", parameter.written->number));
 }
 
-void TypedTree::note_sought_values(const syntax::Expr& where) {
-    syntax::walk(where, [this](const syntax::Expr& part) {
-        if (part.is(Op::equal) || (part.kind == Kind::in_list && !part.is_negated))
-            for (const syntax::Expr* operand : part.args)
-                sought_values_.insert(&operand->bare());
-        return part.kind == Kind::all_of || part.kind == Kind::any_of || part.kind == Kind::parentheses;
-    });
+void TypedTree::warn_of_value(const Node& value, WarningCode code, std::string text) {
+    if (!has_room(warnings_, code)) return;  // the search for a guard reads the whole tree
+    const Guard guard = value.written == nullptr ? Guard::none : guard_of(tree_, arguments_, *value.written);
+    if (guard == Guard::closed) return;
+    const bool may_be_off = guard == Guard::undecided && argument_of(value) != nullptr;
+    const WarningCode mild =
+        code == WarningCode::not_a_number ? WarningCode::unequal_to_numbers : WarningCode::unlikely_value;
+    warn(may_be_off ? mild : code, std::move(text));
 }
 
-void TypedTree::warn_of_word(const Node& literal, std::string text) {
-    const bool is_refused = std::ranges::count(warnings_, WarningCode::not_a_number, &Warning::code) > 0;
-    const bool is_sought = sought_values_.contains(literal.written);
-    if ((is_refused || is_sought) && warnings_.size() >= warnings_max) return;
-    const Guard guard = guard_of(tree_, arguments_, *literal.written);
-    if (guard == Guard::closed) return;
-    if (is_sought || (guard == Guard::undecided && argument_of(literal) != nullptr))
-        return warn(WarningCode::unequal_to_numbers, std::move(text));
-    // not_a_number makes a statement that changes data fail, so this warning must not be dropped at warnings_max.
-    if (warnings_.size() >= warnings_max && !is_refused) warnings_.pop_back();
-    warn(WarningCode::not_a_number, std::move(text));
+void TypedTree::warn_of_word(const Node& literal, bool is_equality, std::string text) {
+    // `n <> ''` asks for any value, and a client may send a word that means "no id yet".
+    if (is_equality && (literal.text.empty() || argument_of(literal) != nullptr))
+        return warn_of_value(literal, WarningCode::unequal_to_numbers, std::move(text));
+    warn_of_value(literal, WarningCode::not_a_number, text + "; write a number such as 1200.50");
 }
 
 void TypedTree::fail(std::size_t token, std::string why, Errc code) {
@@ -264,7 +264,12 @@ void TypedTree::fail(std::size_t token, std::string why, Reason reason, std::str
 }
 
 void TypedTree::warn(WarningCode code, std::string text) {
-    if (warnings_.size() < warnings_max) add_once(warnings_, {code, std::move(text)});
+    if (has_room(warnings_, code)) add_once(warnings_, {code, std::move(text)});
+}
+
+void TypedTree::warn_in_change(WarningCode code, std::string text) {
+    if (std::ranges::count(doubts_in_change_, code, &Warning::code) == 0)
+        doubts_in_change_.emplace_back(code, std::move(text));
 }
 
 Result<Placed> TypedTree::print(const Node& root) const {

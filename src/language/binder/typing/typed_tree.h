@@ -131,11 +131,11 @@ class TypedTree {
     bool is_tried(const Node& node) const {
         return node.written == nullptr && node.kind != Kind::column && tree_.tokens[node.token].is_word("TRY_CAST");
     }
-    // Records the operands of each = and IN in `where` that is nested only in AND and OR. warn_of_word() gives them a
-    // milder warning.
-    void note_sought_values(const syntax::Expr& where);
+    // Raises a doubt about a value, unless a condition on constants and parameters switches its comparison off. If only
+    // SQLite can evaluate that condition, a parameter gets a mere warning.
+    void warn_of_value(const Node& value, WarningCode code, std::string text);
     // Warns, with the message `text`, that `literal` is compared with a number but is not a number.
-    void warn_of_word(const Node& literal, std::string text);
+    void warn_of_word(const Node& literal, bool is_equality, std::string text);
 
     // Binding goes on after an error, so that it finds all tables. The first one counts.
     void fail(std::size_t token, std::string why, Errc code = Errc::invalid_argument);
@@ -143,6 +143,8 @@ class TypedTree {
     void fail_near(const Node& node, std::string_view why) { fail(node.token, concat(near(node), ": ", why)); }
     void warn(WarningCode code, std::string text);
     const Warnings& warnings() const { return warnings_; }
+    void warn_in_change(WarningCode code, std::string text);  // see RewrittenQuery::doubts_in_change
+    const Warnings& doubts_in_change() const { return doubts_in_change_; }
     std::string near(const Node& node) const { return place_of(tree_.tokens[node.token]); }  // "near 'x'"
 
     // Errors: the first of fail(); too_large.
@@ -161,9 +163,8 @@ class TypedTree {
     std::deque<std::string> texts_;  // of the nodes that were made
     int step_ = 1;
     bool numbers_parameters_ = false;
-    std::set<const syntax::Expr*> sought_values_;
     std::optional<Error> fault_;
-    Warnings warnings_;
+    Warnings warnings_, doubts_in_change_;
 };
 
 Binding binding_of(const Node& node);

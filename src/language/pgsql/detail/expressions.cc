@@ -575,6 +575,10 @@ Value Translator::comparison(const Expr& expr, Values args) {
         for (Value& arg : args)
             arg.sql = "json(" + arg.sql + ")";
     }
+    // The binder refuses `= NULL`, which must not hit a parameter or a value that is only known to be NULL.
+    for (std::size_t side = 0; is_equality && side < 2; ++side)
+        if (args[side].sql == "NULL" && (expr.args.size() != 2 || expr.args[side]->kind != Kind::null))
+            args[side].sql = "(NULL)";
     return truth(joined(args, expr.op == Op::is && expr.is_negated ? " IS NOT " : sign_of(expr.op)));
 }
 

@@ -135,7 +135,7 @@ Status check_holders_query(const RouteContext& context, const Call& call, const 
     holder.streams = TRY(scope_for(holder.streams, grant.customers));
     const Result<Warnings> doubts = doubts_of_text(context, call, holder, endpoint);
     if (!doubts) return doubts.error().code == Errc::forbidden && !grant.customers.empty() ? doubts.error() : Status();
-    return statement::check_doubts(context.statements, call.caller, statement::SqlUse::token, doubts.value());
+    return statement::check_token_query(context.statements, call.caller, doubts.value());
 }
 
 // Adds the SQL of the object's queries to `texts`.

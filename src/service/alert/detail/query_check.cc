@@ -111,7 +111,7 @@ Result<Warnings> validate_groups(const Parts& parts, const Definition& definitio
         unselected.empty() ? concat("write EACH (", join_with(names, ", "), ") after the query")
                            : concat("select ", join_with(unselected, ", "), " and name the columns in EACH (...)");
     warnings.emplace_back(
-        WarningCode::ungrouped_column,
+        WarningCode::one_incident,
         concat("alert ", definition.said.name,
                " is one incident for all its groups, and resolves only when none is left. To hear when "
                "each group fires and resolves, ",

@@ -30,6 +30,7 @@
 #include "statement/refreshing/refreshed_views.h"
 #include "statement/schemas.h"
 #include "statement/warnings/column_warnings.h"
+#include "statement/warnings/doubts.h"
 #include "statement/warnings/keyless_records.h"
 #include "statement/warnings/untyped_columns.h"
 
@@ -106,21 +107,8 @@ void warn_of_doubts(const Run& run, const sql::Statement& definition, Outcome& o
                                           sql::quoted_name(text.name), " LIMIT 0"),
                                    none);
         for (const Warning& warning : ran ? ran.value().warnings : Warnings())
-            if (warning.code == WarningCode::mixed_types) add_once(warnings, warning);
+            if (warning.code == WarningCode::text_order) add_once(warnings, warning);
     }
-}
-
-// Adds the doubts of the CHECKs that an ALTER has set.
-void warn_of_checks(const Run& run, const sql::AlterStream& alter, Outcome& outcome) {
-    sql::CreateStream checked;
-    checked.name = alter.name;
-    for (const sql::AlterStream::NewColumn& added : alter.columns)
-        checked.schema.columns.push_back(added.column);
-    for (const sql::AlterStream::ColumnChange& change : alter.changes)
-        checked.schema.columns.push_back(change.to.column);
-    for (record::Column& column : checked.schema.columns)
-        if (column.check_as_written.empty()) column.check_as_written = column.check_sql;
-    warn_of_doubts(run, checked, outcome);
 }
 
 Warnings doubts_of_stored_view(const Run& run, const std::string& name) {
@@ -532,7 +520,7 @@ Outcome perform(const Run& run, const sql::AlterStream& as_written) {
     Outcome outcome = changed(run, run.context.catalog.alter(alter));
     if (outcome.has_changed && alter.dedup_key && before != nullptr) finish_new_key(run, *before, warnings);
     if (outcome.summary) outcome.summary.value().warnings = std::move(warnings);
-    if (outcome.has_changed) warn_of_checks(run, as_written, outcome);
+    if (outcome.has_changed) warn_of_doubts(run, new_checks_of(as_written), outcome);
     if (!alter.new_name.empty() && !alter.is_swap) {
         // Scripts rely on ALTER STREAM leaving plain views at the name, so that they read the stream that gets it next.
         if (as_written.is_table) follow_rename(run, alter.name, alter.new_name, outcome);

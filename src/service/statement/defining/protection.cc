@@ -94,17 +94,22 @@ Status check_protection(const Run& run, const std::string& plain_view, PlainView
     return allowed;
 }
 
-void warn_of_protected_alias(const Run& run, const sql::Statement& statement, Warnings& warnings) {
+Warnings protected_alias_doubts(const Run& run, const sql::Statement& statement) {
     const auto* view = std::get_if<sql::CreateView>(&statement);
     const auto* stream = std::get_if<sql::CreateStream>(&statement);
-    if (view == nullptr && (stream == nullptr || !stream->query)) return;
-    const std::string& alias = view != nullptr ? view->alias : stream->query->alias;
-    if (!sql::same_word(alias, "PROTECTED") && !sql::names_in(run.request.text).back().is_word("PROTECTED")) return;
-    const record::StreamPtr made = run.context.catalog.snapshot()->source(view != nullptr ? view->name : stream->name);
-    if (made != nullptr && !made->is_protected)
-        warnings.emplace_back(WarningCode::misleading_syntax,
-                              concat("PROTECTED is only a name here, because that clause stands before AS. To protect ",
-                                     made->name, ", run ", sql::protect_sql(*made)));
+    if (view != nullptr ? view->is_protected : stream == nullptr || !stream->query || stream->is_protected) return {};
+    const std::vector<sql::Token> names = sql::names_in(run.request.text);
+    const auto is_alias = [&names](std::size_t n) {
+        return names[n].is_word("PROTECTED") && !names[n - 1].is_word("AS");
+    };
+    const bool is_of_source = sql::same_word(view != nullptr ? view->alias : stream->query->alias, "PROTECTED");
+    const auto first = std::ranges::find_if(names, [](const sql::Token& name) { return name.is_word("PROTECTED"); });
+    if (first == names.end() || !is_alias(static_cast<std::size_t>(first - names.begin())) ||
+        (!is_of_source && first + 1 != names.end()))
+        return {};
+    return {{WarningCode::misleading_syntax,
+             "PROTECTED is only a name here, because that clause stands before AS SELECT. Move it there, or write the "
+             "name in double quotes"}};
 }
 
 }  // namespace weir::statement

@@ -20,6 +20,6 @@ enum class PlainViewChange : std::uint8_t { replace, drop, rename };
 Status check_protection(const Run& run, const std::string& plain_view, PlainViewChange change);
 
 // After `FROM orders`, the word PROTECTED is a valid alias.
-void warn_of_protected_alias(const Run& run, const sql::Statement& statement, Warnings& warnings);
+Warnings protected_alias_doubts(const Run& run, const sql::Statement& statement);
 
 }  // namespace weir::statement

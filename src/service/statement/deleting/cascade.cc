@@ -137,13 +137,14 @@ Result<bool> DeleteSearch::matches_remaining_partner(const record::Stream& targe
     TRY(look(concat("SELECT min(is_whole) FROM (SELECT count(*) > max(_offset) AS is_whole FROM ", changes,
                     " GROUP BY _partition)"),
              [&is_whole](const auto& row) { is_whole = row[0].integer != 0; }));
-    if (!is_whole && TRY(has_match(flow.id, sql::quoted_name(flow.name))))
+    if (!is_whole && !deletion_.allows_stale && TRY(has_match(flow.id, sql::quoted_name(flow.name))))
         add_once(
             warnings_ ? *warnings_ : warnings_.emplace(),
             {WarningCode::unknown_partner,
              concat("CASCADE deletes all that matches in ", flow.name, ", even if it was joined with a row of ",
                     target.name, " that has other values by now. ", flow.name, " lacks the key, and the history of ",
-                    target.name, " is incomplete. To avoid that, select the key in ", flow.name)});
+                    target.name, " is incomplete. To avoid that, select the key in ", flow.name,
+                    ". To accept it, add ALLOW STALE after the condition")});
     return false;
 }
 

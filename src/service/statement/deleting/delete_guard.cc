@@ -65,8 +65,9 @@ class DeleteGuard {
         const std::string written = syntax::dotted_name(path);
         const std::string member = syntax::dotted_name(path.subspan(is_bare ? 0 : 1));
         if (member.empty() || !checked_.emplace(read->table, written).second) return {};
-        const bool is_risky = may_match_by_absence(searched_.condition, written);
+        const bool is_risky = searched_.has_matches && may_match_by_absence(searched_.condition, written);
         // The search warns of a bare member that the sample lacks, so most statements need no second scan.
+        if (!is_bare && !searched_.has_matches) return {};
         if ((is_bare && !is_risky && !searched_.has_warnings) || TRY(has_member(*read, member))) return {};
         const std::string meant = TRY(similar_name(*read, member));
         if (meant.empty() && !is_risky) return {};
@@ -125,7 +126,7 @@ class DeleteGuard {
 
 Status guard_deletion(const SearchedCondition& searched, const catalog::CatalogSnapshot& visible,
                       const RunQuery& run_query) {
-    if (!searched.has_matches) return {};
+    if (!searched.has_matches && !searched.has_warnings) return {};
     const auto parsed = TRY(syntax::read_query(searched.query, syntax::Grammar::weir));
     return DeleteGuard(searched, visible, run_query, parsed.tree).check();
 }

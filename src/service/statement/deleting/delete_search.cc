@@ -83,15 +83,9 @@ Status DeleteSearch::look(const std::string& text, const EachRow::OnRow& on_row)
     return {};
 }
 
-// With USING, the searches have the statement's WHERE in a subquery. There, every literal that is not a number gives
-// not_a_number, which refuses a change. So these warnings are taken from check_join() instead.
 Warnings DeleteSearch::warnings() const {
     Warnings all = warnings_.value_or(Warnings());
-    if (deletion_.from.text.empty()) return all;
-    std::erase_if(all, [](const Warning& warning) { return warning.code == WarningCode::not_a_number; });
-    for (const Warning& warning : join_warnings_)
-        if (warning.code == WarningCode::not_a_number || warning.code == WarningCode::unequal_to_numbers)
-            all.push_back(warning);
+    add_all(all, join_warnings_);
     return all;
 }
 

@@ -28,6 +28,7 @@ struct Run {
     bool shows = false;                       // it is SHOW, which lists what the shards that answer have
     const query::TableRows* table = nullptr;  // that a query may read besides the others
     Returning* returning = nullptr;           // of a change that has the clause
+    bool refuses_doubts = false;              // as in query::QueryRequest. The server's own queries do not
 };
 
 inline constexpr std::chrono::seconds insert_patience{3600};  // for an INSERT that runs on another node

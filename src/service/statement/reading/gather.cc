@@ -97,6 +97,8 @@ class Gatherer {
         const bool wants_faults = run_.request.worst_health && !is_system;
         asked.wants_identities = !is_system;
         asked.extends_timeout = false;  // the result comes whole, and this node waits only until the deadline
+        if (context.catalog.snapshot()->format < since::sent_doubt_rules)
+            asked.refuses_doubts = asked.is_for_change = false;
         const sql::StreamScope scope = std::exchange(asked.scope, asked.scope.for_all_customers());
         const bool is_for_no_customer = scope.is_for_no_customer();
         rows_call_fields(out, is_system, wants_faults, is_for_no_customer, run_.request.min_index);

@@ -13,6 +13,7 @@
 #include "sql/same_sql.h"
 #include "statement/defining/copied_views.h"
 #include "statement/defining/protection.h"
+#include "statement/doubts.h"
 #include "statement/plans/sql_check.h"
 #include "statement/reading/placement.h"
 #include "statement/stored_sql.h"
@@ -275,6 +276,7 @@ Outcome perform(const Run& run, const sql::CreatePlainView& create) {
     if (same_query_columns == columns && plain_view_works(run.context, view.name) &&
         (!bound || bound->replacement_doubt().empty()) && renewals.empty())
         return changed(run, catalog::Changed{});
+    if (!create.follows_rename) TRY(refuse_doubts(SqlUse::query, described.value().warnings, nothing_changed));
     TRY(check_disk_space(run.context));
     apply::ObjectBody body = view.body();
     body[apply::PlainViewMember::types] = std::move(columns);

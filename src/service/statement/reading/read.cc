@@ -103,6 +103,8 @@ Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::st
     query.leader = context.leader();
     query.time_zone = run.request.query_zone;
     query.wants_buckets = run.request.wants_buckets;
+    query.refuses_doubts = run.refuses_doubts;
+    query.is_for_change = run.request.is_change;
     if (query::mentions_table(query.sql, query::QueryLog::table_name))
         query.tables.push_back(context.queries.log().table(asker_of(run.caller), clock));
     if (run.table != nullptr && run.table != run.request.table) query.tables.push_back(*run.table);
@@ -166,7 +168,9 @@ Result<Freshness> wait_for_writes(const Context& context, const Request& request
     return Freshness{.is_behind = !is_visible};
 }
 
-Outcome perform(const Run& run, const sql::Select&) {
+Outcome perform(const Run& given, const sql::Select&) {
+    Run run = given;
+    run.refuses_doubts = true;
     if (run.request.pool != nullptr) return {read_rows(run, *run.request.pool, run.request.text, run.sink)};
     query::Pool& pool = run.context.queries;
     const std::string& logged = run.request.logged_text.empty() ? run.request.text : run.request.logged_text;

@@ -132,7 +132,7 @@ Result<bool> compute_refresh(const Context& context, query::Pool& worker, const 
     };
     RefreshedRows rows(view);
     RowTaker sink([&](const std::vector<store::Value>& row) { return rows.add(sink.described, row); }, may_go_on);
-    const Run run{context, caller, request, sink};
+    const Run run{.context = context, .caller = caller, .request = request, .sink = sink, .refuses_doubts = true};
     const RefreshInputs inputs = TRY(unchanged_inputs(run, view));
     const Result<query::QuerySummary> read = read_rows(run, worker, request.text, sink);
     if (inputs.has_plain_views) TRY(unchanged_inputs(run, view));

@@ -13,6 +13,7 @@
 #include "sql/row_plan.h"
 #include "sql/same_sql.h"
 #include "statement/defining/replacing.h"
+#include "statement/doubts.h"
 #include "statement/plans/sql_check.h"
 #include "statement/refresher.h"
 #include "statement/refreshing/refresh_run.h"
@@ -75,6 +76,7 @@ class RefreshedDefinition {
             return error;
         }
         warnings = std::move(described.value().warnings);
+        TRY(refuse_doubts(SqlUse::query, warnings, nothing_changed));
         if (result_names_.size() > limits::columns_max) return Error{Errc::too_large, "a view has at most 200 columns"};
         for (const std::string& name : result_names_)
             if (sql::is_staging_name(name)) return sql::staging_column_error(name);

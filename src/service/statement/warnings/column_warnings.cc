@@ -136,7 +136,29 @@ bool reads_same_values(const record::Column& a, const record::Column& b) {
            format_of(a) == format_of(b) && sent_value_of(a) == sent_value_of(b);
 }
 
+bool is_canonical_item(const sql::CreateStream& create, std::size_t column) {
+    return create.query && column < create.query->items.size() &&
+           sql::same_word(sql::first_word(create.query->items[column].value.sql), "json_canonical");
+}
+
+std::string json_key_text(const record::Column& column) {
+    return concat("column ", column.name,
+                  " is JSON, and as a key it is compared by its text, so a blank or another order of members makes a "
+                  "second key; use its members as the key, or json_canonical() in a table AS SELECT");
+}
+
 }  // namespace
+
+Warnings json_key_doubts(const sql::CreateStream& create) {
+    Warnings doubts;
+    for (const int c : create.primary_key)
+        if (create.schema.columns[static_cast<std::size_t>(c)].declared_type() == "JSON" &&
+            !is_canonical_item(create, static_cast<std::size_t>(c)))
+            doubts.emplace_back(WarningCode::unmatched_key,
+                                json_key_text(create.schema.columns[static_cast<std::size_t>(c)]) +
+                                    ". To go by the text, make the column TEXT");
+    return doubts;
+}
 
 Warnings warnings_of_columns(const sql::CreateStream& create, const record::Stream& stream) {
     Warnings warnings;
@@ -146,23 +168,16 @@ Warnings warnings_of_columns(const sql::CreateStream& create, const record::Stre
         const int index = static_cast<int>(c);
         const bool is_key = index == schema.partition_by || std::ranges::count(schema.dedup_key, index) > 0 ||
                             std::ranges::count(stream.primary_key, index) > 0;
-        const bool is_canonical = create.query && c < create.query->items.size() &&
-                                  sql::same_word(sql::first_word(create.query->items[c].value.sql), "json_canonical");
-        if (is_key && column.declared_type() == "JSON" && !is_canonical)
-            warnings.emplace_back(
-                WarningCode::unmatched_key,
-                concat("column ", column.name,
-                       " is JSON, and as a key it is compared by its text, so a blank or another order "
-                       "of members makes a second "
-                       "key; use its members as the key, or json_canonical() in a table AS SELECT"));
+        if (is_key && column.declared_type() == "JSON" && !is_canonical_item(create, c))
+            warnings.emplace_back(WarningCode::key_spelling, json_key_text(column));
         // A Kafka producer cannot be warned of such a value, so the author of the stream is.
         if (is_key && !create.query && column.is_exact() && column.precision != 0 && column.scale > 0)
-            warnings.emplace_back(WarningCode::unmatched_key,
+            warnings.emplace_back(WarningCode::key_spelling,
                                   concat("column ", column.name, " is a key, so it does not round to the scale of ",
                                          column.declared_type(), ". A value with more places keeps them all"));
         if (c < create.schema.columns.size() && create.schema.columns[c].names_uuid &&
             column.subtype != record::Subtype::uuid)
-            warnings.emplace_back(WarningCode::unmatched_key,
+            warnings.emplace_back(WarningCode::key_spelling,
                                   concat("column ", column.name,
                                          " is stored as TEXT, so a UUID in capitals is another value. "
                                          "To correct that, use ALTER COLUMN ... TYPE UUID"));

@@ -9,6 +9,8 @@
 
 namespace weir::statement {
 
+// Returns a doubt for each JSON column in the PRIMARY KEY of a table that is about to be created.
+Warnings json_key_doubts(const sql::CreateStream& create);
 // Warns of JSON and DECIMAL columns in a key, and of UUID columns that are held as TEXT. `stream` is the new one.
 Warnings warnings_of_columns(const sql::CreateStream& create, const record::Stream& stream);
 // Before an ALTER that changes a column's type: warns of the flows that have read some of its stored values as NULL.

@@ -5,6 +5,7 @@
 #include "sql/flow.h"
 #include "sql/script.h"
 #include "statement/dashboard_link.h"
+#include "statement/defining/protection.h"
 #include "statement/plans/pipeline.h"
 #include "statement/stored_sql.h"
 #include "statement/warnings/doubts.h"
@@ -114,9 +115,18 @@ Result<Warnings> check_defining_sql(const Run& run, const std::vector<DefiningSq
     for (const DefiningSql& one : texts) {
         for (const sql::ScriptStatement& statement : sql::statements_of(one.text)) {
             const std::string query = sql::respelled_statement(statement.text).value_or(std::string(statement.text));
-            Warnings doubts = TRY(
-                name_doubts(run.context, run.caller, run.request, one.is_new ? SqlUse::definition : SqlUse::query,
-                            [&](const sql::FindShape& find) { return sql::doubtful_names(query, find, one.run_by); }));
+            const auto parsed = syntax::read_query(query, syntax::Grammar::weir);
+            if (!parsed) continue;
+            const auto find_names = [&](const sql::FindShape& find) {
+                const syntax::Tree& tree = parsed.value().tree;
+                const syntax::Query& root = *parsed.value().root;
+                sql::DoubtfulNames names = sql::doubtful_names(tree, root, find, one.run_by);
+                if (one.is_new)
+                    std::ranges::move(sql::bare_members(tree, root, find, one.run_by), std::back_inserter(names));
+                return names;
+            };
+            Warnings doubts = TRY(name_doubts(run.context, run.caller, run.request,
+                                              one.is_new ? SqlUse::definition : SqlUse::query, find_names));
             if (one.is_new && (one.serves_tokens || is_careful(run.context, run.caller)))
                 add_all(doubts, unknown_members(run, query, one.run_by != sql::RunBy::query));
             for (Warning& doubt : doubts)
@@ -140,7 +150,13 @@ Status check_in_trial(const Context& context, const auth::Caller& caller,
 }  // namespace
 
 Result<Warnings> check_definition(const Run& run, const sql::Statement& statement) {
-    return check_defining_sql(run, defining_sql(run.context, statement).value_or(std::vector<DefiningSql>()));
+    const std::optional<std::vector<DefiningSql>> texts = defining_sql(run.context, statement);
+    if (!texts) return Warnings();
+    Warnings of_names = TRY(check_defining_sql(run, *texts));
+    TRY(refuse_doubts(SqlUse::definition, protected_alias_doubts(run, statement), nothing_changed));
+    const auto visible = catalog::within(run.context.catalog.snapshot(), run.caller.streams);
+    TRY(refuse_doubts(SqlUse::definition, new_flow_doubts(*visible, statement), nothing_changed));
+    return of_names;
 }
 
 Status try_definition(const Run& run, const sql::Statement& statement) {
@@ -164,7 +180,9 @@ Result<Warnings> check_saved_names(const Context& context, const auth::Caller& c
     }
     const Request request{.text = {}, .arrived_us = context.clock.monotonic_us()};
     EachRow none;
-    return check_defining_sql({context, caller, request, none}, texts);
+    Warnings of_names = TRY(check_defining_sql({context, caller, request, none}, texts));
+    TRY(check_new_texts(context, object));
+    return of_names;
 }
 
 Result<catalog::Changed> save_checked_sql(const Context& context, const auth::Caller& caller,

@@ -37,6 +37,14 @@ Result<Warnings> check_saved_names(const Context& context, const auth::Caller& c
 // For a careful caller, runs a definition in a trial, and checks the warnings that it gives there. Errors: the same.
 Status try_definition(const Run& run, const sql::Statement& statement);
 
+// new_flow_doubts.cc
+
+// Returns the doubts about types and keys that a CREATE or an ALTER would give a stream, a table or an incremental
+// view.
+Warnings new_flow_doubts(const catalog::CatalogSnapshot& present, const sql::Statement& statement);
+// Returns a definition that has only the columns which the ALTER adds or changes, for the doubts of their CHECKs.
+sql::CreateStream new_checks_of(const sql::AlterStream& alter);
+
 // plan.cc. Calls `use` with a context whose catalog is a catalog::Trial. Errors: those of the trial.
 Status with_trial(const Context& context, const std::function<void(const Context&, catalog::Trial&)>& use);
 

@@ -1,7 +1,6 @@
 // Finds the doubtful names of a statement (binder/names.h). Some of those doubts hold only if an event has a member
 // of that name, so this also searches the events.
 #include "base/ascii.h"
-#include "base/number_text.h"
 #include "base/text.h"
 #include "binder/reads.h"
 #include "binder/tokens.h"
@@ -34,10 +33,16 @@ class NameChecker {
     Result<Warnings> run(SqlUse use, const FindNames& find_names) {
         sql::DoubtfulNames names = find_names([this](std::string_view name) { return shape_of(name); });
         if (use == SqlUse::change) TRY(Status(described_));
-        const auto is_grave = [](const sql::DoubtfulName& name) {
-            return name.warning.code == WarningCode::unbound_condition;
+        const auto is_grave = [use](const sql::DoubtfulName& name) {
+            return use != SqlUse::query && name.warning.code == WarningCode::unbound_condition;
         };
-        if (use == SqlUse::query) std::erase_if(names, is_grave);
+        const auto is_bare = [](const sql::DoubtfulName& name) {
+            return name.warning.code == WarningCode::misspelt_member;
+        };
+        Warnings doubts;
+        for (const sql::DoubtfulName& name : names)
+            if (is_bare(name) && doubts.empty()) TRY(check_spelling(name.relation, name.member, doubts));
+        std::erase_if(names, is_bare);
         std::map<std::string, Members> in_events, in_sample;  // by relation
         const auto asked_for = [&](const sql::DoubtfulName& name) -> Members& {
             return (use == SqlUse::change || is_grave(name) ? in_events : in_sample)[name.relation];
@@ -48,13 +53,11 @@ class NameChecker {
             members = TRY(members_of_events(relation, members));
         for (auto& [relation, members] : in_sample)
             members = TRY(sampled_members(relation));
-        Warnings doubts;
         for (const sql::DoubtfulName& name : names)
             if (name.relation.empty() || asked_for(name).contains(name.member)) doubts.push_back(name.warning);
-        // The list is limited, so the doubts that can refuse the statement go first.
-        std::stable_partition(doubts.begin(), doubts.end(), [](const Warning& doubt) {
-            return doubt.code != WarningCode::hidden_member && doubt.code != WarningCode::outer_name;
-        });
+        // The list is limited, so the doubts that refuse every statement go first.
+        std::stable_partition(doubts.begin(), doubts.end(),
+                              [](const Warning& doubt) { return doubt.code != WarningCode::hidden_member; });
         doubts.resize(std::min(doubts.size(), sql::warnings_max));
         return doubts;
     }
@@ -120,7 +123,32 @@ class NameChecker {
         return found;
     }
 
+    // A member that no event has is misspelt if a similar name exists. Otherwise its events may be yet to come.
+    Status check_spelling(const std::string& relation, const std::string& member, Warnings& doubts) {
+        const Members sampled = TRY(sampled_members(relation));
+        if (sampled.empty() || sampled.contains(member) || member.find('"') != member.npos) return {};
+        std::vector<std::string> known(sampled.begin(), sampled.end());
+        for (const auto& column : shape_of(relation)->columns)
+            known.push_back(column.first);
+        const std::string* in_other_case = sql::find_named(known, member);
+        const std::string meant = in_other_case != nullptr ? *in_other_case : nearest(member, known);
+        if (meant.empty() || (in_other_case == nullptr && edit_distance(member, meant) > 2)) return {};
+        bool is_found = false;
+        TRY(look(
+            context_.queries,
+            concat("SELECT 1 FROM ", sql::quoted_name(relation), " WHERE payload -> ", sql::quote_string("$." + member),
+                   " IS NOT NULL OR payload -> ", sql::quote_string("$.\"" + member + '"'), " IS NOT NULL LIMIT 1"),
+            [&is_found](const auto&) { is_found = true; }));
+        if (!is_found)
+            doubts.emplace_back(
+                WarningCode::misspelt_member,
+                concat(member, " is no column of ", relation, ", and no event has that member; did you mean ", meant,
+                       "? If the name is right, write payload ->> ", sql::quote_string("$." + member)));
+        return {};
+    }
+
     Result<Members> sampled_members(const std::string& relation) {
+        if (const auto known = samples_.find(relation); known != samples_.end()) return known->second;
         const record::StreamPtr stream = visible_->source(relation);
         const int payload = stream == nullptr ? -1 : stream->schema.column("payload");
         const std::string within =
@@ -132,7 +160,7 @@ class NameChecker {
             [&](const auto& row) {
                 if (row[0].text.starts_with(within)) found.emplace(row[0].text.substr(within.size()));
             }));
-        return found;
+        return samples_[relation] = std::move(found);
     }
 
     static constexpr std::size_t described_tables_max = 500;  // as many as a query may name
@@ -141,23 +169,9 @@ class NameChecker {
     const Request request_;
     std::shared_ptr<const catalog::CatalogSnapshot> visible_;
     std::map<std::string, sql::TableShape> shapes_;  // a shape without columns is an unknown table
-    Status described_;                               // the last failure to describe a table that exists
+    std::map<std::string, Members> samples_;
+    Status described_;  // the last failure to describe a table that exists
 };
-
-// Adds a doubt for `now() - 30`. It subtracts 30 milliseconds, but its author probably meant days or seconds.
-void add_almost_now(const syntax::Tree& tree, Warnings& doubts) {
-    for (const syntax::Expr& expr : tree.exprs) {
-        if (!expr.is(syntax::Op::subtract)) continue;
-        const syntax::Expr &time = expr.args[0]->bare(), &length = expr.args[1]->bare();
-        const bool is_now =
-            time.is_call("now") || (time.kind == syntax::Kind::clock && same_text(time.text, "current_timestamp"));
-        const double ms = length.kind == syntax::Kind::number ? number_from<double>(length.text).value_or(0) : 0;
-        if (is_now && ms > 0 && ms < 1000)
-            return doubts.push_back({WarningCode::almost_now,
-                                     concat(tree.text(expr.span), " subtracts milliseconds. Give the number a unit, ",
-                                            "as in INTERVAL '", length.text, " days' or ", length.text, "ms")});
-    }
-}
 
 }  // namespace
 
@@ -171,11 +185,14 @@ Result<Warnings> change_doubts(const Run& run) {
     const std::vector<sql::Token> tokens = TRY(sql::tokenize(text));
     syntax::Tree tree(tokens);
     const syntax::Change change = TRY(syntax::parse_change(tree, syntax::Grammar::weir));
-    Warnings doubts =
-        TRY(name_doubts(run.context, run.caller, run.request, SqlUse::change,
-                        [&](const sql::FindShape& find) { return sql::doubtful_names(tree, change, find); }));
-    add_almost_now(tree, doubts);
-    return doubts;
+    return name_doubts(run.context, run.caller, run.request, SqlUse::change, [&](const sql::FindShape& find) {
+        sql::DoubtfulNames names = sql::doubtful_names(tree, change, find);
+        // The condition of an UPDATE or DELETE has a stricter guard (delete_guard.h).
+        if (change.query != nullptr)
+            std::ranges::move(sql::bare_members(tree, *change.query, find, sql::RunBy::query),
+                              std::back_inserter(names));
+        return names;
+    });
 }
 
 }  // namespace weir::statement

@@ -96,14 +96,15 @@ Result<Warnings> outdated_view_doubts(const Run& run, const std::string& query) 
             (!has_later_entries(*present, inputs, state) && !TRY(has_later_events(run.context, inputs, state))))
             continue;
         const std::string since = record::format_rfc3339(state.ran_at_ms);
+        constexpr std::string_view or_else = ". To use the old rows, add ALLOW STALE";
         add_once(doubts, {WarningCode::outdated_view,
                           visible->source(view->name) == nullptr
                               ? concat("this change reads the rows that a view had at ", since,
-                                       ", and its inputs have changed since. An administrator can REFRESH it")
+                                       ", and its inputs have changed since. An administrator can REFRESH it", or_else)
                               : concat("this change reads the rows that ", view->name, " had at ", since,
                                        ", and its inputs have changed since. For the present rows, first run REFRESH "
                                        "MATERIALIZED VIEW ",
-                                       sql::quoted_if_needed(view->name))});
+                                       sql::quoted_if_needed(view->name), or_else)});
     }
     return doubts;
 }

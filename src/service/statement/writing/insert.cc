@@ -201,22 +201,15 @@ class Inserter {
         return has_values() || run_.request.held != nullptr || is_upsert() || action_ == sql::ConflictAction::merge;
     }
 
-    // A query's rows are stored while it runs, so this checks its doubts first. Some doubts, such as a failed cast,
-    // appear only when the values are computed. So for a careful caller, the whole query first runs without storing.
+    // Checks the doubts that need no rows.
     Status check_meaning() {
         if (!has_values() || action_ == sql::ConflictAction::merge ||
             lower_ascii(insert_.query).find("select") != std::string::npos)
             doubts_ = TRY(change_doubts(run_));
         TRY(check_warnings(doubts_));
         if (has_values()) return {};
-        if (!is_careful(run_.context, run_.caller) || can_copy_from(insert_.source)) {
-            RowTaker none = taker([](const std::vector<Value>&) { return Status(); });
-            return read("DESCRIBE " + insert_.query, none, Purpose::description);
-        }
-        TRY(read_lines(/*is_rehearsal=*/true));
-        summary_.warnings.clear();
-        has_query_warnings_ = false;
-        return {};
+        RowTaker none = taker([](const std::vector<Value>&) { return Status(); });
+        return read("DESCRIBE " + insert_.query, none, Purpose::description);
     }
 
     Status check_warnings(Warnings& warnings) const {
@@ -268,12 +261,9 @@ class Inserter {
         const bool can_repeat = stream_->is_table() || is_of_undo(insert_) || summary_.rows == 0;
         if (action_ == sql::ConflictAction::refuse && summary_.rows > 0)
             return "Before you send the INSERT again, DELETE the stored rows, leave them out, or add OR REPLACE";
-        std::string advice = can_repeat ? "Correct the cause, and send the INSERT again"
-                                        : "Before you send the INSERT again, DELETE the stored rows or leave them out. "
-                                          "Without a DEDUP KEY, they would be stored twice";
-        if (!is_careful(run_.context, run_.caller) && !can_copy_from(insert_.source))
-            advice += ". With careful on, an INSERT computes all its rows before it stores any";
-        return advice;
+        return can_repeat ? "Correct the cause, and send the INSERT again"
+                          : "Before you send the INSERT again, DELETE the stored rows or leave them out. "
+                            "Without a DEDUP KEY, they would be stored twice";
     }
 
     bool are_kept() const { return stream_->schema.on_error != record::OnError::reject; }  // the rejected rows
@@ -379,15 +369,16 @@ class Inserter {
         return {};
     }
 
-    // Stores full batches, unless the rows must stay together. Returns the events that it has not stored.
-    // With `is_rehearsal`, it only runs the query and checks its doubts.
-    Result<std::string> read_lines(bool is_rehearsal = false) {
+    // Returns the events that it has not stored. Some doubts, such as a failed cast, appear only when the values are
+    // computed. So the first run stores nothing. If its rows are more than a batch, a second run stores full batches.
+    Result<std::string> read_lines(bool is_second_run = false) {
         RowEvents events = TRY(RowEvents::make(*stream_, insert_.columns, run_.request.time_zone));
         events.find_days(run_.context, insert_.query);
         const std::size_t count = events.columns().size();
         const bool stays_together = is_one_batch();
         std::string lines;
         std::size_t waiting = 0;
+        bool needs_second_run = false;
         auto next_default = insert_.defaults.begin();
         RowTaker rows = taker([&](const std::vector<Value>& row) -> Status {
             if (row.size() != count)
@@ -398,23 +389,26 @@ class Inserter {
             for (; next_default != insert_.defaults.end() && next_default->row == waiting; ++next_default)
                 omitted.push_back(next_default->column);
             TRY(events.check_nulls(row, omitted));
-            events.append(lines, rows.described, row, omitted);
             ++waiting;
-            if (is_rehearsal) lines.clear();
+            if (needs_second_run) return {};
+            events.append(lines, rows.described, row, omitted);
             if (stays_together && lines.size() > HeldRows::bytes_max)
                 return make_error(Errc::too_large, "the rows of this INSERT have more than ",
                                   people_bytes(HeldRows::bytes_max), "; send fewer at once");
-            if (stays_together || is_rehearsal ||
-                (waiting % insert_batch_rows != 0 && lines.size() < insert_batch_bytes))
-                return {};
-            return store(std::exchange(lines, {}));
+            if (stays_together || (waiting % insert_batch_rows != 0 && lines.size() < insert_batch_bytes)) return {};
+            needs_second_run = !is_second_run;
+            return is_second_run ? store(std::exchange(lines, {})) : Status();
         });
         TRY(read_own_query(events, rows));
         warn_of_positions(rows.described);
         add_all(summary_.warnings, events.doubts(rows.described));
         add_all(summary_.warnings, doubts_);
         TRY(check_warnings(summary_.warnings));
-        if (is_rehearsal) return lines;
+        if (needs_second_run) {
+            summary_.warnings.clear();
+            has_query_warnings_ = false;
+            return read_lines(true);
+        }
         // RETURNING and ON CONFLICT must see the times that will be stored.
         if (stays_together && record::has_now_defaults(stream_->schema))
             lines = TRY(record::with_now_defaults(stream_->schema, record::BodyShape::ndjson, lines,
@@ -442,9 +436,9 @@ class Inserter {
             if (const int same = schema.column(given[i].name); same >= 0 && static_cast<std::size_t>(same) != i)
                 append_all(moved, moved.empty() ? "" : ", ", schema.columns[i].name, " gets ", given[i].name);
         if (!moved.empty())
-            summary_.warnings.emplace_back(
-                WarningCode::misleading_syntax,
-                "this INSERT is no copy, so its columns go by position and not by name: " + moved);
+            summary_.warnings.emplace_back(WarningCode::misleading_syntax,
+                                           "this INSERT is no copy, so its columns go by position and not by name: " +
+                                               moved + ". List the columns in the order in which they are meant");
         else if (!source->empty() && can_copy_from(*source))
             summary_.warnings.emplace_back(
                 WarningCode::left_out,
