@@ -82,8 +82,11 @@ Status Applier::recover() {
     TRY(prefixed(database_->undo().roll_back(state_), options_.dir, ": "));
     TRY(flows_->overlong_texts.load(database_->connection()));
     TRY(flows_->load_unknown_zones());
+    TRY(flows_->omissions.load(database_->connection()));
     for (const auto& [id, view] : views_)
-        if (flows_->overlong_texts.since_ms(id) || flows_->unknown_zones.contains(id.packed())) tell_view(*view);
+        if (flows_->overlong_texts.since_ms(id) || flows_->unknown_zones.contains(id.packed()) ||
+            !flows_->omissions.warnings(id).empty())
+            tell_view(*view);
     TRY(ids_->recover_known_ids());
     return remove_unlisted_files();
 }

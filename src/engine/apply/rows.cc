@@ -332,6 +332,7 @@ Status Applier::write_view_rows(View& view) {
     TRY(write_waiting_rows());
     if (!view.is_plain_view()) TRY(write_flow_counts(view));
     TRY(flows_->write_unknown_zones(view));
+    TRY(flows_->write_omissions(view));
     if (view.overflows.decimals > 0)
         TRY(database_->run("INSERT INTO _overflows VALUES (?1, ?2) ON CONFLICT DO UPDATE SET results = results + ?2",
                            id, std::exchange(view.overflows.decimals, 0)));

@@ -44,6 +44,11 @@ CREATE TABLE IF NOT EXISTS _row_views(view INTEGER PRIMARY KEY, clock INTEGER, b
   has_expired INTEGER NOT NULL);
 CREATE TABLE IF NOT EXISTS _overlong_texts(view INTEGER PRIMARY KEY, since INTEGER NOT NULL, until INTEGER NOT NULL);
 CREATE TABLE IF NOT EXISTS _unknown_zones(view INTEGER PRIMARY KEY, hour INTEGER NOT NULL);
+CREATE TABLE IF NOT EXISTS _omissions(view INTEGER NOT NULL, reason TEXT NOT NULL, listed INTEGER NOT NULL,
+  unlisted INTEGER NOT NULL, time INTEGER NOT NULL, PRIMARY KEY (view, reason)) WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS _omitted_events(view INTEGER NOT NULL, reason TEXT NOT NULL, stream INTEGER NOT NULL,
+  partition INTEGER NOT NULL, "offset" INTEGER NOT NULL, time INTEGER NOT NULL,
+  PRIMARY KEY (view, reason, stream, partition, "offset")) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS _costs(view INTEGER PRIMARY KEY, changes INTEGER NOT NULL, rows INTEGER NOT NULL);
 CREATE TABLE IF NOT EXISTS _shares(view INTEGER PRIMARY KEY, share REAL NOT NULL, until INTEGER NOT NULL);
 CREATE TABLE IF NOT EXISTS _limits(view INTEGER PRIMARY KEY, share REAL NOT NULL, name TEXT NOT NULL, stops INTEGER NOT NULL,
@@ -80,6 +85,7 @@ constexpr int changes_kept = 100;
 // _row_views: the views that read the clock, and the rollups. `bucket_part` is the part of a rollup's key that has its
 // bucket, and KEEP has removed the buckets before `kept_from`. `has_expired`: it counts rows that its source has lost.
 // _overlong_texts: the views that have taken a text as NULL, in windows that start up to `until`. This node's own.
+// _omissions, _omitted_events: see flow/omissions.h. This node's own.
 // _unknown_zones: the last hour in which a flow has computed NULL for an unknown time zone. This node's own.
 //
 // _costs: the expensive changes of a row view, and the rows that they visited. It is this node's own, like _overflows.

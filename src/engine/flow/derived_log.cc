@@ -26,9 +26,9 @@ Status DerivedLog::add(PartitionNo partition, const record::Record& origin, std:
     return count_bytes(open.builder.bytes() - before);
 }
 
-Status DerivedLog::add_dead_letter(const record::Record& origin, std::string_view message, record::Reject reason,
+Status DerivedLog::add_dead_letter(const record::Record& origin, std::string_view message, std::string_view reason,
                                    std::string_view column) {
-    const record::Header headers[] = {{dead_header_reason, record::reject_name(reason)},
+    const record::Header headers[] = {{dead_header_reason, reason},
                                       {dead_header_column, column},
                                       {dead_header_message, message},
                                       {dead_header_content_type, "application/json"}};

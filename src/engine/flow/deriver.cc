@@ -24,8 +24,10 @@ class Projection {
     static constexpr std::size_t bytes_max = 16 * limits::mib;
 
     // Errors: as store::Expression::compile().
-    static Result<std::unique_ptr<Projection>> open(const record::Schema& schema, ProjectionPlan plan) {
+    static Result<std::unique_ptr<Projection>> open(ObjectId source, const record::Schema& schema,
+                                                    ProjectionPlan plan) {
         std::unique_ptr<Projection> made(new Projection(schema, std::move(plan)));
+        made->source_ = source;
         TRY(made->where_.compile_condition(made->schema_, made->plan_.where_sql));
         TRY(made->values_.compile(made->schema_, made->plan_.values));
         for (const record::Column& column : made->plan_.columns) {
@@ -37,13 +39,26 @@ class Projection {
     }
 
     // rows[i] was made of origins[origin_of[i]], and the rows of one origin are neighbours. `origin_of` empty: of
-    // origins[i]. Answers how many origins had a row that passed WHERE. Errors: those of the log.
+    // origins[i]. Answers how many origins had a row that passed WHERE, or became a dead letter. `omitted`: by
+    // origin, what their joins have met. Errors: those of the log.
     Result<std::size_t> write(const record::ColumnBatch& batch, std::span<const std::uint32_t> rows,
                               std::span<const std::uint32_t> origin_of, std::span<const record::Record> origins,
-                              PartitionNo partition, DerivedLog& log) {
+                              PartitionNo partition, DerivedLog& log,
+                              const std::map<std::uint32_t, record::Omission>& omitted = {}) {
         passed_.clear();
         passed_origins_.clear();
+        rejected_.clear();
+        const auto fail = [&](std::uint32_t origin, record::Omission why, std::string_view column = {}) {
+            if (plan_.rejects_failures && why != record::Omission::no_partner)
+                rejected_.emplace(origin, Rejected{why, column});
+            else
+                record::count_omission({why, source_, partition, origins[origin].offset});
+        };
+        for (const auto& [origin, why] : omitted)
+            fail(origin, why);
         TRY(where_.evaluate(batch, rows));
+        for (const store::Evaluated::Failure& failure : where_.failures())
+            fail(origin_of.empty() ? static_cast<std::uint32_t>(failure.row) : origin_of[failure.row], failure.why);
         for (std::uint32_t i = 0; i < rows.size(); ++i) {
             if (!where_.empty() && where_.at(i, 0).integer == 0) continue;
             const std::uint32_t origin = origin_of.empty() ? i : origin_of[i];
@@ -63,16 +78,22 @@ class Projection {
                 continue;
             }
             TRY(std::move(evaluated));
+            for (const store::Evaluated::Failure& failure : values_.failures())
+                fail(passed_origins_[from + failure.row], failure.why, plan_.columns.at(values_.term_of(failure)).name);
             for (std::size_t i = 0; i < some.size(); ++i, ++from) {
                 pauses.step();
                 const record::Record& origin = origins[passed_origins_[from]];
                 if (!is_too_much_) add_event(batch, i, some[i], origin, partition);
                 if (from + 1 < passed_.size() && passed_origins_[from + 1] == passed_origins_[from]) continue;
-                TRY(end_origin(origin, partition, log));
-                ++count;
+                count += TRY(reject_before(passed_origins_[from], origins, log));
+                // Its dead letter follows with the next call.
+                const bool is_rejected = rejected_.contains(passed_origins_[from]);
+                if (is_rejected) forget_origin();
+                if (!is_rejected) TRY(end_origin(origin, partition, log));
+                count += is_rejected ? 0 : 1;
             }
         }
-        return count;
+        return count + TRY(reject_before(UINT32_MAX, origins, log));
     }
 
     void set_schemas(const record::Schema& source) {
@@ -81,6 +102,26 @@ class Projection {
 
   private:
     Projection(record::Schema schema, ProjectionPlan plan) : schema_(std::move(schema)), plan_(std::move(plan)) {}
+
+    struct Rejected {
+        record::Omission why;
+        std::string_view column;  // empty: a condition or a join
+    };
+
+    // Dead letters have the order of their origins, however a batch is cut. Returns how many it has written.
+    Result<std::size_t> reject_before(std::uint32_t end, std::span<const record::Record> origins, DerivedLog& log) {
+        std::size_t count = 0;
+        for (; !rejected_.empty() && rejected_.begin()->first < end; rejected_.erase(rejected_.begin()), ++count) {
+            const auto [why, column] = rejected_.begin()->second;
+            const std::string message =
+                concat(column.empty() ? "in a condition or a join, " : concat("in column ", column, ", "),
+                       record::omission_text(why),
+                       why == record::Omission::failed ? "; run the SELECT as a query to see its error"
+                                                       : "; TRY_CAST gives NULL for it");
+            TRY(log.add_dead_letter(origins[rejected_.begin()->first], message, "failed_expression", column));
+        }
+        return count;
+    }
 
     void add_event(const record::ColumnBatch& batch, std::size_t i, std::uint32_t row, const record::Record& origin,
                    PartitionNo partition) {
@@ -136,11 +177,11 @@ class Projection {
                 return log.add_dead_letter(
                     origin,
                     concat("column ", name, " is the EVENT TIME, and it is NULL; give it a value with coalesce()"),
-                    record::Reject::bad_event_time, name);
+                    record::reject_name(record::Reject::bad_event_time), name);
             return log.add_dead_letter(origin,
                                        concat("column ", name, " is the EVENT TIME, and ", record::format_rfc3339(*ms),
                                               " is too far in the future; if it is right, raise MAX FUTURE"),
-                                       record::Reject::future_event_time, name);
+                                       record::reject_name(record::Reject::future_event_time), name);
         }
         return {};
     }
@@ -179,17 +220,24 @@ class Projection {
                     : log.add(plan_.first_partition + partition, timed, event, record::ReaderVersion::strict));
             begin = end;
         }
+        forget_origin();
+        return {};
+    }
+
+    void forget_origin() {
+        overflowed_.clear();
         events_.clear();
         if (events_.capacity() > limits::mib) events_.shrink_to_fit();
         ends_.clear();
         times_.clear();
         bytes_ = 0;
         is_too_much_ = false;
-        return {};
     }
 
+    ObjectId source_;
     record::Schema schema_;
     ProjectionPlan plan_;
+    std::map<std::uint32_t, Rejected> rejected_;  // by origin: the dead letters that are still to be written
     Terms where_, values_;
     std::vector<std::string> members_;  // `{"a":`, `,"b":` ...
     std::vector<std::uint32_t> passed_, passed_origins_;
@@ -223,7 +271,7 @@ class RowDeriver final : public Deriver {
                 continue;
             }
             passed += TRY(projection.write(joins_->batch(), joins_->rows(), joins_->events(),
-                                           input.records.subspan(from), events.partition, log));
+                                           input.records.subspan(from), events.partition, log, joins_->omitted()));
             counts.unmatched += joins_->unmatched();
             from += joined.value();
         }
@@ -348,13 +396,15 @@ Result<std::unique_ptr<stream::EventOperator>> open_event_operator(const FlowPla
 Result<std::unique_ptr<Deriver>> open_deriver(const FlowPlan& plan, Joins* joins, stream::EventOperator* waiting,
                                               std::vector<stream::LateRow>& late) {
     std::vector<std::unique_ptr<Projection>> projections;
-    projections.push_back(TRY(Projection::open(plan.joins.schema, plan.projection)));
+    projections.push_back(TRY(Projection::open(plan.inputs[0]->id, plan.joins.schema, plan.projection)));
     if (waiting != nullptr) {
         return std::unique_ptr<Deriver>(
             std::make_unique<JoinDeriver>(std::move(projections[0]), plan.projection.keeps_bytes, *waiting, late));
     }
-    for (const ProjectionPlan& select : plan.unions)
-        projections.push_back(TRY(Projection::open(plan.inputs[projections.size()]->schema, select)));
+    for (const ProjectionPlan& select : plan.unions) {
+        const record::Stream& input = *plan.inputs[projections.size()];
+        projections.push_back(TRY(Projection::open(input.id, input.schema, select)));
+    }
     return std::unique_ptr<Deriver>(std::make_unique<RowDeriver>(std::move(projections), joins));
 }
 

@@ -49,9 +49,10 @@ class DerivedLog {
     // With the time, key and headers of `origin`. Errors, here and below: those of on_batch; corrupt.
     Status add(PartitionNo partition, const record::Record& origin, std::string_view value,
                record::ReaderVersion reader);
-    // `origin` would have given too much, or an event without a valid time in `column`.
+    // `origin` would have given too much, or no valid value in `column`.
     Status add_dead_letter(const record::Record& origin, std::string_view message,
-                           record::Reject reason = record::Reject::too_large, std::string_view column = {});
+                           std::string_view reason = record::reject_name(record::Reject::too_large),
+                           std::string_view column = {});
     Status end_batches();
 
   private:

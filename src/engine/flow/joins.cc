@@ -30,6 +30,7 @@ Result<std::unique_ptr<Joins>> Joins::open(JoinsPlan plan) {
         stage.plan = &planned;
         TRY(stage.probes.compile(joins->plan_.schema, planned.probes));
         TRY(stage.rest.compile_condition(joins->plan_.schema, planned.rest_sql));
+        TRY(stage.own.compile_condition(joins->plan_.schema, planned.own_sql));
     }
     return joins;
 }
@@ -128,8 +129,17 @@ Status Joins::join_all(const record::ColumnBatch& batch, std::span<const std::ui
     event_of_ = rows_;
     is_dropped_.assign(events.size(), 0);
     is_unmatched_.assign(events.size(), 0);
+    omitted_.clear();
     for (Stage& stage : stages_) {
         TRY(stage.probes.evaluate(batch_, rows_));
+        std::vector<std::uint32_t> failed;
+        for (const store::Evaluated::Failure& failure : stage.probes.failures())
+            if (is_dropped_[failure.row] == 0) failed.push_back(static_cast<std::uint32_t>(failure.row));
+        TRY(stage.own.evaluate(batch_, failed));
+        std::size_t next = 0;
+        for (const store::Evaluated::Failure& failure : stage.probes.failures())
+            if (is_dropped_[failure.row] == 0 && stage.is_wanted(next++))
+                omitted_[event_of_[failure.row]] = failure.why;
         TRY(stage.plan->kind == sql::Join::Kind::each ? expand(stage) : look_up(stage));
     }
     return {};
@@ -138,6 +148,7 @@ Status Joins::join_all(const record::ColumnBatch& batch, std::span<const std::ui
 Status Joins::look_up(Stage& stage) {
     const JoinPlan& planned = *stage.plan;
     record::ColumnData& partner = batch_.columns[planned.source.partner_column()];
+    std::vector<std::uint32_t> missing;
     for (std::size_t row = 0; row < batch_.rows; ++row) {
         bool has_key = is_dropped_[row] == 0;
         const std::size_t equal_parts = planned.probes.size() - (planned.is_asof ? 1 : 0);
@@ -150,11 +161,15 @@ Status Joins::look_up(Stage& stage) {
                                         : stage.table->find(key_, false, stage.overlay));
         }
         TRY(stage.table->append_cells(cells, planned.source.stream->schema, batch_, planned.source.first, plan_.used));
+        if (has_key && cells.empty() && planned.needs_partner) missing.push_back(static_cast<std::uint32_t>(row));
         partner.present.push_back(cells.empty() ? 0 : 1);
         partner.number.push_back(1);
         TRY(check_size(batch_.rows));
     }
+    TRY(note_missing_partners(stage, missing));
     if (!stage.rest.empty()) TRY(stage.rest.evaluate(batch_, rows_));
+    for (const store::Evaluated::Failure& failure : stage.rest.failures())
+        if (partner.present[failure.row] != 0) omitted_[event_of_[failure.row]] = failure.why;
     for (std::size_t row = 0; row < batch_.rows; ++row) {
         if (partner.present[row] != 0 && (stage.rest.empty() || stage.rest.at(row, 0).integer != 0)) continue;
         for (std::size_t c = planned.source.first; c <= planned.source.partner_column(); ++c)
@@ -162,6 +177,13 @@ Status Joins::look_up(Stage& stage) {
         is_unmatched_[event_of_[row]] = 1;
         if (planned.kind == sql::Join::Kind::inner) is_dropped_[row] = 1;
     }
+    return {};
+}
+
+Status Joins::note_missing_partners(Stage& stage, std::span<const std::uint32_t> rows) {
+    TRY(stage.own.evaluate(batch_, rows));
+    for (std::size_t i = 0; i < rows.size(); ++i)
+        if (stage.is_wanted(i)) omitted_.emplace(event_of_[rows[i]], record::Omission::no_partner);
     return {};
 }
 

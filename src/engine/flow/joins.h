@@ -10,6 +10,7 @@
 #include "record/columns.h"
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <span>
 #include <vector>
@@ -40,18 +41,24 @@ class Joins {
     std::span<const std::uint32_t> rows() const { return rows_; }        // all of batch()
     std::span<const std::uint32_t> events() const { return event_of_; }  // by row: an index into `events`
     std::uint64_t unmatched() const;                                     // events that lacked a partner
+    // By index into `events`: those for which an expression has failed, or that an inner join has dropped because its
+    // table has no row with their key.
+    const std::map<std::uint32_t, record::Omission>& omitted() const { return omitted_; }
 
   private:
     struct Stage {
         const JoinPlan* plan = nullptr;
-        Terms probes, rest;
+        Terms probes, rest, own;
         Table* table = nullptr;
         stream::Timeline* overlay = nullptr;
+        // Of the rows for which `own` was evaluated: nothing but this join may keep it out of the result.
+        bool is_wanted(std::size_t i) { return own.empty() || own.at(i, 0).integer != 0; }
     };
 
     explicit Joins(JoinsPlan plan) : plan_(std::move(plan)) {}
     Status join_all(const record::ColumnBatch& batch, std::span<const std::uint32_t> events);
     Status look_up(Stage& stage);
+    Status note_missing_partners(Stage& stage, std::span<const std::uint32_t> rows);
     Status expand(Stage& stage);
     Status add_element(const JoinPlan& each, std::string_view key, std::string_view value);
     void add_text(std::size_t column, std::string_view text);
@@ -66,6 +73,7 @@ class Joins {
     std::vector<std::uint8_t> is_dropped_;    // by row: an inner join found no partner
     std::vector<std::uint8_t> is_unmatched_;  // by event
     std::vector<std::uint32_t> expanded_;     // by new row: the row that json_each made it of
+    std::map<std::uint32_t, record::Omission> omitted_;
     TableKey key_;
     std::string json_;
 };

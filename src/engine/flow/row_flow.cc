@@ -218,11 +218,20 @@ Result<std::vector<std::string>> RowFlow::mapped(Step& step, std::span<const Row
     std::vector<std::uint32_t> rows(places.size());
     std::iota(rows.begin(), rows.end(), 0);
     store::Evaluated evaluated;
+    std::vector<std::pair<std::size_t, record::Omission>> failed;  // with their places
+    const auto note_failures = [&] {
+        for (const store::Evaluated::Failure& failure : evaluated.failures)
+            failed.emplace_back(places[rows[failure.row]], failure.why);
+    };
     if (step.where) {
         TRY(step.where->evaluate_values(cells, rows, evaluated));
+        note_failures();
         std::erase_if(rows, [&evaluated](std::uint32_t row) { return evaluated.values[row].integer == 0; });
     }
-    if (step.terms && !rows.empty()) TRY(step.terms->evaluate_values(cells, rows, evaluated));
+    if (step.terms && !rows.empty()) {
+        TRY(step.terms->evaluate_values(cells, rows, evaluated));
+        note_failures();
+    }
     std::vector<std::string> made(2 * changes.size());
     std::size_t next = 0, bytes = 0;
     std::string out;  // so that each row is allocated only once
@@ -235,7 +244,25 @@ Result<std::vector<std::string>> RowFlow::mapped(Step& step, std::span<const Row
         bytes += out.size();
         if (bytes > 16 * limits::mib && changes.size() > 1) return Error{Errc::overloaded, "too much at once"};
     }
+    for (const auto& [place, why] : failed)
+        count_failure(step, changes[place / 2].key, why, place % 2 == 0 ? -1 : 1);
     return made;
+}
+
+// The key of an event ends with its rank and its offset. Any other row counts until it goes, but a row that a rollup
+// lets expire stays in its totals.
+void RowFlow::count_failure(const Step& step, std::string_view key, record::Omission why, int change) const {
+    const Step* source = &step;
+    while (source->plan.kind == sql::RowStep::Kind::map)
+        source = &steps_[source->plan.inputs[0]];
+    std::vector<store::Value> parts;
+    std::vector<std::string> texts;
+    if (change > 0 && source->plan.source != nullptr && !source->plan.source->is_table() &&
+        stream::row_key_values(stream::row_key_from(0).append(key), parts, texts) && parts.size() >= 2)
+        record::count_omission(
+            {why, source->plan.source->id, partition_of_rank(parts[parts.size() - 2].integer), parts.back().integer});
+    else if (!on_source_rows_)
+        record::count_omission(why, change);
 }
 
 Status RowFlow::map(Step& step, std::span<RowChange> changes) {

@@ -199,6 +199,7 @@ class RowFlow final : public Follower {
     Status change_source(Step& step, std::string_view stored_key, std::string key, std::string row);
     Status map(Step& step, std::span<RowChange> changes);
     Result<std::vector<std::string>> mapped(Step& step, std::span<const RowChange> changes);
+    void count_failure(const Step& step, std::string_view key, record::Omission why, int change) const;
     Status top(Step& step, std::span<const RowChange> changes);
     Status pass_top(Step& step, const std::string& partition, const StateItems& before, const StateItems& after);
     Status unite(Step& step, std::size_t input, std::span<RowChange> changes);

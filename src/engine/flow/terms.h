@@ -9,6 +9,7 @@
 #include "stream/aggregation.h"
 #include "stream/row_values.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -47,7 +48,15 @@ class Terms {
     Status evaluate(const record::ColumnBatch& batch, std::span<const std::uint32_t> rows) {
         batch_ = &batch;
         rows_ = rows;
+        evaluated_.failures.clear();
         return expression_ == nullptr || rows.empty() ? Status() : expression_->evaluate(batch, rows, evaluated_);
+    }
+    const std::vector<store::Evaluated::Failure>& failures() const { return evaluated_.failures; }  // of that call
+    std::size_t term_of(const store::Evaluated::Failure& failure) const {
+        const auto is_it = [&failure](const Term& term) {
+            return term.column < 0 && term.expression == failure.expression;
+        };
+        return static_cast<std::size_t>(std::ranges::find_if(terms_, is_it) - terms_.begin());
     }
     // Of rows[i]; valid until the next call.
     store::Value at(std::size_t i, std::size_t term) {

@@ -176,6 +176,7 @@ class FlowPlanner {
                 const std::size_t partner = planned.source.partner_column();
                 plan_.joins.used[partner] = true;
                 const std::string has_partner = sql::quoted_name(row_.schema().columns[partner].name);
+                planned.needs_partner = join.kind == Join::Kind::inner && !join.only_filters;
                 if (join.kind == Join::Kind::inner) has_partners = both(has_partners, has_partner);
                 if (join.kind == Join::Kind::left && join.only_filters)
                     has_partners = both(has_partners, has_partner + " IS NULL");
@@ -183,6 +184,18 @@ class FlowPlanner {
             plan_.joins.joins.push_back(std::move(planned));
         }
         return has_partners;
+    }
+
+    // Gives each join the conditions that read only the event and its elements so far. `where_sql` is bound.
+    void plan_own_conditions(const std::string& where_sql) {
+        std::uint32_t own = 1;
+        for (std::size_t j = 0; j < plan_.joins.joins.size(); ++j) {
+            JoinPlan& join = plan_.joins.joins[j];
+            for (const std::string& all : {where_sql, join.rest_sql})
+                for (const sql::Placed& one : all.empty() ? std::vector<sql::Placed>() : sql::conjuncts({all}))
+                    if ((row_.sources_of(one.sql) & ~own) == 0) join.own_sql = both(join.own_sql, one.sql);
+            if (join.kind == Join::Kind::each) own |= 2U << j;
+        }
     }
 
   private:
@@ -298,9 +311,12 @@ Status plan_projection(const sql::CreateStream& statement, const sql::FlowQuery&
     }
     if (query.lateness_ms && !plan.events_wait())
         return refusal_at(query.lateness_position, "LATENESS belongs to a join of two streams, to OVER, or to a view");
-    if (!query.where.sql.empty())
-        projection.where_sql =
-            both(projection.where_sql, TRY(planner.expression(TRY(row.bind(query.where)), sql::Role::condition)));
+    const std::string where_sql =
+        query.where.sql.empty() ? "" : TRY(planner.expression(TRY(row.bind(query.where)), sql::Role::condition));
+    planner.plan_own_conditions(where_sql);
+    projection.where_sql = both(projection.where_sql, where_sql);
+    // An event that has waited no longer has the bytes for a dead letter.
+    projection.rejects_failures = expressions.semantics() >= since::failures_are_dead_letters && !plan.events_wait();
     projection.keeps_bytes = query.is_whole_event();
     if (projection.keeps_bytes) {
         projection.registered = plan.inputs[0]->schema.registered;
@@ -327,7 +343,10 @@ Status plan_projection(const sql::CreateStream& statement, const sql::FlowQuery&
         return refusal_at(-1, "the columns of " + statement.name + " are not those of its SELECT");
     for (const int key : statement.primary_key) {
         const sql::Placed bound = TRY(row.bind(query.items.at(static_cast<std::size_t>(key)).value));
-        projection.where_sql = both(projection.where_sql, "(" + TRY(planner.expression(bound)) + "\n) IS NOT NULL");
+        const std::string has_key = "(" + TRY(planner.expression(bound)) + "\n) IS NOT NULL";
+        // NULL, and not false, so that a key which cannot be computed leaves the condition open.
+        projection.where_sql =
+            both(projection.where_sql, row.column_of(bound.sql) >= 0 ? has_key : "nullif(" + has_key + ", 0)");
     }
     return {};
 }
@@ -787,6 +806,7 @@ Result<FlowPlan> plan_flow(const record::Stream& source, const sql::CreateView& 
     plan.inputs.push_back(input);
     plan.as_table = sql::view_as_table(bound, sql::view_shape(bound, row.schema()));
     if (statement.joins.empty()) return plan;
+    planner.plan_own_conditions(plan.view.aggregation.where_sql);
     plan.view.aggregation.where_sql = both(has_partners, plan.view.aggregation.where_sql);
     planner.use(bound.where_sql);
     if (const int time = input->schema.event_time; time >= 0 && plan.semantics >= since::watermarks_by_own_times)

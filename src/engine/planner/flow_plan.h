@@ -31,6 +31,9 @@ struct JoinPlan {
     bool is_asof = false;
     bool is_strict = false;     // ASOF with <
     std::string rest_sql = {};  // the other conditions of ON; empty: none
+    // The conditions of ON and WHERE that read only the event. One that fails them needs no partner. Empty: none.
+    std::string own_sql = {};
+    bool needs_partner = false;  // it is an inner join, and no SEMI JOIN
 };
 
 struct JoinsPlan {
@@ -51,6 +54,7 @@ struct ProjectionPlan {
     // FROM TOPIC: key_bytes, value_bytes and _deleted come from the record, and their `values` are not read.
     bool is_from_topic = false;
     bool skips_null_values = false;      // since::tables_skip_null_values
+    bool rejects_failures = false;       // since::failures_are_dead_letters
     PartitionNo first_partition = 0;     // of the output, for the input's partition 0
     int time_column = -1;                // of its own EVENT TIME, in `columns`; -1: events keep their source's time
     std::int64_t future_allowed_ms = 0;  // how far that may be ahead of the append time

@@ -271,6 +271,7 @@ class TimelineJoin final : public EventOperator {
         std::vector<std::uint32_t>& rows = batch_.select_all();
         if (condition_ != nullptr && !rows.empty()) {
             TRY(condition_->evaluate(batch_.columns(), rows, passes_));
+            passes_.count_failures();
             std::erase_if(rows, [this](std::uint32_t row) { return passes_.values[row].integer == 0; });
         }
         for (std::size_t i = 0; plan_.is_left_join && i < rows.size(); ++i) {

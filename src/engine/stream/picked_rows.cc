@@ -18,7 +18,9 @@ Status PickedRows::pick(const PartitionRows& input, const Watermarks& watermarks
     second.clear();
     rows.reserve(count);
     starts_ms.reserve(count);
+    input_ = input;
     if (has_where) TRY(where_->evaluate(*input.columns, input.rows, passes_));
+    if (has_where) list_failures(passes_, input.rows);
 
     // The first window of the pane closes first.
     std::int64_t first_closes = pane_.windows.empty() ? 0 : closes_at(pane_.windows.front());
@@ -81,11 +83,21 @@ Status PickedRows::pick(const PartitionRows& input, const Watermarks& watermarks
     return {};
 }
 
+void PickedRows::list_failures(const store::Evaluated& evaluated, std::span<const std::uint32_t> some) const {
+    auto at = input_.rows.begin();
+    for (const store::Evaluated::Failure& failure : evaluated.failures) {
+        at = std::find(at, input_.rows.end(), some[failure.row]);
+        record::count_omission({failure.why, {}, input_.partition, input_.base_offset + (at - input_.rows.begin())});
+    }
+}
+
 Status PickedRows::evaluate(store::Expression& expression, const record::ColumnBatch& batch, store::Evaluated& out) {
-    if (windows_.per_event_max() == 1) return expression.evaluate(batch, rows, out);
+    const bool has_one_window = windows_.per_event_max() == 1;
     records_.clear();
-    std::ranges::unique_copy(rows, std::back_inserter(records_));
-    TRY(expression.evaluate(batch, records_, out));
+    if (!has_one_window) std::ranges::unique_copy(rows, std::back_inserter(records_));
+    TRY(expression.evaluate(batch, has_one_window ? rows : records_, out));
+    list_failures(out, has_one_window ? rows : records_);
+    if (has_one_window) return {};
     // From the back, so that no value is overwritten before its last copy.
     const std::size_t width = out.expressions;
     out.values.resize(rows.size() * width);

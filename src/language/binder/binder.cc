@@ -514,7 +514,7 @@ class Binder {
         }
         convert_comparisons(typed_, node);
         node.type.bits |= given.bits;
-        if (typed_.is_query()) silence_tried_casts(typed_, node);
+        if (typed_.is_query() || typed_.semantics() >= since::quiet_try_casts) silence_tried_casts(typed_, node);
     }
 
     // The member on the left of -> or ->> may be text that holds JSON, as in the lines of Loki and Docker. A flow

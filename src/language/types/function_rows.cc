@@ -1,4 +1,5 @@
 // The rows of the table of functions. The implementations are SQLite's, or in store/.
+#include "base/semantics_rules.h"
 #include "types/functions.h"
 
 namespace weir::types {
@@ -31,6 +32,7 @@ constexpr Gives to_any{Rule::fixed, Type::any}, to_integer{Rule::fixed, Type::in
 constexpr Gives to_common{Rule::common}, to_first{Rule::first}, to_number{Rule::number}, to_numeric{Rule::numeric},
     to_mean{Rule::mean};
 
+constexpr auto quiet = static_cast<Flows>(since::quiet_try_casts);
 constexpr Kind aggregate = Kind::aggregate, window = Kind::window;
 constexpr Parameters of_dates = many(0, of(moment, modifier)), of_edits = many(1, of(document, path, json_value), 2);
 
@@ -420,16 +422,16 @@ constexpr Function all[] = {
     {"weir_uuid", of(text), to_text, since_5},
     // Variants for TRY_CAST. Each converts like the function without _quietly, but gives NULL for a bad value without a
     // warning.
-    {"weir_boolean_quietly", of(value), to_boolean, never},
-    {"weir_date_quietly", of(timestamp), to_date, never},
-    {"weir_exact_cast_quietly", of(value, value, value), to_decimal, never},
-    {"weir_exact_member_quietly", of(value), to_decimal, never},
-    {"weir_exact_quietly", of(value), to_decimal, never},
-    {"weir_interval_quietly", of(value), to_interval, never},
-    {"weir_number_quietly", of(value), to_numeric, never},
-    {"weir_time_of_day_quietly", of(text), to_time_of_day, never},
-    {"weir_try_timestamp_quietly", of(value), to_time, never},
-    {"weir_us_try_quietly", of(value), to_microseconds, never},
+    {"weir_boolean_quietly", of(value), to_boolean, quiet},
+    {"weir_date_quietly", of(timestamp), to_date, quiet},
+    {"weir_exact_cast_quietly", of(value, value, value), to_decimal, quiet},
+    {"weir_exact_member_quietly", of(value), to_decimal, quiet},
+    {"weir_exact_quietly", of(value), to_decimal, quiet},
+    {"weir_interval_quietly", of(value), to_interval, quiet},
+    {"weir_number_quietly", of(value), to_numeric, quiet},
+    {"weir_time_of_day_quietly", of(text), to_time_of_day, quiet},
+    {"weir_try_timestamp_quietly", of(value), to_time, quiet},
+    {"weir_us_try_quietly", of(value), to_microseconds, quiet},
 };
 
 }  // namespace rows

@@ -191,6 +191,14 @@ void shorten_value(sqlite3_context* context, int, sqlite3_value** arguments) {
     sqlite3_result_value(context, arguments[0]);
 }
 
+// Returns the condition of `(condition) IS TRUE`. Null: it is another expression.
+const syntax::Expr* tested_condition(const syntax::Parsed<syntax::Expr>& parsed) {
+    const syntax::Expr& test = *parsed.root;
+    const bool is_test = test.is(syntax::Op::is) && !test.is_negated && test.args[1]->path.size() == 1 &&
+                         parsed.tree.tokens[test.args[1]->span.first].is_word("true");
+    return is_test ? test.args[0] : nullptr;
+}
+
 class SqliteExpression final : public Expression {
   public:
     SqliteExpression(const record::Schema& schema, const std::vector<std::string>& sql, Use use, ResultBounds bounds,
@@ -218,16 +226,16 @@ class SqliteExpression final : public Expression {
         TRY(register_functions(db, nullptr, use_ == Use::again, semantics_));
         TRY(detail::register_text_functions(db, semantics_));
         if (semantics_ >= since::common_functions)
-            TRY(detail::register_common_functions(db, nullptr, use_ == Use::again));
+            TRY(detail::register_common_functions(db, &warnings_, use_ == Use::again));
         if (semantics_ >= since::query_functions) {
-            TRY(detail::register_query_functions(db, nullptr));
+            TRY(detail::register_query_functions(db, &warnings_));
             TRY(detail::register_rounded_math(db));
         }
         if (semantics_ >= since::exact_types) {
-            TRY(detail::register_exact_functions(db, nullptr));
-            TRY(detail::register_microsecond_functions(db, nullptr, use_ == Use::again));
+            TRY(detail::register_exact_functions(db, &warnings_));
+            TRY(detail::register_microsecond_functions(db, &warnings_, use_ == Use::again));
         }
-        if (semantics_ >= since::time_of_day) TRY(detail::register_time_of_day_functions(db, nullptr));
+        if (semantics_ >= since::time_of_day) TRY(detail::register_time_of_day_functions(db, &warnings_));
         if (semantics_ >= since::web_functions) TRY(detail::register_web_functions(db));
         if (semantics_ >= since::searches) TRY(detail::register_search_functions(db));
         TRY(detail::status_of(db, sqlite3_create_module_v2(db, "batch", &batch_module, &source_, nullptr),
@@ -271,6 +279,7 @@ class SqliteExpression final : public Expression {
         out.values.resize(count * expressions);
         out.bytes.clear();
         out.failure.clear();
+        out.failures.clear();
         texts_.clear();
 
         std::size_t row = 0;
@@ -281,7 +290,10 @@ class SqliteExpression final : public Expression {
                 return Error{Errc::overloaded, "the results for these rows are too large together"};
             }
             const int code = sqlite3_step(all_.get());
-            if (code == SQLITE_ROW) {
+            // Such a row is evaluated again like one that fails. The next row then starts a new run, so it also meets
+            // a constant that SQLite computes only once in each.
+            const bool is_unreadable = take_unreadable() && use_ == Use::again;
+            if (code == SQLITE_ROW && !is_unreadable) {
                 CHECK(row < count);
                 Value* values = out.values.data() + row * expressions;
                 for (std::size_t e = 0; e < expressions; ++e) {
@@ -349,10 +361,13 @@ class SqliteExpression final : public Expression {
         source_.begin = row;
         source_.end = row + 1;
         if (use_ == Use::again) sqlite3_limit(db_.get(), SQLITE_LIMIT_LENGTH, static_cast<int>(made_bytes_of(row)));
+        std::optional<Evaluated::Failure> first;
         for (std::size_t e = 0; e < sql_.size(); ++e) {
             Value& value = out.values[row * sql_.size() + e];
             value = Value::null();
-            if (const int code = sqlite3_step(apart_[e].get()); code == SQLITE_ROW) {
+            const int code = sqlite3_step(apart_[e].get());
+            std::optional<record::Omission> why = take_unreadable();
+            if (code == SQLITE_ROW) {
                 keep(sqlite3_column_value(apart_[e].get(), 0), value, out);
             } else {
                 Error failure{Errc::invalid_argument, sqlite3_errmsg(db_.get())};
@@ -360,16 +375,58 @@ class SqliteExpression final : public Expression {
                 if (failure.reason == Reason::decimal_overflow) record::count_overflow();
                 if (failure.reason == Reason::no_such_time_zone) record::count_unknown_zone();
                 if ((code & 0xff) == SQLITE_TOOBIG) record::count_overlong_text();
+                // These two have reports of their own.
+                const bool is_overlong = (code & 0xff) == SQLITE_TOOBIG && bounds_.value_bytes != SIZE_MAX;
+                if (failure.reason != Reason::no_such_time_zone && !is_overlong) why = record::Omission::failed;
                 if (out.failure.empty()) {
                     out.failure = failure.detail;
                     first_failure_ = std::move(failure);
                 }
             }
             sqlite3_reset(apart_[e].get());
+            if (why && !first) first = Evaluated::Failure{row, e, *why};
         }
+        if (first && use_ == Use::again && !TRY(is_decided(out.values[row * sql_.size()])))
+            out.failures.push_back(*first);
         sqlite3_limit(db_.get(), SQLITE_LIMIT_LENGTH, static_cast<int>(made_bytes_max_));
         source_.end = end;
         return {};
+    }
+
+    // Returns why a function has given NULL for a value since the last call.
+    std::optional<record::Omission> take_unreadable() {
+        using Kind = detail::ValueWarnings::Kind;
+        if (warnings_.all().empty()) return std::nullopt;
+        std::optional<record::Omission> why;
+        if (warnings_.has(Kind::boolean)) why = record::Omission::not_a_boolean;
+        if (warnings_.has(Kind::time)) why = record::Omission::not_a_time;
+        if (warnings_.has(Kind::number)) why = record::Omission::not_a_number;
+        warnings_.clear();
+        return why;
+    }
+
+    // Whether this is a condition whose other operands give `result` for the present row, as in `kind = 'sale' AND
+    // amount > 0` for another kind. SQLite computes all operands of a result, but only the needed ones after WHEN.
+    Result<bool> is_decided(const Value& result) {
+        if (!std::exchange(has_looked_for_condition_, true) && sql_.size() == 1) {
+            const auto parsed = syntax::read_expression(sql_[0], syntax::Grammar::sqlite);
+            if (const syntax::Expr* condition = parsed ? tested_condition(parsed.value()) : nullptr) {
+                const std::string text(parsed.value().tree.text(condition->span));
+                const std::string guarded = TRY(detail::with_guards(source_.columns, text, use_));
+                // Only its depth can be in the way, and each failure then counts.
+                if (auto made = prepare(concat("SELECT CASE WHEN (", guarded, "\n) THEN 1 WHEN NOT (", guarded,
+                                               "\n) THEN 0 END FROM batch"),
+                                        "", ""))
+                    decided_ = std::move(made).value();
+            }
+        }
+        if (decided_ == nullptr) return false;
+        const bool is_same = sqlite3_step(decided_.get()) == SQLITE_ROW &&
+                             sqlite3_column_type(decided_.get(), 0) != SQLITE_NULL &&
+                             sqlite3_column_int64(decided_.get(), 0) == result.integer;
+        sqlite3_reset(decided_.get());
+        warnings_.clear();
+        return is_same;
     }
 
     // How long a text a function may make of this row.
@@ -467,8 +524,10 @@ class SqliteExpression final : public Expression {
     int selects_ = 0;
     std::string refused_, refused_word_;  // why, and which word of the expression
     Error first_failure_;                 // see first_failure()
+    detail::ValueWarnings warnings_;      // before db_, like source_
     Connection db_;
-    Prepared all_;
+    Prepared all_, decided_;
+    bool has_looked_for_condition_ = false;
     std::vector<Prepared> apart_;     // each expression alone, made when the first row fails
     std::vector<std::size_t> texts_;  // indices of text and blob values of this evaluation
 };
@@ -486,6 +545,7 @@ class NativeExpression final : public Expression {
         out.values.resize(holds_.size());
         out.bytes.clear();
         out.failure.clear();
+        out.failures.clear();
         std::ranges::transform(holds_, out.values.begin(), [](std::int64_t holds) { return Value::of(holds); });
         return {};
     }
@@ -503,13 +563,10 @@ class NativeExpression final : public Expression {
 std::optional<detail::NativeCondition> native_truth_test(const record::Schema& schema, const std::string& sql) {
     const auto parsed = syntax::read_expression(sql, syntax::Grammar::sqlite);
     if (!parsed) return std::nullopt;
-    const syntax::Expr& test = *parsed.value().root;
+    const syntax::Expr* const condition = tested_condition(parsed.value());
     const auto hides_true = [](const record::Column& column) { return syntax::same_word(column.name, "true"); };
-    if (!test.is(syntax::Op::is) || test.is_negated || test.args[1]->path.size() != 1 ||
-        !parsed.value().tree.tokens[test.args[1]->span.first].is_word("true") ||
-        std::ranges::any_of(schema.columns, hides_true))
-        return std::nullopt;
-    return detail::NativeCondition::of(schema, *test.args[0], true);
+    if (condition == nullptr || std::ranges::any_of(schema.columns, hides_true)) return std::nullopt;
+    return detail::NativeCondition::of(schema, *condition, true);
 }
 
 // Whether a literal causes this failure, and not a value of the event that check_constants() makes up.

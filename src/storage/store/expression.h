@@ -9,16 +9,17 @@
 // are fine: these are evaluated once, and the log has what came of it.
 //
 // A row whose evaluation fails (malformed JSON in json_extract, overflow in abs, too long a text) has NULL for the
-// expressions that failed: an event must not stop a view. Nor may a small one hold it up, and every view with it:
-// replace() in replace() makes megabytes of ten bytes. So a view's functions make no text above 64 KiB, or above 16
-// times the event's own where it is long; 20 MiB are the most that any may make.
-// Owner of an Expression: one thread.
+// expressions that failed, and is in Evaluated::failures: an event must not stop a view. Nor may a small one hold it
+// up, and every view with it: replace() in replace() makes megabytes of ten bytes. So a view's functions make no text
+// above 64 KiB, or above 16 times the event's own where it is long; 20 MiB are the most that any may make. Owner of an
+// Expression: one thread.
 #pragma once
 
 #include "base/result.h"
 #include "base/semantics_rules.h"
 #include "record/columns.h"
 #include "record/json.h"
+#include "record/overflows.h"
 #include "record/schema.h"
 #include "store/functions.h"
 #include "store/value.h"
@@ -37,6 +38,19 @@ struct Evaluated {
     std::vector<Value> values;
     std::string bytes;
     std::string failure;  // SQLite's words for the first evaluation that failed; empty: none did
+    // The rows for which a query would fail, or warn of a value that it cannot read. They do not depend on the other
+    // rows of a call. A single `(condition) IS TRUE` fails only if that leaves its result open.
+    struct Failure {
+        std::size_t row = 0;         // as in `values`, ascending
+        std::size_t expression = 0;  // the first that failed
+        record::Omission why = record::Omission::failed;
+    };
+    std::vector<Failure> failures;
+
+    void count_failures() const {  // for rows that are no events
+        for (const Failure& one : failures)
+            record::count_omission(one.why);
+    }
 };
 
 // How often an expression is evaluated over one event, which decides two things.

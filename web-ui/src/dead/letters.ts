@@ -43,6 +43,7 @@ export const meanings: Record<string, string> = {
   not_null: "a NOT NULL column is missing",
   check_failed: "a CHECK of the schema failed",
   schema_violation: "the event does not satisfy the registered schema",
+  failed_expression: "the SELECT of this derived stream or table failed for the event",
 };
 
 export const ranges = {

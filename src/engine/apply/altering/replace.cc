@@ -228,6 +228,7 @@ Status Applier::Flows::hand_over(View& old, View& next, const std::vector<log::R
         note_overlong_texts(old);
         if (next.plan.revision > 0 || next.history.has_kept_rows()) {
             overlong_texts.inherit(next.id, old.id);
+            TRY(inherit_omissions(old, next));
             if (unknown_zones.contains(old.id.packed()) || old.overflows.zones > 0) next.overflows.zones++;
         }
         if (next.plan.revision > 0)

@@ -468,10 +468,12 @@ Status Applier::drop_view(ObjectId id) {
          {"_objects WHERE id", "_views WHERE view", "_watermarks WHERE view", "_windows WHERE view",
           "_view_windows WHERE view", "_erased_rows WHERE view", "_removed_rows WHERE view", "_flows WHERE id",
           "_overflows WHERE view", "_sources WHERE flow", "_row_views WHERE view", "_costs WHERE view",
-          "_overlong_texts WHERE view", "_limits WHERE view", "_waits WHERE view", "_unknown_zones WHERE view"})
+          "_overlong_texts WHERE view", "_limits WHERE view", "_waits WHERE view", "_unknown_zones WHERE view",
+          "_omissions WHERE view", "_omitted_events WHERE view"})
         append_all(removal, "; DELETE FROM ", rows, " = ", id.packed());
     exec_later(std::move(removal));
     flows_->overlong_texts.forget(id);
+    flows_->omissions.forget(id);
     flows_->unknown_zones.erase(id.packed());
     tell_gone(id, view.name);
     views_.erase(id);
@@ -562,6 +564,8 @@ void Applier::tell_view(const View& view) {
     told.kept_before_ms = named.history.kept_before_ms;
     told.has_row_per_group = named.op && named.plan.row_per_group;
     told.wrong_results = named.wrong_results;
+    for (std::string& why : flows_->omissions.warnings(named.id))
+        told.wrong_results.push_back(std::move(why));
     if (const auto run = named.type == FlowType::refreshed_view ? RefreshState::of(objects_.all(), named.id).inherited
                                                                 : log::Refresh::Fault();
         run.health == 0 && !run.why.empty())

@@ -211,6 +211,7 @@ struct Applier::View {
     std::vector<Queried> queried;
     FlowHistory history;
     std::vector<std::string> wrong_results;  // see sql::RowPlan
+    bool has_loud_try_casts = false;         // its SEMANTICS cannot tell their NULLs from failures
     record::Overflows overflows;             // since the last row commit
     bool changed = true;                     // since the last checkpoint
     bool touched = false;                    // since the last row commit

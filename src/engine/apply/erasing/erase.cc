@@ -156,6 +156,7 @@ Status Applier::Flows::forget_events(const log::Remove& removed) {
     };
     const std::string of_stream = concat(" WHERE stream = ", removed.stream.packed());
     if (removed.partition == dead_letter_partition) return delete_where("_resent" + of_stream, "id");
+    TRY(forget_omitted_events(removed));
     // The name of a member may be personal data, and the sample does not know which events had it.
     self_.fields_->forget(removed.stream);
     self_.fields_->emptied().insert(removed.stream);

@@ -22,6 +22,7 @@
 #include "apply/detail/state.h"
 #include "definitions/registry.h"
 #include "durable/stored_events.h"
+#include "flow/omissions.h"
 #include "flow/overlong_texts.h"
 #include "planner/flow_plan.h"
 #include "planner/view_inputs.h"
@@ -183,6 +184,14 @@ class Applier::Flows {
 
     OverlongTexts overlong_texts;
     void note_overlong_texts(View& view);  // that its operator has counted
+
+    // ---- omitted.cc
+
+    Omissions omissions;
+    Status write_omissions(View& view);  // in a row commit
+    void note_late_event(View& view, const stream::LateRow& late);
+    Status forget_omitted_events(const log::Remove& removed);
+    Status inherit_omissions(View& old, View& next);
 
     // The rows of _unknown_zones, by packed id. Some may belong to flows that the replay has yet to create.
     std::map<std::uint64_t, std::int64_t> unknown_zones;

@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/format_rules.h"
 #include "base/limits.h"
+#include "binder/tokens.h"
 #include "definitions/tables.h"
 #include "planner/replace_view.h"
 #include "sql/stream_statements.h"
@@ -18,6 +19,11 @@ namespace {
 // In the state store, behind the prefix of their flow. Operators use other letters.
 constexpr const char* overlay_letter = "O";
 constexpr const char* deferred_letter = "W";
+
+bool has_try_cast(const sql::Printed& expression) {
+    return std::ranges::any_of(sql::names_in(expression.written),
+                               [](const sql::Token& name) { return name.is_word("TRY_CAST"); });
+}
 
 }  // namespace
 
@@ -128,6 +134,8 @@ Status Applier::Flows::open(View& view, FlowPlan plan) {
     unlink(view);
     view.read_columns = read_columns_of(plan);
     view.semantics = plan.semantics;
+    view.has_loud_try_casts =
+        plan.semantics < since::quiet_try_casts && std::ranges::any_of(plan.printed, has_try_cast);
     view.wrong_results = plan.rows ? plan.rows->wrong_results : std::vector<std::string>();
     TRY(open_follower(view, plan));
     plan.as_table.id = view.id;

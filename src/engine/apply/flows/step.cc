@@ -153,6 +153,7 @@ Status Applier::Flows::read(Stream& stream, Entry& entry, View& reader, bool wan
     if (found == entry.batches.end()) return {};
     reader.cause = stream.def->is_derived && stream.flow != nullptr ? stream.flow->cause : stream.def->id;
     self_.costs_.switch_to(reader.account());
+    reader.overflows.stream = stream.def->id;
     for (Batch& batch : found->second) {
         const log::PartitionLog& log = stream.partition(batch.place.partition);
         if (batch.place.base_offset + batch.place.count <= log.start_offset()) continue;
@@ -228,6 +229,8 @@ Status Applier::Flows::aggregate(View& view, const stream::PartitionRows& rows) 
         view.history.counts.unmatched += view.joins->unmatched();
         stream::PartitionRows joined = rows;
         joined.base_offset += static_cast<std::int64_t>(from);
+        for (const auto& [event, why] : view.joins->omitted())
+            record::count_omission({why, {}, rows.partition, joined.base_offset + event});
         joined.columns = &view.joins->batch();
         joined.rows = view.joins->rows();
         TRY(feed_operator(view, joined));
@@ -296,6 +299,7 @@ Status Applier::Flows::keep_late(View& view, std::string_view bytes) {
     while (next < late.size() && TRY(records.next(record))) {
         if (late[next].offset != record.offset) continue;
         const stream::LateRow& missed = late[next++];
+        note_late_event(view, missed);
         std::int64_t start_ms = missed.window_start_ms;
         for (std::uint32_t i = 0; i < missed.windows; i++) {
             if (i > 0) start_ms = view.plan.aggregation.windows.next_start_ms(start_ms);

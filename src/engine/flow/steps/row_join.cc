@@ -433,6 +433,7 @@ class JoinSlice {
         std::vector<std::uint32_t> rows(others.size());
         std::iota(rows.begin(), rows.end(), 0);
         TRY(step_.condition->evaluate_values(values_, rows, evaluated_));
+        evaluated_.count_failures();
         for (std::size_t i = 0; i < others.size(); ++i)
             passes[i] = evaluated_.values[i].integer != 0;
         return passes;

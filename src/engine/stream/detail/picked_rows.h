@@ -64,6 +64,10 @@ class PickedRows {
         return window.start_ms < closed_before_ms ? INT64_MIN : saturating_add(window.end_ms, lateness_ms_);
     }
 
+    // `some`: the rows that were evaluated, which are some of the last input, in its order.
+    void list_failures(const store::Evaluated& evaluated, std::span<const std::uint32_t> some) const;
+
+    PartitionRows input_;  // of the last pick()
     Windows windows_;
     std::int64_t lateness_ms_;
     Pane pane_;                           // of the last record

@@ -36,6 +36,7 @@ Status evaluate_in_parts(store::Expression* expression, const record::ColumnBatc
             continue;
         }
         TRY(std::move(done));
+        if (expression != nullptr) evaluated.count_failures();
         for (std::size_t i = 0; i < some.size(); ++i, ++from)
             TRY(on_row(from, i));
     }

@@ -33,7 +33,7 @@ void make_one_value(TypedTree& typed, Node& row);
 // `event_order`: "key, key" for first(), last() and arg_max(); empty if the rows have no time.
 void convert_operands(TypedTree& typed, Node& root, std::string_view event_order);
 
-// Replaces the conversions that a query's TRY_CAST has become by their _quietly variants, which give NULL without a
+// Replaces the conversions that TRY_CAST has become by their _quietly variants, which give NULL without a
 // warning. Runs after all other steps.
 void silence_tried_casts(TypedTree& typed, Node& root);
 

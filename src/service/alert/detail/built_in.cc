@@ -469,6 +469,18 @@ Findings check_late_events(const Health& health, const State&) {
     });
 }
 
+Findings check_omissions(const Health& health, const State&) {
+    return compare_counts(health, &Counts::views, [](const Counts::View& before, const Counts::View& now) {
+        if (now.omitted <= before.omitted) return std::string();
+        return concat(
+            now.name, " has left out ", people_count(now.omitted - before.omitted),
+            " of its events or values. See why: SELECT * FROM sys.omissions WHERE view = ", sql::quote_string(now.name),
+            now.without_partner > before.without_partner
+                ? ". If its join is meant to drop events without a partner, write SEMI JOIN, or LEFT JOIN with WHERE."
+                : "");
+    });
+}
+
 Findings check_partitions(const Health& health, const State&) {
     const std::int64_t events_min = static_cast<std::int64_t>(rate_checks) * health.reloadable.settings.every_ms;
     return compare_counts(health, &Counts::streams, [=](const Counts::Stream& before, const Counts::Stream& now) {
@@ -775,6 +787,8 @@ constexpr std::array all_built_in{
     BuiltIn{"sys.disk_cuts", "A stream keeps less than its RETAIN", Subject::relation, Screen::stream, check_disk_cuts},
     BuiltIn{"sys.dead_letters", "Dead letters rise", Subject::relation, Screen::dead_letters, check_dead_letters},
     BuiltIn{"sys.late_events", "Late events rise", Subject::relation, Screen::late_rows, check_late_events},
+    BuiltIn{"sys.omissions", "A flow leaves out events or values", Subject::relation, Screen::relation,
+            check_omissions},
     BuiltIn{"sys.field_type", "A field changed its type", Subject::relation, Screen::stream, check_types},
     BuiltIn{"sys.hot_partition", "One partition gets most events", Subject::relation, Screen::stream, check_partitions},
     BuiltIn{view_stopped_alert, "A view has stopped", Subject::relation, Screen::relation, check_stopped_views,

@@ -49,14 +49,17 @@ Result<Counts> read_counts(store::Reader& reader) {
     TRY(reader.query_internal("SELECT stream, end_offset FROM _ends WHERE partition >= 0 ORDER BY stream, partition",
                               add_end));
     TRY(reader.query_internal(
-        "SELECT o.id, o.name, o.state, v.seen, v.late "
+        "SELECT o.id, o.name, o.state, v.seen, v.late, (SELECT sum(listed + unlisted) FROM _omissions WHERE view = "
+        "o.id), "
+        "(SELECT listed + unlisted FROM _omissions WHERE view = o.id AND reason = 'no_partner') "
         "FROM _objects o LEFT JOIN _views v ON v.view = o.id WHERE o.kind = 'view' OR (o.kind = "
         "'stream' AND o.id IN (SELECT id FROM _flows))",
         [&](const Row& row) {
             const Result<apply::FlowState> state = apply::FlowState::parse(row[2].text);
-            counts.views[row[0].integer] = {std::string(row[1].text),
-                                            state ? state.value() : apply::FlowState::stopped(state.error().detail),
-                                            row[3].integer, row[4].integer};
+            counts.views[row[0].integer] = {
+                std::string(row[1].text), state ? state.value() : apply::FlowState::stopped(state.error().detail),
+                row[3].integer,           row[4].integer,
+                row[5].integer,           row[6].integer};
         }));
     return counts;
 }

@@ -50,6 +50,7 @@ struct Counts {
         std::string name;
         apply::FlowState state;
         std::int64_t seen = 0, late = 0;
+        std::int64_t omitted = 0, without_partner = 0;  // the second are among the first
     };
     std::map<std::int64_t, Stream> streams;  // by id
     std::map<std::int64_t, View> views;

@@ -21,6 +21,8 @@ class ValueWarnings {
     // Only the first value of each kind is kept.
     void add(Kind kind, std::string_view value);
     const Warnings& all() const { return all_; }
+    bool has(Kind kind) const { return (seen_ >> static_cast<unsigned>(kind) & 1) != 0; }
+    void clear() { *this = {}; }
 
   private:
     unsigned seen_ = 0;  // a bit for each kind

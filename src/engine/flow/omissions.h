@@ -1,0 +1,48 @@
+// What flows have left out although their statements do not say so: values that an expression could not compute, and
+// events without a partner or an open window. These are the tables _omissions and _omitted_events, which are committed
+// with the flows' rows. They hold the places of events and none of their values, so DELETE has nothing to erase there.
+// Owner: the apply thread.
+#pragma once
+
+#include "base/ids.h"
+#include "base/result.h"
+#include "log/entry.h"
+#include "record/overflows.h"
+#include "store/database.h"
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace weir::apply {
+
+class Omissions {
+  public:
+    Status load(store::Database& database);  // errors, here and below: corrupt, io, disk_full
+    // Returns what the readers of a flow must know (ViewDefinition::wrong_results).
+    std::vector<std::string> warnings(ObjectId flow) const;
+
+    // These change tables, so a transaction is open. They return whether warnings() has changed.
+    Result<bool> add(store::Database& database, ObjectId flow, const record::Omitted& found, std::int64_t append_ms);
+    // Forgets each reason that the flow last met before this append time.
+    Result<bool> expire(store::Database& database, ObjectId flow, std::int64_t before_ms);
+    Result<bool> forget_events(store::Database& database, ObjectId flow, const log::Remove& removed);
+    Status inherit(store::Database& database, ObjectId flow, ObjectId old);  // it keeps rows of the view `old`
+
+    void forget(ObjectId flow);  // the caller removes its rows from both tables
+
+  private:
+    struct Count {
+        std::int64_t listed = 0, unlisted = 0, last_ms = 0;
+    };
+    using Key = std::pair<std::uint64_t, record::Omission>;  // begins with the flow's packed id
+
+    std::vector<Key> keys_of(ObjectId flow) const;
+    Status store(store::Database& database, const Key& key);  // after a change of its count or its events
+
+    std::map<Key, Count> counts_;
+};
+
+}  // namespace weir::apply
