@@ -5,12 +5,14 @@
 #include "binder/rewrite.h"
 #include "binder/staging_columns.h"
 #include "binder/tokens.h"
+#include "definitions/stored_stream.h"
 #include "query/catalog_reader.h"
 #include "query/explain.h"
 #include "query/stored_tables.h"
 #include "query/view_db.h"
 #include "sql/alter_view.h"
 #include "sql/definition_text.h"
+#include "sql/origin.h"
 
 #include <algorithm>
 #include <map>
@@ -39,8 +41,25 @@ struct ColumnFacts {
     std::optional<std::int64_t> since_ms = {}, key_position = {};
     std::string_view definition = {};  // a view's query; only the row of its first column shows it
     std::string default_sql = {};
-    int integer_bits = 0;
+    std::optional<sql::OriginType> origin_type = {};
 };
+
+std::optional<sql::OriginType> declared_origin_type(const record::Column& column) {
+    if (column.is_local) return sql::OriginType::timestamp;
+    if (column.integer_bits == 0) return std::nullopt;
+    return column.integer_bits == 16 ? sql::OriginType::smallint : sql::OriginType::integer;
+}
+
+// The origin counts only while the column has the type that it had then.
+std::string listed_type(const std::string& own, std::optional<sql::OriginType> origin) {
+    using enum sql::OriginType;
+    if (origin == timestamp && own.starts_with("TIMESTAMP")) return own + " LOCAL";
+    if (origin == real && own == "REAL") return "REAL BITS 32";
+    if (origin == numeric && (own == "INTEGER" || own == "REAL")) return "NUMERIC";
+    if ((origin == smallint || origin == integer) && (own == "INTEGER" || own == "NUMERIC"))
+        return origin == smallint ? "INTEGER BITS 16" : "INTEGER BITS 32";
+    return own;
+}
 
 void add_column_row(OwnedRows& rows, const std::string& table, const std::string& kind, const std::string& name,
                     const std::string& type, const ColumnFacts& facts) {
@@ -51,13 +70,12 @@ void add_column_row(OwnedRows& rows, const std::string& table, const std::string
     constexpr std::uint32_t oid_min = 16'384;
     const std::uint32_t oid = oid_min + crc32c(0, lower_ascii(table)) % (INT32_MAX - oid_min);
     const std::int64_t position = !rows.empty() && rows.back()[0].text == table ? rows.back()[2].integer + 1 : 1;
-    rows.push_back(
-        {text_or_null(table), text_or_null(name), number_or_null(position),
-         text_or_null(facts.integer_bits != 0 ? concat("INTEGER BITS ", facts.integer_bits) : exact_type(type)),
-         number_or_null(facts.is_not_null ? 1 : 0), text_or_null(kind), number_or_null(oid),
-         number_or_null(facts.since_ms), number_or_null(facts.key_position),
-         number_or_null(type == sql::some_uuid ? 1 : 0),
-         text_or_null(std::string(position == 1 ? facts.definition : "")), text_or_null(facts.default_sql)});
+    rows.push_back({text_or_null(table), text_or_null(name), number_or_null(position),
+                    text_or_null(listed_type(exact_type(type), facts.origin_type)),
+                    number_or_null(facts.is_not_null ? 1 : 0), text_or_null(kind), number_or_null(oid),
+                    number_or_null(facts.since_ms), number_or_null(facts.key_position),
+                    number_or_null(type == sql::some_uuid ? 1 : 0),
+                    text_or_null(std::string(position == 1 ? facts.definition : "")), text_or_null(facts.default_sql)});
 }
 
 // Finds the types that the columns of plain views have now. Version 0.3 stored only those that results show.
@@ -125,19 +143,27 @@ Result<OwnedRows> CatalogReader::column_rows() {
         const std::string kind = table.object.is_view ? "view" : table.kind == Kind::view ? "table" : "stream";
         const sql::CreateView view =
             table.object.is_view ? TRY(sql::stored_view(table.object.statement)) : sql::CreateView();
+        const sql::Origin origin = sql::Origin::of(!table.object.is_view && table.stream->is_derived
+                                                       ? TRY(apply::stored_stream(name, table.object.statement)).origin
+                                                       : view.origin);
         for (std::size_t i = 0; i < table.shape.columns.size() - table.shape.hidden; ++i)
             add_column_row(rows, name, kind, table.shape.columns[i].first, table.shape.columns[i].second,
                            {!table.object.is_view && is_never_null(*table.stream, i),
                             sql::history_of(view, table.shape.columns[i].first).since_ms,
                             table.object.is_view ? std::nullopt : place_in_key(*table.stream, i), view.query.sql,
                             table.object.is_view ? "" : table.stream->schema.columns[i].default_sql,
-                            table.object.is_view ? 0 : table.stream->schema.columns[i].integer_bits});
+                            table.object.is_view || !origin.columns.empty()
+                                ? origin.type_of(table.shape.columns[i].first)
+                                : declared_origin_type(table.stream->schema.columns[i])});
     }
     const OwnedRows views = TRY(plain_views_in_scope(find_stored_table("sys.plain_views")->select));
     PlainShapes shapes(views, [this](std::string_view name) { return find(name); });
-    for (const OwnedRow& view : views)
+    for (const OwnedRow& view : views) {
+        const sql::Origin origin = sql::Origin::of(sql::origin_in_comment(view[1].text));
         for (const auto& [name, type] : shapes.find(view[0].text)->columns)
-            add_column_row(rows, view[0].text, "view", name, type, {.definition = view[1].text});
+            add_column_row(rows, view[0].text, "view", name, type,
+                           {.definition = view[1].text, .origin_type = origin.type_of(name)});
+    }
     return rows;
 }
 

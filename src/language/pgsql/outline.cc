@@ -14,12 +14,17 @@ std::string without_public_schema(const std::string& name) {
     return name.compare(at, schema.size(), schema) == 0 ? name.substr(at + schema.size()) : name;
 }
 
-Outline outline_in(const Result<std::vector<syntax::Token>>& tokens, syntax::Grammar grammar) {
+}  // namespace
+
+Outline outline_of(std::string_view text) {
     using Verb = Outline::Verb;
     using OnConflict = syntax::Change::OnConflict;
+    std::deque<std::string> texts;
+    const Result<std::vector<syntax::Token>> tokens = detail::read_tokens(text, texts);
     if (!tokens) return {detail::syntax_problem(tokens.error())};
     syntax::Tree tree(tokens.value());
-    const Result<syntax::Change> parsed = syntax::parse_change(tree, grammar, syntax::InsertedRows::skipped);
+    const Result<syntax::Change> parsed =
+        syntax::parse_change(tree, syntax::Grammar::postgres, syntax::InsertedRows::skipped);
     if (!parsed) return {detail::syntax_problem(parsed.error())};
     const syntax::Change& change = parsed.value();
     const std::string table = without_public_schema(change.target.name);
@@ -30,7 +35,6 @@ Outline outline_in(const Result<std::vector<syntax::Token>>& tokens, syntax::Gra
     return {
         .verb = change.verb,
         .table = table,
-        .alias = change.target.alias.value_or(table),
         .is_explained = change.is_explained,
         .has_values = !change.rows.empty(),
         .reads_others = has_query || !change.from.empty(),
@@ -38,18 +42,7 @@ Outline outline_in(const Result<std::vector<syntax::Token>>& tokens, syntax::Gra
         .replaces = change.on_conflict == OnConflict::replace,
         .deletes_all = (change.verb == Verb::deletion || change.verb == Verb::truncate) && change.where == nullptr,
         .must_erase = change.cascades || change.forgets_ids,
-        .returns_rows = (!change.returning.empty() && !change.is_explained) || change.verb == Verb::select,
-        .returning_position = tree.tokens[change.returning_token].position};
-}
-
-}  // namespace
-
-Outline outline_of(std::string_view change) {
-    std::deque<std::string> texts;
-    Outline outline = outline_in(detail::read_tokens(change, texts), syntax::Grammar::postgres);
-    if (!outline.error) return outline;
-    const Outline ours = outline_in(syntax::tokenize(change), syntax::Grammar::weir);
-    return ours.error ? outline : ours;
+        .returns_rows = (!change.returning.empty() && !change.is_explained) || change.verb == Verb::select};
 }
 
 std::vector<std::string> halves_of_insert(std::string_view insert) {

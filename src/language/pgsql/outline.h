@@ -18,7 +18,6 @@ struct Outline {
     std::optional<Problem> error = {};  // if there is one, the rest is empty
     Verb verb = Verb::insert;
     std::string table = {};  // without the schema `public`
-    std::string alias = {};  // or else the table's name
     bool is_explained = false;
     bool has_values = false;    // INSERT ... VALUES
     bool reads_others = false;  // it has a query, FROM or USING
@@ -27,11 +26,9 @@ struct Outline {
     bool deletes_all = false;  // TRUNCATE, or DELETE without WHERE
     bool must_erase = false;   // CASCADE or FORGET IDS
     bool returns_rows = false;
-    std::size_t returning_position = 0;  // where RETURNING stands, or would
 };
 
-// A statement that only our own grammar has gets an outline too.
-Outline outline_of(std::string_view change);
+Outline outline_of(std::string_view text);
 
 // Splits an INSERT ... VALUES into two with half of the rows each. Returns none if it has only one row.
 std::vector<std::string> halves_of_insert(std::string_view insert);

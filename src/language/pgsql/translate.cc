@@ -10,7 +10,6 @@
 #include "syntax/stale_clause.h"
 
 #include <algorithm>
-#include <type_traits>
 
 namespace weir::pgsql {
 namespace {
@@ -29,9 +28,7 @@ Translation refusal(const Error& error) {
 
 // Parses the statement, and gives its tree and its root to `use`.
 Translation with_tree(std::string_view text, bool is_change, const auto& use) {
-    if (text.size() > limits::sql_bytes_max)
-        return {Problem{"54000",
-                        concat("a statement may have ", limits::sql_bytes_max, " bytes, this one has ", text.size())}};
+    if (text.size() > limits::sql_bytes_max) return {detail::too_long(text)};
     std::deque<std::string> texts;
     Result<std::vector<syntax::Token>> tokens = detail::read_tokens(text, texts);
     if (!tokens) return refusal(tokens.error());
@@ -59,8 +56,6 @@ Translation translate_text(std::string_view text, bool is_change, const Session&
         for (std::size_t i = 0; i < typed.size(); ++i)
             if (std::exchange(typed[i].type, first.parameters[i]) == Type::unknown) has_learned = true;
         Translation out = has_learned ? detail::Translator(tree, session, typed, shows_keys).run(root) : first;
-        if constexpr (std::is_same_v<decltype(root), const syntax::Query&>)
-            if (!out.error) detail::note_divided_sums(tree, root, session, typed, out.notices);
         if (!out.error && syntax::ends_with_allow_stale(tree.tokens)) out.sql += " ALLOW STALE";
         return out;
     });
@@ -87,6 +82,10 @@ bool may_be_ours(std::string_view query) {
 
 namespace detail {
 
+Problem too_long(std::string_view text) {
+    return {"54000", concat("a statement may have ", limits::sql_bytes_max, " bytes, this one has ", text.size())};
+}
+
 Problem syntax_problem(const Error& error) {
     return problem_at(error.position, error.reason, error.detail);
 }
@@ -97,8 +96,8 @@ std::vector<Column> Translator::result_columns(Selected& whole) {
     for (Field& item : whole.items) {
         const Type type = item.value.type;
         if (type == Type::regclass || type == Type::regtype || type == Type::regproc) item.value = as_text(item.value);
-        columns.push_back(
-            {item.name, type == Type::span ? Type::interval : item.value.type, item.value.shown_modifier()});
+        columns.push_back({stored_ ? item.alias : item.name, type == Type::span ? Type::interval : item.value.type,
+                           item.value.shown_modifier()});
         columns.back().has_months = type == Type::span;
     }
     return columns;
@@ -121,13 +120,6 @@ Translation Translator::run(const syntax::Query& root) {
     return finished(std::move(out));
 }
 
-ExpressionTypes Translator::types_of(const syntax::Query& root, bool narrows) {
-    narrows_ = narrows;
-    ExpressionTypes& found = types_.emplace();
-    run(root);
-    return std::move(found);
-}
-
 Translation Translator::finished(Translation out) {
     is_within_limits(0, out.sql.size());
     if (error_ || lack_) return {error_ ? error_ : lack_};
@@ -137,6 +129,11 @@ Translation Translator::finished(Translation out) {
     out.signals = std::move(signals_);
     out.notices = std::move(notices_);
     out.reads_streams = reads_streams_;
+    for (const Relation* relation : read_) {
+        out.relations.push_back(relation->name);
+        out.has_local_times |= std::ranges::count(relation->columns, Type::timestamp, &Column::type) > 0;
+    }
+    out.has_local_times |= std::ranges::count(out.columns, Type::timestamp, &Column::type) > 0;
     return out;
 }
 
@@ -200,8 +197,7 @@ void add_column(std::vector<Relation>& relations, std::string_view table, std::s
                 std::string_view column, std::string_view type, bool is_uuid) {
     if (relations.empty() || relations.back().name != table)
         relations.push_back({std::string(table), {}, kind == "stream", kind == "table"});
-    relations.back().columns.push_back(
-        {std::string(column), type_of_column(type), modifier_of_column(type), is_uuid, type_of_column(type, true)});
+    relations.back().columns.push_back({std::string(column), type_of_column(type), modifier_of_column(type), is_uuid});
 }
 
 Translation translate(std::string_view text, const Session& session, std::span<const Parameter> parameters) {
@@ -223,23 +219,7 @@ Translation translate(std::string_view text, const Session& session, std::span<c
 }
 
 Translation translate_change(std::string_view text, const Session& session, std::span<const Parameter> parameters) {
-    Translation out = translate_text(text, true, session, parameters);
-    if (out.error && fallback_of(out.error->reason) == Fallback::allowed)
-        if (std::optional<Problem> mistake = detail::mistake_in_deletion(text, session, parameters))
-            out.error = std::move(mistake);
-    return out;
-}
-
-Translation translate_view(std::string_view text, Session session) {
-    session.time_zone = "UTC";
-    return with_tree(text, false, [&](const syntax::Tree& tree, const auto& root) {
-        if (syntax::ends_with_allow_stale(tree.tokens))
-            return Translation{Problem{"0A000", std::string(syntax::misplaced_allow_stale)}};
-        if constexpr (std::is_same_v<decltype(root), const syntax::Query&>)
-            return detail::Translator(tree, session, {}).run_view(root, text);
-        else
-            return Translation();
-    });
+    return translate_text(text, true, session, parameters);
 }
 
 std::optional<Problem> syntax_error(std::string_view text, bool is_change) {

@@ -22,12 +22,9 @@ struct Column {
     Type type = Type::text;
     std::int32_t modifier = -1;  // as in pg_attribute.atttypmod
     bool is_uuid = false;        // its type is text, unless the session has set weir.uuid
-    Type strict_type = type;     // with weir.strict: int2 or int4 for a column with that range
     bool has_months = false;     // of a result: an interval that is held as text (types.h)
 
-    Type shown_type(bool shows_uuids, bool is_strict) const {
-        return is_uuid && shows_uuids ? Type::uuid : is_strict ? strict_type : type;
-    }
+    Type shown_type(bool shows_uuids) const { return is_uuid && shows_uuids ? Type::uuid : type; }
 };
 
 // A stream, table or view, or a table of `sys`.
@@ -68,8 +65,6 @@ struct Session {
     // Returns a subquery that FROM reads in the place of a stream, table or view, or nothing to read it as it is. The
     // subquery has no hidden columns, so the function is told whether the query may name one.
     std::function<std::optional<std::string>(const Relation& relation, bool names_hidden)> substitute = {};
-    // Whether the values of this bigint column may come from one that was declared or mirrored as `integer`.
-    std::function<bool(const Relation& relation, const Column& column)> may_be_narrow = {};
 };
 
 struct Parameter {
@@ -109,7 +104,8 @@ struct Translation {
     std::vector<Signal> signals{};
     bool reads_streams = false;            // or tables or views, apart from an INSERT's target
     std::vector<std::string> arguments{};  // the texts for ?1, ?2 ... in the SQL of a query, which are long arrays
-    std::size_t returning_position = 0;    // of a change: where RETURNING stands in `sql`, or would
+    std::vector<std::string> relations{};  // the stored ones that it names
+    bool has_local_times = false;          // one of those, or the result, has a `timestamp` column
 };
 
 // `text` is one SELECT, VALUES, WITH or TABLE, also in parentheses, with or without ';'. `parameters` may be fewer
@@ -122,11 +118,10 @@ Translation translate(std::string_view text, const Session& session, std::span<c
 // column's type only while it has no value: text is left to the column, which reads more forms than the type has.
 Translation translate_change(std::string_view text, const Session& session, std::span<const Parameter> parameters = {});
 
-// The same for the query of a plain view. Its SQL has no time zone, because it runs in that of each reader. Its results
-// have their names and our own types. The error may also say what a translation would spoil.
-Translation translate_view(std::string_view text, Session session);
-// Whether this column of a query in our own SQL is a count or a sum, which is never an `integer`.
-bool is_counted_column(std::string_view query, std::string_view column);
+// Returns a `timestamp` as its column holds it: its clock with a Z, which no session's zone moves. Nothing: it is none.
+std::optional<std::string> local_time_in_utc(std::string_view text);
+// Says why no definition can have this query, if that is so.
+std::optional<Problem> unstorable(const Translation& query);
 // Returns the SQL that converts a value of a translated query (types.h) to our own type.
 std::string in_own_type(Type type, const std::string& sql);
 

@@ -47,8 +47,11 @@ constexpr ColumnType column_type_rows[] = {{"INTEGER", Type::int8},
                                            {"TIME", Type::time},
                                            {"NUMERIC", Type::numeric},
                                            {"DECIMAL", Type::numeric},
-                                           {"INTEGER BITS 16", Type::int8, Type::int2},
-                                           {"INTEGER BITS 32", Type::int8, Type::int4}};
+                                           {"INTEGER BITS 16", Type::int2},
+                                           {"INTEGER BITS 32", Type::int4},
+                                           {"REAL BITS 32", Type::float4},
+                                           {"TIMESTAMP LOCAL", Type::timestamp},
+                                           {"TIMESTAMP(6) LOCAL", Type::timestamp}};
 
 }  // namespace
 
@@ -120,9 +123,10 @@ std::int32_t modifier_of_column(std::string_view declared) {
     return digits && digits->precision != 0 ? digits->precision * 65536 + digits->scale + 4 : -1;
 }
 
-Type type_of_column(std::string_view declared, bool is_strict) {
+Type type_of_column(std::string_view declared) {
+    if (declared.ends_with(')')) declared = declared.substr(0, declared.find('('));
     for (const ColumnType& row : column_type_rows)
-        if (row.declared == declared.substr(0, declared.find('('))) return is_strict ? row.strict_type : row.type;
+        if (row.declared == declared) return row.type;
     return Type::text;
 }
 

@@ -72,14 +72,13 @@ inline constexpr std::string_view base64_warning =
 std::int16_t size_of(Type type);
 
 // The type of a column whose type sys.columns or a result of our own SQL names: "INTEGER", "DECIMAL(12, 2)".
-// Text for what it does not know. Only a strict session is told of `integer` and `smallint`.
-Type type_of_column(std::string_view declared, bool is_strict = false);
+// Text for what it does not know.
+Type type_of_column(std::string_view declared);
 // Returns the modifier of a column such as "DECIMAL(12, 2)", or -1 if its type has none.
 std::int32_t modifier_of_column(std::string_view declared);
 struct ColumnType {
     std::string_view declared;
     Type type;
-    Type strict_type = type;
 };
 std::span<const ColumnType> column_types();  // all but text
 

@@ -3,7 +3,7 @@ set(sql_sources
     difference.cc flow_doubts.cc
     flow_expressions.cc flow_reads.cc flow_searches.cc group_keys.cc join_interval.cc joined_row.cc masks.cc on_conflict.cc
     over.cc protection.cc refresh.cc result_key.cc row_plan.cc same_definition.cc same_sql.cc script.cc served_query.cc
-    stream_defaults.cc stream_scope.cc tile_query.cc topic.cc translated_view.cc view_shape.cc
+    stream_defaults.cc stream_scope.cc tile_query.cc topic.cc origin.cc view_shape.cc
     parse/cursor.cc parse/foreign_tokens.cc parse/foreign_view.cc parse/parse.cc parse/parse_alert.cc parse/parse_alter_view.cc
     parse/parse_connector.cc parse/parse_flow.cc parse/parse_having.cc parse/parse_saved.cc parse/parse_stream.cc
     parse/parse_view.cc parse/parse_window.cc parse/row_change.cc parse/view_aggregates.cc

@@ -303,8 +303,9 @@ std::string partitions_fault(const record::Schema& schema, std::int32_t count) {
 
 bool same_column(const record::Column& a, const record::Column& b) {
     return a.name == b.name && a.not_null == b.not_null && a.integer_bits == b.integer_bits &&
-           a.length_max == b.length_max && log_role_text(a) == log_role_text(b) && a.check_sql == b.check_sql &&
-           a.check_semantics == b.check_semantics && reads_alike(a, b) && !gains_paths(a, b);
+           a.is_local == b.is_local && a.length_max == b.length_max && log_role_text(a) == log_role_text(b) &&
+           a.check_sql == b.check_sql && a.check_semantics == b.check_semantics && reads_alike(a, b) &&
+           !gains_paths(a, b);
 }
 
 // `before`: the column's rule so far, or null. A column keeps its table of time zones until it is told otherwise.

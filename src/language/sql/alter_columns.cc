@@ -446,6 +446,7 @@ Status change_column(CreateStream& stream, const AlterStream::ColumnChange& chan
     switch (change.kind) {
         case ChangeKind::type:
             column.integer_bits = to.integer_bits;
+            column.is_local = to.is_local;
             column.length_max = to.length_max;
             column.limits_digits = to.limits_digits;
             column.type = to.type;
@@ -595,6 +596,7 @@ bool has_history(const record::Schema& schema) {
 
 Status require_column_formats(const record::Schema& schema, Format in_force) {
     for (const record::Column& column : schema.columns) {
+        if (column.is_local) TRY(require_format(in_force, since::local_timestamps, "TIMESTAMP LOCAL"));
         if (!column.earlier_paths.empty())
             TRY(require_format(in_force, since::earlier_paths, "a column's name that stored events use otherwise"));
         if (std::ranges::any_of(column.earlier_defaults, &record::EarlierDefault::replaces_null))

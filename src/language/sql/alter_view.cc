@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "binder/edits.h"
 #include "binder/tokens.h"
+#include "sql/origin.h"
 #include "sql/parse/parsers.h"
 #include "sql/parse/view_aggregates.h"
 #include "sql/row_plan.h"
@@ -245,6 +246,11 @@ Result<CreateView> with_renamed_column(CreateView view, AlterView::Renamed renam
     if (history.first_name.empty()) history.first_name = renamed.from;
     history.name = view.items[*index].name = renamed.to;
     if (same_word(view.customers.column, renamed.from)) view.customers.column = renamed.to;
+    if (Origin origin = Origin::of(view.origin); origin.type_of(renamed.from)) {
+        for (OriginColumn& column : origin.columns)
+            if (same_word(column.name, renamed.from)) column.name = renamed.to;
+        view.origin = origin.text();
+    }
     set_history(view, std::move(history));
     CreateView next = TRY(parsed_again(view));
     if (slots_in_having(next) == slots_in_having(view) &&
@@ -328,6 +334,12 @@ Result<CreateView> altered(CreateView view, const AlterView& alter, bool has_all
     const std::vector<std::string> added = TRY(edit_items(next, alter));
     if (added.empty() && next.items.size() == view.items.size()) return view;
     if (view.is_row_view) TRY(write_columns_in_query(next, view));
+    if (Origin origin = Origin::of(view.origin); !origin.columns.empty()) {
+        std::erase_if(origin.columns, [&alter](const OriginColumn& column) {
+            return find_named(alter.dropped, column.name, &AlterView::Dropped::name) != nullptr;
+        });
+        next.origin = origin.text();
+    }
     next.printed.clear();
     next = TRY(parsed_again(next));
     if (!keeps_state_in_alter(view)) return next;

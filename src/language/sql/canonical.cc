@@ -5,6 +5,7 @@
 #include "sql/alter_columns.h"
 #include "sql/column_paths.h"
 #include "sql/customer_clause.h"
+#include "sql/origin.h"
 #include "sql/parse/parsers.h"
 #include "sql/parse/view_aggregates.h"
 #include "sql/refresh.h"
@@ -56,6 +57,7 @@ std::string column_text(const record::Column& column) {
     std::string out = quoted_if_needed(column.name) + " " +
                       (column.length_max != 0 ? concat("VARCHAR(", column.length_max, ")") : column.stored_type());
     if (column.limits_digits) out += " CHECKED";
+    if (column.is_local) out += " LOCAL";
     if (column.integer_bits != 0) append_all(out, " BITS ", int{column.integer_bits});
     if (const record::TimeRule* rule = column.time_rule.get()) {
         if (!rule->format().empty()) out += " FORMAT " + quote_string(rule->format());
@@ -149,8 +151,9 @@ std::string stream_text(const CreateStream& statement, bool names_trusted_clocks
     out += statement.is_table ? "TABLE " : "STREAM ";
     if (statement.if_not_exists) out += "IF NOT EXISTS ";
     out += quoted_if_needed(statement.name);
-    const std::string tail = concat(customer_text(statement.customers), statement.is_protected ? " PROTECTED" : "",
-                                    statement.query ? query_text(*statement.query) : "");
+    const std::string tail =
+        concat(customer_text(statement.customers), statement.is_protected ? " PROTECTED" : "",
+               statement.query ? origin_clause(statement.origin) + query_text(*statement.query) : "");
     if (schema.columns.empty()) return out + tail;
     for (std::size_t c = 0; c < schema.columns.size() - (statement.is_table ? 1 : 0); ++c)
         out += (c == 0 ? " (" : ", ") + column_text(schema.columns[c]) + column_history_text(schema, c);
@@ -230,7 +233,7 @@ std::string canonical(const CreateView& statement) {
         return concat(out, refreshed_text(statement), history,
                       statement.semantics == 0 ? "" : semantics_text(statement.semantics, statement.printed) + tail);
     append_all(out, quoted_if_needed(statement.name), customer_text(statement.customers),
-               statement.is_protected ? " PROTECTED" : "");
+               statement.is_protected ? " PROTECTED" : "", origin_clause(statement.origin));
     if (statement.is_row_view) {
         return concat(
             out, " AS (", statement.query.sql, ")", keep,

@@ -28,7 +28,8 @@ bool has_same_source(const record::Column& stored, record::Column wanted) {
 
 // A column of version 0.3 has the type that it was declared with, although it is not exact.
 bool has_same_type(const record::Column& stored, record::Column wanted) {
-    if (stored.length_max == 0) wanted.length_max = 0;  // version 0.9 stored VARCHAR(n) as TEXT
+    if (stored.length_max == 0) wanted.length_max = 0;     // version 0.9 stored VARCHAR(n) as TEXT
+    wanted.is_local = wanted.is_local || stored.is_local;  // the PostgreSQL port has added it to the file's text
     if (wanted.names_uuid) return stored.subtype == record::Subtype::uuid || stored.stored_type() == "TEXT";
     wanted.names_digits = wanted.names_digits || stored.loses_digits();
     return written_type(stored) == written_type(wanted);

@@ -9,6 +9,7 @@
 #include "binder/unnest.h"
 #include "record/time.h"
 #include "sql/customer_clause.h"
+#include "sql/origin.h"
 #include "sql/parse/parsers.h"
 #include "sql/same_sql.h"
 #include "syntax/parser.h"
@@ -48,6 +49,7 @@ Result<CreateView> parse_refreshed_head(Cursor& cursor, bool or_replace) {
         for (NameAt& column : TRY(cursor.names("VIEW", "a column of the view", "the columns of the view")))
             view.refresh.columns.push_back(std::move(column.name));
     TRY(parse_clauses_of_name(cursor, view.is_protected, view.customers));
+    TRY(parse_origin(cursor, view.origin));
     if (cursor.sees({"REFRESH"}))
         return cursor.error(
             "REFRESH EVERY comes after the query: CREATE MATERIALIZED VIEW name AS ... REFRESH EVERY 1m");
@@ -203,8 +205,8 @@ std::string refreshed_text(const CreateView& view, std::string_view gap) {
     const RefreshRule& rule = view.refresh;
     std::string text =
         concat(quoted_if_needed(view.name), rule.columns.empty() ? "" : names_in_parentheses(rule.columns),
-               customer_text(view.customers), view.is_protected ? " PROTECTED AS" : " AS", gap, view.query.sql, gap,
-               "REFRESH EVERY ", record::format_duration(rule.every_ms));
+               customer_text(view.customers), view.is_protected ? " PROTECTED" : "", origin_clause(view.origin), " AS",
+               gap, view.query.sql, gap, "REFRESH EVERY ", record::format_duration(rule.every_ms));
     if (!rule.primary_key.empty()) append_all(text, " PRIMARY KEY", names_in_parentheses(rule.primary_key));
     if (rule.timeout_ms != RefreshRule().timeout_ms)
         append_all(text, " TIMEOUT ", record::format_duration(rule.timeout_ms));

@@ -3,10 +3,8 @@
 #include "base/text.h"
 #include "binder/reads.h"
 #include "binder/tokens.h"
-#include "postgres/plain_view.h"
+#include "postgres/script.h"
 #include "postgres/session.h"
-#include "sql/refresh.h"
-#include "statement/doubts.h"
 #include "statement/held_query.h"
 #include "statement/packed_values.h"
 
@@ -46,19 +44,12 @@ Problem too_many_values() {
 }
 
 // Says where a declared table differs from one of PostgreSQL.
-std::vector<std::string> declaration_notices(const Command& command, const Variables& variables) {
+std::vector<std::string> declaration_notices(const Command& command) {
     std::vector<std::string> notices;
     if (command.is_keyless_table)
         notices.emplace_back(
             "a table without a PRIMARY KEY is a stream with RETAIN FOREVER here. It takes INSERT and DELETE, but "
             "not UPDATE");
-    if (command.tag == "CREATE TABLE" && !command.has_subquery && !variables.is_on("weir.strict"))
-        notices.emplace_back(
-            "every integer is reported as a bigint here. For the declared types, which ORMs need, SET weir.strict = "
-            "on");
-    if (command.declares_timestamp)
-        notices.emplace_back(
-            "a timestamp column is a timestamptz here: it reads and shows times in the session's time zone");
     if (command.loses_microseconds)
         notices.emplace_back("a timestamp column keeps milliseconds here. For microseconds, declare it TIMESTAMP(6)");
     return notices;
@@ -89,120 +80,23 @@ Checked<> run_parts(Engine& engine, const Job& job, const Command& command, OwnS
     return {};
 }
 
-Problem strict_refusal(const std::vector<Problem>& differences, std::string_view tag) {
-    Problem refusal = differences.front();
-    refusal.message = "weir.strict is on, and this statement would not compute what its SELECT gives in this session";
-    for (const Problem& difference : differences)
-        append_all(refusal.message, &difference == differences.data() ? ": " : "; ", difference.message);
-    if (tag == "CREATE MATERIALIZED VIEW") refusal.message += ". A view with REFRESH EVERY 1m has PostgreSQL's meaning";
-    return refusal;
-}
-
-bool is_local_time(const pgsql::Column& column) {
-    return column.type == pgsql::Type::timestamp;
-}
-
-// A stored time is an instant, so a `timestamp` is taken in the session's zone, as in an INSERT.
-std::string with_instants(const std::string& query, const std::vector<pgsql::Column>& columns) {
-    std::vector<std::string> names, values;
-    for (const pgsql::Column& column : columns) {
-        names.push_back(concat('c', names.size()));
-        values.push_back(concat(names.back(), is_local_time(column) ? "::timestamptz" : ""));
-    }
-    return concat("SELECT ", join_with(values, ", "), " FROM (", query, "\n) AS q (", join_with(names, ", "), ')');
-}
-
-// Returns the SQL that converts a column of a translated query (pgsql/types.h) to our own type.
-std::string own_value(const pgsql::Column& column, const std::string& name) {
-    if (column.has_months)
-        return concat("CAST(weir_span_months(", name, ") * 2592000000 + weir_span_rest(", name, ") AS INTERVAL)");
-    return pgsql::in_own_type(column.type, name);
-}
-
-// Wraps the translated query so that a view can store its values. Returns "" if no column needs a conversion.
-std::string with_own_types(const pgsql::Translation& translation) {
-    std::vector<std::string> items;
-    bool converts = false;
-    for (const pgsql::Column& column : translation.columns) {
-        const std::string name = concat('c', items.size()), value = own_value(column, name);
-        converts = converts || value != name;
-        items.push_back(concat(value, " AS ", name));
-    }
-    return converts ? concat("SELECT ", join_with(items, ", "), " FROM (", translation.sql, "\n)") : "";
-}
-
-// Translates the query of a view with REFRESH EVERY into our own SQL, and returns the whole CREATE. That text keeps
-// PostgreSQL's meaning and the session's zone wherever it is sent.
-Checked<std::string> translated_view(Engine& engine, const Job& job, const Command& command,
-                                     const pgsql::Session& session, std::vector<std::string>& notices) {
-    Result<sql::CreateView> parsed = sql::parse_as<sql::CreateView>(command.without_query());
-    if (!parsed) return problem_of(parsed.error());
-    sql::CreateView& view = parsed.value();
-    if (!view.refresh.zone.empty())
-        return Problem{"0A000", "on this port a view has the session's time zone: use SET TIME ZONE instead of ZONE"};
-    Command query{.kind = Command::Kind::query, .text = command.text.substr(0, command.query_end)};
-    std::fill_n(query.text.begin(), command.query_begin, ' ');
-    const pgsql::Translation translation = TRY(engine.translate(job, query, session, {}));
-    if (translation.error) return *translation.error;
-    if (!translation.parameters.empty()) return Problem{"0A000", "the query of a view cannot have parameters"};
-    view.query = {translation.sql};
-    std::vector<std::string>& names = view.refresh.columns;
-    while (names.size() < translation.columns.size())
-        names.push_back(translation.columns[names.size()].name);
-    names = sql::distinct_column_names(std::move(names));
-    if (session.time_zone != "UTC") view.refresh.session_zone = session.time_zone;
-    const bool converts_times = session.time_zone != "UTC" && std::ranges::any_of(translation.columns, is_local_time);
-    pgsql::Translation stored = translation;
-    if (converts_times) {
-        query.text = with_instants(query.text, translation.columns);
-        stored = TRY(engine.translate(job, query, session, {}));
-        if (stored.error) return Problem{stored.error->state, stored.error->message};
-    }
-    const std::string converted = with_own_types(stored);
-    view.query = {converted.empty() ? stored.sql : converted};
-    for (std::size_t c = 0; c < stored.columns.size(); ++c)
-        if (stored.columns[c].has_months)
-            notices.push_back(concat("column ", names[c],
-                                     " is stored with 30 days for each month; to keep months and "
-                                     "years, select extract(... FROM x) or x::text in the view"));
-    if (view.query.sql == translation.sql || !view.refresh.primary_key.empty()) return sql::canonical(view);
-    // The GROUP BY is now in a subquery. Where the clock skips an hour, two local times become one instant.
-    const std::vector<std::size_t> key = sql::grouped_columns({translation.sql});
-    const auto may_merge = [&](std::size_t c) { return converts_times && is_local_time(translation.columns.at(c)); };
-    if (std::ranges::none_of(key, may_merge))
-        for (const std::size_t c : key)
-            view.refresh.primary_key.push_back(names[c]);
-    return sql::canonical(view);
-}
-
-// Returns what a refreshed view would be if a client sent it to this port. Nothing: it would be refused.
-std::optional<sql::CreateView> as_sent_here(Engine& engine, const Job& job, const sql::CreateView& view,
-                                            const pgsql::Session& session) {
-    Checked<Command> command = parse_command("CREATE MATERIALIZED VIEW " + sql::refreshed_text(view, "\n"));
-    if (!command || command.value().query_end == 0) return std::nullopt;
-    std::vector<std::string> notices;
-    Checked<std::string> text = translated_view(engine, job, command.value(), session, notices);
-    if (!text) return std::nullopt;
-    Result<sql::CreateView> parsed = sql::parse_as<sql::CreateView>(text.value());
-    if (!parsed) return std::nullopt;
-    parsed.value().or_replace = view.or_replace;
-    return std::move(parsed).value();
-}
-
 }  // namespace
 
-// If the translation keeps its error, the statement is as the client wrote it, and runs with our meaning.
 Checked<pgsql::Translation> Session::translate_change(const Prepared& prepared,
                                                       std::span<const pgsql::Parameter> parameters,
                                                       std::vector<std::string>& further) {
     const Command& command = prepared.command;
     pgsql::Translation translation;
     std::string text = command.text;
-    if (command.query_end != 0) {
+    if (command.definition) {
         const Job job = TRY(begin_job());
-        translation.sql = TRY(located(translated_view(*engine_, job, command, dialect_session(), translation.notices),
-                                      text, prepared.text_character));
-        return translation;
+        Command whole = command;
+        whole.text = TRY(with_literals(text, parameters));
+        if (!parameters.empty()) whole.definition = pgsql::definition_in(whole.text);
+        if (whole.definition) translation = TRY(engine_->translate(job, whole, dialect_session(), {}));
+        if (!translation.error) return translation;
+        TRY(located(check_definition_syntax(whole), whole.text, prepared.text_character));
+        return located<pgsql::Translation>(*translation.error, whole.text, prepared.text_character);
     }
     if (command.tag.starts_with("CREATE") || command.tag == "ALTER TABLE") {
         const Job job = TRY(begin_job());
@@ -215,8 +109,7 @@ Checked<pgsql::Translation> Session::translate_change(const Prepared& prepared,
         if (!translation.error) return translation;
         if (translation.error->state == "54000" && command.has_only_values())
             if (auto first = TRY(translate_in_parts(command, parameters, further))) return std::move(*first);
-        TRY(located(check_ours_instead(command.text, *translation.error), command.text, prepared.text_character));
-        return with_our_meaning(command, parameters, std::move(*translation.error));
+        return located<pgsql::Translation>(*translation.error, command.text, prepared.text_character);
     }
     translation.sql = TRY(with_literals(text, parameters));
     return translation;
@@ -254,30 +147,6 @@ Checked<std::optional<pgsql::Translation>> Session::translate_in_parts(Command c
         further.push_back(std::move(part.sql));
     }
     return first;
-}
-
-Checked<pgsql::Translation> Session::with_our_meaning(const Command& command,
-                                                      std::span<const pgsql::Parameter> parameters, Problem why) {
-    const pgsql::Outline& change = command.change;
-    pgsql::Translation out;
-    if (change.returns_rows) {
-        // The client needs the types of the results first, so RETURNING keeps PostgreSQL's meaning.
-        const Job job = TRY(begin_job());
-        const Command alone{
-            .text = concat("DELETE FROM ", sql::quoted_name(change.table), " AS ", sql::quoted_name(change.alias), " ",
-                           command.text.substr(change.returning_position)),
-            .is_translated = true};
-        out = TRY(engine_->translate(job, alone, dialect_session(), parameters));
-        if (out.error) return Problem{out.error->state, "in RETURNING: " + out.error->message};
-    }
-    const std::string head = TRY(with_literals(command.text.substr(0, change.returning_position), parameters));
-    out.sql = head + out.sql.substr(out.returning_position);
-    out.notices.push_back(
-        concat("this statement has Weirhouse's meaning, in which LIKE ignores case and a condition's times are in "
-               "UTC, because it has none in PostgreSQL: ",
-               why.message));
-    out.error = std::move(why);
-    return out;
 }
 
 Checked<> Session::describe_parameters(Prepared& prepared) {
@@ -329,17 +198,12 @@ Checked<> Session::check_may_change(const Command& command, bool has_constant_qu
 
 Checked<> Session::run_own(Portal& portal, std::string& tag) {
     const Command& command = portal.prepared->command;
-    TRY(check_may_change(command, !portal.translation.error && !portal.translation.reads_streams));
+    TRY(check_may_change(command, !portal.translation.reads_streams));
     const bool is_quick = tag == "SHOW" || tag == "CANCEL" || command.has_only_values();
     const Job job = TRY(command.changes_rows() ? begin_write(command) : begin_job(!is_quick));
     Engine& engine = *std::exchange(engine_, nullptr);
     Warnings notices;
     add_all(notices, WarningCode::postgres_difference, portal.translation.notices);
-    if (portal.translation.error && !notices.empty()) notices.back().code = WarningCode::other_dialect;
-    if (portal.translation.error && tag != "EXPLAIN") {
-        const Status allowed = statement::check_doubts(engine.context(), caller_, SqlUse::change, notices);
-        if (!allowed) return Problem{portal.translation.error->state, allowed.error().detail};
-    }
     notify("NOTICE", "00000", notices);
     if (command.change.reads_others) TRY(check_sees_held_rows(engine, portal));
     const std::string zone = variables_.zone().name;
@@ -358,32 +222,13 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
     const bool may_edit = may_hold && (!command.is_insert() || change.has_conflict_clause || needs_new_keys);
     HeldRows rows;
     OwnStatement own{.text = command.kind == Command::Kind::own_change ? portal.translation.sql : command.text,
-                     .is_translated = command.is_translated && !portal.translation.error,
+                     .is_translated = command.is_translated || command.definition,
                      .time_zone = zone == "UTC" ? "" : zone,
                      .held = may_hold ? &rows : nullptr,
                      .holds_edits = may_edit && (holds_edits || (needs_new_keys && !ends_batch_)),
                      .earlier = may_edit ? held_.find(change.table) : nullptr,
                      .reads_held = TRY(rows_of(portal.held))};
-    own.translate_view = [&](const sql::CreateView& view) {
-        return as_sent_here(engine, job, view, dialect_session());
-    };
-    const auto [differences, habits] = command.has_subquery && command.view_begin == 0
-                                           ? engine.differences(job, command, dialect_session())
-                                           : pgsql::FoundDifferences();
-    if (job.is_strict && !differences.empty() &&
-        (tag == "CREATE MATERIALIZED VIEW" || tag == "CREATE STREAM" || tag == "CREATE TABLE"))
-        return located<Answer>(strict_refusal(differences, tag), command.text, portal.prepared->text_character).error();
-    Warnings doubts;
-    for (const Problem& difference : differences)
-        doubts.emplace_back(WarningCode::other_dialect, difference.message);
-    if (command.kind == Command::Kind::own_change && tag != "EXPLAIN") {
-        const Status allowed = statement::check_doubts(engine.context(), caller_, SqlUse::change, doubts);
-        if (!allowed) return Problem{differences.front().state, allowed.error().detail};
-    }
-    for (const Problem& habit : habits)
-        doubts.emplace_back(WarningCode::postgres_difference, habit.message);
-    Checked<Answer> ran = command.view_begin != 0 ? create_plain_view(engine, job, command, own, dialect_session())
-                                                  : engine.run_own(job, command, own);
+    Checked<Answer> ran = engine.run_own(job, command, own);
     // Only the table's shard knows whether SET DEFAULT can add IF ABSENT.
     if (!ran && tag == "ALTER TABLE" && ran.error().state != "40003" && own.text == engine.own_text(job, command)) {
         if (std::string plain = engine.own_text(job, command, false); plain != own.text) {
@@ -400,9 +245,8 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
                              rows.count == 0 && !(may_hold && is_in_block) && !command.is_for_update();
     if (has_changed && !savepoints_.empty())
         notify(WarningCode::postgres_difference, command.tag + " takes effect at once, and ROLLBACK does not undo it");
-    for (const std::string& notice : declaration_notices(command, variables_))
+    for (const std::string& notice : declaration_notices(command))
         notify(WarningCode::postgres_difference, notice);
-    notify("NOTICE", "00000", doubts);
     notify("NOTICE", "00000", answer.warnings);
     if (has_changed) note_done(command.is_insert() ? "INSERT" : tag, answer.changed);
     if (const std::size_t width = std::max<std::size_t>(portal.translation.columns.size(), 1); change.returns_rows)
@@ -569,7 +413,7 @@ bool Session::misses_held_rows(const Engine& engine, const HeldReads& reads) con
 // Refuses a change that may not see its transaction's held rows, because it could remove or overwrite the wrong rows.
 Checked<> Session::check_sees_held_rows(const Engine& engine, const Portal& portal) {
     const Command& command = portal.prepared->command;
-    const bool is_constant = command.is_insert() && !portal.translation.error && !portal.translation.reads_streams;
+    const bool is_constant = command.is_insert() && !portal.translation.reads_streams;
     if (is_constant || !misses_held_rows(engine, portal.held)) return {};
     if (!command.changes_rows()) {
         if (command.is_for_update()) notify_of_held_rows();

@@ -170,41 +170,14 @@ class CommandParser {
             if (in_.take("materialized")) command_.tag += " MATERIALIZED";
             command_.tag += ' ' + upper_ascii(in_.next());
         }
-        if (command_.tag == "CREATE MATERIALIZED VIEW") find_refreshed_query();
-        if (command_.tag == "CREATE VIEW") find_view_query();
+        command_.definition = pgsql::definition_in(command_.text);
         for (; !in_.at_end(); in_.next()) {
-            command_.has_subquery |= in_.is("select") && command_.query_end == 0;
-            if (command_.tag.ends_with(" TABLE") && !command_.has_subquery && is_at_plain_timestamp())
-                command_.declares_timestamp = true;
+            command_.has_subquery |= in_.is("select");
             if ((command_.tag.ends_with(" TABLE") || command_.tag.ends_with(" STREAM")) && !command_.has_subquery &&
                 is_at_timestamp_without_precision())
                 command_.loses_microseconds = true;
         }
         return {};
-    }
-
-    void find_view_query() {
-        Words words = in_;
-        while (!words.at_end() && !words.take("as"))
-            words.next();
-        if (words.is_any({"select", "with", "values", "table", "("})) command_.view_begin = words.position();
-    }
-
-    void find_refreshed_query() {
-        Words words = in_;
-        while (!words.at_end() && !words.take("as"))
-            words.next();
-        const std::size_t begin = words.position();
-        for (std::size_t key_at = SIZE_MAX; !words.at_end(); words.next()) {
-            if (words.is("primary")) key_at = std::min(key_at, words.position());
-            Words ahead = words;
-            if (!ahead.take("refresh") || !ahead.take("every")) continue;
-            if (ahead.sort() != Words::Sort::number && ahead.sort() != Words::Sort::string && !ahead.is("interval"))
-                continue;
-            command_.query_begin = begin;
-            command_.query_end = std::min(key_at, words.position());
-            return;
-        }
     }
 
     bool is_at(std::string_view first, std::string_view second) const {
@@ -629,6 +602,14 @@ void skip_to_type(Words& in, bool is_action) {
     if (alters && (!in.take("set") || in.take("data"))) in.take("type");
 }
 
+// Moves past TIMESTAMP [(n)] [WITHOUT TIME ZONE]. False also if our own words say how the column reads times.
+bool take_local_timestamp(Words& in) {
+    if (!in.take("timestamp")) return false;
+    if (in.is("(")) skip_group(in);
+    if (in.take("without") && in.take("time")) in.take("zone");
+    return !in.is_any({"with", "exact", "local", "format", "zone"});
+}
+
 // Puts spaces in the place of the cast in DEFAULT 'new'::text, which is how PostgreSQL's tools write a constant.
 void blank_out_default_casts(std::string& statement) {
     const std::string written = statement;
@@ -645,7 +626,7 @@ void blank_out_default_casts(std::string& statement) {
 
 }  // namespace
 
-std::string with_column_clauses(const Command& command, bool set_if_absent) {
+std::string with_column_clauses(const Command& command, bool set_if_absent, bool adds_local) {
     Words in(command.text);
     const bool has_actions = in.take("alter") && in.take("table");
     if (has_actions) {
@@ -667,6 +648,8 @@ std::string with_column_clauses(const Command& command, bool set_if_absent) {
         const bool is_small = type.take_any({"smallint", "int2"});
         if ((is_small || type.take_any({"integer", "int", "int4"})) && !type.is_any({"bits", "("}))
             insert(type.position(), is_small ? "BITS 16" : "BITS 32");
+        else if (adds_local && take_local_timestamp(type))
+            insert(type.position(), "LOCAL");
         const std::optional<std::size_t> end = end_of_nullable_default(in, set_if_absent);
         if (end && *end >= copied) insert(*end, "IF ABSENT");
     } while (in.take(","));
@@ -685,12 +668,6 @@ bool is_blank(std::string_view script) {
     while (in.is(";"))
         in.next();
     return in.at_end();
-}
-
-std::string Command::without_query() const {
-    std::string blank = "SELECT";
-    blank.resize(query_end - query_begin, ' ');
-    return std::string(text).replace(query_begin, blank.size(), blank);
 }
 
 Checked<Command> parse_command(std::string_view statement) {

@@ -2,6 +2,7 @@
 // other statements pass as they are. Positions count bytes from the statement's beginning.
 #pragma once
 
+#include "pgsql/definition.h"
 #include "pgsql/outline.h"
 #include "pgsql/translate.h"
 #include "postgres/problem.h"
@@ -61,14 +62,11 @@ struct Command {
     std::string text = {};            // the query, or our own statement
     std::int64_t text_position = 0;   // -1: the client has not written `text`
     bool has_subquery = false;        // our own statement contains a query
-    bool declares_timestamp = false;  // CREATE or ALTER TABLE with a column that has no time zone in PostgreSQL
     bool loses_microseconds = false;  // it declares a column that has microseconds only in PostgreSQL
     bool is_keyless_table = false;    // CREATE TABLE without a key; `text` creates a stream instead
     bool is_destructive = false;      // a ROLLBACK would be expected to bring something back
     bool is_translated = false;       // it is a change of rows, which `change` describes
-    // Of a view with REFRESH EVERY: where its query is in `text`. Both are 0 in other statements.
-    std::size_t query_begin = 0, query_end = 0;
-    std::size_t view_begin = 0;  // of a plain view: where its query begins in `text`. 0 in other statements
+    std::optional<pgsql::Definition> definition = std::nullopt;  // if it is a CREATE whose query is to be translated
     pgsql::Outline change = {};
     std::optional<CopyOptions> copy = std::nullopt;
 
@@ -82,11 +80,6 @@ struct Command {
     bool is_binary = false, is_held = false;  // of DECLARE
     std::int64_t count = 1;                   // of FETCH and MOVE; -1: back to the beginning
 
-    // Returns `text` with the query of a REFRESH EVERY view blanked out, so that our parser can read the rest.
-    std::string without_query() const;
-    // These return a plain view's statement with another query, and its query with blanks before it.
-    std::string view_with(std::string_view query) const { return text.substr(0, view_begin).append(" ").append(query); }
-    std::string view_query() const { return std::string(view_begin, ' ') + text.substr(view_begin); }
     bool is_insert() const { return tag.starts_with("INSERT"); }
     bool is_for_update() const { return change.verb == pgsql::Outline::Verb::select; }
     bool is_truncate() const { return change.verb == pgsql::Outline::Verb::truncate; }
@@ -101,8 +94,9 @@ bool is_blank(std::string_view script);  // it has only white space, comments an
 Checked<Command> parse_command(std::string_view statement);
 
 // Adds what the columns of a CREATE or ALTER TABLE need to mean what they mean in PostgreSQL: the ranges of `integer`
-// and `smallint`, and IF ABSENT. With `set_if_absent`, SET DEFAULT gets that too, just as a new column's DEFAULT.
-std::string with_column_clauses(const Command& command, bool set_if_absent);
+// and `smallint`, IF ABSENT, and with `adds_local` the LOCAL of a `timestamp`. With `set_if_absent`, SET DEFAULT gets
+// IF ABSENT too, just as a new column's DEFAULT.
+std::string with_column_clauses(const Command& command, bool set_if_absent, bool adds_local);
 // Puts blanks in the place of `public.` before each table of a query with our meaning for which `is_ours` says true.
 std::string without_public(std::string statement, const std::function<bool(const std::string&)>& is_ours);
 

@@ -44,6 +44,8 @@ void pack_field(std::string& values, pgsql::Type type, std::string_view text) {
         if (const auto bytes = from_hex(text.substr(2))) return pack_value(values, store::Value::of_blob(*bytes));
     } else if (type == pgsql::Type::bytea && !pgsql::may_be_base64(text) && text.find('\\') == std::string_view::npos) {
         return pack_value(values, store::Value::of_blob(text));
+    } else if (type == pgsql::Type::timestamp) {
+        if (const auto time = pgsql::local_time_in_utc(text)) return pack_value(values, store::Value::of(*time));
     } else if (type == pgsql::Type::interval) {
         if (const auto span = record::parse_interval(pgsql::interval_in_words(text)); span && span->months == 0)
             return pack_value(values, store::Value::of(span->ms));

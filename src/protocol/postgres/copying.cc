@@ -32,7 +32,7 @@ Checked<std::vector<pgsql::Column>> Session::copied_columns(const Job& job, cons
     pgsql::Relation relation = TRY(engine_->relation(job, command.table));
     std::vector<pgsql::Column>& all = relation.columns;
     for (pgsql::Column& column : all)
-        column.type = column.shown_type(variables_.is_on("weir.uuid"), job.is_strict);
+        column.type = column.shown_type(variables_.is_on("weir.uuid"));
     if (command.columns.empty()) return std::move(all);
     if (command.columns.size() > 2 * limits::columns_max)
         return Problem{"54011", "the statement lists too many columns"};

@@ -1,12 +1,11 @@
 #include "postgres/engine.h"
 
+#include "base/format_rules.h"
 #include "base/reason.h"
-#include "binder/reads.h"
 #include "binder/staging_columns.h"
 #include "binder/tokens.h"
 #include "pgsql/names.h"
 #include "pgsql/reasons.h"
-#include "sql/script.h"
 #include "sql/topic.h"
 #include "statement/doubts.h"
 #include "statement/execute.h"
@@ -14,11 +13,11 @@
 #include "statement/held_rows.h"
 #include "statement/known_streams.h"
 #include "statement/other_shards.h"
+#include "statement/postgres_definitions.h"
 
 #include <algorithm>
 #include <functional>
 #include <iterator>
-#include <map>
 #include <utility>
 #include <variant>
 
@@ -142,9 +141,8 @@ statement::Request request_for(const statement::Context& context, const Job& job
 // Returns the warnings. `is_translated`: the request is a query whose text the client has not written.
 // `change` is set for a change of rows.
 Checked<Warnings> run_request(const statement::Context& context, const Job& job, const statement::Request& request,
-                              JobSink& sink, bool is_translated, const OwnStatement* change = nullptr,
-                              const statement::TranslateView& translate = {}) {
-    statement::Outcome outcome = statement::execute(context, job.caller, request, sink, translate);
+                              JobSink& sink, bool is_translated, const OwnStatement* change = nullptr) {
+    statement::Outcome outcome = statement::execute(context, job.caller, request, sink);
     if (const std::optional<ShardId> shard = outcome.elsewhere)
         outcome.summary = change != nullptr
                               ? statement::change_rows_in_shard(context, *shard, job.caller, request)
@@ -208,8 +206,9 @@ Result<Warnings> doubts_in_text(const statement::Context& context, const Job& jo
 // Returns the doubts about the names in a translated change or view, or an error if one of them refuses the statement.
 Result<Warnings> check_translated(const statement::Context& context, const Job& job, const statement::Request& request,
                                   const Command& command) {
-    if (command.query_end != 0) {
-        const std::string query = command.text.substr(command.query_begin, command.query_end - command.query_begin);
+    if (const auto& definition = command.definition) {
+        const std::string query =
+            command.text.substr(definition->query_begin, definition->query_end - definition->query_begin);
         Warnings doubts = TRY(doubts_in_text(context, job, request, SqlUse::definition, query));
         TRY(statement::check_doubts(context, job.caller, SqlUse::definition, doubts));
         return doubts;
@@ -220,27 +219,7 @@ Result<Warnings> check_translated(const statement::Context& context, const Job& 
     return doubts;
 }
 
-// With our meaning, SET doc = doc || '{}' would replace a document with a text.
-bool computes_from_rows(const sql::Statement& statement) {
-    const auto* insert = std::get_if<sql::Insert>(&statement);
-    if (insert == nullptr || !insert->on_conflict) return std::holds_alternative<sql::Update>(statement);
-    return !insert->on_conflict->condition.text.empty() ||
-           !std::ranges::all_of(insert->on_conflict->assignments, &sql::Assignment::is_excluded);
-}
-
 }  // namespace
-
-Checked<> check_ours_instead(const std::string& text, const Problem& problem) {
-    const pgsql::Fallback fallback = pgsql::fallback_of(problem.reason);
-    if (fallback == pgsql::Fallback::never) return problem;
-    const Result<sql::Statement> ours = sql::parse_whole(text);
-    const auto* deletion = ours ? std::get_if<sql::DeleteRows>(&ours.value()) : nullptr;
-    if (deletion != nullptr && (fallback == pgsql::Fallback::not_for_delete || !deletion->from.text.empty()))
-        return problem;
-    if (ours && computes_from_rows(ours.value())) return problem;
-    if (ours) return {};
-    return ours.error().code == Errc::unsupported ? problem_of(ours.error()) : problem;
-}
 
 Problem problem_of(const Error& error) {
     return {state_of_error(error), error.detail, error.position};
@@ -310,24 +289,11 @@ Checked<pgsql::Translation> Engine::translate(const Job& job, const Command& com
         if (!searched) undescribed = searched.error();
         return !searched || sink.rows > 0;
     };
-    std::map<std::string, std::vector<Input>> inputs;
-    session.may_be_narrow = [&](const pgsql::Relation& relation, const pgsql::Column& column) {
-        const auto is_table = [&](const Input& input) {
-            const record::StreamPtr stream = context_.catalog.snapshot()->stream(input.name);
-            const pgsql::Relation* known = sql::find_named(listed(), input.name, &pgsql::Relation::name);
-            return (known != nullptr && known->is_table) || (stream && sql::is_keyless_table(stream->schema));
-        };
-        if (column.strict_type != column.type || is_table({relation.name, {}})) return true;
-        if (relation.has_hidden_columns) return false;  // it is a stream
-        const auto [at, is_new] = inputs.try_emplace(relation.name);
-        if (is_new) at->second = inputs_behind(job, {relation.name}, true);
-        return std::ranges::any_of(at->second, is_table) &&
-               !pgsql::is_counted_column(at->second.front().query, column.name);
-    };
-    pgsql::Translation translation = command.view_begin != 0 ? pgsql::translate_view(command.view_query(), session)
-                                     : command.is_translated
-                                         ? pgsql::translate_change(command.text, session, parameters)
-                                         : pgsql::translate(command.text, session, parameters);
+    pgsql::Translation translation =
+        command.definition
+            ? statement::translate_definition(context_, job.caller, command.text, *command.definition, session)
+        : command.is_translated ? pgsql::translate_change(command.text, session, parameters)
+                                : pgsql::translate(command.text, session, parameters);
     if (read && !*read) {
         // An INSERT or DELETE needs only the relations that it names, so its other errors count.
         if (!has_own_shard || (translation.error && (!command.is_translated || translation.error->state == "42P01")))
@@ -346,69 +312,15 @@ Checked<pgsql::Relation> Engine::relation(const Job& job, std::string_view name)
     return described;
 }
 
-Checked<std::optional<apply::PlainView>> Engine::plain_view(const Job& job, std::string_view name) {
-    std::optional<apply::PlainView> view;
-    JobSink sink(job, [&view](const JobSink::Row& row) {
-        view = {std::string(row[0].text), std::string(row[1].text), std::string(row[2].text)};
-        return Checked<>();
-    });
-    const std::string text = "SELECT name, sql, columns FROM sys.plain_views WHERE lower(name) = lower(";
-    TRY(look_up(context_, job, concat(text, sql::quote_string(name), ')'), sink));
-    return view;
-}
-
-std::vector<Engine::Input> Engine::inputs_behind(const Job& job, const std::vector<std::string>& names,
-                                                 bool includes_flows) {
-    const auto present = context_.catalog.snapshot();
-    std::vector<Input> inputs;
-    const auto add = [&](const std::vector<std::string>& more) {
-        for (const std::string& name : more)
-            if (!sql::find_named(inputs, name, &Input::name)) inputs.push_back({present->declared_name(name), {}});
-    };
-    add(names);
-    for (std::size_t next = 0; next < inputs.size();) {
-        Input& input = inputs[next++];
-        if (present->stream(input.name) != nullptr) continue;
-        if (const catalog::ViewPtr flow = present->flow(input.name)) {
-            if (const auto view = sql::stored_view(flow->statement); view && includes_flows)
-                input.query = view.value().query.sql;
-        } else if (auto view = plain_view(job, input.name); view && view.value()) {
-            input.query = view.value()->sql;
-        }
-        if (const auto reads = sql::query_reads(input.query, [](std::string_view) { return nullptr; }))
-            add(reads.value().tables);
-    }
-    return inputs;
-}
-
-pgsql::FoundDifferences Engine::differences(const Job& job, const Command& command, pgsql::Session session) {
-    using pgsql::StoredAs;
-    session.describe = [&](std::string_view name) -> std::optional<pgsql::Relation> {
-        Checked<pgsql::Relation> found = relation(job, name);
-        return found ? std::optional(std::move(found.value())) : std::nullopt;
-    };
-    const StoredAs stored = command.tag == "CREATE STREAM" ? StoredAs::events
-                            : command.tag == "CREATE VIEW" ? StoredAs::query
-                                                           : StoredAs::rows;
-    pgsql::FoundDifferences found = pgsql::find_differences(command.text, stored, session);
-    if (session.time_zone == "UTC" || command.tag != "CREATE MATERIALIZED VIEW") return found;
-    const Result<sql::CreateView> view = sql::parse_as<sql::CreateView>(own_text(job, command));
-    if (!view) return found;
-    std::vector<std::string> sources{view.value().stream};
-    std::ranges::transform(view.value().joins, std::back_inserter(sources), &sql::Join::name);
-    for (const Input& input : inputs_behind(job, sources, false))
-        for (const Problem& doubt : pgsql::find_differences(input.query, StoredAs::copy, session).doubts)
-            found.doubts.push_back({doubt.state, concat("in its copy of view ", input.name, ", ", doubt.message)});
-    return found;
-}
-
 std::string Engine::own_text(const Job& job, const Command& command, bool set_if_absent) {
     const bool defines_query = command.tag == "CREATE VIEW" || (command.tag.starts_with("CREATE") &&
                                                                 command.tag != "CREATE SOURCE" && command.has_subquery);
     // CREATE OR REPLACE is our own statement, and cannot add IF ABSENT to a table's columns.
     const bool adds_columns =
         command.tag == "ALTER TABLE" || (command.tag == "CREATE TABLE" && !command.is_destructive);
-    if (adds_columns && !defines_query) return with_column_clauses(command, set_if_absent);
+    if (adds_columns && !defines_query)
+        return with_column_clauses(command, set_if_absent,
+                                   context_.catalog.snapshot()->format >= since::local_timestamps);
     if (!defines_query) return command.text;
     return without_public(
         command.text, [&](const std::string& name) { return relation(job, name) && !relation(job, "public." + name); });
@@ -480,11 +392,9 @@ Checked<Answer> Engine::run_own(const Job& job, const Command& command, const Ow
     if (!own.reads_held.empty()) request.table = &held.value();
     if (kind_ == Kind::quick || (command.has_only_values() && context_.queries.running() >= busy_workers))
         request.pool = &context_.own_queries;
-    const Result<Warnings> doubts =
-        own.is_translated || command.query_end != 0 ? check_translated(context_, job, request, command) : Warnings();
+    const Result<Warnings> doubts = own.is_translated ? check_translated(context_, job, request, command) : Warnings();
     if (!doubts) return problem_of(doubts.error());
-    auto warnings =
-        run_request(context_, job, request, sink, false, command.is_translated ? &own : nullptr, own.translate_view);
+    auto warnings = run_request(context_, job, request, sink, false, command.is_translated ? &own : nullptr);
     if (!warnings && own.is_translated) warnings.error().position = -1;
     answer.warnings = doubts.value();
     add_all(answer.warnings, TRY(std::move(warnings)));

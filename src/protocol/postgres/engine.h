@@ -5,8 +5,6 @@
 
 #include "auth/authenticator.h"
 #include "base/warning.h"
-#include "definitions/plain_view.h"
-#include "pgsql/differences.h"
 #include "pgsql/translate.h"
 #include "postgres/backends.h"
 #include "postgres/command.h"
@@ -52,7 +50,6 @@ struct OwnStatement {
     bool holds_edits = false;                                 // as in statement::Request
     const statement::HeldRows* earlier = nullptr;             // as there
     std::vector<const statement::HeldRows*> reads_held = {};  // as in statement::held_table()
-    statement::TranslateView translate_view = {};
 };
 
 class Engine {
@@ -75,8 +72,6 @@ class Engine {
     Checked<pgsql::Translation> translate(const Job& job, const Command& command, pgsql::Session session,
                                           std::span<const pgsql::Parameter> parameters,
                                           const std::function<bool(std::string_view)>& is_hidden = {});
-    // For one of our own statements that contains a query: where its meaning is not PostgreSQL's.
-    pgsql::FoundDifferences differences(const Job& job, const Command& command, pgsql::Session session);
     // Returns the text of one of our own statements. In the query of a CREATE, public.t becomes t, unless a relation
     // has the former name. `set_if_absent` is as in with_column_clauses().
     std::string own_text(const Job& job, const Command& command, bool set_if_absent = true);
@@ -94,16 +89,9 @@ class Engine {
     // For checks. Neither appears in the query log.
     Checked<pgsql::Relation> relation(const Job& job, std::string_view name);
     Checked<std::int64_t> count_rows(const Job& job, std::string query);
-    // Returns nothing if the caller sees no plain view of this name.
-    Checked<std::optional<apply::PlainView>> plain_view(const Job& job, std::string_view name);
 
   private:
     Checked<> read_relations(const Job& job, bool of_this_shard);
-    // A relation that a query reads at any depth. Only a view has a query.
-    struct Input {
-        std::string name, query;
-    };
-    std::vector<Input> inputs_behind(const Job& job, const std::vector<std::string>& names, bool includes_flows);
 
     const statement::Context& context_;
     SpoolSpace& space_;
@@ -114,9 +102,6 @@ class Engine {
     sql::StreamScope scope_;
     std::weak_ptr<const void> snapshot_;  // the catalog's
 };
-
-// Whether a change of rows may run with our meaning, after its translation has failed with `problem`.
-Checked<> check_ours_instead(const std::string& text, const Problem& problem);
 
 Problem problem_of(const Error& error);
 Problem no_relation(std::string_view name);

@@ -90,7 +90,7 @@ Checked<std::shared_ptr<Session::Portal>> Session::bind(const std::shared_ptr<co
         if (command.kind == Verb::query) columns = translation.columns;
     } else if (command.kind == Verb::own_change) {
         translation = TRY(translate_change(*prepared, parameters, further_parts));
-        if (command.is_translated && command.change.reads_others && !translation.error && further_parts.empty())
+        if (command.is_translated && command.change.reads_others && further_parts.empty())
             held = TRY(include_held_rows(command, parameters, translation));
         if (columns && !have_same_types(*columns, translation.columns)) return changed_columns();
         if (command.change.returns_rows) columns = translation.columns;

@@ -1,6 +1,7 @@
 #include "postgres/script.h"
 
 #include "base/ascii.h"
+#include "base/check.h"
 #include "base/limits.h"
 #include "binder/rewrite.h"
 #include "binder/tokens.h"
@@ -39,11 +40,9 @@ Checked<> check_command(const Command& command) {
     const std::optional<Problem> problem = command.has_query() || command.is_translated
                                                ? pgsql::syntax_error(command.text, command.is_translated)
                                                : std::nullopt;
-    if (!is_own(command) || (command.is_translated && !problem)) return problem ? Checked<>(*problem) : Checked<>();
-    if (command.is_translated) return check_ours_instead(command.text, *problem);
-    const bool may_translate = command.view_begin != 0 && !pgsql::syntax_error(command.view_query(), false);
-    const Result<sql::Statement> parsed =
-        sql::parse_whole(may_translate ? command.view_with("SELECT 1") : command.without_query());
+    if (!is_own(command) || command.is_translated) return problem ? Checked<>(*problem) : Checked<>();
+    if (command.definition) return check_definition_syntax(command);
+    const Result<sql::Statement> parsed = sql::parse_whole(command.text);
     return parsed ? Checked<>() : problem_of(parsed.error());
 }
 
@@ -64,7 +63,7 @@ class NameCheck {
     Checked<> check(const Command& command) {
         if (command.kind == Command::Kind::copy_in) return only_of_names(require(command.table));
         std::string text = engine_.own_text(job_, command);
-        if (command.has_query() || command.is_translated || command.view_begin != 0) {
+        if (command.has_query() || command.is_translated || command.definition) {
             bool reads_changed = false;
             auto translated = engine_.translate(job_, command, session_, {}, [&](std::string_view name) {
                 reads_changed = reads_changed || fate_of(name) == Fate::changed;
@@ -72,13 +71,10 @@ class NameCheck {
             });
             if (!translated) return only_of_names(translated.error());
             const std::optional<Problem>& problem = translated.value().error;
-            if (reads_changed || (command.view_begin != 0 && !problem)) return {};
-            if (problem && (command.has_query() || command.tag == "UPDATE" || command.is_for_update() ||
-                            (command.is_translated && problem->state == "42P01")))
-                return only_of_names(*problem);
-            if (command.has_query()) return {};
-            is_translated_ = !problem;
-            if (is_translated_) text = std::move(translated.value().sql);
+            if (reads_changed) return {};
+            if (problem) return only_of_names(*problem);
+            if (!command.is_translated) return {};
+            text = std::move(translated.value().sql);
         }
         const Result<sql::Statement> parsed = sql::parse(text);
         if (!is_own(command) || !parsed) return {};
@@ -87,8 +83,10 @@ class NameCheck {
 
     // Notes what the statement does to names.
     void pass(const Command& command) {
-        const Result<sql::Statement> parsed =
-            sql::parse(command.view_begin != 0 ? command.view_with("SELECT 1") : command.without_query());
+        using Defined = pgsql::Definition::Kind;
+        if (const auto& one = command.definition; one && one->kind != Defined::saved_query)
+            return set((one->kind == Defined::alert ? "alert " : "") + one->name, Fate::changed);
+        const Result<sql::Statement> parsed = sql::parse(command.text);
         if (command.kind == Command::Kind::own_change && parsed)
             std::visit([this](const auto& one) { this->note(one); }, parsed.value());
     }
@@ -200,8 +198,7 @@ class NameCheck {
     }
     Checked<> check_names(const sql::Insert& insert) {
         TRY(require(insert.name));
-        TRY(require_columns(insert.name, insert.columns));
-        return is_translated_ ? Checked<>() : compile("DESCRIBE ", insert.query);
+        return require_columns(insert.name, insert.columns);
     }
     Checked<> check_names(const sql::Update& update) {
         TRY(require(update.name));
@@ -209,11 +206,7 @@ class NameCheck {
             TRY(require_columns(update.name, {assignment.column}));
         return {};
     }
-    Checked<> check_names(const sql::DeleteRows& deletion) {
-        if (is_translated_) return {};
-        return compile("DESCRIBE ", concat("SELECT 1 FROM ", sql::quoted_name(deletion.name), " AS ",
-                                           sql::quoted_name(deletion.qualifier()), " WHERE ", deletion.condition));
-    }
+    Checked<> check_names(const sql::DeleteRows&) { return {}; }  // its translation has checked them
     Checked<> check_names(const sql::ChangeConnector& change) {
         if (change.is_optional) return {};
         if (change.verb != sql::ChangeConnector::Verb::create)
@@ -241,7 +234,6 @@ class NameCheck {
     const pgsql::Session& session_;
     std::map<std::string, Fate> fates_;         // by names in lower case; "sink name" for what is no relation
     std::vector<std::string> mirror_prefixes_;  // of sources whose mirrors are not known yet
-    bool is_translated_ = false;                // the present INSERT or DELETE is, so its query has been checked
 };
 
 }  // namespace
@@ -252,6 +244,21 @@ void ScriptCursor::next() {
         statement_ = rest_.substr(0, statement_size(rest_));
         rest_.remove_prefix(statement_.size());
     } while (!statement_.empty() && is_blank(statement_));
+}
+
+// Our own parser reads the clauses around the query. It also has the better advice on a query that neither can read.
+Checked<> check_definition_syntax(const Command& command) {
+    CHECK(command.definition.has_value());
+    const pgsql::Definition& definition = *command.definition;
+    std::optional<Problem> problem = pgsql::syntax_error(command.text, definition);
+    const Result<sql::Statement> ours = sql::parse_whole(command.text);
+    if (ours && !problem) return {};
+    if (ours) {
+        problem->message += ". On this port, the query is PostgreSQL's SQL. To use Weirhouse's, send it with weir sql";
+        return *problem;
+    }
+    const bool is_in_head = std::cmp_less(ours.error().position, definition.query_begin);
+    return problem || (is_in_head && ours.error().position >= 0) ? problem_of(ours.error()) : Checked<>();
 }
 
 Checked<> check_syntax(ScriptCursor script) {

@@ -33,5 +33,6 @@ Checked<> check_syntax(ScriptCursor script);
 // Checks the names in the statements after the cursor's, as they will be when the statements before each have run. The
 // columns of what the script creates or alters are not known yet, so a statement that reads those is not checked.
 Checked<> check_later_names(ScriptCursor script, Engine& engine, const Job& job, const pgsql::Session& session);
+Checked<> check_definition_syntax(const Command& command);  // it must have a definition
 
 }  // namespace weir::postgres

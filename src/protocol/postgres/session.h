@@ -189,8 +189,6 @@ class Session {
                                                                   std::span<const pgsql::Parameter> parameters,
                                                                   std::vector<std::string>& further);
     // Falls back on Weirhouse's dialect for a change whose translation has failed with `why`.
-    Checked<pgsql::Translation> with_our_meaning(const Command& command, std::span<const pgsql::Parameter> parameters,
-                                                 Problem why);
     Checked<> describe_parameters(Prepared& prepared);
     // `has_constant_query`: the query of an INSERT may read no stream, table or view.
     Checked<> check_may_change(const Command& command, bool has_constant_query = true) const;

@@ -707,6 +707,7 @@ Status LocalCatalog::check_public_name(const record::Stream& stream, const std::
 Result<Changed> LocalCatalog::create(const sql::CreateStream& as_written) {
     TRY(may_change());
     TRY(sql::check_name(as_written.name));
+    if (!as_written.origin.empty()) TRY(require_format(snapshot()->format, since::translated_flows, "TRANSLATED"));
     if (as_written.schema.dedup_if_identical)
         TRY(require_format(snapshot()->format, since::dedup_if_identical, "IF IDENTICAL"));
     sql::CreateStream statement = as_written;
@@ -914,6 +915,7 @@ Result<Changed> LocalCatalog::alter(const sql::AlterStream& as_written) {
 }
 
 Result<Changed> LocalCatalog::create(const sql::CreateView& sent) {
+    if (!sent.origin.empty()) TRY(require_format(snapshot()->format, since::translated_flows, "TRANSLATED"));
     TRY(may_change());
     sql::CreateView as_written = TRY(as_its_query_means(*snapshot(), sql::without_history(sent)));
     as_written.allows_partial = false;  // it only concerns plans

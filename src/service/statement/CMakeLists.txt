@@ -1,7 +1,7 @@
 room(statement LEVEL 11 SOURCES
   copy_in.cc customers.cc dashboard_link.cc definitions.cc doubts.cc execute.cc freshness.cc groups.cc held_query.cc held_rows.cc
   other_shards.cc plan.cc refresher.cc row_fate.cc schemas.cc stored_sql.cc visible.cc write_turns.cc
-  public_keys.cc
+  postgres_definitions.cc public_keys.cc
   detail/account.cc
   reading/gather.cc reading/placement.cc reading/plain_views.cc reading/query_health.cc reading/read.cc
   writing/arrival_order.cc writing/composed_query.cc writing/copied_values.cc writing/insert.cc writing/new_keys.cc
@@ -15,9 +15,9 @@ room(statement LEVEL 11 SOURCES
   warnings/column_warnings.cc warnings/definition_doubts.cc warnings/keyless_records.cc warnings/name_doubts.cc warnings/new_flow_doubts.cc
   warnings/outdated_views.cc warnings/stored_members.cc warnings/untyped_columns.cc warnings/wait_warning.cc
   tokens/token_conditions.cc tokens/token_readers.cc
-  plans/pipeline.cc plans/retyping.cc plans/saved.cc plans/sql_check.cc plans/sql_steps.cc
+  plans/pipeline.cc plans/retyping.cc plans/saved.cc plans/sql_check.cc plans/sql_steps.cc plans/translations.cc
   explain/consumers.cc explain/derived.cc explain/event_terms.cc
   explain/explain_events.cc explain/inquiry.cc explain/recompute.cc explain/views.cc
-  USES base obs os record schemas syntax binder sql log dedup store stream definitions planner query consensus replica shard cluster
+  USES base obs os record schemas syntax binder sql pgsql log dedup store stream definitions planner query consensus replica shard cluster
        auth catalog
   LIBS json)

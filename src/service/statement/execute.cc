@@ -200,13 +200,8 @@ std::optional<Request> respelled_query(const Request& sent, const sql::Statement
 }  // namespace
 
 Outcome execute(const Context& context, const auth::Caller& caller, const Request& request, query::ResultSink& sink) {
-    return execute(context, caller, request, sink, {});
-}
-
-Outcome execute(const Context& context, const auth::Caller& caller, const Request& request, query::ResultSink& sink,
-                const TranslateView& translate) {
     Result<sql::Statement> read = parse_one(request.text);
-    if (!read) return with_refresh_advice(context, caller, request.text, std::move(read).error(), translate);
+    if (!read) return with_refresh_advice(context, caller, request.text, std::move(read).error());
     sql::Statement& parsed = read.value();
     // Once: nothing is left to respell.
     if (const auto respelled = respelled_query(request, parsed)) return execute(context, caller, *respelled, sink);
@@ -225,7 +220,7 @@ Outcome execute(const Context& context, const auth::Caller& caller, const Reques
         .context = context, .caller = caller, .request = own ? *own : request, .sink = sink, .table = request.table};
     if (auto refused = check_role(run, parsed)) return std::move(*refused);
     const Result<std::optional<ExpandedQuery>> copies = copy_plain_views(run, request.text, parsed);
-    if (!copies) return with_refresh_advice(context, caller, request.text, copies.error(), translate);
+    if (!copies) return with_refresh_advice(context, caller, request.text, copies.error());
     if (auto elsewhere = check_shard(run, parsed)) return std::move(*elsewhere);
     TRY(check_names_current(run, parsed));
     TRY(check_ignored_columns(context, caller.streams, parsed));
@@ -249,7 +244,7 @@ Outcome execute(const Context& context, const auth::Caller& caller, const Reques
         if (auto elsewhere = check_shard(run, parsed)) return std::move(*elsewhere);
     if (copies.value()) explain_copies(*copies.value(), outcome);
     if (!outcome.summary && std::holds_alternative<sql::CreateView>(parsed))
-        outcome.summary = with_refresh_advice(context, caller, request.text, outcome.summary.error(), translate);
+        outcome.summary = with_refresh_advice(context, caller, request.text, outcome.summary.error());
     if (!outcome.summary)
         outcome.summary = report_if_protected(context.catalog, context.auth, caller, outcome.summary.error());
     if (!outcome.summary && outcome.summary.error().reason == Reason::needs_customer)

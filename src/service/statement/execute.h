@@ -126,11 +126,6 @@ struct Outcome {
 
 // Only reads, INSERT, UPDATE and DELETE use `sink`.
 Outcome execute(const Context& context, const auth::Caller& caller, const Request& request, query::ResultSink& sink);
-// The same for a port that reads the query of a refreshed view in another dialect, so that a refusal advises only what
-// would work there. The function returns the view in our SQL, or nothing if the port would refuse it.
-using TranslateView = std::function<std::optional<sql::CreateView>(const sql::CreateView&)>;
-Outcome execute(const Context& context, const auth::Caller& caller, const Request& request, query::ResultSink& sink,
-                const TranslateView& translate);
 
 // Counts and audits a refusal by PROTECTED, and removes the name of a flow that the caller does not see. Other errors
 // are returned as they are. execute() does this itself.

@@ -15,11 +15,11 @@
 #include "sql/customer_clause.h"
 #include "sql/difference.h"
 #include "sql/flow_doubts.h"
+#include "sql/origin.h"
 #include "sql/protection.h"
 #include "sql/same_sql.h"
 #include "sql/script.h"
 #include "sql/settle_stream.h"
-#include "sql/translated_view.h"
 #include "statement/customers.h"
 #include "statement/defining/copied_views.h"
 #include "statement/defining/path_changes.h"
@@ -31,6 +31,7 @@
 #include "statement/plans/retyping.h"
 #include "statement/plans/saved.h"
 #include "statement/plans/sql_steps.h"
+#include "statement/plans/translations.h"
 #include "statement/reading/placement.h"
 #include "statement/refreshing/refreshed_views.h"
 #include "statement/row_fate.h"
@@ -67,8 +68,9 @@ struct Goal {
     std::vector<std::string> notes = {};
     bool was_recreated = false;      // for a new type of a column
     bool keeps_translation = false;  // it is a plain view, and the server has the translation of the file's text
-    // If it is a view that reads plain views, `object` points to this, which has its copies of them.
-    std::shared_ptr<const PipelineObject> with_copies = {};
+    // `object` points to this if it is a translation, or a view with its copies of the plain views that it reads.
+    std::shared_ptr<const PipelineObject> rewritten = {};
+    const PipelineObject* as_listed = object;
 
     PlanStep step(const char* action, std::string statement = {}, std::vector<std::string> why = {}) const {
         return {object->name, object->kind(), action, std::move(statement), std::move(why)};
@@ -389,6 +391,21 @@ class Planner {
                                   {apply::find_catalog_kind(kind), name, {}, {{"", std::move(text)}}});
     }
 
+    // The file's text of an object that came from the PostgreSQL port is in PostgreSQL's SQL.
+    Status take_translation(Goal& goal) const {
+        const auto stored = stored_by_key_.find(goal.object->key());
+        if (stored == stored_by_key_.end()) return {};
+        const auto *plain = stored->second->as<sql::CreatePlainView>(),
+                   *wanted = goal.as_listed->as<sql::CreatePlainView>();
+        if (plain != nullptr && wanted != nullptr && sql::is_translation_of(plain->query, *wanted)) return {};
+        std::optional<PipelineObject> object = TRY(translator_.translated(*goal.as_listed, origin_of(*stored->second)));
+        if (!object) return {};
+        goal.rewritten = std::make_shared<const PipelineObject>(std::move(*object));
+        goal.object = goal.rewritten.get();
+        goal.notes = {std::string(keeps_postgres_meaning)};
+        return {};
+    }
+
     // Gives a view the plain views that it reads, as the steps so far have left them.
     Status take_copies(Goal& goal) const {
         if (goal.object->as<sql::CreateView>() == nullptr) return {};
@@ -397,12 +414,13 @@ class Planner {
         const Request request = request_for(object.text);
         EachRow none;
         if (!TRY(copy_plain_views({context_, caller_, request, none}, object.text, object.create))) return {};
-        goal.with_copies = std::make_shared<const PipelineObject>(std::move(object));
-        goal.object = goal.with_copies.get();
+        goal.rewritten = std::make_shared<const PipelineObject>(std::move(object));
+        goal.object = goal.rewritten.get();
         return {};
     }
 
     Result<std::vector<Proposal>> propose(Goal& goal) const {
+        TRY(take_translation(goal));
         TRY(take_copies(goal));
         const PipelineObject& object = *goal.object;
         const auto present = context_.catalog.snapshot();
@@ -553,7 +571,7 @@ class Planner {
         const sql::CreatePlainView& wanted = *goal.object->as<sql::CreatePlainView>();
         goal.keeps_translation = sql::is_translation_of(view.sql, wanted);
         if (goal.keeps_translation) {
-            goal.notes = {"it was created on the PostgreSQL port, and keeps PostgreSQL's meaning"};
+            goal.notes = {std::string(keeps_postgres_meaning)};
             TRY(check_meaning(apply::plain_view_kind_name, view.name, {view.sql, view.columns}));
             return std::vector<Proposal>();
         }
@@ -561,10 +579,6 @@ class Planner {
         const bool is_same =
             sql::is_same_query(view.sql, wanted.query, reading_of_queries(present)) && view.columns == wanted.columns;
         std::vector<Proposal> proposals = replacing(*goal.object, is_same || !wanted.fields_of.empty(), "alter");
-        if (!proposals.empty() && sql::is_translated(view.sql) && !sql::is_translated(wanted.query))
-            proposals[0].note =
-                "it has PostgreSQL's meaning now and gets Weirhouse's, so results of LIKE, division or ->> can change. "
-                "To keep the meaning, first send the file's text to the PostgreSQL port, with CREATE OR REPLACE VIEW";
         if (proposals.empty()) return proposals;
         // Later steps replace the materialized views that have a copy of it.
         proposals.push_back(proposals[0]);
@@ -696,6 +710,7 @@ class Planner {
     catalog::Trial& trial_;
     const auth::Caller& caller_;
     const PlanRequest& request_;
+    mutable ListedTranslator translator_{context_, caller_};
     const apply::FindPast past_of_ = catalog::find_in(trial_.pasts());
     std::vector<PipelineObject> stored_;  // before the first step
     std::map<std::string, const PipelineObject*> stored_by_key_;

@@ -1,5 +1,8 @@
 #include "pgsql/translate.h"
 
+#include "base/text.h"
+#include "pgsql/definition.h"
+
 #include <catch2/catch_test_macros.hpp>
 
 #include <string>
@@ -149,7 +152,48 @@ TEST_CASE("every beginning of rows, named arguments and EXPLAIN is translated or
 }
 
 Translation as_view(std::string_view text, const Session& session, std::span<const Parameter>) {
-    return translate_view(text, session);
+    const std::string statement = concat("CREATE VIEW v AS ", text);
+    return translate_query_of(statement, definition_in(statement).value(), session);
+}
+
+Translation as_definition(std::string_view text, const Session& session, std::span<const Parameter>) {
+    const std::optional<Definition> definition = definition_in(text);
+    if (!definition || definition->kind == Definition::Kind::refreshed_view) return {Problem{"none", {}}};
+    return translate_query_of(text, *definition, session);
+}
+
+TEST_CASE("a definition is translated between its own clauses") {
+    const auto f = [](const std::string& text, const std::string& want) {
+        const Translation got = translated("CREATE " + text, {}, as_definition);
+        CHECK((got.error ? got.error->state : got.sql) == want);
+    };
+    f("MATERIALIZED VIEW v AS SELECT window_start, count(*) FROM TUMBLE(Orders, 1w) ZONE 'UTC' OFFSET SUNDAY 6h "
+      "GROUP BY 1 EMIT FINAL HAVING n > 1 KEEP 90d;",
+      "SELECT window_start AS window_start, count(*) AS count FROM TUMBLE(Orders, 1w) ZONE 'UTC' OFFSET SUNDAY 6h "
+      "GROUP BY 1 HAVING (n > 1) EMIT FINAL KEEP 90d");
+    f("STREAM d AS SELECT o.n FROM orders o JOIN orders p WITHIN 1 HOUR ON p.n = o.n RETAIN 1d",
+      "SELECT o.n AS n FROM orders AS o JOIN orders AS p WITHIN 1 HOUR ON (p.n = o.n) RETAIN 1d");
+    f("TABLE t AS SELECT * FROM orders PRIMARY KEY (n) DELETE WHEN n < 0",
+      "SELECT * FROM orders DELETE WHEN (n < 0) PRIMARY KEY (n)");
+    f("ALERT a AS SELECT n AS every FROM orders ALLOW STALE EACH (every) EVERY 1m",
+      "SELECT n AS every FROM orders ALLOW STALE EACH (every) EVERY 1m");
+    f("QUERY q (:day DATE, :ids INTEGER[]) AS SELECT :day + 1 AS d FROM orders WHERE n IN (:ids)",
+      "SELECT (:day + 1) AS d FROM orders WHERE (n IN (:ids))");
+    f("STREAM d AS SELECT member FROM orders", "42703");
+    f("STREAM d TRANSLATED 'UTC' AS SELECT n FROM orders", "none");
+    f("STREAM d AS SELECT n FROM orders SEMANTICS 5", "none");
+    f("STREAM d (n INTEGER)", "none");
+}
+
+TEST_CASE("every beginning of a definition is translated or refused") {
+    const std::string text =
+        "CREATE OR REPLACE MATERIALIZED VIEW v (a, b) AS SELECT o.n, count(*) FROM TABLE(HOP(TABLE orders, 1h, 1m)) "
+        "OFFSET -1s o JOIN orders FOR SYSTEM_TIME AS OF PROCTIME() p WITHIN (1s, 2s) ON true, orders WINDOW TUMBLING "
+        "(SIZE 1 HOUR) GROUP BY 1 OFFSET 1s HAVING true DELETE WHEN false WITH DATA";
+    for (std::size_t size = 0; size <= text.size(); ++size) {
+        const Translation got = translated(text.substr(0, size), {}, as_definition);
+        CHECK(got.sql.empty() == got.error.has_value());
+    }
 }
 
 TEST_CASE("a plain view keeps its names, its stars and its zones") {
@@ -157,15 +201,13 @@ TEST_CASE("a plain view keeps its names, its stars and its zones") {
         const Translation got = translated(text, {}, as_view);
         CHECK((got.error ? got.error->state : got.sql) == want);
     };
-    f("SELECT n AS Count, 1 AS count FROM orders", R"(SELECT t1."n" AS "Count", 1 AS "count_2" FROM "orders" AS t1)");
-    f("SELECT *, 1 One FROM orders ORDER BY one",
-      R"(SELECT t1.*, 1 AS "One" FROM "orders" AS t1 ORDER BY "One" NULLS LAST)");
-    f("SELECT a.n FROM (SELECT * FROM orders) a",
-      R"(SELECT t1."n" AS "n" FROM (SELECT t2.* FROM "orders" AS t2) AS t1)");
+    f("SELECT n AS Count, 1 AS count FROM orders", R"(SELECT t1.n AS Count, 1 AS count_2 FROM orders AS t1)");
+    f("SELECT *, 1 One FROM orders ORDER BY one", R"(SELECT t1.*, 1 AS One FROM orders AS t1 ORDER BY One NULLS LAST)");
+    f("SELECT a.n FROM (SELECT * FROM orders) a", R"(SELECT t1.n AS n FROM (SELECT t2.* FROM orders AS t2) AS t1)");
     f("SELECT (at AT TIME ZONE 'UTC')::date d FROM orders",
-      R"(SELECT CAST((weir_local(t1."at", 'UTC')) AS DATE) AS "d" FROM "orders" AS t1)");
+      R"(SELECT CAST((weir_local(t1.at, 'UTC')) AS DATE) AS d FROM orders AS t1)");
     f("SELECT timestamptz '2026-03-01' a, timestamptz '2026-03-01 00:00+01' b",
-      R"(SELECT (TIMESTAMPTZ '2026-03-01T00:00:00.000') AS "a", (TIMESTAMPTZ '2026-02-28T23:00:00.000Z') AS "b")");
+      R"(SELECT (TIMESTAMPTZ '2026-03-01T00:00:00.000') AS a, (TIMESTAMPTZ '2026-02-28T23:00:00.000Z') AS b)");
     for (const std::string query : {"SELECT current_user", "SELECT $1", "SELECT interval '1 month'", "TABLE pg_class"})
         f(query, "0A000");
     CHECK(translated("SELECT * FROM orders a JOIN orders b USING (n)", {}, as_view).notices.size() == 1);

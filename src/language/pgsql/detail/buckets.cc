@@ -67,6 +67,7 @@ std::optional<Value> Translator::gapfill_bucket(const Values& args) {
     for (std::size_t i = 0; i < given.size(); ++i)
         if (!is_left_out(given[i]))
             given[i] = coerce(given[i], i == 0 ? Type::interval : i == 2 && has_zone ? Type::text : type);
+    if (view_ && !has_zone && type == Type::timestamptz) given.insert(given.begin() + 2, text_value("UTC"));
     return made("time_bucket_gapfill(" + joined(given) + ")", type);
 }
 

@@ -94,6 +94,9 @@ Value Translator::moved(const Value& time, Op op, const Value& interval) {
     const std::string_view mark = op == Op::add ? " + " : " - ";
     std::string calendar = concat(mark, interval.sql), clock;
     const std::optional<record::Interval> known = constant_interval(interval);
+    // Without a zone, days are lengths. The planners of flows know them best as they are written.
+    if (is_flow() && local("").empty() && !has_months(interval))
+        return made(concat("(", time.sql, calendar, ")"), time.type);
     if (interval.type == Type::span) {
         calendar = fill("$1$2 * INTERVAL '1 month'$1$3 / 86400000 * INTERVAL '1 day'",
                         {mark, months_of(interval), rest_of(interval)});

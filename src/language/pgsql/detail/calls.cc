@@ -422,7 +422,10 @@ std::optional<Value> Translator::own_call(const Expr& expr, Values& args, Scope&
                                                                        : convert(args[i], wanted[i]);
     if (expr.text == "mod" && is_integer(args[0].type) && is_integer(args[1].type))
         return made("(" + joined(args, " % ") + ")", unify(args));
-    Value value = made(printed_call("", expr, args, scope), result_type(*function, args, common));
+    const Type gives = result_type(*function, args, common);
+    if (view_ && expr.text == "today") return made("CAST(weir_local(now(), 'UTC') AS DATE)", gives);
+    if (function->kind == types::Kind::scalar && alike.empty()) keep_zone_of_query(expr, args, gives);
+    Value value = made(printed_call("", expr, args, scope), gives);
     if (function->gives.type == types::Type::any && function->gives.rule == types::Rule::fixed)
         value = from_json(value.sql, Type::text);
     return value;
@@ -437,12 +440,14 @@ bool Translator::has_constant(const Value& value) {
 Value Translator::at_time_zone(const Expr& written, const Value& time, Value zone) {
     zone = coerce(zone, Type::text);
     const bool is_utc = has_word("utc etc/utc gmt z", lower_ascii(zone.constant.value_or("")));
-    if (time.is_column_in_utc && !is_utc)
-        notice(concat(
-            "a column is converted to UTC and then to another zone. Every stored TIMESTAMP is a timestamptz here, also "
-            "if it was declared or mirrored as timestamp, so the result is shifted the other way. For the local time, "
-            "leave out the first conversion: write x AT TIME ZONE ",
-            zone.constant ? zone.sql : "zone", ". If both are meant, write x::timestamptz"));
+    if (time.is_column_in_utc && !is_utc) {
+        const std::string doubt = concat(
+            "a column is converted to UTC and then to another zone. It is a timestamptz here, so the result is shifted "
+            "the other way. For the local time, leave out the first conversion: write x AT TIME ZONE ",
+            zone.constant ? zone.sql : "zone", ". If both are meant, write x::timestamptz");
+        if (stored_) return fail(time.token, "0A000", doubt);
+        notice(doubt);
+    }
     if (time.type == Type::timestamp)
         return made(utc(time.as_local_time.empty() ? time.sql : time.as_local_time, zone), Type::timestamptz);
     Value shown = timestamp_at(local(coerce(time, Type::timestamptz).sql, zone));
@@ -480,7 +485,8 @@ std::optional<Value> Translator::time_call(const Expr& expr, Values& args) {
     }
     if (name == "date_trunc" && args.size() <= 3) {
         const Value unit = coerce(args[0], Type::text);
-        if (has_constant(unit) && !record::interval_of_unit(*unit.constant))
+        const bool is_saved_parameter = unit.sql.starts_with(':') && category_of(args[1].type) == 'D';
+        if (!is_saved_parameter && has_constant(unit) && !record::interval_of_unit(*unit.constant))
             return lack(unit.token, "22023", "unit \"" + *unit.constant + "\" is not supported");
         if (category_of(args[1].type) == 'T' && args.size() == 2) return truncated_interval(unit, args[1]);
         if (args[1].type == Type::timestamp && args.size() == 2)
@@ -529,8 +535,11 @@ std::optional<Value> Translator::time_call(const Expr& expr, Values& args) {
         if (has_months(args[0])) return lack(args[0].token, "0A000", "to_char() of months is not supported");
         const std::string shown = category_of(args[0].type) == 'N' ? args[0].sql : wall(args[0]);
         const Value letters = coerce(args[1], Type::text);
-        if (args[0].type == Type::timestamptz && shown != args[0].sql && asks_for_zone(letters.constant.value_or("")))
-            return lack(args[1].token, "0A000", "TZ and OF are supported only in UTC: cast the time to text");
+        if (args[0].type == Type::timestamptz && (view_ || shown != args[0].sql) &&
+            asks_for_zone(letters.constant.value_or("")))
+            return lack(
+                args[1].token, "0A000",
+                "TZ and OF are supported only in UTC, and not in a plain view or a saved query: cast the time to text");
         return made(fill("to_char($1, $2)", {shown, letters.sql}), Type::text);
     }
     if (name == "to_date" || name == "to_timestamp") {

@@ -509,13 +509,13 @@ Value Translator::literal(const std::string& text, Type type, std::size_t token)
 }
 
 // An offset or a zone counts only for timestamptz. Without one, the session's zone is meant.
-std::optional<std::int64_t> Translator::time_of(std::string_view text, Type type) const {
+std::optional<std::int64_t> time_in_zone(std::string_view text, Type type, const std::string& session_zone) {
     text = trimmed(text);
     if (same_text(text, "epoch")) text = "1970-01-01Z";
     if (same_text(text, "infinity")) text = "9999-12-31";
     if (same_text(text, "-infinity")) text = "0001-01-01";
     const std::size_t zone_at = zone_position(text);
-    const std::string zone = zone_at < text.size() ? std::string(text.substr(zone_at)) : session_.time_zone;
+    const std::string zone = zone_at < text.size() ? std::string(text.substr(zone_at)) : session_zone;
     const std::string_view wall = trimmed(text.substr(0, zone_at));
     const bool is_compact_date = wall.size() == 8 && is_digits(wall);  // 19970101
     std::optional<std::int64_t> ms = record::parse_time_literal(
@@ -556,3 +556,12 @@ std::string Translator::shifted(const std::string& sql, const std::optional<Valu
 }
 
 }  // namespace weir::pgsql::detail
+
+namespace weir::pgsql {
+
+std::optional<std::string> local_time_in_utc(std::string_view text) {
+    const std::optional<std::int64_t> ms = detail::time_in_zone(text, Type::timestamp, "UTC");
+    return ms ? std::optional(record::format_microseconds(record::microseconds_of(text, *ms))) : std::nullopt;
+}
+
+}  // namespace weir::pgsql

@@ -169,10 +169,10 @@ std::string zone_table() {
     return "(VALUES " + rows + ")";
 }
 
-std::string column_type_oid(bool shows_uuids, bool is_strict) {
-    std::string sql = "CASE split_part(type, '(', 1)";
+std::string column_type_oid(bool shows_uuids) {
+    std::string sql = "CASE iif(type GLOB '*)', split_part(type, '(', 1), type)";
     for (const ColumnType& row : column_types())
-        sql += fill(" WHEN '$1' THEN $2", {row.declared, oid_text(is_strict ? row.strict_type : row.type)});
+        sql += fill(" WHEN '$1' THEN $2", {row.declared, oid_text(row.type)});
     return sql + (shows_uuids ? " ELSE iif(is_uuid, 2950, 25) END" : " ELSE 25 END");
 }
 
@@ -291,12 +291,11 @@ std::optional<Source> Translator::catalog_source(std::string_view name, const st
     std::string settings;
     for (const auto& [key, value] : session_.settings)
         settings += concat(", (", syntax::quote_string(key), ", ", syntax::quote_string(value), ")");
-    out.sql +=
-        " FROM " +
-        fill(rows->from, {type_table(), fill(of_columns, {column_type_oid(is_on("weir.uuid"), is_on("weir.strict"))}),
-                          "(VALUES " + (settings.empty() ? "(NULL, NULL)" : settings.substr(2)) + ")", activity_table,
-                          name == "pg_timezone_names" ? zone_table() : "", of_keys}) +
-        ")";
+    out.sql += " FROM " +
+               fill(rows->from, {type_table(), fill(of_columns, {column_type_oid(is_on("weir.uuid"))}),
+                                 "(VALUES " + (settings.empty() ? "(NULL, NULL)" : settings.substr(2)) + ")",
+                                 activity_table, name == "pg_timezone_names" ? zone_table() : "", of_keys}) +
+               ")";
     return out;
 }
 

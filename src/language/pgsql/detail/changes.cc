@@ -76,10 +76,8 @@ Translation Translator::run(const Change& change) {
         } else {
             out.sql =
                 change.verb == Change::Verb::update ? update(change, *target, scope) : deletion(change, *target, scope);
-            // After an error the statement fails or runs in our dialect, where `user` is an ordinary name.
             if (!error_ && !lack_) check_bare_user(change, *target);
         }
-        out.returning_position = out.sql.size();
         out.sql += returning_clause(change, *target, std::move(scope), out);
     }
     if (!out.columns.empty() && (!signals_.empty() || !settings_.empty()))
@@ -115,7 +113,6 @@ std::string Translator::returning_clause(const Change& change, const Relation& t
     if (change.is_explained) return " RETURNING 1";  // no rows, but RETURNING implies KEEP HISTORY
     if (change.from.empty()) {
         scope.fields.resize(target.columns.size());  // an event gets its hidden columns only when it is stored
-        // Without qualifiers, the clause also fits a statement that keeps its own text and alias.
         for (Field& field : scope.fields)
             field.value.sql = syntax::quoted_name(field.name);
     }
@@ -202,7 +199,7 @@ std::string Translator::set_clause(const Change& change, const Relation& target,
         else if (change.verb == Change::Verb::insert && item.is_excluded())
             sql += "excluded." + name;  // an upsert of whole rows is recognised by this form
         else
-            sql += assigned(expression(*item.value, scope), column.shown_type(false, is_on("weir.strict")));
+            sql += assigned(expression(*item.value, scope), column.type);
     }
     return sql;
 }
@@ -233,9 +230,7 @@ std::string Translator::inserted_rows(const Change& change, const Relation& targ
         append_all(head, columns.size() == 1 ? " (" : ",", syntax::quoted_if_needed(columns.back().name));
     }
     if (!change.columns.empty()) head += ')';
-    const auto type_at = [&columns, is_strict = is_on("weir.strict")](std::size_t i) {
-        return i < columns.size() ? columns[i].shown_type(false, is_strict) : Type::text;
-    };
+    const auto type_at = [&columns](std::size_t i) { return i < columns.size() ? columns[i].type : Type::text; };
     if (change.query == nullptr) {
         Scope scope;
         const auto value_at = [&](const Expr* value, std::size_t i) -> std::string {
@@ -274,6 +269,7 @@ std::string Translator::inserted_rows(const Change& change, const Relation& targ
 
 std::string Translator::assigned(const Value& value, Type to) {
     if (value.type == Type::boolean && category_of(to) == 'S') return as_text(value).sql;
+    if (to == Type::timestamp) return assigned_local_time(value);
     if (value.constant) return assigned_constant(value, to);
     if (value.type == Type::unknown) return convert(value, to).sql;  // a parameter learns its type
     if (value.type == Type::span) return convert(value, to == Type::interval ? to : Type::text).sql;
@@ -287,6 +283,20 @@ std::string Translator::assigned(const Value& value, Type to) {
     if (value.type != Type::timestamptz) return category_of(to) == 'N' ? value.sql : as_text(value).sql;
     // Beside a TIMESTAMP, the text of another row would be read as a time in UTC.
     return to == Type::timestamptz ? "rfc3339(" + value.sql + ")" : value.sql;
+}
+
+// The column holds the clock's time as if in UTC. With a Z, the session's zone does not move it.
+std::string Translator::assigned_local_time(const Value& value) {
+    const char category = category_of(value.type);
+    if (category != 'X' && category != 'S' && category != 'D') return value.sql;
+    const std::optional<Problem> lack_before = lack_;
+    const Value time = convert(value, Type::timestamp);
+    if (value.constant && time.type != Type::timestamp) {  // the column may know this form, or rejects it
+        lack_ = lack_before;
+        return syntax::quote_string(*value.constant);
+    }
+    if (!time.constant) return time.sql == "NULL" ? time.sql : "rfc3339(" + time.sql + ")";
+    return syntax::quote_string(local_time_in_utc(*time.constant).value_or(*time.constant));
 }
 
 // A JSON column takes an array in PostgreSQL's notation. Other text in braces stays a string.

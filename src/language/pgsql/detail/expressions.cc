@@ -105,7 +105,6 @@ Value Translator::expression(const Expr& expr, Scope& scope) {
     Value value = is_within_limits(expr.token, 0) ? of_kind(expr, scope) : Value();
     --depth_;
     value.token = expr.bare().span.first;
-    if (types_) (*types_)[place_in_text(tree_, expr)] = value.type;
     return is_within_limits(expr.token, value.sql.size()) ? value : Value();
 }
 
@@ -163,8 +162,11 @@ Value Translator::of_kind(const Expr& expr, Scope& scope) {
         case Kind::string:
         case Kind::field:
             return text_value(expr.text, Type::unknown);
-        case Kind::duration:
-            return literal(expr.text, Type::interval, expr.token);
+        case Kind::duration: {
+            Value length = literal(expr.text, Type::interval, expr.token);
+            if (keeps_aliases()) length.sql = expr.text;
+            return length;
+        }
         case Kind::parameter:
             return parameter(expr);
         case Kind::clock:
@@ -298,7 +300,8 @@ Value Translator::column(const Expr& expr, Scope& scope) {
         return value;
     }
     if (!table_row(expr, scope).empty()) return lack(expr.token, "0A000", std::string(no_rows_as_values));
-    if (types_) return made("NULL", has_word("window_start window_end", name) ? Type::timestamptz : Type::unknown);
+    if (is_flow() && expr.path.size() == 1 && scope.results != nullptr)
+        if (const Field* result = syntax::find_named(*scope.results, name, &Field::name)) return result->value;
     const auto has = [&scope](std::string_view field) {
         return std::ranges::count(scope.fields, field, &Field::name) > 0;
     };
@@ -327,7 +330,12 @@ std::optional<Value> Translator::counter_member(const Expr& name, Scope& scope) 
 }
 
 Value Translator::parameter(const Expr& expr) {
-    if (expr.text.starts_with(':')) return {.argument_name = expr.text.substr(1)};
+    if (expr.text.starts_with('@')) return {.argument_name = expr.text.substr(1)};
+    if (stored_ && expr.text.starts_with(':')) {
+        const auto* declared =
+            syntax::find_named(stored_->definition.parameters, expr.text, &std::pair<std::string, Type>::first);
+        return made(expr.text, declared == nullptr ? Type::unknown : declared->second);
+    }
     const std::uint32_t place = number_from<std::uint32_t>(std::string_view(expr.text).substr(1)).value_or(0);
     if (place == 0 || place > parameters_max)
         return fail(expr.token, Reason::no_such_parameter, "there is no parameter " + expr.text);
@@ -387,7 +395,7 @@ Value Translator::array(Values elements, Type type, std::size_t token) {
     }
     json += ']';
     Value out{.type = array_of(type), .elements = std::move(elements)};
-    if (is_constant && root_ != nullptr && !view_ && json.size() > written_list_bytes_max &&
+    if (is_constant && root_ != nullptr && !stored_ && json.size() > written_list_bytes_max &&
         arguments_.size() < arguments_max) {
         printed_bytes_ += json.size();
         auto same = std::ranges::find(arguments_, json);
@@ -483,6 +491,7 @@ Value Translator::binary(const Expr& expr, Values args) {
         case Op::is:
             return comparison(expr, std::move(args));
         case Op::like:
+        case Op::glob:
         case Op::ilike:
         case Op::regexp:
         case Op::iregexp:
@@ -541,7 +550,7 @@ Value Translator::binary(const Expr& expr, Values args) {
 }
 
 Type Translator::make_comparable(Values& values) {
-    const Values given = view_ ? values : Values();
+    const Values given = view_ || (is_flow() && local("").empty()) ? values : Values();
     const Type type = unify(values);
     // The binder compares a date with a time. With a cast, a flow could not take current_date as its clock.
     for (std::size_t i = 0; i < given.size(); ++i)
@@ -610,6 +619,7 @@ Value Translator::pattern(const Expr& expr, Values args) {
     if (expr.op == Op::regexp || expr.op == Op::iregexp)
         return truth(args[0].sql + (expr.is_negated ? " !~" : " ~") + (expr.op == Op::iregexp ? "* " : " ") +
                      regex(args[1]).sql);
+    if (expr.op == Op::glob) return truth(left + "GLOB " + args[1].sql);
     if (expr.op == Op::ilike)
         return truth(concat(left, "LIKE ", args[1].sql, args[2].constant == "" ? "" : " ESCAPE " + args[2].sql));
     if (args[1].constant && args[2].constant)

@@ -1,6 +1,6 @@
 // Text cut into tokens by PostgreSQL's rules, and written as our parser expects them: bare words in lower case, all
 // strings in plain quotes, ~~ as LIKE, and no `pg_catalog.` in front of a name. The named argument `days => 3` becomes
-// the two arguments `:days, 3`.
+// the two arguments `@days, 3`.
 #include "base/ascii.h"
 #include "base/reason.h"
 #include "pgsql/detail/translator.h"
@@ -16,14 +16,15 @@ using syntax::TokenKind;
 
 // Keywords to our parser, and names to PostgreSQL.
 constexpr std::string_view only_our_keywords =
-    "add alter autoincrement commit delete drop glob index indexed insert match nothing regexp set transaction update";
+    "add alter autoincrement commit delete drop index indexed insert match nothing regexp set transaction update";
 constexpr std::string_view operator_marks = "+-*/<>=~!@#%^&|`?";
 constexpr std::string_view known_marks =
     "( ) , . ; : :: [ ] + - * / % ^ = <> != < <= > >= || ~ !~ ~* !~* & | << >> -> ->> #> #>> ? @> <@ =>";
 
 class Lexer {
   public:
-    Lexer(std::string_view text, std::deque<std::string>& texts) : text_(text), texts_(texts) {}
+    Lexer(std::string_view text, std::deque<std::string>& texts, bool has_named_parameters)
+        : text_(text), texts_(texts), has_named_parameters_(has_named_parameters) {}
 
     Result<std::vector<syntax::Token>> run() {
         while (true) {
@@ -71,7 +72,7 @@ class Lexer {
             return fault("unterminated dollar-quoted string");
         } else if (operator_marks.find(c) != std::string_view::npos) {
             operation();
-        } else if (c == '[' || c == ']' || c == ':') {
+        } else if (c == '[' || c == ']' || (c == ':' && (ahead(1) == ':' || !has_named_parameters_))) {
             add_slice(TokenKind::op, c == ':' && ahead(1) == ':' ? 2 : 1);
         } else {
             return shared_token();
@@ -124,21 +125,23 @@ class Lexer {
             tokens_.erase(tokens_.end() - 3, tokens_.end() - 1);
         } else if (count >= 2 && tokens_.back().is("=>") && tokens_[count - 2].is_name()) {
             syntax::Token& name = tokens_[count - 2];
-            name = {TokenKind::parameter, name.position, texts_.emplace_back(":" + syntax::token_value(name))};
+            name = {TokenKind::parameter, name.position, texts_.emplace_back("@" + syntax::token_value(name))};
             tokens_.back().text = ",";
         }
     }
 
     std::string_view text_;
     std::deque<std::string>& texts_;
+    const bool has_named_parameters_;
     std::vector<syntax::Token> tokens_;
     std::size_t from_ = 0, at_ = 0;
 };
 
 }  // namespace
 
-Result<std::vector<syntax::Token>> read_tokens(std::string_view text, std::deque<std::string>& texts) {
-    return Lexer(text, texts).run();
+Result<std::vector<syntax::Token>> read_tokens(std::string_view text, std::deque<std::string>& texts,
+                                               bool has_named_parameters) {
+    return Lexer(text, texts, has_named_parameters).run();
 }
 
 }  // namespace weir::pgsql::detail

@@ -72,7 +72,7 @@ bool has_starred_item(const std::vector<Field>& items) {
 }  // namespace
 
 std::string printed_name(const std::vector<Field>& items, std::size_t place) {
-    return items[place].alias.empty() ? concat('c', place) : syntax::quoted_name(items[place].alias);
+    return items[place].alias.empty() ? concat('c', place) : syntax::quoted_if_needed(items[place].alias);
 }
 
 Field outer_field(const std::vector<Field>& items, std::size_t place, const std::string& table) {
@@ -88,7 +88,7 @@ Field outer_field(const std::vector<Field>& items, std::size_t place, const std:
 
 bool Selected::keeps_star(const std::string& table) const {
     return std::ranges::all_of(items, [&table](const Field& item) {
-        return item.star != table || item.value.sql == concat(table, '.', syntax::quoted_name(item.alias));
+        return item.star != table || item.value.sql == concat(table, '.', syntax::quoted_if_needed(item.alias));
     });
 }
 
@@ -152,7 +152,7 @@ Selected Translator::query(const syntax::Query& query, Scope* outer, CommonTable
 std::string Translator::with_clause(const syntax::Query& query, Scope& scope) {
     std::string list;
     for (const syntax::CommonTable& written : query.with) {
-        CommonTable table{written.name, syntax::quoted_name("with " + new_alias()), {}};
+        CommonTable table{written.name, syntax::quoted_if_needed(is_flow() ? written.name : "with " + new_alias()), {}};
         for (const std::string& name : written.columns)
             table.items.push_back({"", name, {}});
         const bool is_recursive =
@@ -223,7 +223,9 @@ Selected Translator::compound(const syntax::Query& query, Scope& scope, CommonTa
         else
             add(out, term.is_plain ? term : wrapped(term), how);
     }
-    return recursive != nullptr || parts.size() == 1 ? out : wrapped(out);
+    // A derived stream has no subqueries.
+    const bool is_whole_flow = is_flow() && &query == root_ && query.order_by.empty();
+    return recursive != nullptr || parts.size() == 1 || is_whole_flow ? out : wrapped(out);
 }
 
 Selected Translator::rows(const syntax::Select& select, Scope& scope) {
@@ -259,7 +261,7 @@ void Translator::items(const syntax::Select& select, Scope& scope, Selected& out
                                  expression(*item.value, scope)});
             if (scope.returning_item == 0 && !scope.returned.empty()) scope.returning_item = out.items.size();
             if (select.from.empty()) keep_microseconds(out.items.back().value);
-            if (view_) out.items.back().alias = spelled(item, out.items.back().name);
+            if (stored_) out.items.back().alias = spelled(item, out.items.back().name);
         } else {
             const std::size_t before = out.items.size();
             for (const Field& field :
@@ -273,7 +275,7 @@ void Translator::items(const syntax::Select& select, Scope& scope, Selected& out
             // USING has taken a column from these tables, and has put it first.
             for (const Field& field : scope.fields) {
                 if (!field.needs_table || field.star.empty() || !item.table.empty()) continue;
-                view_->freezes_star = true;
+                stored_->freezes_star = true;
                 for (Field& one : out.items)
                     if (one.star == field.star) one.star.clear();
             }
@@ -296,6 +298,7 @@ Selected Translator::select(const syntax::Select& select, const syntax::Query* s
     const std::optional<Problem> lack_before = lack_;
     const Source tables = from(select.from, scope);
     Selected out;
+    scope.results = &out.items;
     items(select, scope, out);
     std::string sources = tables.sql, keys, windows;
     if (!scope.returned.empty()) append_to_list(sources, scope.returned);
@@ -309,7 +312,8 @@ Selected Translator::select(const syntax::Select& select, const syntax::Query* s
     }
     if (!keys.empty() || select.groups_by_all)
         out.tail += " GROUP BY " + (keys.empty() ? "ALL" : keys) + (select.has_rollup ? " WITH ROLLUP" : "");
-    if (select.having != nullptr) out.tail += " HAVING " + condition(*select.having, scope);
+    if (select.having != nullptr)
+        append_all(out.tail, stored_ ? stored_->clauses.having_words : " HAVING ", condition(*select.having, scope));
     for (const syntax::Window* named : select.windows)
         append_to_list(windows, syntax::quoted_name(named->name) + " AS " + window(*named, scope));
     if (!windows.empty()) out.tail += " WINDOW " + windows;
@@ -367,11 +371,13 @@ std::string Translator::key(const Expr& whole, const Selected& of, Scope& scope,
 
 std::string Translator::sorts(const std::vector<syntax::Sort>& sorts, Scope& scope, const Selected* of) {
     std::string list;
-    for (const syntax::Sort& sort : sorts)
-        append_to_list(list,
-                       (of != nullptr ? key(*sort.value, *of, scope, false) : expression(*sort.value, scope).sql) +
-                           (sort.is_descending ? " DESC" : "") +
-                           (sort.has_nulls_first.value_or(sort.is_descending) ? " NULLS FIRST" : " NULLS LAST"));
+    // A derived stream is sorted only by event times, which are never NULL.
+    const bool may_be_null = !stored_ || stored_->definition.kind != Definition::Kind::stream;
+    for (const syntax::Sort& sort : sorts) {
+        append_to_list(list, of != nullptr ? key(*sort.value, *of, scope, false) : expression(*sort.value, scope).sql);
+        if (sort.is_descending) list += " DESC";
+        if (may_be_null) list += sort.has_nulls_first.value_or(sort.is_descending) ? " NULLS FIRST" : " NULLS LAST";
+    }
     return list.empty() ? list : " ORDER BY " + list;
 }
 

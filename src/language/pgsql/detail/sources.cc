@@ -128,18 +128,24 @@ std::string Translator::join_condition(const Table& table, Scope& scope, std::si
 }
 
 Source Translator::source(const Table& table, Scope& scope) {
-    const std::string alias = new_alias();
+    const std::string name = table.alias ? *table.alias : std::string(without_schema(without_database(table.name)));
+    const std::string alias = keeps_aliases() && !name.empty() ? syntax::quoted_if_needed(name) : new_alias();
     Source out;
     if (table.form == Table::Form::name) {
         out = named_source(table, scope, alias);
+        if (stored_ && stored_->clauses.windows.contains(table.span.first)) {
+            out.sql = stored_->clauses.windows.at(table.span.first);
+            for (const char* bound : {"window_start", "window_end"}) {
+                std::erase_if(out.fields, [bound](const Field& field) { return same_text(field.name, bound); });
+                out.fields.push_back(
+                    {.table = {}, .name = bound, .value = made(bound, Type::timestamptz), .is_hidden = true});
+            }
+        }
         bool keeps_names = table.columns.empty();
         for (const Scope* at = &scope; at != nullptr; at = at->outer)
             keeps_names = keeps_names && std::ranges::count(at->with, table.name, &CommonTable::name) == 0;
         for (Field& field : out.fields)
             field.relation = keeps_names ? alias : "";
-    } else if (types_ && has_word("tumble hop session", table.name) && !table.args.empty() &&
-               table.args[0]->path.size() == 1) {
-        return source({.span = table.span, .name = table.args[0]->path[0].text, .alias = table.alias}, scope);
     } else if (table.form == Table::Form::query) {
         // Without LATERAL, it does not see the tables before it.
         const bool is_lateral = table.span.first > 0 && tree_.tokens[table.span.first - 1].is_word("lateral");
@@ -178,12 +184,24 @@ Source Translator::source(const Table& table, Scope& scope) {
         lack(table.span.first, "42P10", "the table has fewer columns than its alias names");
     for (std::size_t i = 0; i < out.fields.size(); ++i) {
         Field& field = out.fields[i];
-        field.table = table.alias ? *table.alias : std::string(without_schema(without_database(table.name)));
+        field.table = name;
         if (i < table.columns.size()) field.name = table.columns[i];
         if (out.is_empty) field.value = absent(field.value.type);
     }
-    out.sql = (out.is_empty || out.sql.empty() ? "(SELECT 1 WHERE 0)" : out.sql) + " AS " + alias;
+    out.sql = with_alias(table, out.is_empty || out.sql.empty() ? "(SELECT 1 WHERE 0)" : out.sql, alias);
     return out;
+}
+
+std::string Translator::with_alias(const Table& table, const std::string& sql, const std::string& alias) const {
+    if (!keeps_aliases()) return concat(sql, " AS ", alias);
+    const auto clause_at = [this](std::size_t token) {
+        const auto found = stored_->clauses.of_tables.find(token);
+        return found == stored_->clauses.of_tables.end() ? "" : found->second;
+    };
+    const bool is_named =
+        same_text(sql, alias) || (!table.alias && stored_->clauses.windows.contains(table.span.first));
+    return concat(sql, clause_at(table.span.last), is_named ? "" : " AS " + alias,
+                  table.end > table.span.last ? clause_at(table.end) : "");
 }
 
 Source Translator::named_source(const Table& table, Scope& scope, const std::string& alias) {
@@ -203,7 +221,9 @@ Source Translator::named_source(const Table& table, Scope& scope, const std::str
     std::optional<std::string> substitute;
     if (session_.substitute)
         substitute = session_.substitute(*relation, std::ranges::any_of(tree_.tokens, names_hidden_field));
-    return {substitute.value_or(syntax::quoted_name(relation->name)), fields_of(*relation, alias)};
+    return {
+        substitute.value_or(stored_ ? syntax::quoted_if_needed(relation->name) : syntax::quoted_name(relation->name)),
+        fields_of(*relation, alias)};
 }
 
 // The lexer has taken `pg_catalog.` out already.
@@ -218,20 +238,22 @@ const Relation* Translator::stored_relation(const std::string& name, std::size_t
     const std::string own = without_database(name);
     const Relation* relation = find_relation(own.starts_with("public.") ? without_schema(own) : own);
     if (relation == nullptr) fail(token, Reason::no_such_table, "relation \"" + name + "\" does not exist");
+    if (relation != nullptr && std::ranges::count(read_, relation) == 0) read_.push_back(relation);
     reads_streams_ = reads_streams_ || !name.starts_with("sys.");
     return relation;
 }
 
 std::vector<Field> Translator::fields_of(const Relation& relation, const std::string& alias) const {
     std::vector<Field> fields;
-    const bool shows_uuids = is_on("weir.uuid"), is_strict = is_on("weir.strict");
+    const bool shows_uuids = is_on("weir.uuid");
     for (const Column& column : relation.columns) {
-        fields.push_back({"", column.name, column_value(alias + "." + syntax::quoted_name(column.name), column)});
-        Field& field = fields.back();
-        field.value.type = column.shown_type(shows_uuids, is_strict);
-        if (narrows_ && field.value.type == Type::int8 && session_.may_be_narrow(relation, column))
-            field.value.type = Type::int4;
-        if (!view_) continue;
+        const std::string name = stored_ ? syntax::quoted_if_needed(column.name) : syntax::quoted_name(column.name);
+        Field& field = fields.emplace_back(Field{"", column.name, column_value(concat(alias, '.', name), column)});
+        field.value.type = column.shown_type(shows_uuids);
+        // The binder takes such a column for an instant, unless it is that of a plain view.
+        if (view_ && column.type == Type::timestamp)
+            field.value = timestamp_at(fill("weir_local(weir_utc($1, 'UTC'), 'UTC')", {field.value.sql}));
+        if (!stored_) continue;
         field.alias = column.name;
         field.star = alias;
     }
@@ -242,8 +264,16 @@ std::vector<Field> Translator::fields_of(const Relation& relation, const std::st
 }
 
 std::string Translator::new_alias() {
-    const std::string alias = concat("t", ++aliases_);
-    return same_text(alias, kept_name_) ? concat("t", ++aliases_) : alias;
+    const auto is_taken = [this](const std::string& alias) {
+        const auto spells_it = [&alias](const syntax::Token& token) {
+            return same_text(syntax::token_value(token), alias);
+        };
+        return same_text(alias, kept_name_) || (keeps_aliases() && std::ranges::any_of(tree_.tokens, spells_it));
+    };
+    std::string alias = concat("t", ++aliases_);
+    while (is_taken(alias))
+        alias = concat("t", ++aliases_);
+    return alias;
 }
 
 Source Translator::series(const Values& args, const std::string& alias, std::size_t token) {

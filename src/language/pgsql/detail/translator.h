@@ -1,11 +1,12 @@
 // One walk over the tree of a query, which gives each expression its PostgreSQL type and prints it as our SQL.
 //
 // Printed tables are t1, t2 ... and printed columns c0, c1 ..., so no name of the user can be mistaken for another.
-// Only in a plain view do columns keep their names (views.cc).
+// In a definition, columns keep their names, and so do tables unless it is a plain view (views.cc).
 // The walk goes on after an error, with NULL in the place of what failed, and the first error is reported. One that
 // only says what we lack is taken back if the part that has it turns out to read no rows: see Translator::lack().
 #pragma once
 
+#include "pgsql/definition.h"
 #include "pgsql/translate.h"
 #include "syntax/change.h"
 #include "syntax/tree.h"
@@ -30,11 +31,13 @@ using syntax::Expr;
 using types::has_word;
 
 // lexer.cc. An `end` token is last. Positions are those of `text`. The tokens are slices of `text` or of `texts`.
-// Errors: invalid_argument with position.
-Result<std::vector<syntax::Token>> read_tokens(std::string_view text, std::deque<std::string>& texts);
+// `has_named_parameters`: :name is one token. Errors: invalid_argument with position.
+Result<std::vector<syntax::Token>> read_tokens(std::string_view text, std::deque<std::string>& texts,
+                                               bool has_named_parameters = false);
 
 // translate.cc. Returns what to tell a client about an error of the lexer or the parser.
 Problem syntax_problem(const Error& error);
+Problem too_long(std::string_view text);
 
 struct Value {
     std::string sql = "NULL";                  // one operand: an operation has parentheses
@@ -65,8 +68,8 @@ struct Field {
     bool is_optional = false;      // an outer join may not find its row
     bool is_all_of_table = false;  // the one column of a function, which the name of its table also means
     std::string relation = {};     // the printed alias of its table, if its columns keep their names there
-    std::string alias = {};        // in a plain view: its name in the printed SQL
-    std::string star = {};         // in a plain view: the printed table whose * has it, if that can get new columns
+    std::string alias = {};        // in a definition: its name in the printed SQL
+    std::string star = {};         // in a definition: the printed table whose * has it, if that can get new columns
 };
 std::string printed_name(const std::vector<Field>& items, std::size_t place);
 // Returns a result of a subquery as a field of the query that reads it under the alias `table`.
@@ -110,6 +113,7 @@ struct Scope {
     // Beside generate_subscripts(), such functions share that entry, which counts up to the longest of their arrays.
     std::string counter = {};
     Values lengths = {};
+    const std::vector<Field>* results = nullptr;  // so far. In a flow, a name that is no column may mean one
 };
 
 // `form` with $1, $2 ... replaced.
@@ -134,6 +138,7 @@ Value from_json(const std::string& sql, Type type);
 std::string each_element(const Value& array);
 // By a name of pg_type, or one of SQL's. Unknown: we do not have it.
 Type type_named(std::string_view name);
+std::optional<std::int64_t> time_in_zone(std::string_view text, Type type, const std::string& session_zone);
 Type written_type(const syntax::Tree& tree, const syntax::TypeName& name);
 
 // calendar.cc. Each takes an interval or a span.
@@ -142,23 +147,23 @@ bool counts_days(const Value& interval);  // or months, both of which follow the
 Value as_span(const Value& interval);
 Value length_of_span(const Value& span);  // an interval, with 30 days for each month
 
-// mistakes.cc. Reads `text` as our own DELETE, and returns the first error in it that has Fallback::not_for_delete.
-std::optional<Problem> mistake_in_deletion(std::string_view text, const Session& session,
-                                           std::span<const Parameter> parameters);
-
 std::string glob_of(std::string_view pattern, std::string_view escape);  // of a pattern of LIKE. GLOB knows case
 
-// The positions of an expression's first and last token, which are the same in the trees of both grammars.
-using TextPlace = std::pair<std::size_t, std::size_t>;
-inline TextPlace place_in_text(const syntax::Tree& tree, const Expr& expr) {
-    if (expr.span.empty()) return {};
-    return {tree.tokens[expr.span.first].position, tree.tokens[expr.span.last - 1].position};
-}
-using ExpressionTypes = std::map<TextPlace, Type>;
+// What definition.cc has cut out of a definition's tokens, as it was written.
+struct OwnClauses {
+    std::map<std::size_t, std::string> windows;    // by the token of the relation, which stands in its place
+    std::map<std::size_t, std::string> of_tables;  // such as WITHIN, by the token that follows
+    std::string_view having_words = " HAVING ";
+    std::string last;  // all that follows the query
+};
 
-// views.cc. Adds a notice for each quotient that depends on whether a summed column is an integer or a bigint.
-void note_divided_sums(const syntax::Tree& tree, const syntax::Query& root, const Session& session,
-                       std::span<const Parameter> parameters, std::vector<std::string>& notices);
+struct StoredQuery {
+    std::string_view text;
+    const Definition& definition;
+    const OwnClauses& clauses;
+    bool shows_star = false;  // the outermost query has one
+    bool freezes_star = false;
+};
 
 class Translator {
   public:
@@ -167,11 +172,8 @@ class Translator {
         : tree_(tree), session_(session), shows_keys_(shows_keys), parameters_(parameters.begin(), parameters.end()) {}
     Translation run(const syntax::Query& root);
     Translation run(const Change& change);
-    // For the query of a flow, which may have windows and members. After an error, types are unknown.
-    // `narrows`: a column that may have been declared as `integer` is one.
-    ExpressionTypes types_of(const syntax::Query& root, bool narrows = false);
-    Translation run_view(const syntax::Query& root, std::string_view text);             // in views.cc
-    std::optional<Problem> mistake_in(const syntax::Table& target, const Expr& whole);  // in mistakes.cc
+    // In views.cc. `has_local_times` is what an earlier run has found.
+    Translation run_stored(const syntax::Query& root, const StoredQuery& stored, bool has_local_times);
 
   private:
     // translate.cc
@@ -203,6 +205,7 @@ class Translator {
     std::string inserted_rows(const Change& change, const Relation& target);
     // The SQL of a value for a column of type `to`.
     std::string assigned(const Value& value, Type to);
+    std::string assigned_local_time(const Value& value);
     std::string assigned_array(const Value& value);
     std::string assigned_constant(const Value& value, Type to);
 
@@ -220,7 +223,10 @@ class Translator {
     Selected wrapped(Selected inner);
 
     // views.cc
+    bool is_flow() const { return stored_ && stored_->definition.is_incremental(); }
+    bool keeps_aliases() const { return stored_ && stored_->definition.kind != Definition::Kind::plain_view; }
     void refuse_spoiled_view();
+    void keep_zone_of_query(const Expr& call, Values& args, Type gives) const;
     void shape_for_view(const syntax::Select& select, std::vector<Field>& items);
     std::string spelled(const syntax::Item& item, const std::string& name) const;
     void note_frozen_stars(const Selected& selected);
@@ -235,6 +241,7 @@ class Translator {
     Source from(const std::vector<syntax::Table>& tables, Scope& scope);
     std::string join_condition(const syntax::Table& table, Scope& scope, std::size_t left, std::size_t right);
     Source source(const syntax::Table& table, Scope& scope);
+    std::string with_alias(const syntax::Table& table, const std::string& sql, const std::string& alias) const;
     Source named_source(const syntax::Table& table, Scope& scope, const std::string& alias);
     std::optional<Source> function_source(const std::string& name, Values args, const std::string& alias,
                                           std::size_t token);
@@ -302,7 +309,9 @@ class Translator {
     Value coerce(Value value, Type to);  // only as PostgreSQL does without being asked
     Type unify(Values& values);          // coerces all to their common type
     Value literal(const std::string& text, Type type, std::size_t token);
-    std::optional<std::int64_t> time_of(std::string_view text, Type type) const;
+    std::optional<std::int64_t> time_of(std::string_view text, Type type) const {
+        return time_in_zone(text, type, session_.time_zone);
+    }
     Value as_text(const Value& value);
     Value time_of_text(const std::string& sql, Type to);
     // What the clock of a zone shows at a time, and back. Without a zone, the session's.
@@ -348,7 +357,6 @@ class Translator {
     std::optional<Problem> error_, lack_;
     std::vector<SetConfig> settings_;
     const syntax::Query* root_ = nullptr;       // null: the statement is a change
-    std::optional<ExpressionTypes> types_;      // only in types_of()
     std::map<std::size_t, std::size_t> draws_;  // see binder/draws.h
     std::vector<std::string> results_in_utc_;   // names of the results of subqueries that have Value::is_column_in_utc
     std::vector<Signal> signals_;
@@ -356,14 +364,12 @@ class Translator {
     bool reads_streams_ = false;
     std::vector<std::string> arguments_;  // see Translation
     std::string kept_name_;               // of the relation that is printed without an alias
-    bool narrows_ = false;                // see types_of()
+    std::vector<const Relation*> read_;
+    std::optional<StoredQuery> stored_;  // only in run_stored()
     struct View {
-        std::string_view text;
-        bool shows_star = false;       // the outermost query has one
-        bool has_local_times = false;  // it uses AT TIME ZONE
-        bool freezes_star = false;
+        bool has_local_times = false;  // it uses AT TIME ZONE, or reads or gives a `timestamp` column
     };
-    std::optional<View> view_;  // only in run_view()
+    std::optional<View> view_;  // the stored query follows the zone of each reader
     std::size_t aliases_ = 0, depth_ = 0, printed_bytes_ = 0;
 };
 

@@ -1,12 +1,14 @@
-// The query of a plain view, which is translated once and then read by many sessions.
+// The query of a definition, which is translated once and then read by many sessions.
 //
-// Its SQL has no zone, because the binder applies that of each reader. So a `timestamp` is one of two things there.
-// After AT TIME ZONE it is a local time, which the binder leaves alone. Any other is the instant at which the reader's
-// clock shows it. Calendar functions read both alike, and on_readers_clock() serves the others.
+// A flow or an alert has the zone of the session that defines it, and is translated as a query of that session is.
+//
+// The SQL of a plain view or a saved query has no zone, because the binder applies that of each reader. So a
+// `timestamp` is one of two things there. After AT TIME ZONE it is a local time, which the binder leaves alone. Any
+// other is the instant at which the reader's clock shows it. Calendar functions read both alike, and on_readers_clock()
+// serves the others.
 #include "base/ascii.h"
 #include "base/check.h"
 #include "pgsql/detail/translator.h"
-#include "syntax/parser.h"
 
 #include <algorithm>
 #include <utility>
@@ -15,49 +17,8 @@ namespace weir::pgsql {
 namespace detail {
 namespace {
 
-// Our own functions that count in UTC in a query on the port, and in the reader's zone in a view.
-constexpr std::string_view zoned_functions = "bucket date_diff datediff datetime strftime time_bucket_gapfill today";
-
-bool has_sum(const syntax::Tree& tree) {
-    return std::ranges::any_of(tree.exprs, [](const Expr& expr) { return expr.is_call("sum"); });
-}
-
-struct ZoneConversion {
-    const Expr *time, *zone;
-};
-
-std::optional<ZoneConversion> zone_conversion_of(const Expr& expr) {
-    if (expr.kind == syntax::Kind::at_time_zone) return {{&expr.args[0]->bare(), &expr.args[1]->bare()}};
-    if (expr.is_call("timezone") && expr.args.size() == 2) return {{&expr.args[1]->bare(), &expr.args[0]->bare()}};
-    return std::nullopt;
-}
-
-bool converts_column_to_utc(const Expr& expr) {
-    const auto inner = zone_conversion_of(expr);
-    if (!inner || inner->time->kind != syntax::Kind::column) return false;
-    const Expr& zone = inner->zone->kind == syntax::Kind::cast ? *inner->zone->args[0] : *inner->zone;
-    return has_word("utc etc/utc gmt z", lower_ascii(zone.text));
-}
-
-// This is how PostgreSQL's users read a `timestamp` column that holds UTC. Our own SQL gives their result.
-bool converts_column_twice(const syntax::Tree& tree, const Expr& expr) {
-    const auto outer = zone_conversion_of(expr);
-    if (!outer) return false;
-    if (outer->time->kind != syntax::Kind::column) return converts_column_to_utc(*outer->time);
-    // The first conversion may be an item of a subquery.
-    const auto is_first = [&](const syntax::Item& item) {
-        return item.alias == outer->time->path.back().text && converts_column_to_utc(item.value->bare());
-    };
-    return std::ranges::any_of(tree.selects, [&](const syntax::Select& select) {
-        const bool is_inside = expr.token >= select.span.first && expr.token < select.span.last;
-        return !is_inside && std::ranges::any_of(select.items, is_first);
-    });
-}
-
-bool formats_zone(const Expr& expr) {
-    if (!expr.is_call("to_char") || expr.args.size() != 2) return false;
-    const std::string& format = expr.args[1]->text;
-    return lower_ascii(format).find("tz") != std::string::npos || format.find("OF") != std::string::npos;
+bool converts_zone(const Expr& expr) {
+    return expr.kind == syntax::Kind::at_time_zone || expr.is_call("timezone");
 }
 
 bool reads_session(const Expr& expr) {
@@ -67,100 +28,111 @@ bool reads_session(const Expr& expr) {
            has_word("user current_user session_user current_role current_catalog", expr.path[0].text);
 }
 
-// Returns SQL from which the binder learns the value's type.
-std::string as_view_column(const Value& value) {
+// Returns SQL from which the binder learns the value's type. A flow keeps its sums and averages as they are computed,
+// because a cast would make a DECIMAL of each.
+std::string as_view_column(const Value& value, bool converts_numbers) {
     if (is_array(value.type)) return "json(" + value.sql + ")";
-    if (value.sql != "NULL" || value.type == Type::unknown) return in_own_type(value.type, value.sql);
+    if (value.sql != "NULL" || value.type == Type::unknown)
+        return converts_numbers || category_of(value.type) != 'N' ? in_own_type(value.type, value.sql) : value.sql;
     const Type type = is_integer(value.type)          ? Type::int8
+                      : value.type == Type::float4    ? Type::float8
                       : value.type == Type::timestamp ? Type::timestamptz
                                                       : value.type;
     const auto own = std::ranges::find(column_types(), type, &ColumnType::type);
     return own == column_types().end() ? value.sql : concat("CAST(NULL AS ", own->declared, ")");
 }
 
-}  // namespace
-
-void note_divided_sums(const syntax::Tree& tree, const syntax::Query& root, const Session& session,
-                       std::span<const Parameter> parameters, std::vector<std::string>& notices) {
-    const auto divides = [](const Expr& expr) { return expr.is(syntax::Op::divide); };
-    if (!session.may_be_narrow || !has_sum(tree) || std::ranges::none_of(tree.exprs, divides)) return;
-    ExpressionTypes wide = Translator(tree, session, parameters).types_of(root);
-    ExpressionTypes narrow = Translator(tree, session, parameters).types_of(root, true);
-    const auto depends_on_width = [&](const Expr& expr) {
-        const TextPlace place = place_in_text(tree, expr);
-        return divides(expr) && is_integer(narrow[place]) && !is_integer(wide[place]);
+// Whether our own SQL could take the bare name of this column for an item's alias.
+bool is_hidden_by_alias(const syntax::Query& root, std::string_view name) {
+    const syntax::Select& select = *root.selects[0];
+    const auto is_it = [name](const Expr* expr) {
+        return !expr->bare().path.empty() && same_text(expr->bare().path.back().text, name);
     };
-    if (std::ranges::any_of(tree.exprs, depends_on_width))
-        notices.emplace_back(
-            "PostgreSQL drops the fraction of a divided sum if the summed column is an integer, and keeps it if that "
-            "is a bigint. This session does not know which it was declared as, so a query keeps the fraction and a "
-            "view drops it. To get the same result in both, write sum(x)::bigint / n to drop it, or "
-            "sum(x)::numeric / n to keep it");
+    const auto hides = [&](const syntax::Item& item) {
+        return item.alias && same_text(*item.alias, name) && !is_it(item.value);
+    };
+    return std::ranges::any_of(select.items, hides) &&
+           (select.having != nullptr || select.qualify != nullptr || !root.order_by.empty() ||
+            !select.distinct_on.empty() || std::ranges::any_of(select.group_by, is_it));
 }
 
-Translation Translator::run_view(const syntax::Query& root, std::string_view text) {
-    CHECK(session_.time_zone == "UTC");
-    view_ = View{.text = text};
+// People read a definition, so one that has a single table names its columns without it.
+std::string without_qualifiers(const std::string& sql, const syntax::Query& root) {
+    const std::vector<syntax::Table>& from = root.selects[0]->from;
+    const Result<std::vector<syntax::Token>> read = syntax::tokenize(sql);
+    const auto adds_columns = [](const syntax::Token& token) {
+        return token.is_one_of({"select", "json_each", "generate_series"});
+    };
+    if (!read || from.size() != 1 || from[0].form != syntax::Table::Form::name ||
+        std::ranges::count_if(read.value(), adds_columns) != 1)
+        return sql;
+    const std::vector<syntax::Token>& tokens = read.value();
+    std::string out;
+    std::size_t copied = 0;
+    for (std::size_t at = 1; at + 2 < tokens.size(); ++at) {
+        const std::string name = syntax::token_value(tokens[at + 2]);
+        const bool is_searched = name == "*" && tokens[at + 2].is_name();
+        if (!tokens[at + 1].is(".") || tokens[at - 1].is_word("from") || is_searched || is_hidden_by_alias(root, name))
+            continue;
+        out += sql.substr(copied, tokens[at].position - copied);
+        copied = tokens[at + 2].position;
+    }
+    return out + sql.substr(copied);
+}
+
+}  // namespace
+
+Translation Translator::run_stored(const syntax::Query& root, const StoredQuery& stored, bool has_local_times) {
+    stored_.emplace(stored);
     for (const syntax::Select* select : root.selects)
-        view_->shows_star = view_->shows_star || std::ranges::count(select->items, nullptr, &syntax::Item::value) > 0;
-    for (const Expr& expr : tree_.exprs)
-        view_->has_local_times = view_->has_local_times || zone_conversion_of(expr);
-    narrows_ = session_.may_be_narrow && has_sum(tree_);
+        stored_->shows_star |= std::ranges::count(select->items, nullptr, &syntax::Item::value) > 0;
+    if (stored.definition.follows_readers_zone()) {
+        CHECK(session_.time_zone == "UTC");
+        view_ = View{has_local_times || std::ranges::any_of(tree_.exprs, converts_zone)};
+    }
     refuse_spoiled_view();
     Translation out = run(root);
-    if (out.error) return out;
-    if (!out.parameters.empty()) return {Problem{"0A000", "the query of a view has no parameters"}};
-    if (view_->shows_star && view_->freezes_star)
-        out.notices.emplace_back("the * of this view stands for the present columns, and gets no new ones");
-    for (const Column& column : out.columns) {
-        if (column.has_months)
-            return {Problem{"0A000", concat("a view cannot keep the months of the interval ", column.name,
-                                            "; select extract(... FROM x) or x::text instead")}};
-        if (is_array(column.type))
-            out.notices.push_back(concat("column ", column.name, " of the view is JSON, and not an array"));
-        if (column.type == Type::timestamp)
-            out.notices.push_back(concat("column ", column.name, " of the view is a timestamptz, and not a timestamp",
-                                         view_->has_local_times
-                                             ? ". After AT TIME ZONE, it shows the local clock only in a UTC session. "
-                                               "In others, read it with AT TIME ZONE 'UTC'. Or make it text with "
-                                               "to_char(), or cast it to date"
-                                             : ""));
-    }
-    for (const Expr& expr : tree_.exprs)
-        if (expr.kind == syntax::Kind::call && has_word(zoned_functions, expr.text))
-            out.notices.push_back(concat("in a view, ", expr.text,
-                                         "() uses the time zone of each reader unless it is given one. In a query on "
-                                         "this port, it uses UTC"));
-    if (std::ranges::any_of(tree_.exprs, formats_zone))
-        out.notices.emplace_back(
-            "in a view, to_char() with TZ or OF shows UTC to every reader. For the reader's zone, cast the time to "
-            "text");
-    note_divided_sums(tree_, root, session_, {}, out.notices);
+    if (!out.error) out.error = unstorable(out);
+    if (out.error) return {out.error};
+    if (keeps_aliases()) out.sql = without_qualifiers(out.sql, root);
+    if (stored_->shows_star && stored_->freezes_star)
+        out.notices.emplace_back("the * of this query stands for the present columns, and gets no new ones");
+    for (const Column& column : out.columns)
+        if (is_array(column.type)) out.notices.push_back(concat("column ", column.name, " is JSON, and not an array"));
     return out;
+}
+
+// Our own functions count in UTC in a query on the port. In a view, the binder would give them the reader's zone.
+void Translator::keep_zone_of_query(const Expr& call, Values& args, Type gives) const {
+    if (!view_) return;
+    if (call.text == "bucket" && args.size() == 2 && args[0].type == Type::timestamptz)
+        args.push_back(text_value("UTC"));
+    for (Value& arg : args) {
+        if (arg.type == Type::timestamp && !is_moment(gives)) arg.sql = local_time_of(arg);
+        if (arg.type == Type::timestamptz && has_word("date_diff datediff datetime strftime", call.text))
+            arg.sql = "weir_local(" + arg.sql + ", 'UTC')";
+    }
 }
 
 void Translator::refuse_spoiled_view() {
     for (const Expr& expr : tree_.exprs) {
         if (reads_session(expr))
-            fail(
-                expr.token, "0A000",
-                concat("a view cannot ask for the ", tree_.tokens[expr.span.first].text,
-                       " of each reader; use it in the query that reads the view, or write a column's name in quotes"));
-        if (converts_column_twice(tree_, expr))
             fail(expr.token, "0A000",
-                 "it converts the zone of a column twice, which is right only for a timestamp without time zone; leave "
-                 "out the conversion to UTC");
+                 concat(
+                     "a definition cannot ask for the ", tree_.tokens[expr.span.first].text,
+                     " of each reader; use it in the query that reads the result, or write a column's name in quotes"));
     }
     for (const syntax::Select& select : tree_.selects)
         for (const syntax::Table* table : tables_of(select.from))
             if (table->form == syntax::Table::Form::name && catalog_source(without_database(table->name), "t"))
-                fail(table->span.first, "0A000", concat("a view cannot read ", table->name, "; read a table of sys"));
+                fail(table->span.first, "0A000",
+                     concat("a definition cannot read ", table->name, "; read a table of sys"));
 }
 
 // Gives the items distinct names, and our own types if they can become columns of the view.
 void Translator::shape_for_view(const syntax::Select& select, std::vector<Field>& items) {
-    if (!view_) return;
-    const bool may_be_shown = view_->shows_star || std::ranges::count(root_->selects, &select) > 0;
+    if (!stored_) return;
+    const bool may_be_shown = stored_->shows_star || std::ranges::count(root_->selects, &select) > 0;
     for (std::size_t i = 0; i < items.size(); ++i) {
         Field& item = items[i];
         const std::string name = item.alias.empty() ? item.name : item.alias;
@@ -168,17 +140,19 @@ void Translator::shape_for_view(const syntax::Select& select, std::vector<Field>
         for (std::size_t number = i + 1; syntax::find_named(std::span(items).first(i), item.alias, &Field::alias);
              ++number)
             item.alias = concat(name, '_', number);
-        if (may_be_shown && item.star.empty() && item.value.shown_modifier() < 0)
-            item.value.sql = as_view_column(item.value);
+        if (!may_be_shown || !item.star.empty() || item.value.shown_modifier() >= 0) continue;
+        if (view_ && view_->has_local_times && item.value.type == Type::timestamp && item.value.sql != "NULL")
+            item.value = timestamp_at(local_time_of(item.value));
+        item.value.sql = as_view_column(item.value, !keeps_aliases());
     }
 }
 
 // Returns the name of an item as the client has spelled it. The lexer has put it in lower case.
 std::string Translator::spelled(const syntax::Item& item, const std::string& name) const {
-    CHECK(view_.has_value());
+    CHECK(stored_.has_value());
     std::size_t token = item.span.last - 1;
     if (item.alias) token += tree_.tokens[item.span.last].is_word("as") ? 2 : 1;
-    const std::string_view written = view_->text.substr(tree_.tokens[token].position, name.size());
+    const std::string_view written = stored_->text.substr(tree_.tokens[token].position, name.size());
     return same_text(written, name) ? std::string(written) : name;
 }
 
@@ -186,7 +160,7 @@ void Translator::note_frozen_stars(const Selected& selected) {
     const auto is_frozen = [&selected](const Field& item) {
         return !item.star.empty() && !selected.keeps_star(item.star);
     };
-    if (view_ && std::ranges::any_of(selected.items, is_frozen)) view_->freezes_star = true;
+    if (stored_ && std::ranges::any_of(selected.items, is_frozen)) stored_->freezes_star = true;
 }
 
 std::string Translator::on_readers_clock(const std::string& sql) const {
@@ -215,15 +189,13 @@ std::string Translator::readers_instant(const std::string& local_time) {
 
 }  // namespace detail
 
-bool is_counted_column(std::string_view query, std::string_view column) {
-    const auto parsed = syntax::read_query(query, syntax::Grammar::weir);
-    const auto counts = [](const syntax::Expr& expr) { return expr.is_call("count") || expr.is_call("sum"); };
-    const auto is_it = [&](const syntax::Item& item) {
-        return item.alias && same_text(*item.alias, column) && contains(*item.value, counts);
-    };
-    return parsed && std::ranges::any_of(parsed.value().tree.selects, [&is_it](const syntax::Select& select) {
-               return std::ranges::any_of(select.items, is_it);
-           });
+std::optional<Problem> unstorable(const Translation& query) {
+    if (!query.parameters.empty())
+        return Problem{"0A000", "the query of a definition cannot have parameters such as $1"};
+    const auto column = std::ranges::find(query.columns, true, &Column::has_months);
+    if (column == query.columns.end()) return std::nullopt;
+    return Problem{"0A000", concat("a definition cannot keep the months of the interval ", column->name,
+                                   "; select extract(... FROM x) or x::text instead")};
 }
 
 std::string in_own_type(Type type, const std::string& sql) {

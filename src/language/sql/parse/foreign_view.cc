@@ -185,6 +185,7 @@ Result<std::optional<CreateView>> parse_foreign_view(Cursor& cursor, bool or_rep
     if (cursor.at() > after_name) edits.push_back(without_tokens(cursor, {after_name, cursor.at()}));
     CreateView head;
     TRY(parse_clauses_of_name(cursor, head.is_protected, head.customers));
+    TRY(parse_origin(cursor, head.origin));
     TRY(cursor.expect({"AS"}));
     TokenSpan query{cursor.at(), view_query_end(cursor, cursor.at())};
     if (const std::size_t with = TRY(find_with_data(cursor, query.last)); with != 0) {

@@ -365,6 +365,12 @@ Status parse_joins(Cursor& cursor, const std::string& stream, std::string& alias
     return parse_all_joins(cursor, stream, alias, joins, nullptr);
 }
 
+Status parse_origin(Cursor& cursor, std::string& origin) {
+    if (cursor.accept({"TRANSLATED"}))
+        origin = TRY(cursor.filled_string("text in quotes; the server writes TRANSLATED, so leave it out"));
+    return {};
+}
+
 Result<std::vector<Printed>> parse_printed(Cursor& cursor) {
     std::vector<Printed> all;
     if (!cursor.accept({"PRINTED"})) return all;

@@ -69,6 +69,7 @@ Status parse_time_digits(Cursor& cursor, record::Column& column) {
     if (column.type != record::ColumnType::timestamp || !cursor.accept({"WITH", "TIME", "ZONE"}))
         cursor.accept({"WITHOUT", "TIME", "ZONE"});
     if (column.loses_digits() && cursor.accept({"EXACT"})) column.make_exact();
+    column.is_local = column.type == record::ColumnType::timestamp && cursor.accept({"LOCAL"});
     return {};
 }
 
@@ -129,6 +130,7 @@ class StreamParser {
         if (cursor_.sees({"SHARD"}))
             return cursor_.error("SHARD follows the columns; AS SELECT is in the shard that it reads");
         TRY(parse_clauses_of_name(cursor_, stream_.is_protected, stream_.customers));
+        TRY(parse_origin(cursor_, stream_.origin));
         TRY(query());
         if (stream_.query) return std::move(stream_);
         TRY(cursor_.expect_op("(", is_table ? "the table's name" : "the stream's name"));
@@ -138,8 +140,9 @@ class StreamParser {
         if (!cursor_.accept_op(")"))
             return cursor_.unexpected({"',' or ')' after a column", "FROM", "NOT NULL", "DEFAULT", "CHECK"});
         in_columns_ = false;
-        while (!cursor_.at_end() && !cursor_.sees({"AS"}) && !cursor_.sees({"FROM", "TOPIC"}))
+        while (!cursor_.at_end() && !cursor_.sees_any({"AS", "TRANSLATED"}) && !cursor_.sees({"FROM", "TOPIC"}))
             TRY(clause());
+        TRY(parse_origin(cursor_, stream_.origin));
         TRY(query());
         TRY(resolve());
         if (is_table) TRY(resolve_table());

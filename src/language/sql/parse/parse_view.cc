@@ -286,6 +286,7 @@ class ViewParser {
         view_.or_replace = or_replace;
         std::tie(view_.name, view_.if_not_exists) = TRY(parse_new_name(cursor_, "VIEW", or_replace));
         TRY(parse_clauses_of_name(cursor_, view_.is_protected, view_.customers));
+        TRY(parse_origin(cursor_, view_.origin));
         TRY(cursor_.expect({"AS"}));
         const std::size_t first = cursor_.at();
         CreateView named = view_;

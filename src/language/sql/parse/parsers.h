@@ -44,6 +44,8 @@ std::vector<record::PathStep> default_path(std::string_view column);
 Result<std::optional<CustomerClause>> parse_customer_clause(Cursor& cursor);
 // Parses the optional PROTECTED and customer clauses between a flow's name and AS, in either order.
 Status parse_clauses_of_name(Cursor& cursor, bool& is_protected, CustomerClause& customers);
+// Parses the optional TRANSLATED right before AS (origin.h).
+Status parse_origin(Cursor& cursor, std::string& origin);
 
 // canonical.cc. Returns a column as a stored definition has it, without its history.
 std::string column_text(const record::Column& column);

@@ -9,10 +9,12 @@
 #include "definitions/object_json.h"
 #include "definitions/saved_query.h"
 #include "record/time.h"
+#include "sql/origin.h"
 #include "sql/script.h"
 #include "statement/definitions.h"
 #include "statement/detail/run.h"
 #include "statement/plans/sql_steps.h"
+#include "statement/plans/translations.h"
 #include "statement/warnings/doubts.h"
 
 #include <algorithm>
@@ -178,8 +180,13 @@ std::vector<PipelineObject> take_saved(std::vector<PipelineObject>& listed) {
 void add_saved_steps(const Context& running, const Context& trial, const auth::Caller& caller,
                      const std::vector<PipelineObject>& saved, std::vector<PlanStep>& steps) {
     const auto changes = [](const PlanStep& step) { return !step.statement.empty() && step.action != "refused"; };
+    ListedTranslator translator(trial, caller);
     for (const PipelineObject& object : saved) {
-        Result<PlanStep> step = step_of_saved(running, trial, caller, object);
+        const auto stored = apply::StoredSql::find(*trial.catalog.snapshot()->objects, "query", object.name);
+        const std::string query = stored && !stored->texts.empty() ? stored->texts[0].bound.sql : "";
+        const auto translated = translator.translated(object, sql::origin_in_comment(query));
+        Result<PlanStep> step = translated ? step_of_saved(running, trial, caller, translated.value().value_or(object))
+                                           : translated.error();
         if (!step) step = PlanStep{object.name, object.kind(), "refused", {}, {step.error().detail}};
         const auto place = changes(step.value()) ? std::ranges::find_if_not(steps, changes) : steps.end();
         steps.insert(place, std::move(step).value());

@@ -267,8 +267,8 @@ Outcome refresh_view(const Run& run, const std::string& name) {
     return changed(run, catalog::Changed{true, view->id, {}});
 }
 
-Error with_refresh_advice(const Context& context, const auth::Caller& caller, std::string_view statement, Error refusal,
-                          const TranslateView& translate) {
+Error with_refresh_advice(const Context& context, const auth::Caller& caller, std::string_view statement,
+                          Error refusal) {
     const Errc code = refusal.code;
     const bool is_about_query = code == Errc::invalid_argument || code == Errc::unsupported ||
                                 code == Errc::forbidden || code == Errc::not_found;
@@ -283,8 +283,7 @@ Error with_refresh_advice(const Context& context, const auth::Caller& caller, st
     };
     const std::optional<sql::WithoutWindow> plain = sql::without_window(other->view.query.sql, time_of_stream);
     if (plain) other->view.query = {plain->query};
-    const std::optional<sql::CreateView> view = translate ? translate(other->view) : other->view;
-    if (!view || !RefreshedDefinition(context, caller, *view).make()) return refusal;
+    if (!RefreshedDefinition(context, caller, other->view).make()) return refusal;
     append_all(refusal.detail, refusal.detail.ends_with('?') ? " " : ". ", "To run this query on a schedule instead, ",
                plain ? concat(plain->advice, ". Then ") : "",
                other->drops_clauses ? "replace the clauses after it with" : "end the statement with",

@@ -15,7 +15,7 @@ Outcome refresh_view(const Run& run, const std::string& name);
 
 // Adds the advice to use REFRESH EVERY, if `statement` is a view that would be accepted with it. For a view with a
 // window, the advice also says what to write in the window's place.
-Error with_refresh_advice(const Context& context, const auth::Caller& caller, std::string_view statement, Error refusal,
-                          const TranslateView& translate = {});
+Error with_refresh_advice(const Context& context, const auth::Caller& caller, std::string_view statement,
+                          Error refusal);
 
 }  // namespace weir::statement
