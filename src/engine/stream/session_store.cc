@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <optional>
 #include <utility>
+#include <xxhash.h>
 
 namespace weir::stream::detail {
 
@@ -83,7 +84,7 @@ Status SessionStore::add(const SessionRun& run) {
         if (!keeps_start) {
             TRY(sessions_->erase(run.key, {other_.start_ms, 0}));
             // Also a row that was never taken: after a crash the table may have it from the process before.
-            if (writes_changes) TRY(make_due(run.key, other_.start_ms, other_.id, nullptr));
+            if (writes_changes) TRY(make_due(run.key, other_.start_ms, nullptr));
         }
         TRY(absorb(other_));
     }
@@ -96,10 +97,9 @@ Status SessionStore::add(const SessionRun& run) {
     bytes_.clear();
     encode(session_, bytes_);
     TRY(sessions_->put(run.key, {session_.start_ms, 0}, bytes_));
-    return writes_changes ? make_due(run.key, session_.start_ms, session_.id, &session_) : Status();
+    return writes_changes ? make_due(run.key, session_.start_ms, &session_) : Status();
 }
 
-// The earlier session's id stays, so that a row has one place among those that are due.
 Status SessionStore::absorb(Session& other) {
     if (session_.id != 0) TRY(closing_->erase({}, {end_of(session_.listed_ms), session_.id}));
     session_.id = other.id;
@@ -182,7 +182,7 @@ Result<bool> SessionStore::settle_first() {
 Status SessionStore::close_first() {
     TRY(sessions_->erase(key_, {session_.start_ms, 0}));
     if (session_.set != 0) TRY(values_->erase_all(bytes_of(le64(session_.set))));
-    if (plan_.emit == Emit::final_rows) TRY(make_due(key_, session_.start_ms, session_.id, &session_));
+    if (plan_.emit == Emit::final_rows) TRY(make_due(key_, session_.start_ms, &session_));
     if (kept_ == nullptr) return {};
     bytes_.assign(bytes_of(lei64(session_.start_ms))).append(key_);
     TRY(kept_->put({}, {end_of(session_.last_ms), session_.id}, bytes_));
@@ -220,7 +220,8 @@ Status SessionStore::remove_rows_before(std::int64_t time_ms) {
         const std::optional<Timeline::Item> item = TRY(kept_->at_or_after({}, first_moment));
         if (!item || item->value.size() < sizeof(lei64)) return malformed_session();
         const Moment moment = item->moment;
-        TRY(make_due(item->value.substr(sizeof(lei64)), WireReader(item->value).i64(), moment.tie, nullptr));
+        key_.assign(item->value.substr(sizeof(lei64)));
+        TRY(make_due(key_, WireReader(item->value).i64(), nullptr));
         TRY(kept_->erase({}, moment));
         TRY(find_first_ends());
         TRY(timelines_.step());
@@ -261,11 +262,16 @@ Status SessionStore::find_first_ends() {
 
 // ---- Rows
 
-Status SessionStore::make_due(std::string_view key, std::int64_t start_ms, std::uint64_t id, const Session* session) {
+Status SessionStore::make_due(std::string_view key, std::int64_t start_ms, const Session* session) {
+    Moment place{start_ms, XXH3_64bits(key.data(), key.size())};
+    for (;; ++place.tie) {  // until the place is free or this key's own
+        const std::optional<Timeline::Item> item = TRY(due_->at_or_after({}, place));
+        if (!item || item->moment != place || WireReader(item->value).bytes() == key) break;
+    }
     bytes_.clear();
     WireWriter(bytes_).bytes(key);
     if (session != nullptr) encode(*session, bytes_);
-    TRY(due_->put({}, {start_ms, id}, bytes_));
+    TRY(due_->put({}, place, bytes_));
     return {};
 }
 

@@ -188,5 +188,58 @@ TEST_CASE("sessions: random logs equal a sort of all events, through spills, che
     CHECK(restarts > 5);
 }
 
+// What a replica shows after an entry, and what its limits go by.
+std::string shown_sessions(ViewRun& run) {
+    const std::string had = run.view->fit().value();
+    std::string order;
+    REQUIRE(run.view->take_dirty_rows(
+        [&](std::string_view key, const std::vector<store::Value>& row) {
+            order += key;
+            std::string& text = run.seen.table[std::string(key)] = "";
+            for (const store::Value& value : row)
+                append_all(text, value.integer, ",");
+            return Status();
+        },
+        [&](std::string_view key) {
+            if (run.seen.table.erase(std::string(key)) > 0) order += key;
+            return Status();
+        }));
+    return concat(had, "|", order, "|", run.seen.rows(), "|", run.view->open_groups(), "|", run.view->distinct_values(),
+                  "|", run.view->state_bytes(), "|", run.view->counts().late);
+}
+
+TEST_CASE("sessions: no row, order or limit depends on how an entry is cut into batches") {
+    std::set<std::uint64_t> id_differences;
+    for (std::uint64_t seed = 0; seed < 24; ++seed) {
+        INFO(seed);
+        Prng prng(seed);
+        AggregationPlan plan = session_plan(seed % 3 == 0 ? never_late_ms : 30);
+        plan.emit = seed % 3 == 1 ? Emit::final_rows : Emit::changes;
+        plan.aggregates.push_back({Aggregate::count_distinct, {1, ""}});
+        plan.keep_ms = 100;
+        if (seed % 4 == 0) plan.groups_max = 8;
+        if (seed % 4 == 1) plan.distinct_max = 30;
+        if (seed % 4 == 2) plan.state_bytes_max = 3000;
+        const auto below = [&prng](std::uint64_t bound) { return static_cast<std::int64_t>(prng.below(bound)); };
+        SessionView whole(plan), cut(plan);
+        std::vector<Event> log;
+        for (std::int64_t entry = 0; entry < 12; ++entry) {
+            const std::size_t begin = log.size();
+            for (std::size_t i = 0; i < events_per_entry; ++i)
+                log.push_back(at(40 * entry + 4 * below(16), below(6), below(5)));
+            REQUIRE(whole.run.feed(log, begin, log.size()));
+            for (std::size_t from = begin, to = 0; from < log.size(); from = to) {
+                to = std::min(from + 1 + prng.below(3), log.size());
+                REQUIRE(cut.run.feed(log, from, to));
+            }
+            whole.run.view->remove_before(40 * entry - plan.keep_ms);
+            cut.run.view->remove_before(40 * entry - plan.keep_ms);
+            REQUIRE(shown_sessions(whole.run) == shown_sessions(cut.run));
+        }
+        id_differences.insert(whole.run.view->groups_created() - cut.run.view->groups_created());
+    }
+    CHECK(id_differences.size() > 1);  // the two did number their sessions differently
+}
+
 }  // namespace
 }  // namespace weir::stream
