@@ -63,6 +63,7 @@ HeldInserts::Mark HeldInserts::mark() const {
 void HeldInserts::go_back_to(const Mark& mark) {
     streams_.resize(std::min(streams_.size(), mark.size()));
     for (std::size_t i = 0; i < streams_.size(); ++i) {
+        if (streams_[i].index.bytes > mark[i].lines) streams_[i].index = {};
         streams_[i].lines.resize(mark[i].lines);
         streams_[i].lines.shrink_to_fit();
         streams_[i].seen.resize(mark[i].seen);

@@ -15,6 +15,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -42,6 +43,14 @@ struct HeldRows {
     LogIndex read_at = {};
     std::uint32_t version = 0;  // of the table's definition
     std::string deletion = {};  // for the archive: the last DELETE, or else the last UPDATE, without its values
+
+    // A cache of writing/held_keys.h. Reset it when `lines` gets shorter.
+    struct Index {
+        std::uint32_t version = 0;                                     // of the table's definition
+        std::size_t bytes = 0;                                         // of `lines`, that it covers
+        std::unordered_map<std::string, std::size_t> last_lines = {};  // by key: where its last row begins
+    };
+    mutable Index index = {};
 };
 
 struct Request {

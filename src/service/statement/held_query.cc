@@ -8,6 +8,7 @@
 #include "query/row_source.h"
 #include "sql/flow.h"
 #include "statement/reading/placement.h"
+#include "statement/writing/held_keys.h"
 #include "statement/writing/table_rows.h"
 #include "syntax/parser.h"
 
@@ -29,19 +30,6 @@ record::StreamPtr stream_of_held(const Context& context, const HeldRows& rows) {
 
 std::string held_column(std::size_t part, std::string_view name) {
     return concat("p", part, "_", name);
-}
-
-// Of a table's rows with the same key, only the last one is returned.
-Result<query::OwnedRows> latest_held_rows(const Context& context, const record::StreamPtr& stream,
-                                          const HeldRows& held) {
-    DecodedRows decoded = TRY(decode_rows(context, stream, held.lines));
-    if (!stream->is_table()) return std::move(decoded.rows);
-    query::OwnedRows latest;
-    std::set<std::string> keys;
-    for (auto row = decoded.rows.rbegin(); row != decoded.rows.rend(); ++row)
-        if (keys.insert(packed_key(*stream, borrowed_row(*row))).second) latest.push_back(std::move(*row));
-    std::ranges::reverse(latest);
-    return latest;
 }
 
 }  // namespace
@@ -146,7 +134,8 @@ Result<query::TableRows> held_table(const Context& context, std::span<const Held
         const auto first = std::ssize(table.columns);
         for (const record::Column& column : stream->schema.columns)
             table.columns.emplace_back(held_column(part, column.name), brought_type(column));
-        query::OwnedRows rows = TRY(latest_held_rows(context, stream, *parts[part]));
+        query::OwnedRows rows = stream->is_table() ? TRY(last_held_rows(context, stream, *parts[part]))
+                                                   : TRY(decode_rows(context, stream, parts[part]->lines)).rows;
         for (std::vector<query::OwnedValue>& row : rows) {
             row.insert(row.begin(), static_cast<std::size_t>(first), query::OwnedValue());
             row.front() = query::number_or_null(static_cast<std::int64_t>(part));

@@ -101,3 +101,29 @@ def test_postgres_transactions_store_null_for_a_try_cast() -> None:
         assert [session.execute(either, {"v": value}).fetchall() for value in ("2", "x")] == [[(2,)], [(1,)]]
         session.execute("UPDATE t SET o = TRY_CAST(s AS bigint) + 1")
         assert rows(session, "SELECT o FROM t ORDER BY id") == [(None,), ("2",)]
+
+
+def test_postgres_transactions_find_their_rows_by_any_spelling_of_the_key() -> None:
+    token = "0f8fad5b-d9cb-469f-a165-70867728950e"
+    conditions = (("id = 1 AND k = 'a'", None), ("'a' = t.k AND (1 = id) AND n >= 0", None), ("k = %s AND id = %s", ["a", 1]),
+                  ("id = %s AND k = %s", ["1", "a"]), ("id = 1.0 AND k = 'a'", None), ("id = 0 + 1 AND k = lower('A')", None),
+                  ("id = 1", None), ("id = 2 AND k = 'b' OR id = 1", None), ("id = 1.2::bigint AND k = 'a'", None))
+    with PostgresServer() as server, connect(server.postgres) as session:
+        session.execute("CREATE TABLE t (id bigint, k text, n bigint, PRIMARY KEY (id, k))")
+        session.execute("CREATE TABLE u (id uuid PRIMARY KEY, n bigint)")
+        session.execute("BEGIN")
+        session.execute("INSERT INTO t VALUES (1, 'a', 0), (2, 'a', 0)")
+        for condition, values in conditions:
+            assert session.execute(f"UPDATE t SET n = n + 1 WHERE {condition}", values).rowcount == 1, condition
+        session.execute("SAVEPOINT s")
+        session.execute("DELETE FROM t WHERE id = 1 AND k = 'a'")
+        assert session.execute("UPDATE t SET n = 100 WHERE id = 1 AND k = 'a'").rowcount == 0
+        session.execute("ROLLBACK TO s")
+        session.execute("INSERT INTO t VALUES (3, 'longer than before', 7)")
+        assert session.execute("UPDATE t SET n = n + 1 WHERE id = 1 AND k = 'a'").rowcount == 1
+        session.execute("INSERT INTO u VALUES (%s, 0)", [token])
+        for spelling in token, token.upper(), token.replace("-", ""):
+            assert session.execute("UPDATE u SET n = n + 1 WHERE id = %s", [spelling]).rowcount == 1, spelling
+        session.execute("COMMIT")
+        assert rows(session, "SELECT id, n FROM t ORDER BY id") == [(1, len(conditions) + 1), (2, 0), (3, 7)]
+        assert rows(session, "SELECT n FROM u") == [(3,)]

@@ -9,6 +9,7 @@
 #include "query/row_source.h"
 #include "record/time.h"
 #include "statement/packed_values.h"
+#include "statement/writing/held_keys.h"
 #include "statement/writing/table_rows.h"
 
 #include <algorithm>
@@ -60,10 +61,9 @@ class NewKeys {
 
     // A key whose row the transaction has deleted is free, whatever the table has.
     Status check_held(const Context& context, const HeldRows& earlier) {
-        if (are_surely_not_in(earlier)) return {};
-        DecodedRows held = TRY(decode_rows(context, table_, earlier.lines));
-        std::ranges::reverse(held.rows);  // the last row of a key wins
-        for (const std::vector<query::OwnedValue>& row : held.rows) {
+        const query::OwnedRows held =
+            TRY(last_held_rows(context, table_, earlier, PackedKeys(keys_.begin(), keys_.end())));
+        for (const std::vector<query::OwnedValue>& row : held) {
             const std::string key = packed_key(*table_, borrowed_row(row));
             if (keys_.erase(key) > 0 && row.back().integer == 0) return refuse(key, "already exists");
         }
@@ -105,21 +105,6 @@ class NewKeys {
     const std::unordered_set<std::string>& keys() const { return keys_; }
 
   private:
-    // A driver's batch sends each row as a statement, and must not decode all earlier rows each time. If all of those
-    // had new keys, HeldRows::seen lists their keys.
-    bool are_surely_not_in(const HeldRows& earlier) const {
-        std::int64_t new_count = 0;
-        std::string key;
-        for (WireReader in(earlier.seen); in.ok() && !in.at_end(); key.clear()) {
-            for (std::size_t c = 0; c < table_->primary_key.size(); ++c)
-                pack_value(key, unpack_value(in));
-            if (keys_.contains(key)) return false;
-            const std::uint64_t high = in.u64(), low = in.u64();
-            if (high == 0 && low == 0) ++new_count;
-        }
-        return new_count == earlier.count;
-    }
-
     Error refuse(std::string_view key, std::string_view why) const {
         std::vector<std::string> names, values;
         WireReader in(key);

@@ -18,6 +18,7 @@
 #include "statement/packed_values.h"
 #include "statement/warnings/doubts.h"
 #include "statement/writing/composed_query.h"
+#include "statement/writing/held_keys.h"
 #include "statement/writing/returning.h"
 #include "statement/writing/row_events.h"
 #include "statement/writing/table_rows.h"
@@ -198,17 +199,6 @@ class TableEditor {
         for (std::size_t c = 0; c < width_; ++c)
             brought_.columns.emplace_back(column(c).name, brought_type(column(c)));
         brought_.columns.emplace_back(line_column, "INTEGER");
-        const HeldRows* earlier = run_.request.earlier;
-        if (earlier != nullptr && earlier->id == table_.id) {
-            DecodedRows held = TRY(decode_rows(run_.context, out_.table, earlier->lines));
-            std::ranges::reverse(held.rows);  // the last row of a key wins
-            for (OwnedRow& row : held.rows) {
-                if (!held_keys_.insert(packed_key(table_, borrowed_row(row))).second || row.back().integer != 0)
-                    continue;
-                bring(std::move(row), -1);
-                has_held_rows_ = true;
-            }
-        }
         DecodedRows proposed = TRY(decode_rows(run_.context, out_.table, edit_.proposed));
         if (proposed.rejection) return *proposed.rejection;
         std::set<std::string> keys;
@@ -221,7 +211,37 @@ class TableEditor {
             bring(std::move(row), std::ssize(proposals_));
             proposals_.push_back({line, std::move(key)});
         }
+        return bring_held_rows();
+    }
+
+    Status bring_held_rows() {
+        const HeldRows* earlier = run_.request.earlier;
+        if (earlier == nullptr || earlier->id != table_.id) return {};
+        query::OwnedRows held = TRY(last_held_rows(run_.context, out_.table, *earlier, reachable_keys()));
+        held_index_ = &earlier->index;
+        for (OwnedRow& row : held) {
+            if (row.back().integer != 0) continue;
+            bring(std::move(row), -1);
+            has_held_rows_ = true;
+        }
         return {};
+    }
+
+    // Returns nothing if the edit may concern any row.
+    std::optional<PackedKeys> reachable_keys() const {
+        PackedKeys keys;
+        for (const Proposal& proposal : proposals_)
+            keys.push_back(proposal.key);
+        if (edit_.kind == EditKind::merge) return keys;
+        if (joins() || changes_keys()) return std::nullopt;
+        ComposedQuery condition(edit_.change);
+        condition.add(edit_.change.where);
+        const std::optional<std::string> key = fixed_key(table_, condition.text(), run_.request.parameters);
+        return key ? std::optional(PackedKeys{*key}) : std::nullopt;
+    }
+
+    bool is_held_key(const std::string& key) const {
+        return held_index_ != nullptr && held_index_->last_lines.contains(key);
     }
 
     std::string target(bool reads_held) const {
@@ -256,7 +276,7 @@ class TableEditor {
         query.add(" ", selection.order_by, " LIMIT iif((", selection.limit, ") < 0, -1, min(",
                   std::to_string(HeldRows::count_max + 1), ", (", selection.limit, ")");
         if (!selection.offset.text.empty()) query.add(" + max(0, ", selection.offset, ")");
-        query.add(") + ", std::to_string(held_keys_.size()), ")");
+        query.add(") + ", std::to_string(held_index_ != nullptr ? held_index_->last_lines.size() : 0), ")");
         return query;
     }
 
@@ -335,7 +355,7 @@ class TableEditor {
 
     Status take(const RowEvents& events, std::span<const query::QueryColumn> described, ValueSpan row, bool is_held) {
         const std::string key = packed_key(table_, row);
-        if (!is_held && held_keys_.contains(key)) return {};
+        if (!is_held && is_held_key(key)) return {};
         if (joins()) {
             if (!matched_keys_.insert(key).second) return {};
             std::string& inputs = match_inputs_.emplace_back();
@@ -379,7 +399,7 @@ class TableEditor {
             if (proposal.is_matched) continue;
             out_.rows.lines += proposal.line;
             intended_.emplace_back();
-            if (!held_keys_.contains(proposal.key)) add_seen(run_, out_.rows.seen, proposal.key, {});
+            if (!is_held_key(proposal.key)) add_seen(run_, out_.rows.seen, proposal.key, {});
         }
         return check_size();
     }
@@ -396,7 +416,7 @@ class TableEditor {
             are_free = are_free && keys.insert(key).second;
             if (old_rows_.erase(key) > 0) continue;
             are_free = are_free && !held.contains(key);
-            if (!held_keys_.contains(key)) add_seen(run_, absent, key, {});
+            if (!is_held_key(key)) add_seen(run_, absent, key, {});
         }
         if (!are_free || (!absent.empty() && !TRY(has_seen_rows(run_, table_, absent, out_.rows.read_at))))
             return with_reason(Reason::repeated_key, make_error(Errc::invalid_argument, "two rows of ", table_.name,
@@ -501,7 +521,7 @@ class TableEditor {
     std::string assigned_keys_;             // names of the key columns in SET, which must keep their values
     std::vector<std::string> old_keys_;     // for each changed row, if there are such columns
     query::TableRows brought_{brought_table, {}, {}};
-    std::set<std::string> held_keys_;
+    const HeldRows::Index* held_index_ = nullptr;
     bool has_held_rows_ = false;  // that are not deleted
     std::vector<Proposal> proposals_;
     std::set<std::string> matched_keys_;     // these three are for a join
