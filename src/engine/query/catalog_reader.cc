@@ -2,6 +2,7 @@
 
 #include "base/ascii.h"
 #include "base/text.h"
+#include "binder/reads.h"
 #include "binder/search.h"
 #include "binder/tokens.h"
 #include "definitions/registry.h"
@@ -324,11 +325,16 @@ Status CatalogReader::decide_caching(const std::vector<std::string>& names) {
         [&](const Row& row) { aside_ = static_cast<std::uint64_t>(row[0].integer) > cached_bytes_max_; });
 }
 
-Status CatalogReader::add_tables(const std::vector<std::string>& names, bool reads_rows) {
+Status CatalogReader::add_tables(const std::vector<std::string>& names, bool reads_rows, std::string_view text) {
     TRY(decide_caching(names));
     for (const std::string& name : names) {
         const Table* table = table_named(name);
         if (table == nullptr) continue;
+        if (table->shape.name == "sys.views") {
+            const Result<sql::Reads> reads = sql::query_reads(text, [this](std::string_view one) { return find(one); });
+            reads_flow_doubts_ =
+                !reads || std::ranges::count(reads.value().columns, "doubts", &sql::ColumnRead::column) > 0;
+        }
         if (reads_rows) TRY(check_customer_rows(*table));
         TRY(add(*table));
     }
@@ -394,8 +400,8 @@ Status CatalogReader::add_system_table(const std::string& name) {
     fill_in("?leader", store::quote_text(leader_));
     // Stored bytes are not in view.db: they differ from node to node.
     const bool has_stored_bytes = name == "sys.streams";
-    const bool has_doubts = name == "sys.views";
-    const bool may_quote = scope_.is_for_no_customer() && (has_doubts || name == "sys.fields");
+    const bool has_doubts = name == "sys.views" && reads_flow_doubts_;
+    const bool may_quote = scope_.is_for_no_customer() && (name == "sys.views" || name == "sys.fields");
     if (!scope_.is_limited() && !has_stored_bytes && !has_doubts && !may_quote) return reader_.add_view(name, select);
     // A limited key gets a copy of its rows. With a view, the reader would let it count the rows of the tables below.
     OwnedRows rows;

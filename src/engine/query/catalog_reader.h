@@ -80,7 +80,8 @@ class CatalogReader {
 
     // Hands the names to the reader. Errors: building (a view that is not ready), forbidden (a relation is closed to
     // the scope's customers, or needs one), corrupt, io. Without `reads_rows`, the query may only be compiled.
-    Status add_tables(const std::vector<std::string>& names, bool reads_rows = true);
+    // With the query's `text`, it leaves out the costly columns that this does not read.
+    Status add_tables(const std::vector<std::string>& names, bool reads_rows = true, std::string_view text = {});
     // Like add_tables(), for the view of a short read, but adds the rows of all customers. The caller must apply the
     // returned filter.
     Result<std::optional<CustomerFilter>> add_unfiltered_view(std::string_view name);
@@ -240,6 +241,7 @@ class CatalogReader {
     std::unordered_map<ObjectId, record::StreamPtr> streams_;
     std::unordered_map<ObjectId, ViewShape> view_shapes_;
     std::map<std::string, KeptDoubts> flow_doubts_;  // by the flow's name
+    bool reads_flow_doubts_ = true;                  // the query reads that column of sys.views, which binds every flow
     std::uint32_t doubts_checksum_ = 0;              // of all definitions, when those doubts were found
     PastTrials past_trials_;
     std::shared_ptr<ScanCounters> counters_;

@@ -569,7 +569,8 @@ class QueryWorker {
             add_all(query.warnings, TRY(catalog_->name_doubts(explain ? explain->text : request.sql, is_stored)));
         if (request.is_for_change) add_all(query.warnings, query.doubts_in_change);
         if (query.tables.size() == 1) identify(request, query.tables[0]);
-        TRY(catalog_->add_tables(query.tables, !explain || !explain->lists_columns));
+        TRY(catalog_->add_tables(query.tables, !explain || !explain->lists_columns,
+                                 explain ? explain->text : request.sql));
         std::vector<store::Value> parameters;
         for (const OwnedValue& value : request.parameters)
             parameters.push_back(borrow(value));
