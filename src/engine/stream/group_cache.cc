@@ -14,7 +14,8 @@ constexpr std::size_t overhead_bytes = 64;  // of a group's change beside its wo
 constexpr std::size_t eviction_steps_per_call = 4096;
 // For each group that may have come: it is looked at twice before it goes, and most of those around it may be pinned.
 constexpr std::size_t eviction_steps_per_group = 8;
-constexpr unsigned groups_a_turn = 128;  // some 50 us: each of them is a cache miss or two
+constexpr unsigned groups_a_turn = 128;              // some 50 us: each of them is a cache miss or two
+constexpr std::uint64_t scanned_keys_per_read = 32;  // a scan reads so many in the time of one look-up
 
 Error malformed_group() {
     return {Errc::corrupt, "a group's state does not match the view's definition"};
@@ -79,8 +80,7 @@ std::uint64_t GroupCache::bytes_of(const GroupState& state) const {
 
 Result<std::uint32_t> GroupCache::load_or_create(std::uint64_t hash, std::string_view key, Window& window) {
     std::optional<std::string> stored;
-    if (window.groups > window.in_memory - window.uncounted)
-        stored = TRY(state_.get(concat(options_.prefix, options_.group_letter, key)));
+    if (window.groups > window.in_memory - window.uncounted) stored = TRY(read_stored(hash, key));
     const std::uint32_t index = table_.insert(hash, key, window);
     if (stored) {
         if (!table_.decode(*stored, index) ||
@@ -95,6 +95,28 @@ Result<std::uint32_t> GroupCache::load_or_create(std::uint64_t hash, std::string
         state_bytes_ += bytes_of(index);
     }
     return index;
+}
+
+Result<std::optional<std::string>> GroupCache::read_stored(std::uint64_t hash, std::string_view key) {
+    if (stored_keys_ && !stored_keys_->may_have(hash)) return std::optional<std::string>();
+    std::optional<std::string> stored = TRY(state_.get(concat(options_.prefix, options_.group_letter, key)));
+    if (!stored && !stored_keys_ && ++missed_reads_ > count_ / scanned_keys_per_read) TRY(build_filter());
+    return stored;
+}
+
+// It has room for the groups to double, if that takes at most half of the cache. Otherwise there is none.
+Status GroupCache::build_filter() {
+    missed_reads_ = 0;
+    const std::uint64_t capacity = 2 * count_;
+    if (KeyFilter::bytes_for(capacity) > memory_allowed() / 2) return {};
+    KeyFilter filter(capacity);
+    const std::string prefix = options_.prefix + options_.group_letter;
+    TRY(state_.scan(prefix, [&](std::string_view key, std::string_view) {
+        filter.add(hash_key(key.substr(prefix.size())));
+        return true;
+    }));
+    stored_keys_ = std::move(filter);
+    return {};
 }
 
 void GroupCache::keep_created() {
@@ -255,7 +277,8 @@ std::uint64_t GroupCache::memory_allowed() {
 }
 
 void GroupCache::evict(std::size_t new_groups) {
-    const std::uint64_t allowed = memory_allowed();
+    std::uint64_t allowed = memory_allowed();
+    if (stored_keys_) allowed -= std::min(allowed, stored_keys_->bytes());
     if (table_.bytes() <= allowed) return;
     std::size_t steps = eviction_steps_per_call + eviction_steps_per_group * new_groups;
     while (table_.bytes() > allowed && table_.size() > pinned_ && steps-- > 0) {
@@ -274,6 +297,8 @@ void GroupCache::evict(std::size_t new_groups) {
 void GroupCache::release_clean(std::uint32_t index) {
     const Group& group = table_.group(index);
     if ((group.flags & row_held) != 0) group.window->has_evicted_rows = true;
+    if (stored_keys_) stored_keys_->add(group.hash);
+    if (stored_keys_ && stored_keys_->is_full()) stored_keys_.reset();
     release(index);
 }
 

@@ -30,6 +30,7 @@
 #include "stream/state_store.h"
 
 #include <algorithm>
+#include <bit>
 #include <cerrno>
 #include <chrono>
 #include <cstring>
@@ -469,6 +470,12 @@ class LmdbStore final : public StateStore {
             TRY(lmdb_status(code, "put"));
             sizes_.add(raw, place.mv_size);
             write_item(key, value, static_cast<char*>(place.mv_data));
+            // An item that was written beside the last one shares its page, of which it takes up to twice its size.
+            const auto at = std::bit_cast<std::uintptr_t>(place.mv_data), last = std::exchange(last_place_, at);
+            if (std::max(at, last) - std::min(at, last) < page_bytes() / 4) {
+                spent_ += 2 * (raw.size() + place.mv_size);
+                return {};
+            }
             writing_.environment().was_read(2 * os::MappedFile::random_read_bytes);  // the page, and a free one's place
             spent_ += page_bytes() + place.mv_size;  // a long key is there, too: count(DISTINCT) of long texts
             return {};
@@ -524,6 +531,7 @@ class LmdbStore final : public StateStore {
 
         const LmdbStore& store_;
         std::uint64_t spent_ = 0;
+        std::uintptr_t last_place_ = 0;  // the address of the last value that was put
         Transaction writing_;
         LmdbSizes sizes_;
     };

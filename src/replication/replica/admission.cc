@@ -422,6 +422,7 @@ std::int64_t Admission::step() {
         share_dedup_memory();
     }
     const std::int64_t release_us = release_answers(now_us);
+    board_->delays_answers = throttle_.is_delaying();
     board_->idle = !throttle_.is_delaying() && held_.count() == 0 && !pending_ && counts_since_us_ < 0 &&
                    requests_.empty() && controls_.empty() && next_index_.value == committed_.value + 1;
     std::int64_t wait_us = std::clamp<std::int64_t>(release_us, 1'000, counts_since_us_ >= 0 ? 200'000 : 1'000'000);
@@ -444,6 +445,7 @@ void Admission::resign() {
     throttle_.release_all();
     counters_.backlog_us = 0;
     if (const auto pending = std::exchange(pending_, nullptr)) fail(std::move(pending->followed), not_leader);
+    board_->delays_answers = false;
     board_->idle = true;
 }
 

@@ -180,6 +180,7 @@ struct AdmissionBoard {
     std::atomic<bool> ready{false}, disk_full{false};
     // Nothing is being built or in flight: after Stop, everything that was taken has been answered.
     std::atomic<bool> idle{true};
+    std::atomic<bool> delays_answers{false};  // until apply has caught up (throttle.h)
     // Written from outside: how far the most advanced other voter has applied the log. UINT64_MAX: none is in reach.
     std::atomic<std::uint64_t> others_applied{UINT64_MAX};
     // Written from outside: the shard is on hold after a restore. It takes no events, and neither expires nor ticks.

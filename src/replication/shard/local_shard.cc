@@ -367,7 +367,7 @@ class Shard final : public LocalShard {
     std::jthread repair_thread_;   // the apply thread's; there is one while a dedup run is made again
     std::jthread rewrite_thread_;  // likewise, while segments are rewritten
     std::int64_t compactions_due_us_ = 0, disk_cuts_due_us_ = 0;
-    std::atomic<bool> holds_requests_{false};
+    std::atomic<bool> holds_requests_{false}, delays_answers_{false};
     std::atomic<std::size_t> compactions_proposed_{0};  // and not applied yet
     os::Snapshot<apply::DiskShortfall> shortfall_{std::make_shared<apply::DiskShortfall>()};
     os::Snapshot<VoterDisks> voters_disks_{std::make_shared<VoterDisks>()};
@@ -792,6 +792,8 @@ void Shard::admission_thread() {
         // Like a reader, a held request waits for a row commit.
         const bool holds = admission_->board().counters.held_now > 0;
         if (holds_requests_.exchange(holds) != holds && holds) apply_inbox_.interrupt();
+        const bool delays = admission_->board().delays_answers;
+        if (delays_answers_.exchange(delays) != delays && delays) apply_inbox_.interrupt();
         // Before anybody can be answered: who has an answer finds the room that the request took.
         if (!admission_->has_backlog()) request_inbox_.release(std::exchange(held_bytes, 0));
         drive_raft();
@@ -1080,9 +1082,13 @@ bool Shard::give_room() {
     return has_columns && has_columns.value() && disk_.remove_tree(dir_ + "/columns");
 }
 
-// Commits rows before their time if a reader waits and there is nothing else to do. Returns how long apply may sleep.
+// Commits rows before their time if somebody waits and there is nothing else to do. Returns how long apply may sleep.
+//
+// Senders that are slowed down get their commit at once. A pause would count as backlog, and so shrink the next commit.
+// That is costly for a large view, because a small commit writes almost as many pages as a large one.
 Result<std::int64_t> Shard::settle_rows(bool is_drained) {
-    if (!is_drained || !recovered_ || !applier_->rows_wait() || !is_awaited()) return applier_->settle(false);
+    if (!is_drained || !recovered_ || !applier_->rows_wait()) return applier_->settle(false);
+    if (delays_answers_ || !is_awaited()) return applier_->settle(delays_answers_);
     const std::int64_t now_us = clock_.monotonic_us();
     if (now_us < early_commit_us_) return std::min(TRY(applier_->settle(false)), early_commit_us_ - now_us);
     const std::int64_t wait_us = TRY(applier_->settle(true));

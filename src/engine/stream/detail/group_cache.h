@@ -7,6 +7,7 @@
 //
 // A batch makes its groups first and counts them when nothing can fail any more: keep_created() or forget_created().
 // What is dirty, or is about to be stored, is pinned in memory; what is clean leaves when memory is over its bound.
+// While many new groups come, a filter of the keys that have left memory saves their look-ups in the state store.
 #pragma once
 
 #include "base/result.h"
@@ -14,6 +15,7 @@
 #include "stream/detail/aggregate.h"
 #include "stream/detail/group_key.h"
 #include "stream/detail/group_table.h"
+#include "stream/detail/key_filter.h"
 #include "stream/state_drafts.h"
 
 #include <cstdint>
@@ -137,6 +139,8 @@ class GroupCache {
     std::uint64_t dirty_bytes() const { return dirty_bytes_; }
 
   private:
+    Result<std::optional<std::string>> read_stored(std::uint64_t hash, std::string_view key);
+    Status build_filter();
     std::uint64_t memory_allowed();
     std::uint64_t bytes_of(const GroupState& state) const;
     std::uint64_t bytes_of(std::uint32_t index) { return bytes_of(group_state(table_, index)); }
@@ -159,6 +163,8 @@ class GroupCache {
     std::uint64_t count_ = 0;
     std::vector<std::uint32_t> created_;
     std::vector<std::uint32_t> loaded_;
+    std::optional<KeyFilter> stored_keys_;  // has every group that only the state store has
+    std::uint64_t missed_reads_ = 0;        // without a filter
 
     std::vector<std::uint32_t> checkpoint_dirty_;  // indices with checkpoint_dirty, and stale ones
     std::vector<std::uint32_t> in_flight_;         // indices of the last collect, and stale ones
