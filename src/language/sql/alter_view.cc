@@ -443,13 +443,13 @@ std::string alter_text(const AlterView& alter) {
     for (const AlterView::Renamed& one : alter.renamed)
         parts.push_back(concat("RENAME COLUMN ", quoted_if_needed(one.from), " TO ", quoted_if_needed(one.to)));
     for (const AlterView::Dropped& one : alter.dropped)
-        parts.push_back("DROP COLUMN " + quoted_if_needed(one.name));
+        parts.push_back(concat("DROP COLUMN ", one.if_exists ? "IF EXISTS " : "", quoted_if_needed(one.name)));
     for (const AlterView::Added& one : alter.added)
-        parts.push_back(concat("ADD COLUMN ", quoted_if_needed(one.name), " AS ", one.expression,
-                               one.is_first ? " FIRST" : "",
+        parts.push_back(concat("ADD COLUMN ", one.if_not_exists ? "IF NOT EXISTS " : "", quoted_if_needed(one.name),
+                               " AS ", one.expression, one.is_first ? " FIRST" : "",
                                one.after.empty() ? "" : " AFTER " + quoted_if_needed(one.after)));
-    return concat("ALTER MATERIALIZED VIEW ", quoted_if_needed(alter.name), " ", join_with(parts, ", "),
-                  alter.allows_partial ? " ALLOW PARTIAL" : "");
+    return concat("ALTER MATERIALIZED VIEW ", alter.if_exists ? "IF EXISTS " : "", quoted_if_needed(alter.name), " ",
+                  join_with(parts, ", "), alter.allows_partial ? " ALLOW PARTIAL" : "");
 }
 
 }  // namespace weir::sql

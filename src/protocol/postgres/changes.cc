@@ -101,7 +101,7 @@ Checked<pgsql::Translation> Session::translate_change(const Prepared& prepared,
     if (command.tag.starts_with("CREATE") || command.tag == "ALTER TABLE") {
         const Job job = TRY(begin_job());
         text = engine_->own_text(job, command);
-    } else if (command.is_translated) {
+    } else if (command.is_translated || command.added_columns) {
         // A simple query is translated again each time that it changes threads.
         const Job job = TRY(engine_ == nullptr && command.changes_rows() ? begin_write(command) : begin_job());
         if (command.change.deletes_all) TRY(engine_->check_deletes_all(job, command));

@@ -171,6 +171,11 @@ class CommandParser {
             command_.tag += ' ' + upper_ascii(in_.next());
         }
         command_.definition = pgsql::definition_in(command_.text);
+        if (command_.tag == "ALTER MATERIALIZED VIEW")
+            if (const auto parsed = sql::parse(command_.text))
+                if (const auto* alter = std::get_if<sql::AlterView>(&parsed.value());
+                    alter != nullptr && !alter->added.empty())
+                    command_.added_columns = *alter;
         for (; !in_.at_end(); in_.next()) {
             command_.has_subquery |= in_.is("select");
             if ((command_.tag.ends_with(" TABLE") || command_.tag.ends_with(" STREAM")) && !command_.has_subquery &&

@@ -7,6 +7,7 @@
 #include "pgsql/translate.h"
 #include "postgres/problem.h"
 #include "record/text_encoding.h"
+#include "sql/view_statements.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -67,6 +68,7 @@ struct Command {
     bool is_destructive = false;      // a ROLLBACK would be expected to bring something back
     bool is_translated = false;       // it is a change of rows, which `change` describes
     std::optional<pgsql::Definition> definition = std::nullopt;  // if it is a CREATE whose query is to be translated
+    std::optional<sql::AlterView> added_columns = std::nullopt;  // if it is an ALTER that gives a view new ones
     pgsql::Outline change = {};
     std::optional<CopyOptions> copy = std::nullopt;
 

@@ -1,5 +1,6 @@
 #include "postgres/engine.h"
 
+#include "base/ascii.h"
 #include "base/format_rules.h"
 #include "base/reason.h"
 #include "binder/staging_columns.h"
@@ -289,8 +290,20 @@ Checked<pgsql::Translation> Engine::translate(const Job& job, const Command& com
         if (!searched) undescribed = searched.error();
         return !searched || sink.rows > 0;
     };
+    std::string view_query;
+    if (command.added_columns) {
+        JobSink sink(job, [&view_query](const JobSink::Row& row) {
+            view_query = row[0].text;
+            return Checked<>();
+        });
+        const std::string name = sql::quote_string(lower_ascii(command.added_columns->name));
+        TRY(look_up(context_, job,
+                    "SELECT definition FROM sys.columns WHERE position = 1 AND lower(\"table\") = " + name, sink));
+        if (view_query.empty()) return pgsql::Translation{.error = {}, .sql = command.text};  // it is no view
+    }
     pgsql::Translation translation =
-        command.definition
+        command.added_columns ? statement::translate_added_columns(*command.added_columns, view_query, session)
+        : command.definition
             ? statement::translate_definition(context_, job.caller, command.text, *command.definition, session)
         : command.is_translated ? pgsql::translate_change(command.text, session, parameters)
                                 : pgsql::translate(command.text, session, parameters);

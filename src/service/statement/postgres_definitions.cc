@@ -5,10 +5,13 @@
 #include "binder/rewrite.h"
 #include "binder/tokens.h"
 #include "planner/restate.h"
+#include "sql/alter_view.h"
 #include "sql/origin.h"
 #include "sql/refresh.h"
+#include "sql/same_sql.h"
 #include "statement/detail/run.h"
 #include "statement/reading/plain_views.h"
+#include "syntax/parser.h"
 
 #include <algorithm>
 #include <optional>
@@ -121,7 +124,80 @@ bool depends_on_zone(const Context& context, const auth::Caller& caller, const s
     return in_utc && in_zone && in_utc.value().sql != in_zone.value().sql;
 }
 
+// Returns the relations of a view's FROM, without their conditions. Empty: it has a subquery or a function.
+std::string sources_of_view(std::string_view query) {
+    const Result<sql::CreateView> parsed =
+        sql::parse_as<sql::CreateView>(concat("CREATE MATERIALIZED VIEW v AS ", query));
+    if (!parsed) return {};
+    const sql::CreateView& view = parsed.value();
+    std::vector<std::string> sources;
+    const auto add = [&sources](const std::string& name, const std::string& alias, bool is_window) {
+        sources.push_back(concat(is_window ? "TUMBLE(" : "", sql::quoted_name(name), is_window ? ", 1h)" : "", " AS ",
+                                 sql::quoted_name(alias.empty() ? name : alias)));
+    };
+    if (!view.is_row_view) {
+        add(view.stream, view.alias, view.window.kind != sql::WindowKind::none);
+        for (const sql::Join& join : view.joins)
+            add(join.name, join.alias, false);
+        return join_with(sources, ", ");
+    }
+    const auto rows = syntax::read_query(view.query.sql, syntax::Grammar::weir);
+    if (!rows) return {};
+    for (const syntax::Table* table : syntax::tables_of(rows.value().root->selects[0]->from)) {
+        const bool is_window = syntax::window_time_column(*table) != nullptr && !table->args[0]->path.empty();
+        if (!is_window && table->form != syntax::Table::Form::name) return {};
+        add(is_window ? table->args[0]->path[0].text : table->name, table->alias.value_or(""), is_window);
+    }
+    return join_with(sources, ", ");
+}
+
+// A view finds its keys in an expression by their spelling, so a name loses the table that its author has left out.
+std::string with_names_as_in(std::string_view written, const syntax::Tree& tree, const syntax::Expr& translated) {
+    const auto typed = syntax::read_expression(written, syntax::Grammar::weir);
+    std::string out;
+    std::size_t copied = tree.begin(translated.span);
+    walk(translated, [&](const syntax::Expr& part) {
+        const auto is_bare = [&part](const syntax::Expr& name) {
+            return name.path.size() == 1 && sql::same_word(name.path[0].text, part.path[1].text);
+        };
+        if (part.path.size() != 2 || !typed || !contains(*typed.value().root, is_bare)) return true;
+        out.append(tree.tokens[0].text.data() + copied, tree.begin(part.span) - copied);
+        copied = tree.tokens[part.span.last - 1].position;
+        return true;
+    });
+    return out.append(tree.tokens[0].text.data() + copied, tree.end(translated.span) - copied);
+}
+
 }  // namespace
+
+pgsql::Translation translate_added_columns(sql::AlterView alter, std::string_view view_query,
+                                           const pgsql::Session& session) {
+    const std::string sources = sources_of_view(view_query);
+    const auto refusal = [](std::string_view why) {
+        return pgsql::Translation{
+            Problem{"0A000", concat(why, ": on this port, use CREATE OR REPLACE MATERIALIZED VIEW")}};
+    };
+    if (sources.empty()) return refusal("ADD COLUMN cannot read a subquery or a function in FROM");
+    for (sql::AlterView::Added& added : alter.added) {
+        // A name that no source has may be a column of the view, so the view is the outer query.
+        const std::string probe = concat("CREATE MATERIALIZED VIEW v AS SELECT (SELECT ", added.expression, " FROM ",
+                                         sources, ") FROM ", sql::quoted_name(alter.name), " AS \"the view\"");
+        const std::optional<pgsql::Definition> definition = pgsql::definition_in(probe);
+        if (!definition) return refusal("ADD COLUMN cannot read this expression");
+        const pgsql::Translation out = pgsql::translate_query_of(probe, *definition, session);
+        if (out.error) return {Problem{out.error->state, concat("in column ", added.name, ": ", out.error->message)}};
+        if (out.columns.at(0).type == pgsql::Type::timestamp)
+            return refusal("ADD COLUMN cannot add a timestamp without time zone");
+        const auto read = syntax::read_query(out.sql, syntax::Grammar::weir);
+        if (!read) return refused_with(read.error());
+        const syntax::Expr& value =
+            *read.value().tree.selects.at(read.value().tree.selects.size() - 2).items.at(0).value;
+        std::string translated = with_names_as_in(added.expression, read.value().tree, value);
+        if (out.columns[0].type == pgsql::Type::time) translated = pgsql::in_own_type(pgsql::Type::time, translated);
+        if (!sql::is_same_expression(translated, added.expression)) added.expression = std::move(translated);
+    }
+    return {.error = {}, .sql = sql::alter_text(alter)};
+}
 
 pgsql::Translation translate_definition(const Context& context, const auth::Caller& caller, std::string_view statement,
                                         const pgsql::Definition& definition, const pgsql::Session& session) {

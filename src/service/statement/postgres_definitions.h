@@ -4,6 +4,7 @@
 
 #include "auth/authenticator.h"
 #include "pgsql/definition.h"
+#include "sql/view_statements.h"
 #include "statement/context.h"
 
 #include <string_view>
@@ -13,5 +14,9 @@ namespace weir::statement {
 // `sql` is the whole new statement. It may ask shard 0 for plain views, so it blocks.
 pgsql::Translation translate_definition(const Context& context, const auth::Caller& caller, std::string_view statement,
                                         const pgsql::Definition& definition, const pgsql::Session& session);
+
+// The same for the columns that an ALTER adds to a materialized view, whose stored query is `view_query`.
+pgsql::Translation translate_added_columns(sql::AlterView alter, std::string_view view_query,
+                                           const pgsql::Session& session);
 
 }  // namespace weir::statement

@@ -360,8 +360,9 @@ std::string Translator::key(const Expr& whole, const Selected& of, Scope& scope,
             of.items, [&](const Field& one) { return is_exact ? one.name == name : same_text(one.name, name); });
         if ((is_group || item == of.items.end()) && find_field(expr, scope, is_exact) != nullptr) break;
         if (item == of.items.end()) continue;
-        // A new column of a star moves the items behind it.
-        if (has_starred_item(of.items)) return item->star.empty() ? syntax::quoted_name(item->alias) : item->value.sql;
+        // A new column of a star moves the items behind it, and so does an ALTER of a view.
+        if (has_starred_item(of.items) || is_flow())
+            return item->star.empty() ? syntax::quoted_if_needed(item->alias) : item->value.sql;
         return std::to_string(item - of.items.begin() + 1);
     }
     const Value value = expression(expr, scope);
