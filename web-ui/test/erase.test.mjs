@@ -22,7 +22,7 @@ test("the events of a filter are counted, and then deleted", async () => {
   assert.ok(await button("Delete 1 event").isDisabled());
   await page.getByRole("row", { name: /^spent .*not reached: add CASCADE/ }).waitFor();
   await page.getByLabel("Also outside the chosen time range").check();
-  await page.getByLabel("CASCADE").check();
+  await page.getByLabel("computed from them").selectOption("CASCADE");
   await page.getByRole("row", { name: /^spent view 1/ }).waitFor();
   await page.getByText("DELETE FROM orders WHERE customer = 'o''<b>Neil' CASCADE").waitFor();
   await looks(page, "delete");
@@ -48,11 +48,31 @@ test("the SQL screen asks before a DELETE, and keeps no copy of it", async () =>
   const page = await tab(`${node.url}/sql`);
   await page.locator("main textarea").fill("DELETE FROM orders WHERE customer = 'c10'");
   await page.keyboard.press("Control+Enter");
+  await page.getByRole("button", { name: /REBUILD/ }).click();
   await page.getByRole("dialog").getByText(/^This removes 3 of 6 rows of orders/).waitFor();
   await page.getByRole("button", { name: "Run it" }).click();
   await page.locator(".grid-table td").first().waitFor();
-  assert.deepEqual(await rows("SELECT DISTINCT customer FROM orders"), [["c9"]]);
+  for (const relation of ["orders", "spent"]) assert.deepEqual(await rows(`SELECT DISTINCT customer FROM ${relation}`), [["c9"]]);
   assert.doesNotMatch(await page.evaluate(() => JSON.stringify([location.href, { ...localStorage }, { ...sessionStorage }])), /c10/);
+  noFaults(page);
+  await page.context().close();
+});
+
+test("a wrong import is taken out of the totals, and a closed window is spared", async () => {
+  await node.sql("CREATE STREAM pay (n INTEGER, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1");
+  await node.sql("CREATE MATERIALIZED VIEW paid AS SELECT sum(n) AS n FROM pay");
+  await node.sql("CREATE MATERIALIZED VIEW billed AS SELECT window_start, sum(n) AS n FROM TUMBLE(pay, 1h) GROUP BY 1 EMIT FINAL");
+  await node.sql("INSERT INTO pay VALUES (100, '2020-01-01'), (8, '2020-01-02')");
+  const page = await tab(`${node.url}/s/pay?where=${encodeURIComponent("n = 100")}`);
+  const button = (name) => page.getByRole("button", { name, exact: true });
+  for (const name of ["More actions", "Delete these events"]) await button(name).click();
+  await page.getByLabel("Type pay to confirm").fill("pay");
+  assert.ok(await button("Delete 1 event").isDisabled(), "nothing is chosen for the flows");
+  await page.getByLabel("computed from them").selectOption("REBUILD");
+  await button("Keep the results of billed, and correct the others").click();
+  await button("Delete 1 event").click();
+  await button("Done").click();
+  assert.deepEqual(await rows("SELECT paid.n, billed.n FROM paid, billed"), [[8, 100]]);
   noFaults(page);
   await page.context().close();
 });

@@ -4,7 +4,7 @@ room(apply LEVEL 8
           altering/alter.cc altering/follow_source.cc altering/gained_paths.cc altering/migrate.cc altering/replace.cc
           altering/view_columns.cc altering/widen.cc
           defining/claims.cc defining/decoding.cc defining/define.cc defining/stream_schemas.cc defining/topics.cc defining/trial.cc
-          erasing/disk_cuts.cc erasing/erase.cc erasing/purge.cc erasing/rewrites.cc erasing/upkeep.cc
+          erasing/disk_cuts.cc erasing/erase.cc erasing/purge.cc erasing/repair.cc erasing/rewrites.cc erasing/upkeep.cc
           flows/build.cc flows/limit_use.cc flows/links.cc flows/readers.cc flows/refreshed.cc flows/omitted.cc flows/partial_joins.cc flows/revive.cc flows/row_times.cc
           flows/step.cc flows/table_storage.cc flows/view.cc flows/waits.cc
           ids/dedup_ids.cc ids/id_changes.cc ids/known_ids.cc ids/repair_jobs.cc

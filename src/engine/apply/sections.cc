@@ -170,10 +170,15 @@ class Applier::Sections {
 
     Status operator()(const log::Remove& remove) {
         Status removed = self_.rewrites_->remove(remove, append_ms_);
-        if (removed) TRY(self_.flows_->forget_events(remove));
-        if (removed) TRY(self_.flows_->refuse_earlier_runs(remove.stream));
-        if (removed && remove.forgets_ids) self_.ids_->forget(remove);
+        if (removed) TRY(follow_removal(remove, remove.forgets_ids));
         return answer(std::move(removed));
+    }
+
+    Status operator()(const log::Retract& retract) {
+        return answer(self_.flows_->retract(retract, [&](const log::Remove& remove) -> Status {
+            TRY(self_.rewrites_->remove(remove, append_ms_));
+            return follow_removal(remove, retract.forgets_ids && remove.stream == retract.stream);
+        }));
     }
 
     Status operator()(const log::Compact& compact) { return answer(self_.rewrites_->compact(compact, append_ms_)); }
@@ -212,7 +217,8 @@ class Applier::Sections {
         View* view = find_view(erase.flow);
         if (view == nullptr) return answer(Error{Errc::not_found, "the flow was dropped or replaced"});
         // A build reads tables and views as they were earlier, and how far it is differs between replicas.
-        if (self_.flows_->has_builds()) return answer(Error{Errc::building, "a flow is being built"});
+        if (self_.format() >= since::retractions ? self_.flows_->is_needed_by_build(*view) : self_.flows_->has_builds())
+            return answer(Error{Errc::building, "a flow is being built"});
         TRY(self_.flows_->erase(*view, erase));
         if (erase.step != log::Erase::Step::list_keys) TRY(self_.flows_->refuse_earlier_runs(erase.flow));
         return answer({});
@@ -314,7 +320,9 @@ class Applier::Sections {
             TRY(self_.flows_->migrate_tables());
         // Formats 7 and 8 change what a row view does at a limit, and each replica builds at its own pace. So all
         // builds must have read the earlier events before the format changes.
-        if (raise.to >= since::oversized_rows) TRY(self_.flows_->catch_up_row_builds());
+        if (raise.to >= since::oversized_rows) TRY(self_.flows_->catch_up_row_builds(raise.to >= since::retractions));
+        if (self_.present_.format < since::retractions && raise.to >= since::retractions)
+            TRY(self_.flows_->note_earlier_deletions());
         const bool resolves_schemas =
             self_.present_.format < since::schema_resolution && raise.to >= since::schema_resolution;
         self_.present_.format = raise.to;
@@ -326,6 +334,13 @@ class Applier::Sections {
     }
 
   private:
+    Status follow_removal(const log::Remove& remove, bool forgets_ids) {
+        TRY(self_.flows_->forget_events(remove));
+        TRY(self_.flows_->refuse_earlier_runs(remove.stream));
+        if (forgets_ids) self_.ids_->forget(remove);
+        return {};
+    }
+
     bool may_change_definitions(const log::Section& section) {
         if (const auto* refresh = std::get_if<log::Refresh>(&section)) {
             const View* view = find_view(refresh->view);

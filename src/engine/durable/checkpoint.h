@@ -21,6 +21,7 @@
 #include "dedup/known_ids.h"
 #include "definitions/definitions.h"
 #include "definitions/flow_state.h"
+#include "definitions/kept_results.h"
 #include "durable/repair.h"
 #include "log/entry.h"
 #include "log/history.h"
@@ -119,7 +120,8 @@ struct FlowHistory {
     bool was_replaced = false;  // earlier events came from another SELECT
     // KEEP HISTORY, of any view with windows: those that start earlier have the rows of the view that it replaced.
     std::int64_t kept_before_ms = INT64_MIN;
-    bool has_inherited_flush = false;  // it took over what FLUSH did to the view that it replaced. Format 6
+    bool has_inherited_flush = false;         // it took over what FLUSH did to the view that it replaced. Format 6
+    std::vector<TimeSpan> kept_results = {};  // of any view that reads events. Format 11
     bool has_kept_rows() const { return kept_before_ms != INT64_MIN; }
 };
 

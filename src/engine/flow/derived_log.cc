@@ -21,6 +21,7 @@ Status DerivedLog::add(PartitionNo partition, const record::Record& origin, std:
     open.reader = reader;
     std::vector<record::Header> headers;
     if (origin.headers.size() > 1) headers = TRY(record::read_headers(origin.headers));
+    trace(partition, origin);
     const std::size_t before = open.builder.bytes();
     open.builder.add(origin.timestamp_ms, origin.has_key ? std::optional(origin.key) : std::nullopt, value, headers);
     return count_bytes(open.builder.bytes() - before);
@@ -33,9 +34,17 @@ Status DerivedLog::add_dead_letter(const record::Record& origin, std::string_vie
                                       {dead_header_message, message},
                                       {dead_header_content_type, "application/json"}};
     record::BatchBuilder& builder = open_[dead_letter_partition].builder;
+    trace(dead_letter_partition, origin);
     const std::size_t before = builder.bytes();
     builder.add(append_ms_, std::nullopt, origin.value, headers);
     return count_bytes(builder.bytes() - before);
+}
+
+// Of the event that is about to be added.
+void DerivedLog::trace(PartitionNo partition, const record::Record& origin) {
+    if (!lane_) return;
+    lane_->partition = partition;
+    origins_.add(*lane_, end_offset_(partition) + open_[partition].builder.count(), origin.offset);
 }
 
 Status DerivedLog::count_bytes(std::size_t bytes) {

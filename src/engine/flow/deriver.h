@@ -7,6 +7,7 @@
 #include "durable/checkpoint.h"
 #include "flow/joins.h"
 #include "flow/terms.h"
+#include "log/origins.h"
 #include "planner/flow_plan.h"
 #include "record/batch.h"
 #include "record/json.h"
@@ -18,6 +19,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -46,6 +48,10 @@ class DerivedLog {
 
     std::int64_t append_ms() const { return append_ms_; }
 
+    // The origins that follow are events of this partition. Without such a call, they are not traced.
+    void read_from(ObjectId stream, PartitionNo partition) { lane_ = log::OriginLane{stream, partition}; }
+    std::string take_origins() { return origins_.take(); }  // for log::JournalRecord
+
     // With the time, key and headers of `origin`. Errors, here and below: those of on_batch; corrupt.
     Status add(PartitionNo partition, const record::Record& origin, std::string_view value,
                record::ReaderVersion reader);
@@ -62,12 +68,15 @@ class DerivedLog {
     };
     Status end_batch(PartitionNo partition, Open& open);
     Status count_bytes(std::size_t bytes);
+    void trace(PartitionNo partition, const record::Record& origin);
 
     std::int64_t append_ms_;
     EndOffset end_offset_;
     OnBatch on_batch_;
     std::map<PartitionNo, Open> open_;
     std::size_t open_bytes_ = 0;
+    std::optional<log::OriginLane> lane_;
+    log::OriginWriter origins_;
 };
 
 struct InputRows {

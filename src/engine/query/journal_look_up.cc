@@ -1,6 +1,8 @@
 #include "query/journal_look_up.h"
 
+#include "base/check.h"
 #include "definitions/tables.h"
+#include "log/origins.h"
 #include "query/append_times.h"
 #include "query/partition_reads.h"
 #include "query/view_db.h"
@@ -124,6 +126,59 @@ Result<WrittenOffsets> JournalLookUp::written_from(ObjectId stream, LogIndex fir
     }));
     note_losses(log, first, written);
     return written;
+}
+
+Result<EntrySpan> JournalLookUp::entries_of(ObjectId stream, const EventPlaces& events) {
+    CHECK(!events.empty());
+    EntrySpan entries{LogIndex(UINT64_MAX), LogIndex(0)};
+    for (auto first = events.begin(), end = first; first != events.end(); first = end) {
+        end = std::ranges::upper_bound(events, std::pair(first->first, INT64_MAX));
+        for (const auto& [partition, offset] : {*first, *std::prev(end)}) {
+            const std::optional<LoggedEvent> event = TRY(locate(stream, partition, offset));
+            if (!event)
+                return Error{Errc::conflict, "some of these events have just expired: send the statement again"};
+            entries = {std::min(entries.first, event->index), std::max(entries.last, event->index)};
+        }
+    }
+    return entries;
+}
+
+// An event may be derived in a later entry than its origin's, so this reads up to the end of the journal.
+Result<TracedEvents> JournalLookUp::trace(ObjectId derived, const std::map<ObjectId, EventPlaces>& origins,
+                                          EntrySpan entries, std::int64_t events_max) {
+    const LogSnapshot stored = TRY(snapshot(derived));
+    TracedEvents traced;
+    WrittenOffsets none;
+    note_losses(stored, entries.first, none);
+    traced.may_have_expired = none.may_have_expired;
+    const auto add_run = [&](const log::OriginLane& lane, const log::OriginRun& run) -> Status {
+        const auto source = origins.find(lane.source);
+        if (source == origins.end()) return {};
+        const auto bound = stored.bounds.find(lane.partition);
+        const std::pair end(lane.source_partition, run.source_offset + run.count);
+        for (auto at = std::ranges::lower_bound(source->second, std::pair(lane.source_partition, run.source_offset));
+             at != source->second.end() && *at < end; ++at) {
+            const std::int64_t offset = run.offset + (at->second - run.source_offset);
+            if (bound != stored.bounds.end() && offset < bound->second.start_offset)
+                traced.may_have_expired = true;
+            else
+                (lane.partition < 0 ? traced.dead_letters : traced.events).emplace_back(lane.partition, offset);
+        }
+        if (std::ssize(traced.events) + std::ssize(traced.dead_letters) <= events_max) return {};
+        return make_error(Errc::too_large, "a flow has made more than ", events_max,
+                          " events of these; nothing was deleted: split the DELETE, for example by time");
+    };
+    Status read;
+    TRY(walk(derived, stored.journal, entries.first, [&](const log::JournalRecord& record) {
+        if (record.kind == log::JournalKind::data && record.origins.empty() && record.index <= entries.last)
+            traced.is_whole = false;
+        read = log::read_origins(record.origins, add_run);
+        return read.has_value();
+    }));
+    TRY(std::move(read));
+    std::ranges::sort(traced.events);
+    std::ranges::sort(traced.dead_letters);
+    return traced;
 }
 
 }  // namespace weir::query

@@ -18,6 +18,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace weir::query {
 
@@ -37,6 +38,17 @@ struct WrittenOffsets {
     bool has_gaps = false;          // the stream has lost events to DELETE or compaction
 };
 
+using EventPlaces = std::vector<std::pair<PartitionNo, std::int64_t>>;  // ascending, each once
+struct EntrySpan {
+    LogIndex first = {}, last = {};  // both are in it
+};
+// What a derived stream or table has made of some events. It may have deleted some of those since.
+struct TracedEvents {
+    EventPlaces events = {}, dead_letters = {};
+    bool is_whole = true;           // false: some of its events have no trace, and may be among them
+    bool may_have_expired = false;  // it may have made more, which have expired
+};
+
 // Each call reads a new snapshot, and at most one file of the journal before the place that it looks for.
 class JournalLookUp {
   public:
@@ -51,6 +63,11 @@ class JournalLookUp {
     Result<WrittenOffsets> written_by(ObjectId stream, LogIndex entry);
     // Returns what the entries from `first` on have appended since `since_ms`, with a range for each event partition.
     Result<WrittenOffsets> written_from(ObjectId stream, LogIndex first, std::int64_t since_ms = INT64_MIN);
+    // Returns the entries in which the stream has stored these events, of which there is at least one.
+    Result<EntrySpan> entries_of(ObjectId stream, const EventPlaces& events);
+    // `origins` has events by their stream, and `entries` have stored them. Errors: also too_large.
+    Result<TracedEvents> trace(ObjectId derived, const std::map<ObjectId, EventPlaces>& origins, EntrySpan entries,
+                               std::int64_t events_max);
 
   private:
     using OnRecord = std::function<bool(const log::JournalRecord&)>;  // false ends the walk

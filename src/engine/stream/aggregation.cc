@@ -92,6 +92,39 @@ class Aggregation final : public Operator {
         return {};
     }
 
+    bool has_taken_all(std::int64_t window_start_ms) const override {
+        for (PartitionNo p = 0; p < plan_.partitions; ++p)
+            if (picked_.closes_at(window_start_ms) <= watermarks_.of(p)) return false;
+        return true;
+    }
+
+    Status recount(const PartitionRows& rows, const IsErased& is_wanted) override {
+        TRY(picked_.pick_again(rows));
+        if (expression_ != nullptr && picked_.size() > 0)
+            TRY(picked_.evaluate(*expression_, *rows.columns, evaluated_));
+        picked_.keep_if([&](std::size_t i) {
+            writer_.begin(picked_.starts_ms[i]);
+            for (const detail::PlannedInput& part : keys_.parts())
+                write_part(writer_, part, *rows.columns, picked_.rows[i], &evaluated_, i);
+            return is_wanted(writer_.key());
+        });
+        if (picked_.size() == 0) return {};
+        TRY(group(*rows.columns));
+        const detail::GroupedRows batch = picked_.grouped(rows, row_groups_, accumulators_, evaluated_);
+        if (sets_) TRY(sets_->find(batch, groups_.table()));
+        keep_created();
+        update(batch);
+        meta_dirty_ = true;
+        groups_.evict(picked_.size());
+        if (sets_) sets_->values().evict(picked_.size());
+        return {};
+    }
+
+    void end_recount() override {
+        if (plan_.always_has_row && open_groups() == 0) add_empty_group();
+        release_rows();
+    }
+
     Result<std::string> fit() override {
         if (watermarks_.take_arrivals()) {
             meta_dirty_ = true;

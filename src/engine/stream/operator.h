@@ -98,6 +98,14 @@ class Operator : public Stateful, public InputWatermarks {
     // so removed_before_ms() begins again. Not for sessions.
     virtual void adopt_windows(std::int64_t /*from_ms*/, std::int64_t /*before_ms*/) {}
 
+    // For DELETE ... REBUILD, and not for sessions. Whether a window is open in all partitions, so that no record has
+    // ever been late for it.
+    virtual bool has_taken_all(std::int64_t /*window_start_ms*/) const { return false; }
+    // Counts stored records once more, in the groups whose keys `is_wanted` accepts. Those must have been erased, and
+    // their windows must have taken all records. It moves no watermark and no counter. Errors: as process().
+    virtual Status recount(const PartitionRows&, const IsErased& /*is_wanted*/) { return {}; }
+    virtual void end_recount() {}  // makes their rows due
+
     // The log came to this append time without a record of the stream (process() says its own). True: rows that EMIT
     // CHANGES EVERY held back became due.
     virtual bool on_append_time(std::int64_t append_ms) = 0;

@@ -91,6 +91,47 @@ void PickedRows::list_failures(const store::Evaluated& evaluated, std::span<cons
     }
 }
 
+Status PickedRows::pick_again(const PartitionRows& input) {
+    input_ = input;
+    rows.clear();
+    starts_ms.clear();
+    times_ms.clear();
+    offsets.clear();
+    if (where_ != nullptr) TRY(where_->evaluate(*input.columns, input.rows, passes_));
+    for (std::size_t i = 0; i < input.rows.size(); ++i) {
+        if (where_ != nullptr && passes_.values[i].integer == 0) continue;
+        const std::int64_t own_ms = input.columns->event_time_ms[input.rows[i]];
+        const std::int64_t e = record::is_stamped(own_ms) ? input.append_time_ms : own_ms;
+        if (e < pane_.from_ms || e >= pane_.to_ms) windows_.find_pane(e, pane_);
+        for (const WindowBounds& window : pane_.windows) {
+            rows.push_back(input.rows[i]);
+            starts_ms.push_back(window.start_ms);
+            if (!wants_.positions) continue;
+            times_ms.push_back(e);
+            offsets.push_back(input.base_offset + static_cast<std::int64_t>(i));
+        }
+    }
+    second.assign(wants_.second ? rows.size() : 0, 0);
+    return {};
+}
+
+void PickedRows::keep_if(const std::function<bool(std::size_t)>& is_kept) {
+    std::size_t kept = 0;
+    const auto for_each_list = [this](const auto& change) {
+        change(rows);
+        change(starts_ms);
+        if (wants_.positions) change(times_ms);
+        if (wants_.positions) change(offsets);
+        if (wants_.second) change(second);
+    };
+    for (std::size_t i = 0; i < rows.size(); ++i) {
+        if (!is_kept(i)) continue;
+        for_each_list([kept, i](auto& list) { list[kept] = list[i]; });
+        ++kept;
+    }
+    for_each_list([kept](auto& list) { list.resize(kept); });
+}
+
 Status PickedRows::evaluate(store::Expression& expression, const record::ColumnBatch& batch, store::Evaluated& out) {
     const bool has_one_window = windows_.per_event_max() == 1;
     records_.clear();

@@ -41,7 +41,7 @@ Outline outline_of(std::string_view text) {
         .has_conflict_clause = change.on_conflict == OnConflict::nothing || change.on_conflict == OnConflict::update,
         .replaces = change.on_conflict == OnConflict::replace,
         .deletes_all = (change.verb == Verb::deletion || change.verb == Verb::truncate) && change.where == nullptr,
-        .must_erase = change.cascades || change.forgets_ids,
+        .must_erase = change.cascades || change.forgets_ids || change.rebuilds,
         .returns_rows = (!change.returning.empty() && !change.is_explained) || change.verb == Verb::select};
 }
 

@@ -96,13 +96,16 @@ struct DeleteRows : RowChange {
     std::string condition;                // over the target alone: WHERE, and with USING an EXISTS around it
     std::int64_t condition_position = 0;  // added to a position in its WHERE, it gives the one in the statement
     bool cascade = false;
-    bool is_explained = false;   // EXPLAIN DELETE only counts
-    bool forgets_ids = false;    // FORGET IDS: the events can be sent again
-    bool keeps_history = false;  // KEEP HISTORY: it changes rows, and erases nothing
+    bool is_explained = false;                 // EXPLAIN DELETE only counts
+    bool forgets_ids = false;                  // FORGET IDS: the events can be sent again
+    bool keeps_history = false;                // KEEP HISTORY: it changes rows, and erases nothing
+    bool rebuilds = false;                     // REBUILD: flows become what they would be without the events
+    bool keeps_results = false;                // KEEP RESULTS: all flows stay as they are
+    std::vector<std::string> kept_flows = {};  // REBUILD KEEP RESULTS OF
 };
 
-// Reads the name and FORGET IDS of a DELETE that without_literals() has recorded. Such a text may not parse, as with
-// `INTERVAL ?`. Nothing: it is no DELETE.
+// Reads the name of a DELETE that without_literals() has recorded, and whether it may have freed ids. Such a text may
+// not parse, as with `INTERVAL ?`. Nothing: it is no DELETE.
 std::optional<DeleteRows> recorded_deletion(std::string_view text);
 
 }  // namespace weir::sql

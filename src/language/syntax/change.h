@@ -3,8 +3,8 @@
 //   INSERT [OR REPLACE] INTO target [AS alias] [(columns)] rows or query [ON CONFLICT ...] [RETURNING items]
 //   UPDATE target [alias] SET assignments [FROM tables] [WHERE condition] [RETURNING items]
 //   [EXPLAIN] DELETE FROM target [alias] [USING tables] [WHERE condition] [CASCADE] [FORGET IDS] [ALLOW STALE]
-//       [KEEP HISTORY] [RETURNING items]
-//   TRUNCATE target [CASCADE]
+//       [REBUILD] [KEEP RESULTS [OF flows]] [KEEP HISTORY] [RETURNING items]
+//   TRUNCATE target [CASCADE | REBUILD | KEEP RESULTS]
 //   SELECT items FROM target [alias] [WHERE condition] [ORDER BY ...] [LIMIT ...] FOR UPDATE
 //
 // Each of them can end with ALLOW STALE.
@@ -59,6 +59,8 @@ struct Change {
     std::vector<std::string> conflict_key = {};
     // Of a DELETE:
     bool is_explained = false, cascades = false, forgets_ids = false, keeps_history = false;
+    bool rebuilds = false, keeps_results = false;
+    std::vector<std::string> kept_flows = {};  // after KEEP RESULTS OF, which leaves `keeps_results` false
 };
 
 // Skipped rows have only their spans. That is enough to divide an INSERT that is too long for one tree.

@@ -518,9 +518,22 @@ class Parser {
             out.forgets_ids = out.forgets_ids || take_both("FORGET", "IDS");
             take_allow_stale(out);
             out.keeps_history = out.keeps_history || take_both("KEEP", "HISTORY");
+            out.rebuilds = out.rebuilds || take("REBUILD");
+            if (!take_both("KEEP", "RESULTS")) continue;
+            if (take("OF"))
+                std::ranges::move(several(&Parser::name), std::back_inserter(out.kept_flows));
+            else
+                out.keeps_results = true;
         }
         if (out.keeps_history && (out.cascades || out.forgets_ids))
             fail(at_, "KEEP HISTORY only removes rows, so it cannot be combined with CASCADE or FORGET IDS");
+        if (out.rebuilds ? out.cascades || out.keeps_results || out.keeps_history : out.cascades && out.keeps_results)
+            fail(at_,
+                 "choose one of REBUILD, CASCADE and KEEP RESULTS. To spare some flows, use REBUILD KEEP RESULTS OF a, "
+                 "b");
+        if (!out.kept_flows.empty() && !out.rebuilds)
+            fail(at_,
+                 "KEEP RESULTS OF names the flows that REBUILD spares: add REBUILD, or leave out OF and the names");
         returning(out);
     }
 
@@ -532,6 +545,8 @@ class Parser {
         if (sees(",")) unsupported(at_, "TRUNCATE takes one table: send a statement for each");
         if (take("RESTART") || take("CONTINUE")) expect("IDENTITY");
         out.cascades = !take("RESTRICT") && take("CASCADE");
+        out.rebuilds = !out.cascades && take("REBUILD");
+        out.keeps_results = !out.cascades && !out.rebuilds && take_both("KEEP", "RESULTS");
         out.returning_token = at_;
     }
 

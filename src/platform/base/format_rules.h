@@ -41,6 +41,10 @@ constexpr Format dedup_if_identical = Format::v11;  // this clause of a DEDUP KE
 
 // Format 11: doubts.
 constexpr Format sent_doubt_rules = Format::v11;  // a query for another shard says which doubts count
+// Format 11: DELETE.
+// log::Retract; journals trace derived events; views remember which results a DELETE has kept; only the builds behind a
+// flow refuse an Erase.
+constexpr Format retractions = Format::v11;
 
 // Format 11: masks.
 constexpr Format masked_names = Format::v11;  // the name of a masked stream stays reserved after its DROP or RENAME

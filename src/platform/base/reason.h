@@ -91,6 +91,8 @@ enum class Reason : std::uint8_t {
     needs_customer,  // the caller names no customer, and may not read all of them. Subject: the table
     text_too_long,   // for its VARCHAR(n)
 
+    cannot_rebuild,  // DELETE ... REBUILD. The subject is for apply::obstacles_in()
+
     // Doubts that refuse a statement (doubts.h).
     mismatched_types,  // an operation does not take these types, or a number lacks its unit
     misread_syntax,    // the text is valid, but does not mean what it seems to say

@@ -24,6 +24,7 @@ constexpr std::uint8_t batch_type = 1, staging_step_type = 64, mark_type = 72, u
 constexpr std::uint8_t drop_stream_type = 7, save_query_type = 13, drop_query_type = 14, claimed_object_put_type = 20;
 // The forms of DefineStream and Remove that change dedup ids. Each body begins with its stream.
 constexpr std::uint8_t new_key_type = 35, new_key_from_now_type = 36, forgetting_remove_type = 68;
+constexpr std::uint8_t forgetting_retract_type = 74;
 constexpr std::uint8_t define_view_type = 6;
 constexpr std::uint8_t migration_type = 91;  // a DefineStream that `migrates`
 
@@ -70,6 +71,7 @@ constexpr std::array section_types{stored_as<BatchSection>(batch_type),
                                    stored_as<Compact>(66),
                                    stored_as<ActivityRows>(70),
                                    stored_as<Erase>(71),
+                                   stored_as<Retract>(73),
                                    stored_as<Undo>(undo_type),
                                    stored_as<Mark>(mark_type)};
 static_assert(section_types.size() == std::variant_size_v<Section>);
@@ -111,6 +113,8 @@ std::uint8_t type_of(const Section& section) {
     if (const auto* define = std::get_if<DefineStream>(&section); define && define->migrates) return migration_type;
     if (const auto* remove = std::get_if<Remove>(&section); remove && remove->forgets_ids)
         return forgetting_remove_type;
+    if (const auto* retract = std::get_if<Retract>(&section); retract && retract->forgets_ids)
+        return forgetting_retract_type;
     return std::ranges::find_if(section_types, [&](const SectionType& type) { return type.is_of(section); })->number;
 }
 
@@ -120,6 +124,7 @@ Result<Section> blank_section(std::uint8_t type) {
     if (type == save_query_type) return Section(ObjectPut{saved_query_kind_name, "", {"", ""}});
     if (type == drop_query_type) return Section(ObjectDrop{saved_query_kind_name, ""});
     if (type == forgetting_remove_type) return Section(Remove{{}, 0, {}, true});
+    if (type == forgetting_retract_type) return Section(Retract{.stream = {}, .forgets_ids = true});
     if (type == migration_type) {
         DefineStream define;
         define.migrates = true;
@@ -264,6 +269,12 @@ struct SectionFields {
     void operator()(Of<Remove>& s) {
         wire(s.stream, s.partition);
         offset_range_fields(wire, s.offsets);
+    }
+    void operator()(Of<Retract>& s) {
+        wire(s.stream, s.step);
+        wire.list(s.removed, [&](auto& remove) { (*this)(remove); });
+        wire(s.rebuilt, s.kept, s.erased);
+        refuse_if(s.step > Retract::Step::keep, "an entry retracts events in an unknown way");
     }
     void operator()(Of<Compact>& s) {
         wire(s.stream, s.partition);
@@ -442,7 +453,8 @@ std::optional<ObjectId> ids_changed_by(std::string_view section) {
     const auto type = static_cast<std::uint8_t>(section[0]);
     const ObjectId stream = ObjectId::from_packed(WireReader(section.substr(section_head_bytes)).u64());
     const bool changes = type == new_key_type || type == new_key_from_now_type || type == forgetting_remove_type ||
-                         (type == undo_type && !stream.is_null()) || (type == drop_stream_type && skipped > 0);
+                         type == forgetting_retract_type || (type == undo_type && !stream.is_null()) ||
+                         (type == drop_stream_type && skipped > 0);
     return changes ? std::optional(stream) : std::nullopt;
 }
 

@@ -35,6 +35,8 @@
 //   trim:          stream u64 | partition i32 | offset i64     the partition begins there from now on
 //   remove:        stream u64 | partition i32 | count u32 | {from i64 | to i64}...     see log/rewrite.h
 //                  with FORGET IDS it has a type of its own
+//   retract:       stream u64 | step u8 | count u32 | {as remove}... | rebuilt, kept and erased flows: count u32 | id
+//                  u64...     one that frees the ids of its stream has a type of its own
 //   compact:       stream u64 | partition i32 | {from i64 | to i64 | bytes u64}...
 //   erase:         flow u64 | step u8 | {hi u64 | lo u64}...
 //   group generation, group epoch, group commit, group drop: see log/groups.h
@@ -222,6 +224,21 @@ struct Remove {
     bool forgets_ids = false;          // then it needs format 5, and is alone in its entry
 };
 constexpr std::size_t removed_ranges_max = 32'768;  // of one section
+// Tells flows that events are deleted (apply/erasing/repair.cc). It is alone in its entry. Needs format 11.
+struct Retract {
+    enum class Step : std::uint8_t {
+        check,    // gives the answer that `rebuild` would give, and changes nothing
+        rebuild,  // removes the events and corrects the flows, or is refused as a whole
+        keep,     // comes before the Remove and Erase entries of any other DELETE
+    };
+    ObjectId stream;  // the DELETE's own
+    Step step = Step::check;
+    std::vector<Remove> removed = {};  // of it and of derived streams, one for each partition; none forgets ids itself
+    std::vector<ObjectId> rebuilt = {};  // each flow after its sources
+    std::vector<ObjectId> kept = {};     // the flows that keep their results
+    std::vector<ObjectId> erased = {};   // the views that lose groups whose events stay
+    bool forgets_ids = false;            // of `stream`
+};
 // Of the records that are old enough at the entry's append time, only the last of each key stays. Format 4.
 struct Compact {
     static constexpr PartitionNo all_partitions = INT32_MAX;
@@ -323,7 +340,7 @@ using Section =
     std::variant<BatchSection, CountsSection, CatalogPut, CatalogDrop, DefineStream, DefineView, DropStream, DropView,
                  RenameStream, Retain, Tick, Flush, ViewLive, ObjectPut, ObjectDrop, Leap, Relayed, Produced,
                  NewProducer, Trim, Remove, Compact, RaiseFormat, GroupGeneration, GroupEpoch, GroupCommit, GroupDrop,
-                 Transaction, StagingStep, ActivityRows, Erase, Mark, Undo, RenameView, Refresh>;
+                 Transaction, StagingStep, ActivityRows, Erase, Mark, Undo, RenameView, Refresh, Retract>;
 
 struct Entry {
     std::int64_t append_time_ms = 0;

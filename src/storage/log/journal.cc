@@ -44,9 +44,11 @@ void journal_state_fields(auto& wire, auto& state, bool is_sealed) {
 void encode_record(const JournalRecord& record, std::string& out) {
     const std::size_t begin = out.size();
     MessageWriter w(out);
-    w.u32(static_cast<std::uint32_t>(record_fixed_bytes + record.batches.size() * record_batch_bytes));
+    const std::size_t origin_bytes = record.origins.empty() ? 0 : sizeof(le32) + record.origins.size();
+    w.u32(static_cast<std::uint32_t>(record_fixed_bytes + record.batches.size() * record_batch_bytes + origin_bytes));
     w.u32(0);
     journal_record_fields(w, record);
+    if (origin_bytes > 0) w(record.origins);
     std::string_view body = std::string_view(out).substr(begin + record_prefix_bytes);
     out.replace(begin + 4, 4, bytes_of(le32(crc32c(0, body))));
 }
@@ -259,6 +261,10 @@ Result<JournalRecord> JournalReader::decode(std::string_view body, std::uint64_t
     MessageReader in(body);
     JournalRecord record;
     journal_record_fields(in, record);
+    if (in.goes_on()) {
+        in(record.origins);
+        in.require(!record.origins.empty());
+    }
     if (!in.is_whole()) return detail::corrupt_at(path_, position, "a record's length and batch count disagree");
     if (record.kind > JournalKind::flush)
         return detail::corrupt_at(path_, position, "a record of unknown kind ", static_cast<int>(record.kind));

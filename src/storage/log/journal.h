@@ -2,7 +2,7 @@
 //
 //   <dir>/<first index, 20 digits>.jnl, or <first index>_<generation>.jnl once it was thinned (rewrite.h)
 //   record: length u32 | crc u32 | index u64 | append_time i64 | definition_version u32 | kind u8 | batch count u32 |
-//           {partition i32 | count u32 | base_offset i64}...
+//           {partition i32 | count u32 | base_offset i64}... | of traced events: length u32 | origins (origins.h)
 //   kind: 0 data; 1 tick (no batches); 2 flush of a view: one "batch" of partition journal_view_mark and count 0, whose
 //   base_offset is the view's ObjectId::packed()
 //   little-endian; length counts what follows the crc, and the crc (CRC-32C) covers it.
@@ -39,6 +39,7 @@ struct JournalRecord {
     std::uint32_t definition_version = 0;
     JournalKind kind = JournalKind::data;
     std::vector<JournalBatch> batches;
+    std::string origins = {};  // of derived events, from format 11 on; empty: they have no trace
 };
 
 struct JournalFileState {

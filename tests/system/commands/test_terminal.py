@@ -145,6 +145,20 @@ def test_the_prompt_counts_and_asks_before_a_change():
         assert server.sql("SELECT n FROM users ORDER BY id") == [[12], [10], [10]]
 
 
+def test_the_prompt_asks_what_becomes_of_flows() -> None:
+    with tempfile.TemporaryDirectory(prefix="weir-test-") as state, Server() as server:
+        for statement in ("CREATE STREAM s (n INTEGER)", "CREATE MATERIALIZED VIEW v AS SELECT sum(n) AS n FROM s",
+                          "INSERT INTO s VALUES (1), (2), (4)"):
+            server.sql(statement)
+        with shell(server, state) as terminal:
+            for n, choice, outcome in (1, "", "nothing was changed"), (2, "r", "no longer counts"), (4, "k", "KEEP"):
+                terminal.ask(f"DELETE FROM s WHERE n = {n};\r")
+                terminal.expect("[r/c/k] ")
+                terminal.type(choice + "\r")
+                terminal.expect(outcome)
+        assert server.sql("SELECT (SELECT sum(n) FROM s), n FROM v") == [[1, 5]]
+
+
 def test_completion_closes_the_quotes_of_a_name():
     with tempfile.TemporaryDirectory(prefix="weir-test-") as state, Server() as server:
         server.sql('CREATE STREAM "a-b" (id TEXT, DEDUP KEY (id) WITHIN 1h)')

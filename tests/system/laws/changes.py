@@ -27,7 +27,7 @@ def erasures(traffic):
     signup = person | {"plan": "closed"}  # The stream still has the trials of our accounts.
     for relation, row, aliases in ("accounts", person, "xp"), ("signups", signup, "p"), ("clicks", click, "x"):
         delete = f"DELETE FROM {relation}"
-        yield delete, statements(f"{delete} WHERE org = '{NEIGHBOUR}'")
+        yield delete, statements(f"{delete} WHERE org = '{NEIGHBOUR}' KEEP RESULTS")
         for alias in aliases:
             columns = traffic.rng.sample(shown_columns(row, alias), 2)
             for form, conditions in (("values", [f"{name} = {row[name]!r}" for name in columns]),
@@ -43,7 +43,7 @@ def of_the_neighbour(traffic):
         **dict(erasures(traffic)),
         "DELETE from a flow": statements(*(f"DELETE FROM {name} {theirs} CASCADE" for name in (flow.name, "totals"))),
         "DELETE KEEP HISTORY": statements(f"DELETE FROM accounts {theirs} KEEP HISTORY"),
-        "DELETE FORGET IDS": statements(f"DELETE FROM clicks {theirs} FORGET IDS"),
+        "DELETE FORGET IDS": statements(f"DELETE FROM clicks {theirs} KEEP RESULTS FORGET IDS"),
         "UPDATE": statements(f"UPDATE accounts SET email = NULL, credit = credit + 1 {theirs}")}
 
 

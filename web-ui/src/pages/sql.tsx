@@ -20,7 +20,7 @@ import { Editor, type EditorHandle } from "../sql/editor.tsx";
 import { download, type Format } from "../sql/export.ts";
 import { Grid } from "../sql/grid.tsx";
 import { changesRows, dangerOf, hasDelete, onlyReads, quoted, type Statement, statementAt, unitsOf } from "../sql/lex.ts";
-import { type Question, questionOf } from "../sql/question.ts";
+import { flowClauses, type Question, questionOf, withClause } from "../sql/question.ts";
 import { allRowsOf, cancel, type Result, result, run } from "../sql/run.ts";
 import { loadSaved, SaveDialog, type SavedQuery } from "../sql/saved.tsx";
 import { isDrawable, shapeOf, titleOf } from "../sql/shape.ts";
@@ -97,6 +97,11 @@ export default function Sql() {
     if (path.value !== screen) return say("The statement was not run, because you left the editor");
     if (question) ask.value = { ...statement, ...question };
     else await start(statement, source);
+  };
+  const choose = (clause: string) => {
+    const { text: asked, start: from, end } = ask.value!;
+    ask.value = undefined;
+    void countFirst({ text: withClause(asked, clause), start: from, end });
   };
   const go = (prefix = "") => {
     const statement = statementAt(text.value, editor.current?.caret() ?? 0);
@@ -276,7 +281,19 @@ export default function Sql() {
           {now ? <Answer now={now} located={fault !== undefined} /> : <Examples tables={catalog.value.tables} open={set} />}
         </div>
       </div>
-      {ask.value && (
+      {ask.value?.needsClause && (
+        <Dialog title="Flows have read these events" onClose={() => (ask.value = undefined)}>
+          <div class="form">
+            <p>What becomes of the views, tables and streams that are computed from them?</p>
+            {flowClauses.map(([clause, label]) => (
+              <button type="button" class="button" key={clause} onClick={() => choose(clause)}>
+                {label}
+              </button>
+            ))}
+          </div>
+        </Dialog>
+      )}
+      {ask.value && !ask.value.needsClause && (
         <Danger
           title="This changes the server"
           text={ask.value.text}

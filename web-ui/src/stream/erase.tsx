@@ -8,8 +8,9 @@ import { filterOf, rangeSql, whereOf } from "../events/scope.ts";
 import { useHits } from "../events/search-box.tsx";
 import { ident, notResponding, type Problem, quote, rows, sql, useResource } from "../server/api.ts";
 import type { StreamInfo } from "../server/stream-info.ts";
+import { flowClauses } from "../sql/question.ts";
 import { Dialog } from "../ui/dialog.tsx";
-import { Check, Field, FormDialog, useFields } from "../ui/form.tsx";
+import { Check, Field, FormDialog, Select, useFields } from "../ui/form.tsx";
 import { excerpt, Marked } from "../ui/marked.tsx";
 import { Head, right, Status } from "../ui/values.tsx";
 import { ownErasures } from "./erasures.ts";
@@ -26,6 +27,7 @@ interface Reach {
 const timeoutMs = 60_000; // the server waits up to 30 s for its nodes
 const samplesMost = 5;
 const valuesMost = 10;
+const flowKinds = ["view", "table", "stream", "flow"];
 
 // Returns what the statement would delete, and the warnings about its condition.
 async function explain(asked: string, signal: AbortSignal) {
@@ -72,7 +74,9 @@ export function Erase({ info, fields, close }: { info: StreamInfo; fields: Colum
   const offsets = useMemo(() => listed.sql?.(), []);
   const range = () => [...rangeSql(info), ...(offsets ? [offsets] : [])];
   const from = () => `FROM ${ident(info.name)}${whereOf([...filterOf(fields), ...(field("always") ? [] : range())])}`;
-  const statement = () => `DELETE ${from()}${field("cascade") ? " CASCADE" : ""}`;
+  const spared = useSignal<string[]>([]); // the flows that REBUILD leaves as they are
+  const sparing = () => (field("flows") === "REBUILD" && spared.value.length > 0 ? `KEEP RESULTS OF ${spared.value.map(ident).join(", ")}` : "");
+  const statement = () => [`DELETE ${from()}`, field("flows"), sparing()].filter(Boolean).join(" ");
   const samples = useResource((signal) =>
     sql(`SELECT substr(_value, 1, ${charsMost}) ${from()} LIMIT ${samplesMost}`, { signal, timeoutMs }),
   );
@@ -82,6 +86,8 @@ export function Erase({ info, fields, close }: { info: StreamInfo; fields: Colum
     return answer.value ? undefined : explain(asked, signal);
   });
   const plan = !explained.error.value && explained.data.value?.asked === statement() ? explained.data.value.reach : undefined;
+  const hasFlows = explained.data.value?.reach.slice(1).some(({ kind }) => flowKinds.includes(kind)) ?? false;
+  const obstacles = plan?.flatMap(({ relation, note }) => (relation && note?.includes("cannot be rebuilt") ? relation : [])) ?? [];
   const run = async () => {
     answer.value = await rows<Reach>(statement(), { timeoutMs }).catch((e: Problem) => {
       const why = e.status === 0 ? notResponding : e.detail;
@@ -120,20 +126,29 @@ export function Erase({ info, fields, close }: { info: StreamInfo; fields: Colum
       verb={plan ? `Delete ${f.full(plan[0]?.deleted ?? 0, "events")}` : "Delete"}
       fields={field}
       write={() => [statement()]}
-      isReady={plan !== undefined && field("name") === info.name}
+      isReady={plan !== undefined && (!hasFlows || !!field("flows")) && obstacles.length === 0 && field("name") === info.name}
       submit={run}
       close={() => answer.value || close()}
     >
       {range().length > 0 && (
         <Check label={offsets ? "Also those that are not in the list" : "Also outside the chosen time range"} name="always" />
       )}
-      <Check label="Also in the views, tables and streams that are computed from it (CASCADE)" name="cascade" />
+      <Select
+        label="The views, tables and streams that are computed from them"
+        name="flows"
+        of={[["", hasFlows ? "Choose …" : "There are none"], ...flowClauses]}
+      />
       {plan ? (
         <Reached all={plan} heading="To delete" />
       ) : (
         <div role="status">
           {explained.error.value ? <Status tone="err">{explained.error.value.detail}</Status> : <span class="dim">Counting …</span>}
         </div>
+      )}
+      {obstacles.length > 0 && (
+        <button type="button" class="button" onClick={() => (spared.value = [...spared.value, ...obstacles])}>
+          Keep the results of {obstacles.join(", ")}, and correct the others
+        </button>
       )}
       {hits && <MatchingValues key={`${from()} ${hits.source}`} from={from()} hits={hits} />}
       {plan && !samples.loading.value && !samples.error.value && !!samples.data.value?.rows.length && (
@@ -149,6 +164,7 @@ export function Erase({ info, fields, close }: { info: StreamInfo; fields: Colum
         </div>
       )}
       {plan &&
+        (!hasFlows || field("flows")) &&
         explained.data.value?.warnings.map((warning) => (
           <Status key={warning} tone="warn">
             {warning}

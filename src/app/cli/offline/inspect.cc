@@ -131,6 +131,10 @@ struct SectionWords {
         return concat("remove ", people_count_of(std::ssize(s.offsets), "range"), " of offsets from partition ",
                       s.partition, " of ", s.stream.file_text());
     }
+    std::string operator()(const log::Retract& s) const {
+        return concat(s.step == log::Retract::Step::rebuild ? "delete events of " : "prepare to delete events of ",
+                      s.stream.file_text(), ": ", s.rebuilt.size(), " flows rebuilt, ", s.kept.size(), " kept");
+    }
     std::string operator()(const log::Undo& s) const { return concat("a step of an undo, ", s.step.size(), " bytes"); }
     std::string operator()(const log::Compact& s) const { return "compact " + s.stream.file_text(); }
     std::string operator()(const log::Erase& s) const {

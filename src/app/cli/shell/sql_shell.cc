@@ -54,6 +54,18 @@ bool needs_question(const RowSet& counts, const Json& answer) {
     return rows > 1;
 }
 
+bool would_be_refused(const Client::Outcome& explained) {
+    const Json answer = parse_or_null(explained.answer.body);
+    return std::ranges::any_of(member(answer, "warning_codes"), [](const Json& warning) {
+        return string_of(member(warning, "code")) == name_of(WarningCode::would_be_refused);
+    });
+}
+
+// The clause goes on a line of its own, because the statement may end in a comment.
+std::string with_last_clause(const std::string& statement, std::string_view clause) {
+    return concat(statement.substr(0, statement.find_last_not_of("; \t\n") + 1), '\n', clause);
+}
+
 class Shell {
   public:
     Shell(const Console& console, const ServerChoice& server, const SqlOptions& options,
@@ -78,7 +90,8 @@ class Shell {
     // False: leave.
     bool take_line(LineEditor& editor, const std::string& line);
     bool obey(const std::string& words);
-    bool is_confirmed(LineEditor& editor, const std::string& statement);
+    bool is_confirmed(LineEditor& editor, std::string& statement);
+    bool choose_for_flows(LineEditor& editor, std::string& statement);
     bool run_one(const std::string& statement);
     void keep(LineEditor& editor, const std::string& text);
 
@@ -163,8 +176,24 @@ SqlCompletion Shell::complete(std::string_view line) {
     return completion;
 }
 
+// Asks what becomes of the flows behind a DELETE, and adds that clause. False: the user has chosen none.
+bool Shell::choose_for_flows(LineEditor& editor, std::string& statement) {
+    console_.say("Flows have read these events. What becomes of their results?");
+    console_.say("  r  REBUILD       correct them, and free the ids");
+    console_.say("  c  CASCADE       erase a person's events and groups, and keep other totals");
+    console_.say("  k  KEEP RESULTS  leave the flows as they are");
+    std::string line;
+    if (editor.read("Which one? [r/c/k] ", line) != LineEditor::Read::line) return false;
+    for (const std::string_view clause : {"REBUILD", "CASCADE", "KEEP RESULTS"}) {
+        if (!same_text(trimmed(line), clause) && !same_text(trimmed(line), clause.substr(0, 1))) continue;
+        statement = with_last_clause(statement, clause);
+        return true;
+    }
+    return false;
+}
+
 // Counts what a DELETE or UPDATE would change, and asks unless that is at most one row and there is no doubt.
-bool Shell::is_confirmed(LineEditor& editor, const std::string& statement) {
+bool Shell::is_confirmed(LineEditor& editor, std::string& statement) {
     constexpr auto counted = std::to_array<std::string_view>({"DELETE", "UPDATE"});
     if (!asks_ || sql::find_named(counted, sql::first_word(statement)) == nullptr) return true;
     const Client::Outcome explained = ask("EXPLAIN " + statement, silence_max_ms(options_));
@@ -177,6 +206,14 @@ bool Shell::is_confirmed(LineEditor& editor, const std::string& statement) {
     if (!explained.ok()) {
         tell_problem(console_, explained.problem);
         return false;
+    }
+    if (would_be_refused(explained) && sql::same_word(sql::first_word(statement), "DELETE")) {
+        const auto kept = ask("EXPLAIN " + with_last_clause(statement, "KEEP RESULTS"), silence_max_ms(options_));
+        if (kept.ok() && !would_be_refused(kept)) {  // so it lacks only such a clause, and this recurses once
+            if (choose_for_flows(editor, statement)) return is_confirmed(editor, statement);
+            console_.say("nothing was changed");
+            return false;
+        }
     }
     const Json answer = parse_or_null(explained.answer.body);
     if (!needs_question(answered_rows(explained), answer)) return true;
@@ -290,7 +327,7 @@ bool Shell::take_line(LineEditor& editor, const std::string& line) {
         say_outcome(console_, typo->outcome, statements[typo->statement], 1);
         return true;
     }
-    for (const std::string& statement : statements)
+    for (std::string statement : statements)
         if (!is_confirmed(editor, statement) || !run_one(statement)) break;
     return true;
 }

@@ -35,10 +35,17 @@ bool add_deletion_section(const log::Section& section, const archive::Mark& mark
         deletion.reached.insert(erase->flow);
         add(erase->flow, erase->step == Step::rows ? std::ssize(erase->keys) : std::ssize(erase->row_keys));
     }
-    if (const auto* remove = std::get_if<log::Remove>(&section); remove != nullptr && remove->partition >= 0) {
-        deletion.reached.insert(remove->stream);
-        for (const log::OffsetRange& range : remove->offsets)
-            add(remove->stream, is_table ? 0 : range.to - range.from);
+    const auto add_events = [&](const log::Remove& remove) {
+        if (remove.partition < 0) return;
+        deletion.reached.insert(remove.stream);
+        for (const log::OffsetRange& range : remove.offsets)
+            add(remove.stream, is_table ? 0 : range.to - range.from);
+    };
+    if (const auto* remove = std::get_if<log::Remove>(&section)) add_events(*remove);
+    if (const auto* retract = std::get_if<log::Retract>(&section);
+        retract != nullptr && retract->step == log::Retract::Step::rebuild) {
+        std::ranges::for_each(retract->removed, add_events);
+        deletion.reached.insert(retract->rebuilt.begin(), retract->rebuilt.end());
     }
     const auto* const put = std::get_if<log::ObjectPut>(&section);
     if (put == nullptr || put->kind != apply::deletion_kind_name) return false;

@@ -229,6 +229,7 @@ Status Applier::Flows::hand_over(View& old, View& next, const std::vector<log::R
         if (next.plan.revision > 0 || next.history.has_kept_rows()) {
             overlong_texts.inherit(next.id, old.id);
             TRY(inherit_omissions(old, next));
+            next.history.kept_results = old.history.kept_results;
             if (unknown_zones.contains(old.id.packed()) || old.overflows.zones > 0) next.overflows.zones++;
         }
         if (next.plan.revision > 0)

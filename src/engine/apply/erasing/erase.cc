@@ -55,6 +55,7 @@ Status Applier::Flows::erase(View& view, const log::Erase& erase) {
     if (has_own_rows(view.type, view.rows.get())) TRY(erase_rows(view, erase, is_erased));
     if (view.rows && !view.stopped()) TRY(after_telling(view, view.rows->erase(is_erased)));
     if (view.rows) make_due(view);
+    if (!erase.keys.empty()) TRY(note_changed_partners(view));
     return drain_readers(view);
 }
 

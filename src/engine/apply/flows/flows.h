@@ -14,7 +14,7 @@
 //   partial_joins.cc  flows that have joined events with a table that was being loaded again
 //   table_storage.cc  where the rows of tables are stored
 //
-// The files of altering/ have its methods for changed definitions, erasing/erase.cc those for DELETE, and
+// The files of altering/ have its methods for changed definitions, erasing/ those for DELETE, and
 // undo/restored.cc those for the saved rows that an undo brings back.
 #pragma once
 
@@ -82,6 +82,7 @@ class Applier::Flows {
     static ViewRecord record_of(const View& view);
     // A flow that is being built reads on from where it is, so these events must stay.
     static const View* build_that_needs(const Stream& stream);
+    bool is_needed_by_build(const View& view) const;  // it is being built or replaced, or a flow behind it is
 
     // ---- table_storage.cc. Errors end the process.
 
@@ -143,7 +144,7 @@ class Applier::Flows {
     void pause_builds() { build_is_behind_ = false; }
     void note_entry() { busy_ = true; }
     Status make_live(View& view);
-    Status catch_up_row_builds();  // before format 7 or a later one comes into force
+    Status catch_up_row_builds(bool with_derived);  // before format 7 or a later one comes into force
 
     // ---- readers.cc. Errors end the process.
 
@@ -172,6 +173,11 @@ class Applier::Flows {
     Status erase(View& view, const log::Erase& erase);  // it is not being built
     // What flows keep of events that were removed: late rows, and events that wait.
     Status forget_events(const log::Remove& removed);
+
+    // ---- repair.cc. Errors are answers, except io and disk_full.
+
+    Status retract(const log::Retract& retract, const std::function<Status(const log::Remove&)>& remove);
+    Status note_earlier_deletions();  // in the entry that puts format 11 in force
 
     // ---- restored.cc. Errors end the process.
 
@@ -267,6 +273,22 @@ class Applier::Flows {
     Status open_in_place(View& view, FlowPlan plan);  // after put_in_drafts()
     void retype_rows(View& view, const record::Stream& before);
     Status erase_follower(View& view);  // readers.cc
+
+    struct Repair;
+    using EventRanges = std::map<PartitionNo, std::vector<log::OffsetRange>>;
+    using OnEvents = std::function<Status(const stream::PartitionRows&)>;
+    Status read_again(Stream& stream, View& reader, const EventRanges& ranges, const OnEvents& on_rows);
+    Status recount(View& view, const stream::PartitionRows& events, const stream::IsErased& is_wanted);
+    Status check_retraction(const log::Retract& retract) const;
+    Result<std::string> plan_recount(Repair& repair, const EventRanges& deleted);
+    Result<std::string> plan_repair(View& view, const log::Retract& retract, Repair& repair);
+    Status repair_groups(Repair& repair);
+    Status repair_table(Repair& repair);
+    Status repair_row_view(Repair& repair);
+    Status carry_out(Repair& repair);
+    Status note_kept_results(const log::Retract& retract);
+    static void keep_results_so_far(View& view);
+    Status note_changed_partners(const View& source);  // its rows change without an event
 
     Status list_keys(View& view);
     Status erase_rows(View& view, const log::Erase& erase, const stream::IsErased& is_erased);

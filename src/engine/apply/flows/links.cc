@@ -44,6 +44,13 @@ const Applier::View* Applier::Flows::build_that_needs(const Stream& stream) {
     return nullptr;
 }
 
+bool Applier::Flows::is_needed_by_build(const View& view) const {
+    if (!has_builds()) return false;
+    return view.build || view.replacement != nullptr || std::ranges::any_of(self_.views_, [&view](const auto& other) {
+               return other.second->build && other.second->depends_on(view);
+           });
+}
+
 bool Applier::Flows::has_events_to_read(const View& view) {
     return std::ranges::any_of(view.inputs, [](const Stream* input) {
         return std::ranges::any_of(input->partitions,
@@ -365,6 +372,7 @@ ViewRecord Applier::Flows::record_of(const View& view) {
                       view.engines,       view.replaces != nullptr};
     record.history.kept_before_ms = view.history.kept_before_ms;
     record.history.has_inherited_flush = view.history.has_inherited_flush;
+    record.history.kept_results = view.history.kept_results;
     if (view.is_plain_view()) return record;
     record.kind = view.kind;
     record.history = view.history;

@@ -321,9 +321,11 @@ Status Applier::Flows::derive(View& view, Entry& entry) {
     DerivedLog log(
         entry.append_ms, [&output](PartitionNo partition) { return output.partition(partition).end_offset(); },
         [&](DerivedBatch&& derived) { return append_derived(output, entry, std::move(derived), written); });
+    const bool is_traced = !view.waiting && self_.format() >= since::retractions;
     for (std::size_t i = 0; i < view.inputs.size(); i++) {
         TRY(read(*view.inputs[i], entry, view, true,
                  [&](const stream::PartitionRows& rows, std::span<const record::Record> records) {
+                     if (is_traced) log.read_from(view.inputs[i]->def->id, rows.partition);
                      return view.deriver->process({i, rows, records}, log, view.history.counts);
                  }));
     }
@@ -349,6 +351,7 @@ Status Applier::Flows::derive(View& view, Entry& entry) {
     for (const View* reader : output.views)
         make_due(*reader);
     self_.touch(output);
+    written.origins = log.take_origins();
     return output.journal->append(written);
 }
 
@@ -479,10 +482,11 @@ Result<bool> Applier::Flows::feed_build(View& view, std::int64_t until_us) {
     return true;
 }
 
-// Replicas are at different places in a build, but each event must meet the same limits on all of them.
-Status Applier::Flows::catch_up_row_builds() {
+// Replicas are at different places in a build, but each event must meet the same limits on all of them, and leave
+// the same trace.
+Status Applier::Flows::catch_up_row_builds(bool with_derived) {
     for (const auto& [id, view] : self_.views_) {
-        if (!view->rows || !view->build) continue;
+        if (!view->build || (!view->rows && (!view->deriver || !with_derived))) continue;
         TRY(self_.flush_logs());
         while (!TRY(feed_build(*view, INT64_MAX))) {
         }

@@ -10,6 +10,7 @@
 #include "stream/detail/watermarks.h"
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <vector>
 
@@ -32,6 +33,11 @@ class PickedRows {
     // Errors: io.
     Status pick(const PartitionRows& rows, const Watermarks& watermarks, PartitionWatermark& watermark,
                 ViewCounts& counts, std::vector<LateRow>& late);
+
+    // WHERE alone, for records that were not late when they came. Errors: io.
+    Status pick_again(const PartitionRows& input);
+    // Drops the picked rows whose numbers fail the test.
+    void keep_if(const std::function<bool(std::size_t)>& is_kept);
 
     // Row i of `out` belongs to rows[i]. A record is evaluated once, however many windows it has. Errors: as
     // Expression::evaluate().

@@ -143,9 +143,12 @@ std::string Translator::deletion(const Change& change, const Relation& target, S
             concat("TRUNCATE leaves the events and groups that were joined with this table. To erase those too, write "
                    "DELETE FROM ",
                    syntax::quoted_if_needed(target.name), " WHERE true CASCADE"));
+    std::string flows = change.rebuilds ? " REBUILD" : change.keeps_results ? " KEEP RESULTS" : "";
+    for (const std::string& kept : change.kept_flows)
+        append_all(flows, &kept == change.kept_flows.data() ? " KEEP RESULTS OF " : ", ", syntax::quoted_name(kept));
     return concat(change.is_explained ? "EXPLAIN " : "", "DELETE FROM ", syntax::quoted_name(target.name), tables,
                   change.where == nullptr ? " WHERE true" : where_clause(change.where, scope),
-                  cascades ? " CASCADE" : "", change.forgets_ids ? " FORGET IDS" : "",
+                  cascades ? " CASCADE" : "", flows, change.forgets_ids ? " FORGET IDS" : "",
                   change.allows_stale ? " ALLOW STALE" : "", change.keeps_history ? " KEEP HISTORY" : "");
 }
 

@@ -154,6 +154,9 @@ class RowChangeReader {
         out.cascade = change_.cascades;
         out.is_explained = change_.is_explained;
         out.forgets_ids = change_.forgets_ids;
+        out.rebuilds = change_.rebuilds;
+        out.keeps_results = change_.keeps_results;
+        out.kept_flows = change_.kept_flows;
         out.keeps_history = change_.keeps_history || (change_.is_explained && !change_.returning.empty());
         return out;
     }
@@ -188,7 +191,8 @@ std::optional<DeleteRows> recorded_deletion(std::string_view text) {
     if (at + 1 < words.size() && text.find('.', words[at].end()) < words[at + 1].position) ++at;  // public.
     DeleteRows deletion;
     deletion.name = token_value(words[at]);
-    deletion.forgets_ids = has_adjacent_words(words, "FORGET", "IDS");
+    deletion.forgets_ids = has_adjacent_words(words, "FORGET", "IDS") ||
+                           std::ranges::any_of(words, [](const Token& word) { return word.is_word("REBUILD"); });
     return deletion;
 }
 

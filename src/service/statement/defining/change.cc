@@ -377,6 +377,7 @@ Outcome perform(const Run& run, const sql::CreateStream& as_written) {
     if (writes) TRY(check_disk_space(run.context));
     const Snapshot present = catalog.snapshot();
     const record::StreamPtr stream = present->stream(create.name);
+    if (create.or_replace && stream != nullptr) TRY(check_new_select(run, *present, *stream, create));
     TRY(sql::settle_stream(create, stream ? &stream->schema : nullptr, present->format));
     sql::settle_limits(create, stream ? &stream->schema : nullptr, present->format);
     if (const Status known = check_subject(run, create.schema.subject); writes && !known) return {known.error()};

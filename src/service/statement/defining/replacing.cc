@@ -2,6 +2,8 @@
 
 #include "base/ascii.h"
 #include "binder/tokens.h"
+#include "catalog/pasts.h"
+#include "planner/flow_plan.h"
 #include "planner/replace_view.h"
 #include "record/time.h"
 #include "record/time_rule.h"
@@ -211,6 +213,27 @@ Warnings copy_warnings(const Run& run, const record::Stream& target, const std::
                    " write the copied events as new ones, so a target that has them from before gets "
                    "every row twice, unless its sink has a KEY"));
     return warnings;
+}
+
+Status check_new_select(const Run& run, const catalog::CatalogSnapshot& present, const record::Stream& stream,
+                        const sql::CreateStream& next) {
+    if (!stream.is_derived || !next.query || next.query->from_now || next.query->is_from_topic) return {};
+    const sql::CreateStream stored = TRY(sql::parse_as<sql::CreateStream>(stream.statement));
+    if (!stored.query || is_same_select(present, stored, next)) return {};
+    const auto find = [&present](std::string_view name) { return present.source(name); };
+    if (!apply::settle_flow(next, &stored, find, present.format)) return {};  // the catalog says why
+    const catalog::Pasts pasts = TRY(catalog::read_pasts(run.context.catalog.home(), run.context.clock));
+    const auto has_had_events = [&](const std::string& name) {
+        const record::StreamPtr source = present.source(name);
+        return source != nullptr && catalog::find_in(pasts)(source->id).last_arrival_ms != INT64_MIN;
+    };
+    if (!has_had_events(stored.query->stream) && !has_had_events(next.query->stream)) return {};
+    return make_error(
+        Errc::conflict, stream.name, " has another SELECT now, and would keep what that has made of the ",
+        "stored events. Nothing was changed. To use the new SELECT only for later events, add FROM NOW at "
+        "the end. To use it for all events, DROP ",
+        stream.is_table() ? "TABLE " : "STREAM ", sql::quoted_if_needed(stream.name),
+        " CASCADE, and create it and its readers again");
 }
 
 Warnings replaced_view_warnings(const Run& run, const std::string& name) {

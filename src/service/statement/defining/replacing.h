@@ -19,6 +19,11 @@ Warnings copy_warnings(const Run& run, const record::Stream& target, const std::
 // Errors: conflict, if a name would lose a mask that the statement does not drop.
 Result<Warnings> check_swap(const Run& run, const sql::AlterStream& alter);
 
+// Errors: conflict, if OR REPLACE gives a derived stream or table another SELECT after it has read events, and does not
+// say what becomes of those.
+Status check_new_select(const Run& run, const catalog::CatalogSnapshot& present, const record::Stream& stream,
+                        const sql::CreateStream& next);
+
 Warnings replaced_view_warnings(const Run& run, const std::string& name);
 
 // This one is asked afterwards, because apply decides from when on a new column counts.

@@ -2,8 +2,10 @@
 // what goes. Then it logs what goes, by offsets and keys. Its last entry makes every node remove the bytes from
 // its files (apply/erasing/purge.h), and it waits for that.
 //
-// The entries are not one transaction. After a failure the same statement finds and removes the rest.
+// The entries are not one transaction. After a failure the same statement finds and removes the rest. With REBUILD, one
+// entry removes the events and corrects all flows (rebuild.h).
 #include "base/ascii.h"
+#include "base/format_rules.h"
 #include "base/json_text.h"
 #include "base/limits.h"
 #include "base/reason.h"
@@ -25,6 +27,7 @@
 #include "statement/deleting/delete_search.h"
 #include "statement/deleting/full_disk.h"
 #include "statement/deleting/reach.h"
+#include "statement/deleting/rebuild.h"
 #include "statement/reading/placement.h"
 #include "statement/reading/plain_views.h"
 #include "statement/refreshing/refresh_run.h"
@@ -46,6 +49,7 @@ constexpr std::chrono::seconds deletion_entry_patience{30};
 constexpr std::int64_t purge_patience_us = 30'000'000;
 constexpr std::int64_t build_patience_us = 3'000'000;
 constexpr int list_tries = 3;
+constexpr std::size_t quoted_statement_bytes_max = 200, named_flows_max = 5;
 
 class Deletion {
   public:
@@ -66,7 +70,7 @@ class Deletion {
         TRY(search_.check_join());
         TRY(search_target());
         if (statement_.forgets_ids) TRY(check_has_ids());
-        TRY(search_below());
+        TRY(statement_.rebuilds ? search_rebuilt() : search_below());
         warn_of_refreshed();
         note_emptied_table();
         TRY(search_answers());
@@ -81,7 +85,8 @@ class Deletion {
             TRY(check_names_unchanged());
             index = TRY(carry_out());
             wait_for_nodes(index);
-            if (statement_.forgets_ids) wait_for_ids(run_, parts_[0].doomed.name, warnings_);
+            if (statement_.forgets_ids || (rebuild_ && rebuild_->forgets_ids))
+                wait_for_ids(run_, parts_[0].doomed.name, warnings_);
         }
         note_stopped_views();
         note_refreshed_views();
@@ -106,6 +111,7 @@ class Deletion {
         Doomed doomed;
         bool is_row_view = false;            // its rows follow from state, so they are counted again afterwards
         std::function<Status()> erase = {};  // of a sink or source
+        bool is_traced = false;              // its events were found by their origins, and not by the condition
         bool has_matches() const { return doomed.count > 0 || !doomed.keys.empty(); }
     };
 
@@ -172,10 +178,16 @@ class Deletion {
         const auto is_built = [](const auto& flow) {
             return flow.value->state.is_building() || !flow.value->replacement.is_null();
         };
+        const std::string name = all_->declared_name(statement_.name);
+        record::StreamPtr target = all_->source(name);
+        if (target == nullptr) target = all_->source(name.substr(0, name.size() - sql::companion_suffix(name).size()));
         const std::int64_t until_us = run_.context.clock.monotonic_us() + build_patience_us;
         for (;; pause_statement()) {
             const auto present = run_.context.catalog.snapshot();
-            if (std::none_of(present->views.begin(), present->views.end(), is_built)) return {};
+            if (present->format >= since::retractions
+                    ? target == nullptr || !has_build_behind(*present, target->id)
+                    : std::none_of(present->views.begin(), present->views.end(), is_built))
+                return {};
             if (run_.context.clock.monotonic_us() >= until_us)
                 return Error{Errc::building,
                              "a flow is being built (see SHOW VIEWS); nothing was deleted: send it again afterwards"};
@@ -247,6 +259,7 @@ class Deletion {
         const Status guarded = search_.check_names(std::ranges::any_of(parts_, &Part::has_matches));
         TRY(check_change(run_.context, run_.caller, run_.request, all));
         TRY(explain_refusal(run_.request, guarded, all));
+        TRY(explain_refusal(run_.request, check_flows(), all));
         add_all(all, refusals_);
         warnings_ = std::move(all);
         if (!statement_.is_explained) return {};
@@ -339,14 +352,20 @@ class Deletion {
         }
     }
 
+    Result<std::vector<std::int64_t>> find_letters(const Part& part, const record::Stream& relation,
+                                                   const ConnectorCopies& sink) {
+        return part.is_traced ? std::vector<std::int64_t>() : search_.find_letters(relation, sink);
+    }
+
     // Those that sinks have made since the search. After the entries of the DELETE, no sink has its rows any more.
-    Status erase_new_letters(const Doomed& of) {
+    Status erase_new_letters(const Part& part) {
+        const Doomed& of = part.doomed;
         const record::StreamPtr relation = all_->source(of.name);
         if (!run_.context.connectors_of || relation == nullptr || relation->id != of.id || !(of.count > 0)) return {};
         search_.turn_to(of.id);
         for (const ConnectorCopies& sink : run_.context.connectors_of(of.id)) {
             if (sink.is_source) continue;
-            auto found = search_.find_letters(*relation, sink);
+            auto found = find_letters(part, *relation, sink);
             std::vector<std::int64_t> letters = found ? std::move(found).value() : std::vector<std::int64_t>();
             if (!relation->is_table()) add_letters_of(of, sink, letters);
             TRY(sink.erase(letters, search_.quoted_values(), !letters.empty()));
@@ -358,7 +377,7 @@ class Deletion {
         if (!run_.context.connectors_of) return {};
         for (ConnectorCopies& connector : run_.context.connectors_of(relation.id)) {
             const Doomed& of = parts_[part].doomed;
-            auto found = search_.find_letters(relation, connector);
+            auto found = find_letters(parts_[part], relation, connector);
             if (!found && !is_unfit(found.error())) return found.error();
             std::vector<std::int64_t> letters = found ? found.value() : std::vector<std::int64_t>();
             if (!relation.is_table()) add_letters_of(of, connector, letters);
@@ -404,10 +423,11 @@ class Deletion {
 
     // Any value of a refreshed view may come from the deleted data, so CASCADE has it run again.
     void add_refreshed(const apply::ViewDefinition& view) {
+        const bool runs_now = statement_.cascade || statement_.rebuilds;
         add_note(view.name, "view",
-                 statement_.cascade ? "it is refreshed, and its old rows are erased"
-                                    : "not reached: it keeps its rows until its next refresh. Add CASCADE");
-        if (!statement_.cascade) return;
+                 runs_now ? "it is refreshed, and its old rows are erased"
+                          : "not reached: it keeps its rows until its next refresh. Add CASCADE");
+        if (!runs_now) return;
         refreshed_.push_back(view.id);
         for (const ConnectorCopies& sink : sinks_of(view.id))
             add_note(run_.caller.streams.is_limited() ? "" : sink.name, "sink",
@@ -468,15 +488,245 @@ class Deletion {
         return {};
     }
 
+    // The rows of the answer for what a derived stream or table has made of the target's events.
+    Status add_traced(const apply::ViewDefinition& flow, const query::TracedEvents& traced, std::string note) {
+        const std::size_t at = parts_.size();
+        const auto add = [&](std::string name, const char* kind, const query::EventPlaces& places) {
+            parts_.push_back(
+                {.doomed = {std::move(name), kind, flow.id, std::ssize(places), {}, places}, .is_traced = true});
+        };
+        add(flow.name, apply::flow_kind_name(flow.kind), traced.events);
+        parts_[at].doomed.note = std::move(note);
+        if (!traced.dead_letters.empty())
+            add(concat(flow.name, sql::dead_letters_suffix), "dead letters", traced.dead_letters);
+        return search_connectors(*all_->source(flow.name), at);
+    }
+
+    // CASCADE also finds derived events by their origins. Returns whether that has found all of them. `why`: if the
+    // condition has not reached the flow, the reason.
+    Result<bool> trace_for_cascade(const apply::ViewDefinition& flow, std::size_t first_part, const std::string& why) {
+        if (!trace_ || flow.type != apply::FlowType::derived_stream) return false;
+        const query::TracedEvents traced = TRY(trace_->follow(flow));
+        const auto is_known = [this](ObjectId source) { return !untraced_.contains(source); };
+        if (first_part == parts_.size()) {
+            const bool is_whole = traced.is_whole && std::ranges::all_of(flow.sources, is_known);
+            if (!is_whole) trace_->forget(flow.id);
+            const std::string left = concat("not reached: what it has made of events that had left ",
+                                            parts_[0].doomed.name, " earlier, because ", why);
+            if (is_whole) TRY(add_traced(flow, traced, trace_->has_all_events() ? "" : left));
+            return is_whole;
+        }
+        Doomed& found = parts_[first_part].doomed;
+        query::EventPlaces both;
+        std::ranges::set_union(found.offsets, traced.events, std::back_inserter(both));
+        found.offsets = std::move(both);
+        return traced.is_whole && std::ranges::all_of(flow.sources, is_known);
+    }
+
+    // ---- REBUILD
+
+    Result<std::vector<ObjectId>> spared_flows() const {
+        const std::vector<apply::ViewPtr> behind = flows_behind(*all_, parts_[0].doomed.id);
+        std::vector<ObjectId> spared;
+        for (const std::string& name : statement_.kept_flows) {
+            const apply::ViewPtr flow = visible_->flow(visible_->declared_name(name));
+            if (std::ranges::count(behind, flow) == 0)
+                return make_error(Errc::invalid_argument, "KEEP RESULTS OF names ", name,
+                                  ", which is not a flow behind ", parts_[0].doomed.name,
+                                  "; nothing was deleted: correct the name");
+            spared.push_back(flow->id);
+        }
+        return spared;
+    }
+
+    // Adds the obstacles that only apply can see.
+    Result<RebuildPlan> plan_and_check(std::span<const ObjectId> spared) {
+        RebuildPlan plan = TRY(plan_rebuild(run_.context, *all_, parts_[0].doomed, spared));
+        if (plan.entry.rebuilt.empty()) return plan;
+        const Result<LogIndex> checked = log_entry(plan.entry);
+        if (checked) return plan;
+        if (checked.error().reason != Reason::cannot_rebuild) return prefixed(checked, "nothing was deleted: ").error();
+        std::ranges::move(apply::obstacles_in(checked.error()), std::back_inserter(plan.obstacles));
+        return plan;
+    }
+
+    Status search_rebuilt() {
+        const std::string name = parts_[0].doomed.name;
+        if (parts_[0].doomed.kind != "stream")
+            return make_error(Errc::invalid_argument, "REBUILD corrects the flows behind the events of a stream, and ",
+                              name, " is not one; nothing was deleted: leave REBUILD out");
+        TRY(require_format(all_->format, since::retractions, "DELETE ... REBUILD"));
+        RebuildPlan plan = TRY(plan_and_check(TRY(spared_flows())));
+        obstacles_ = std::move(plan.obstacles);
+        for (const RebuildPlan::Flow& one : plan.flows) {
+            reached_.push_back(one.definition->id);
+            if (visible_->source(one.definition->name) != nullptr)
+                TRY(add_rebuilt(one));
+            else if (one.fate != RebuildPlan::Fate::unchanged)  // a key must not change what it cannot see
+                obstacles_.push_back({one.definition->id, {}});
+        }
+        if (parts_[0].doomed.offsets.empty()) return {};
+        rebuild_ = std::move(plan.entry);
+        rebuild_->step = log::Retract::Step::rebuild;
+        rebuild_->forgets_ids = !all_->stream(name)->schema.dedup_key.empty();
+        return {};
+    }
+
+    Status add_rebuilt(const RebuildPlan::Flow& one) {
+        const apply::ViewDefinition& flow = *one.definition;
+        const auto obstacle = std::ranges::find(obstacles_, flow.id, &apply::RebuildObstacle::flow);
+        std::string note = "unchanged";
+        switch (obstacle == obstacles_.end() ? one.fate : RebuildPlan::Fate::kept) {
+            case RebuildPlan::Fate::traced:
+                return add_traced(flow, one.events,
+                                  flow.kind == apply::FlowKind::table
+                                      ? "changes. Each of their keys goes back to its newest remaining change"
+                                      : "");
+            case RebuildPlan::Fate::refreshed:
+                add_refreshed(flow);
+                return {};
+            case RebuildPlan::Fate::rebuilt:
+                note = "it no longer counts these events";
+                break;
+            case RebuildPlan::Fate::kept:
+                note = obstacle == obstacles_.end() ? "not reached: KEEP RESULTS OF" + repeat_note(flow)
+                                                    : "not reached: it cannot be rebuilt, because " + obstacle->why;
+                break;
+            case RebuildPlan::Fate::unchanged:
+                break;
+        }
+        add_note(flow.name, apply::flow_kind_name(flow.kind), std::move(note));
+        return {};
+    }
+
+    // ---- What becomes of the flows
+
+    // Returns the statement with this clause at its end, as its sender can repeat it.
+    std::string with_clause(std::string_view clause) const {
+        const Request& request = run_.request;
+        std::string_view text = request.logged_text.empty() ? request.text : request.logged_text;
+        if (sql::same_word(sql::first_word(text), "TRUNCATE"))
+            return concat("DELETE FROM ", sql::quoted_if_needed(parts_[0].doomed.name), " WHERE true ", clause);
+        const std::vector<sql::Token> words = sql::names_in(text);
+        const auto verb = std::ranges::find_if(words, [](const sql::Token& word) { return !word.is_word("EXPLAIN"); });
+        text = text.substr(0, text.find_last_not_of("; \t\r\n") + 1).substr(verb == words.end() ? 0 : verb->position);
+        const bool fits = text.size() <= quoted_statement_bytes_max && text.find("--") == text.npos &&
+                          text.find_first_of(";\n") == text.npos;
+        return concat(fits ? text : "DELETE ...", ' ', clause);
+    }
+
+    std::string name_of_flow(ObjectId id) const {
+        for (const auto& [name, flow] : visible_->views)
+            if (flow->id == id) return name;
+        return {};
+    }
+
+    // Returns the clause that spares these flows. Empty: the key cannot name one.
+    std::string sparing_clause(const std::vector<apply::RebuildObstacle>& obstacles) const {
+        std::vector<std::string> names;
+        for (const apply::RebuildObstacle& one : obstacles)
+            if (names.emplace_back(name_of_flow(one.flow)).empty()) return {};
+        for (std::string& name : names)
+            name = sql::quoted_if_needed(name);
+        return "KEEP RESULTS OF " + join_with(names, ", ");
+    }
+
+    Error refusal_of_rebuild(const std::vector<apply::RebuildObstacle>& obstacles) const {
+        const std::string clause = sparing_clause(obstacles);
+        if (clause.empty())
+            return make_error(Errc::invalid_argument, "REBUILD would have to change flows behind ",
+                              parts_[0].doomed.name,
+                              " that this key does not see; nothing was deleted: use a key that covers them");
+        std::vector<std::string> causes;
+        for (const apply::RebuildObstacle& one : obstacles)
+            if (causes.size() < named_flows_max)
+                causes.push_back(concat(name_of_flow(one.flow), " cannot be computed again, because ", one.why));
+        return make_error(Errc::invalid_argument, join_with(causes, "; "),
+                          ". Nothing was deleted. To keep those results and correct the other flows, run\n  ",
+                          with_clause(clause));
+    }
+
+    // Returns the clause with REBUILD that would work now. Empty: there is none.
+    std::string working_rebuild() {
+        if (all_->format < since::retractions) return {};
+        const Result<RebuildPlan> plan = plan_and_check({});
+        if (!plan) return {};
+        for (const RebuildPlan::Flow& one : plan.value().flows)
+            if (name_of_flow(one.definition->id).empty() && one.fate != RebuildPlan::Fate::unchanged) return {};
+        return plan.value().obstacles.empty() ? "REBUILD" : "REBUILD " + sparing_clause(plan.value().obstacles);
+    }
+
+    // People delete events to correct totals, to erase a person, and to free space under totals that must stay.
+    Status check_flows() {
+        if (!obstacles_.empty()) return refusal_of_rebuild(obstacles_);
+        const Doomed& target = parts_[0].doomed;
+        if (statement_.rebuilds || statement_.cascade || statement_.keeps_results || target.kind != "stream" ||
+            target.offsets.empty())
+            return {};
+        std::vector<std::string> readers;
+        for (const auto& [name, flow] : all_->views)
+            if (std::ranges::count(flow->sources, target.id) > 0 && !flow->traits().is_recomputed &&
+                !follows_events(*all_, *flow))
+                readers.push_back(visible_->source(name) != nullptr ? name : "");
+        if (readers.empty()) return {};
+        if (readers.size() > named_flows_max) {
+            const std::size_t more = readers.size() - named_flows_max;
+            readers.resize(named_flows_max);
+            readers.push_back(concat(more, " more"));
+        }
+        const std::string rebuild = working_rebuild();
+        return make_error(
+            Errc::invalid_argument, "flows have read these events of ", target.name, " (", flow_list(readers),
+            "), so the DELETE must say what becomes of their results. Nothing was deleted. Run one of these:",
+            rebuild.empty() ? "" : concat("\n  ", with_clause(rebuild), "  -- to correct them, and free the ids"),
+            "\n  ", with_clause("CASCADE"), "  -- to erase a person's events and groups, and keep other totals\n  ",
+            with_clause("KEEP RESULTS"), "  -- to leave the flows as they are");
+    }
+
+    // Returns the entry that tells views of the results that they keep, if any does.
+    std::optional<log::Retract> kept_results() const {
+        const Doomed& target = parts_[0].doomed;
+        log::Retract keep{.stream = target.id, .step = log::Retract::Step::keep};
+        if (target.kind == "view" && !target.keys.empty()) keep.erased.push_back(target.id);
+        std::set<ObjectId> losers;
+        for (const Part& part : parts_) {
+            if (part.doomed.kind != "stream" || part.doomed.id.is_null()) continue;
+            losers.insert(part.doomed.id);
+            add_removes(part.doomed.id, part.doomed.offsets, keep.removed);
+        }
+        for (const apply::ViewPtr& flow :
+             target.kind == "stream" ? flows_behind(*all_, target.id) : std::vector<apply::ViewPtr>()) {
+            if (flow->kind != apply::FlowKind::view || flow->traits().is_recomputed) continue;
+            const auto keeps_its_events = [&](ObjectId source) {
+                return !losers.contains(source) && std::ranges::count(reached_, source) > 0;
+            };
+            if (!erased_.contains(flow->id))
+                keep.kept.push_back(flow->id);
+            else if (std::ranges::any_of(event_sources(*all_, *flow), keeps_its_events))
+                keep.erased.push_back(flow->id);
+        }
+        if (keep.kept.empty()) keep.removed.clear();
+        if (all_->format < since::retractions || (keep.removed.empty() && keep.erased.empty())) return std::nullopt;
+        return keep;
+    }
+
+    // ---- Searching the flows by the condition
+
     // Searches the flows below the target, each after its sources.
     Status search_below() {
         if (reached_.empty()) return {};
         Lineage lineage(*all_, *all_->source(parts_[0].doomed.name));
         std::size_t hidden = 0;
-        for (const apply::ViewPtr& flow : all_->flows_in_order()) {
-            if (std::ranges::find_first_of(flow->sources, reached_) == flow->sources.end()) continue;
-            if (std::ranges::count(reached_, flow->id) > 0) continue;
+        const std::vector<apply::ViewPtr> flows = flows_behind(*all_, parts_[0].doomed.id);
+        const auto is_derived = [](const apply::ViewPtr& flow) {
+            return flow->type == apply::FlowType::derived_stream;
+        };
+        if (statement_.cascade && parts_[0].doomed.kind == "stream" && run_.context.disk != nullptr &&
+            std::ranges::any_of(flows, is_derived))
+            trace_ = TRY(EventTrace::open(run_.context, parts_[0].doomed));
+        for (const apply::ViewPtr& flow : flows) {
             reached_.push_back(flow->id);
+            untraced_.insert(flow->id);
             const ColumnOrigins& origins = lineage.add(*flow);
             const record::StreamPtr relation = visible_->source(flow->name);
             if (relation == nullptr) {
@@ -489,13 +739,21 @@ class Deletion {
                 continue;
             }
             search_.turn_to(flow->id);
-            std::string why = "add CASCADE";
+            std::string why = statement_.keeps_results ? "KEEP RESULTS" : "add CASCADE";
+            const std::size_t first_part = parts_.size();
+            const auto follow_trace = [&]() -> Result<bool> {
+                return TRY(trace_for_cascade(*flow, first_part, why)) && untraced_.erase(flow->id) > 0;
+            };
             if (statement_.cascade && search_.names_places()) {
                 why = "its offsets are those of other events";
             } else if (statement_.cascade) {
                 Status found = search_.check_meaning(*relation, translate_for(*relation, origins));
                 found = search_flow(*relation, origins, std::move(found));
-                if (found) continue;
+                if (found) {
+                    erased_.insert(flow->id);
+                    TRY(follow_trace());
+                    continue;
+                }
                 if (!is_unfit(found.error())) return found;
                 why = found.error().detail;
                 if (found.error().reason == Reason::no_such_column)
@@ -503,6 +761,7 @@ class Deletion {
                                  ", so it keeps what it computed from these rows. To remove that, DELETE FROM ",
                                  sql::quoted_if_needed(flow->name), " by its own columns");
             }
+            if (first_part == parts_.size() && TRY(follow_trace())) continue;
             Doomed doomed{flow->name, apply::flow_kind_name(flow->kind), flow->id};
             const bool may_have_groups = statement_.cascade && !search_.names_places();
             if (const auto others = may_have_groups ? TRY(search_groups(*flow, doomed, false)) : std::nullopt) {
@@ -510,6 +769,7 @@ class Deletion {
                 doomed.note = concat("the groups of these events, so its rows no longer count them",
                                      *others > 0 ? ". Not reached: its other groups, which lack these columns" : "");
                 if (*others > 0) note_counts_twice(*flow);
+                if (*others == 0) erased_.insert(flow->id);
                 parts_.push_back({std::move(doomed)});
                 continue;
             }
@@ -599,19 +859,15 @@ class Deletion {
 
     Status log_offsets(const Doomed& doomed) {
         const bool forgets_ids = statement_.forgets_ids && &doomed == &parts_[0].doomed;
-        log::Remove remove{doomed.id, 0, {}, forgets_ids};
-        for (const auto& [partition, offset] : doomed.offsets) {
-            if (!remove.offsets.empty() && partition == remove.partition && offset == remove.offsets.back().to) {
-                remove.offsets.back().to++;
-                continue;
+        std::vector<log::Remove> removes;
+        add_removes(doomed.id, doomed.offsets, removes);
+        for (const log::Remove& remove : removes) {
+            for (std::span<const log::OffsetRange> left = remove.offsets; !left.empty();) {
+                const auto some = left.first(std::min(left.size(), log::removed_ranges_max));
+                TRY(log_entry(log::Remove{doomed.id, remove.partition, {some.begin(), some.end()}, forgets_ids}));
+                left = left.subspan(some.size());
             }
-            if (partition != remove.partition || remove.offsets.size() == log::removed_ranges_max) {
-                if (!remove.offsets.empty()) TRY(log_entry(remove));
-                remove = {doomed.id, partition, {}, forgets_ids};
-            }
-            remove.offsets.push_back({offset, offset + 1});
         }
-        if (!remove.offsets.empty()) TRY(log_entry(remove));
         return {};
     }
 
@@ -660,6 +916,7 @@ class Deletion {
         std::ranges::replace(text, '\n', ' ');
         text = concat("DELETE FROM ", sql::quoted_if_needed(statement_.name), " WHERE ?",
                       statement_.cascade ? " CASCADE" : "", statement_.forgets_ids ? " FORGET IDS" : "",
+                      statement_.rebuilds ? " REBUILD" : "", statement_.keeps_results ? " KEEP RESULTS" : "",
                       " -- shortened from: ", text);
         return std::string(cut_utf8(text, log::Author::text_bytes_max));
     }
@@ -673,12 +930,20 @@ class Deletion {
             mark.statement = "TRUNCATE " + sql::quoted_if_needed(statement_.name);
         mark_ = catalog::mark_for_archive(*all_, mark);
         std::int64_t deleted = 0;
+        if (const Result<LogIndex> rebuilt = rebuild_ ? log_entry(*rebuild_) : LogIndex(); !rebuilt) {
+            const Error& error = rebuilt.error();
+            has_changed_ = error.code != Errc::conflict && error.code != Errc::building;
+            if (error.reason == Reason::cannot_rebuild) return refusal_of_rebuild(apply::obstacles_in(error));
+            return has_changed_ ? error : prefixed(rebuilt, "nothing was deleted: ").error();
+        }
+        if (const std::optional<log::Retract> keep = statement_.rebuilds ? std::nullopt : kept_results())
+            TRY(log_entry(*keep));
         for (const log::ObjectPut& fault : faults_)
             TRY(log_entry(fault));
         // The target is last, and its events before its rows: a second try finds each by what is left of the other.
         for (auto part = parts_.rbegin(); part != parts_.rend(); ++part) {
             TRY(erase_old_connector_states(*part));
-            TRY(log_offsets(part->doomed));
+            if (!rebuild_ || (!part->is_traced && &*part != parts_.data())) TRY(log_offsets(part->doomed));
             TRY(log_keys(part->doomed));
             if (part->erase) TRY(part->erase());
         }
@@ -691,7 +956,7 @@ class Deletion {
                 TRY(log_entry(log::Erase{part.doomed.id, log::Erase::Step::hidden_events}));
         TRY(log_entry(log::Erase{log::staging_stream, log::Erase::Step::hidden_events}));
         for (Part& part : parts_) {
-            TRY(erase_new_letters(part.doomed));
+            TRY(erase_new_letters(part));
             // Only for the answer, so the statement may be out of time by now.
             const auto left = part.is_row_view ? search_.count(part.doomed.name) : Result<std::int64_t>(0);
             if (left && left.value() > 0) {
@@ -796,10 +1061,15 @@ class Deletion {
     std::vector<Part> parts_;             // the target's is the first
     std::vector<ObjectId> reached_;       // the target, and the flows below it
     std::vector<ObjectId> refreshed_;     // the refreshed views among those, which CASCADE runs again
-    std::set<ObjectId> scanned_;          // the flows whose rows and state apply goes through
-    std::optional<log::Trim> trim_;       // frees whole files of dead letters, where a rewrite may have no room
-    std::vector<std::string> streams_;    // that lose events or dead letters
-    std::string mark_;                    // for the next entry
+    std::set<ObjectId> erased_;           // the flows that CASCADE reaches by its condition
+    std::optional<EventTrace> trace_;     // of CASCADE
+    std::set<ObjectId> untraced_;         // the flows of which that may miss events
+    std::optional<log::Retract> rebuild_;
+    std::vector<apply::RebuildObstacle> obstacles_;
+    std::set<ObjectId> scanned_;        // the flows whose rows and state apply goes through
+    std::optional<log::Trim> trim_;     // frees whole files of dead letters, where a rewrite may have no room
+    std::vector<std::string> streams_;  // that lose events or dead letters
+    std::string mark_;                  // for the next entry
     Warnings warnings_;
     Warnings refusals_;                               // what EXPLAIN has found before the search
     std::string notice_;                              // of EXPLAIN

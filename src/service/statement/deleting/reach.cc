@@ -5,6 +5,7 @@
 #include "sql/view_statements.h"
 
 #include <algorithm>
+#include <set>
 
 namespace weir::statement {
 namespace {
@@ -13,14 +14,6 @@ namespace {
 bool keeps_expired_rows(const apply::ViewDefinition& view) {
     CHECK(view.as_table != nullptr);
     return view.as_table->view->keep_ms >= 0;
-}
-
-// Returns the ids of the flow's sources that have events, which are all but its tables and views.
-std::vector<ObjectId> event_sources(const apply::Definitions& all, const apply::ViewDefinition& flow) {
-    std::vector<ObjectId> ids;
-    for (const auto& [name, stream] : all.streams)
-        if (!stream->is_table() && std::ranges::count(flow.sources, stream->id) > 0) ids.push_back(stream->id);
-    return ids;
 }
 
 // Returns the kinds of a row view's steps whose input only grows, as events do. Leaves out `map` and `each`.
@@ -34,6 +27,40 @@ std::vector<sql::RowStep::Kind> steps_over_events(const apply::Definitions& all,
 }
 
 }  // namespace
+
+std::vector<ObjectId> event_sources(const apply::Definitions& all, const apply::ViewDefinition& flow) {
+    std::vector<ObjectId> ids;
+    for (const auto& [name, stream] : all.streams)
+        if (!stream->is_table() && std::ranges::count(flow.sources, stream->id) > 0) ids.push_back(stream->id);
+    return ids;
+}
+
+std::vector<apply::ViewPtr> flows_behind(const apply::Definitions& all, ObjectId relation) {
+    std::set<ObjectId> reached{relation};
+    std::vector<apply::ViewPtr> flows;
+    const auto is_reached = [&reached](ObjectId id) { return reached.contains(id); };
+    for (const apply::ViewPtr& flow : all.flows_in_order())
+        if (std::ranges::any_of(flow->sources, is_reached) && reached.insert(flow->id).second) flows.push_back(flow);
+    return flows;
+}
+
+bool has_build_behind(const apply::Definitions& all, ObjectId relation) {
+    std::set<ObjectId> reached{relation};
+    for (const apply::ViewPtr& flow : flows_behind(all, relation))
+        reached.insert(flow->id);
+    const auto is_reached = [&](const std::string& name) {
+        const record::StreamPtr source = all.source(name);
+        return source != nullptr && reached.contains(source->id);
+    };
+    return std::any_of(all.views.begin(), all.views.end(), [&](const auto& named) {
+        const apply::ViewDefinition& flow = *named.value;
+        if (reached.contains(flow.id)) return flow.state.is_building() || !flow.replacement.is_null();
+        if (flow.replacement.is_null()) return false;
+        const Result<sql::CreateView> next = sql::stored_view(flow.replacement_statement);
+        return !next || is_reached(next.value().stream) ||
+               std::ranges::any_of(next.value().joins, is_reached, &sql::Join::name);
+    });
+}
 
 KeptData kept_data(const apply::Definitions& all, const apply::ViewDefinition& flow) {
     switch (flow.type) {

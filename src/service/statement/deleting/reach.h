@@ -12,6 +12,13 @@
 
 namespace weir::statement {
 
+// Returns the ids of the flow's sources that have events, which are all but its tables and views.
+std::vector<ObjectId> event_sources(const apply::Definitions& all, const apply::ViewDefinition& flow);
+// Returns the flows that read the relation, directly or through others. Each comes after its sources.
+std::vector<apply::ViewPtr> flows_behind(const apply::Definitions& all, ObjectId relation);
+// Whether the relation or one of those flows is being built or replaced, or a replacement reads one of them.
+bool has_build_behind(const apply::Definitions& all, ObjectId relation);
+
 // What a flow keeps of the rows and events that are deleted from its sources.
 enum class KeptData : std::uint8_t {
     none,         // its rows follow from the present rows of tables and views

@@ -7,6 +7,7 @@
 #include "catalog/mirrored_topics.h"
 #include "catalog/undo.h"
 #include "definitions/archive_objects.h"
+#include "log/entry.h"
 #include "statement/defining/protection.h"
 #include "statement/warnings/doubts.h"
 #include "statement/writing/returning.h"
@@ -167,7 +168,7 @@ Outcome perform(const Run& run, const sql::Update& update) {
 Outcome delete_table_rows(const Run& run, const sql::DeleteRows& deletion) {
     TRY(begin_reading(run));
     const TableEdit edit{TableEdit::Kind::deletion, deletion};
-    if (deletion.cascade || deletion.forgets_ids) return not_a_table(run, edit, deletion.name);
+    if (deletion.cascade || deletion.forgets_ids || deletion.rebuilds) return not_a_table(run, edit, deletion.name);
     TRY(edited_table(run, edit));
     Warnings refusals;
     TRY(explain_refusal(run.request, check_protection(run, deletion), refusals));

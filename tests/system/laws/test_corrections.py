@@ -1,0 +1,97 @@
+"""A flow equals its SELECT over the events that were not deleted, unless a statement has said otherwise."""
+import os
+import threading
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from laws.corrections import BY_K, RESULTS, STREAMS, TABLE, History
+from support.calendars import Calendar
+from support.deletions import check_doctor
+from support.harness import Server, wait_for
+from support.targets import PostgresTarget, becomes, settings
+from support.three_nodes import Cluster
+
+SEED = int(os.environ.get("WEIR_CORRECTIONS_SEED", "1"))
+
+
+def begin(history: History) -> None:
+    for kind in STREAMS[0], *history.rng.sample(STREAMS[1:], 2), TABLE:
+        history.add_flow(kind)
+    history.send()
+
+
+@pytest.mark.costly
+def test_flows_equal_a_model_after_deletions_backfills_and_expiry(tmp_path: Path) -> None:
+    calendar = Calendar(tmp_path)
+    with Server(env=calendar.env) as server:
+        history = History(SEED, lambda: server)
+        for kind in history.rng.sample(RESULTS, 4):
+            history.add_flow(kind)
+        begin(history)
+        for kind in RESULTS:
+            history.add_flow(kind)
+        later: list[Callable[[], Any]] = [history.erase, history.keep_results, history.add_flow,
+                                          lambda: history.expire(calendar)]
+        history.rng.shuffle(later)
+        for step in history.send, history.send, history.rebuild, history.rebuild, *later:
+            for each in step, history.send, history.rebuild:
+                each()
+                history.check()
+            if history.rng.random() < 0.3:
+                server.kill()
+                server.start()
+                history.check()
+        history.check_erased([server])
+        assert history.tally["rebuilt"] >= 4, history.tally
+        assert history.tally["spared"] >= 1, history.tally
+        check_doctor(server)
+
+
+@pytest.mark.costly
+def test_corrections_reach_a_postgresql_sink_through_kills_of_the_leader() -> None:
+    with PostgresTarget() as postgres, Cluster(env=settings(None, out=postgres.url)) as cluster:
+        cluster.start()
+        asked = [cluster.roles()[1]]
+        history = History(SEED, lambda: asked[0])
+        begin(history)
+        view, table, events = history.add_flow(BY_K), history.relations[-2], history.relations[1]
+        history.add_flow()
+        for name in view.name, table.name, events.name:
+            history.run(f"CREATE SINK out_{name} FROM {name} INTO out('{name}')")
+        delivered: list[int] = [row["origin"] for row in events.rows]
+
+        def rows_there(query: str) -> list[list[int]]:
+            return sorted([int(value) for value in line.split("|")] for line in postgres.rows(query))
+
+        def check() -> None:
+            history.check()
+            delivered.extend(row["origin"] for row in events.rows if row["origin"] not in delivered)
+            for one in view, table:
+                query = f"SELECT {one.kind.columns} FROM {one.name}"
+                becomes(lambda query=query: rows_there(query), sorted(one.expected()), query)
+            becomes(lambda: rows_there(f"SELECT (extract(epoch FROM ts) * 1000)::bigint FROM {events.name}"),
+                    [[origin] for origin in sorted(delivered)], "each derived event once")
+
+        def kill_the_leader(deletion: Callable[[], Any]) -> None:
+            leader, asked[0], _ = cluster.roles()
+            applied = leader.metric("weir_applied_entries_total") + history.rng.randrange(1, 4)
+            thread = threading.Thread(target=deletion)
+            thread.start()
+            wait_for(lambda: not thread.is_alive() or leader.metric("weir_applied_entries_total") >= applied, "entries",
+                     backs_off=False)
+            leader.kill()
+            cluster.start()
+            thread.join()
+
+        history.during = kill_the_leader
+        for step in history.rebuild, history.erase, history.rebuild:
+            history.send()
+            check()
+            step()
+            check()
+        for asked[0] in cluster.nodes:
+            history.check()
+        history.check_erased(cluster.nodes)
