@@ -32,7 +32,7 @@ bool has_stray_return(std::string_view header, const CopyOptions& options) {
     return false;
 }
 
-// What is no value of the type stays text, and makes a dead letter.
+// What is no value of the type stays text, and fails its batch.
 void pack_field(std::string& values, pgsql::Type type, std::string_view text) {
     using statement::pack_value;
     if (type == pgsql::Type::boolean) {

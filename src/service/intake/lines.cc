@@ -1,8 +1,10 @@
 #include "intake/lines.h"
 
 #include "base/check.h"
+#include "base/reason.h"
 #include "intake/detail/decoder.h"
 #include "intake/detail/masker.h"
+#include "record/rejection_reason.h"
 
 #include <algorithm>
 #include <chrono>
@@ -106,6 +108,18 @@ void make_repeatable(replica::IngestRequest& request, const record::FingerprintK
     };
 }
 
+Status refuse_rejected(const record::Stream& stream, std::span<const replica::IngestRequest> requests,
+                       replica::IngestOutcome& outcome) {
+    for (const replica::IngestRequest& request : requests) {
+        if (request.events->rejected.empty()) continue;
+        const record::Rejection& first = request.events->rejected[0];
+        outcome.errors.push_back({first.index, first.reason, first.message});
+        return with_reason(record::reason_of_rejection(stream.schema, first.reason, first.message),
+                           make_error(Errc::invalid_argument, "a row does not fit ", stream.name, ": ", first.message));
+    }
+    return {};
+}
+
 // The hold is short, because other statements wait for this thread. Rows that were computed from stored rows are not
 // held, because they would become outdated.
 Status insert_into(const Parts& parts, const record::StreamPtr& stream, std::string body,
@@ -117,6 +131,7 @@ Status insert_into(const Parts& parts, const record::StreamPtr& stream, std::str
         requests = TRY(spread(parts, stream, std::move(body), partitions));
     else if (auto request = TRY(decode_ndjson(parts, stream, lines, std::move(body), mode.is_dry_run)))
         requests.push_back(std::move(*request));
+    if (!mode.is_dry_run && mode.key.empty()) TRY(refuse_rejected(*stream, requests, all));
     for (Warning& warning : lines.warnings)
         if (warning.count > 0) all.warnings.push_back(std::move(warning.message));
     const bool may_hold = !mode.is_dry_run && !mode.rows_read;

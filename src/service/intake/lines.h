@@ -25,13 +25,15 @@ Result<std::string> masked_event(const record::Schema& schema, std::uint64_t sec
 // For INSERT: stores NDJSON, or a batch of another stream's records, and blocks until that is committed. `partitions`
 // has the partition that each record had there, and is empty for NDJSON. Only the leader takes a batch. A dry run of
 // NDJSON stores nothing. The outcome has counts, errors, duplicates, a status and an index.
+// If an event is rejected, none is stored and none becomes a dead letter. The status is then invalid_argument, and
+// `errors` has that event. A dry run only counts it.
 replica::IngestOutcome insert(const Parts& parts, const record::StreamPtr& stream, std::string body,
                               std::span<const PartitionNo> partitions, bool is_dry_run);
 // The same for NDJSON with replica::IngestRequest::rows_read.
 replica::IngestOutcome replace_rows(const Parts& parts, const record::StreamPtr& table, std::string lines,
                                     replica::RowsRead read);
 // The same for a batch of the events that an undo appends. For a day, a batch with the same number and bytes is only
-// counted, so an interrupted undo can begin again.
+// counted, so an interrupted undo can begin again. Rejected events become dead letters.
 replica::IngestOutcome append_once(const Parts& parts, const record::StreamPtr& stream, std::string batch,
                                    std::span<const PartitionNo> partitions, std::int64_t number);
 

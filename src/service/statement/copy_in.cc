@@ -35,7 +35,7 @@ constexpr std::size_t copy_warnings_max = 8;
 struct CopiedBatch {
     ObjectId id = {};
     std::string busy = {};    // why the shard has taken nothing; empty: it has
-    bool is_refused = false;  // it has a row that ON ERROR REJECT does not keep, so nothing was stored
+    bool is_refused = false;  // it has a rejected row, so nothing was stored. Version 0.9 stores the other rows
     std::uint32_t stored = 0, duplicates = 0, rejected = 0, first_rejected = 0;
     std::string first_rejection = {};
     std::uint64_t bytes = 0;  // of its events
@@ -98,30 +98,28 @@ Result<CopiedBatch> copy_here(const Context& context, const auth::Caller& caller
     std::string lines = TRY(events_of(TRY(RowEvents::make(*stream, target.columns, target.time_zone)), values));
     CopiedBatch batch{.id = stream->id, .bytes = lines.size()};
     if (lines.empty()) return batch;
-    replica::IngestOutcome outcome;
     TRY(catalog::check_not_appending(*context.catalog.snapshot(), stream->name));
-    if (stream->schema.on_error == record::OnError::reject) outcome = context.insert(stream, lines, {}, true);
-    batch.is_refused = outcome.rejected > 0;
-    if (outcome.status && !batch.is_refused) {
-        const Request request{.text = {}};
-        EachRow none;
-        outcome = target.needs_new_keys && stream->is_table() && !sql::names_deleted_column(target.columns)
-                      ? insert_new_rows({context, caller, request, none}, stream, lines,
-                                        "To replace rows, add the option (ON_CONFLICT replace)")
-                      : context.insert(stream, std::move(lines), {}, false);
+    const Request request{.text = {}};
+    EachRow none;
+    replica::IngestOutcome outcome =
+        target.needs_new_keys && stream->is_table() && !sql::names_deleted_column(target.columns)
+            ? insert_new_rows({context, caller, request, none}, stream, lines,
+                              "To replace rows, add the option (ON_CONFLICT replace)")
+            : context.insert(stream, std::move(lines), {}, false);
+    if (!outcome.errors.empty()) {
+        batch.is_refused = true;
+        batch.rejected = 1;
+        batch.first_rejected = outcome.errors[0].index;
+        batch.first_rejection = outcome.errors[0].message;
+        batch.first_reason =
+            record::reason_of_rejection(stream->schema, outcome.errors[0].reason, batch.first_rejection);
+        return batch;
     }
     if (!outcome.status && outcome.status.error().code != Errc::overloaded) return outcome.status.error();
     if (!outcome.status) batch.busy = outcome.status.error().detail;
     batch.stored = outcome.accepted;
     batch.duplicates = outcome.duplicates;
-    batch.rejected = outcome.rejected;
     batch.warnings = std::move(outcome.warnings);
-    if (!outcome.errors.empty()) {
-        batch.first_rejected = outcome.errors[0].index;
-        batch.first_rejection = outcome.errors[0].message;
-        batch.first_reason =
-            record::reason_of_rejection(stream->schema, outcome.errors[0].reason, batch.first_rejection);
-    }
     return batch;
 }
 
@@ -203,20 +201,24 @@ Status CopyIn::store(const std::string& values) {
     if (!sent && sent.error().reason == Reason::repeated_key) fail(sent.error());
     const CopiedBatch batch = TRY(std::move(sent));
     if (!batch.busy.empty()) return Error{Errc::overloaded, batch.busy};
-    if (batch.rejected > 0 && rejected_ == 0) {
-        first_rejection_ = concat(". The first: row ", done() + batch.first_rejected + 1, ": ", batch.first_rejection);
-        first_reason_ = batch.first_reason;
-    }
-    if (batch.is_refused)
-        return with_reason(first_reason_,
-                           make_error(Errc::invalid_argument, target_.stream, " has rejected rows", first_rejection_));
-    const std::uint32_t count = batch.stored + batch.duplicates + batch.rejected;
+    const std::int64_t done_before = done();
+    const std::uint32_t count = batch.is_refused ? 0 : batch.stored + batch.duplicates;
     if (meter != nullptr) meter->charge(count, batch.bytes, now_us);
     for (std::uint32_t i = 0; i < count; ++i)
         listed_.count_row();
-    stored_ += batch.stored;
-    duplicates_ += batch.duplicates;
-    rejected_ += batch.rejected;
+    if (!batch.is_refused) {
+        stored_ += batch.stored;
+        duplicates_ += batch.duplicates;
+    }
+    if (batch.rejected > 0) {
+        Error error = with_reason(batch.first_reason,
+                                  make_error(Errc::invalid_argument, "row ", done_before + batch.first_rejected + 1,
+                                             " does not fit ", target_.stream, ": ", batch.first_rejection,
+                                             ". Correct it, or send the rows with weir produce, which keeps such a row "
+                                             "as a dead letter"));
+        fail(error);
+        return error;
+    }
     for (const std::string& warning : batch.warnings)
         if (warnings_.size() < copy_warnings_max) add_once(warnings_, {WarningCode::changed_values, warning});
     return {};
@@ -226,12 +228,6 @@ Result<Warnings> CopyIn::finish() {
     if (duplicates_ > 0)
         warnings_.emplace_back(WarningCode::duplicates,
                                "dropped as duplicates: " + people_count_of(duplicates_, "row"));
-    if (rejected_ > 0)
-        warnings_.emplace_back(WarningCode::rejected_rows,
-                               concat(people_count_of(rejected_, "row"), " of ", done(), " went to ", target_.stream,
-                                      "_dead_letters", first_rejection_));
-    if (rejected_ > 0 && rejected_ == done())
-        return with_reason(first_reason_, {Errc::invalid_argument, warnings_.back().text});
     has_ended_ = true;
     TRY(listed_.end({}));
     return std::move(warnings_);

@@ -34,14 +34,14 @@ class CopyIn {
     // Checks the caller's rights and the columns. Errors: those of an INSERT.
     Status open();
     // `values` has whole rows (packed_values.h). Errors: overloaded (nothing was stored, so try again later);
-    // invalid_argument (ON ERROR REJECT has refused a row, and so the batch); already_exists (so has a key that is not
+    // invalid_argument (a row was rejected, and so the batch); already_exists (so has a key that is not
     // new); cancelled; those of ingest.
     Status store(const std::string& values);
-    // Returns the warnings. Errors: invalid_argument (all rows were rejected).
+    // Returns the warnings.
     Result<Warnings> finish();
     void fail(Error error);  // for the query log, if it has not ended yet
 
-    std::int64_t done() const { return stored_ + duplicates_ + rejected_; }  // the rows of the committed batches
+    std::int64_t done() const { return stored_ + duplicates_; }  // the rows of the committed batches
     std::int64_t stored() const { return stored_; }
 
   private:
@@ -50,9 +50,7 @@ class CopyIn {
     CopyTarget target_;
     ShardId shard_;
     query::QueryLog::Running listed_;
-    std::int64_t stored_ = 0, duplicates_ = 0, rejected_ = 0;
-    std::string first_rejection_;
-    Reason first_reason_ = {};  // of that rejection
+    std::int64_t stored_ = 0, duplicates_ = 0;
     Warnings warnings_;
     bool is_audited_ = false, has_ended_ = false;
 };

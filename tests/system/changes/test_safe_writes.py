@@ -170,3 +170,56 @@ def test_safe_writes_a_copy_is_refused_if_an_earlier_name_or_default_would_chang
         server.sql("INSERT INTO copy (id, currency, distance) SELECT * FROM s WHERE id < 3")
         for name in "copy", "s":
             assert server.sql(f"SELECT * FROM {name} ORDER BY id") == [[1, "EUR", 1], [2, None, None], [3, "USD", 3]]
+
+
+@pytest.mark.parametrize(("source", "event", "target", "why"), [
+    ("km INTEGER", {"km": 1}, "distance INTEGER", "distance of b would get no values"),
+    ("v INTEGER FROM '$.km' OR '$.v'", {"km": 1}, "v INTEGER", "v would get other values"),
+    ("v INTEGER FROM '$.p.v'", {"p": {"v": 1}}, "v REAL", "v would get other values"),
+    ("v INTEGER", {"v": 1}, "v INTEGER FROM '$.p.v'", "v would get other values"),
+    ("v TEXT DEFAULT 'EUR'", {}, "v TEXT", "v would get other values"),
+    ("v TEXT DEFAULT 'EUR'", {}, "v TEXT DEFAULT 'USD'", "v would get other values"),
+    ("v TEXT", {}, "v TEXT DEFAULT 'USD' IF ABSENT", "v would get other values"),
+    ("v TIMESTAMP ZONE 'Asia/Tokyo'", {"v": "2026-01-01 10:00"}, "v TIMESTAMP", "v would get other values"),
+    ("v REAL FORMAT 'money'", {"v": "$5"}, "v REAL", "v would get other values"),
+    ("v INTEGER FROM '$.km' OR '$.v'", {"v": 1}, "v INTEGER", None),
+    ("v TEXT DEFAULT 'EUR'", {"v": "CHF"}, "v TEXT DEFAULT 'USD'", None),
+    ("v INTEGER FROM '$.km'", {"km": 1}, "km REAL", None)])
+def test_safe_writes_a_copy_shows_the_values_of_its_select_or_is_refused(source, event, target, why):
+    with Server() as server:
+        server.sql(f"CREATE STREAM a ({source})")
+        server.sql(f"CREATE STREAM b ({target})")
+        send(server, "a", event)
+        statement = "INSERT INTO b SELECT * FROM a"
+        if why:
+            said = refusal(server, statement, 409)
+            assert why in said
+            statement = said.partition("as in ")[2].replace("...", "* FROM a")
+        server.sql(statement)
+        assert server.sql("SELECT * FROM b") == server.sql("SELECT * FROM a")
+
+
+def test_safe_writes_a_copy_after_a_rename_is_refused_unless_the_target_has_the_old_path():
+    with Server() as server:
+        for name, column in ("a", "km INTEGER"), ("b", "distance INTEGER"), ("c", "distance INTEGER FROM '$.km'"):
+            server.sql(f"CREATE STREAM {name} ({column})")
+        send(server, "a", {"km": 1})
+        server.sql("ALTER STREAM a RENAME COLUMN km TO distance")
+        assert "distance would get other values" in refusal(server, "INSERT INTO b SELECT * FROM a", 409)
+        server.sql("INSERT INTO c SELECT * FROM a")
+        assert server.sql("SELECT * FROM b UNION ALL SELECT * FROM c") == [[1]]
+
+
+def test_safe_writes_a_row_that_does_not_fit_fails_its_batch_of_an_insert():
+    with Server() as server:
+        server.sql("CREATE STREAM a (n INTEGER) PARTITIONS 2 BY n")
+        server.sql("INSERT INTO a VALUES (1), (2), (0), (3)")
+        server.sql("CREATE STREAM s (n INTEGER CHECK (n > 0)) PARTITIONS 2 BY n")
+        server.sql("CREATE TABLE t (n INTEGER PRIMARY KEY CHECK (n > 0))")
+        for target in "s", "t":
+            for select in "* FROM a", "n FROM a":
+                assert "nothing was inserted" in refusal(server, f"INSERT INTO {target} SELECT {select}", 400)
+            assert server.sql(f"SELECT 1 FROM {target} UNION ALL SELECT 1 FROM {target}_dead_letters") == []
+            assert server.sql(f"INSERT INTO {target} SELECT * FROM a WHERE n > 0") == [[3]]
+        said = refusal(server, "INSERT INTO s SELECT 10002 - value FROM generate_series(1, 10002)", 409)
+        assert "10000 were stored and stay: row 10002 does not fit s" in said

@@ -26,20 +26,6 @@ def open_sales(server, script=SALES):
     send(server, "s", {"shop": "a", "code": "9", "price": 0.1}, {"shop": "a", "code": "10", "price": 0.2})
 
 
-def test_small_changes_a_copy_warns_of_another_default():
-    with Server() as server:
-        for name, default in ("a", "DEFAULT 'EUR'"), ("b", "DEFAULT 'USD'"), ("same", "DEFAULT 'EUR'"), ("bare", ""):
-            server.sql(f"CREATE STREAM {name} (n INTEGER, currency TEXT {default})")
-        send(server, "a", {"n": 1})
-        assert "DEFAULT 'USD' in b, but DEFAULT 'EUR' in a" in warnings_of(server, "INSERT INTO b SELECT * FROM a")
-        assert "no DEFAULT in bare" in warnings_of(server, "INSERT INTO bare SELECT * FROM a")
-        assert warnings_of(server, "INSERT INTO same SELECT * FROM a") == ""
-        server.sql("INSERT INTO b (n, currency) SELECT * FROM a")
-        assert server.sql("SELECT currency FROM b ORDER BY 1") == [["EUR"], ["USD"]]
-        server.sql("ALTER STREAM a ALTER currency SET DEFAULT 'USD' FROM NOW")
-        assert "a DEFAULT that has changed in a" in warnings_of(server, "INSERT INTO same SELECT * FROM a")
-
-
 def test_small_changes_a_member_with_the_columns_name_gets_a_warning():
     with Server() as server:
         server.sql("CREATE STREAM s (lat REAL FROM '$.geo.lat', lon REAL DEFAULT 0 FROM '$.geo.lon',"

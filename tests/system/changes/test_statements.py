@@ -174,7 +174,8 @@ def test_statements_a_copy_names_the_columns_that_read_something_else() -> None:
                               ("turned", "amt TEXT, uid TEXT, at TIMESTAMP"), ("named", "who TEXT FROM '$.uid'"),
                               ("typed", "user_id TEXT, amount REAL")):
             server.sql(f"CREATE STREAM {name} ({columns})")
-        said = warnings_of(server, "INSERT INTO b SELECT * FROM a")
+        assert "user_id of b would get no values" in refusal(server, "INSERT INTO b SELECT * FROM a", 409)
+        said = warnings_of(server, "INSERT INTO b SELECT * FROM a WHERE false")
         assert "user_id (FROM $.user_id), amount (FROM $.amount)" in said and "at has another FORMAT or ZONE" in said
         for harmless in "turned SELECT * FROM a", "named SELECT * FROM a", "typed SELECT * FROM loose":
             assert warnings_of(server, "INSERT INTO " + harmless) == "", harmless

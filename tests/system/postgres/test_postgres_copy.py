@@ -64,18 +64,19 @@ def test_postgres_copy_has_the_checks_of_insert() -> None:
                     "CREATE STREAM strict (n INTEGER NOT NULL) ON ERROR REJECT;"
                     "CREATE TABLE t (n INTEGER, name TEXT, PRIMARY KEY (n))")
         notices = notices_of(till)
-        assert copy(till, "COPY s FROM STDIN", "1\n0\n1\n2") == 2
-        assert notices[0] == "dropped as duplicates: 1 row", notices
-        assert notices[1].startswith("1 row of 4 went to s_dead_letters. The first: row 2: "), notices
+        assert copy(till, "COPY s FROM STDIN", "1\n1\n2") == 2
+        assert notices == ["dropped as duplicates: 1 row"], notices
         for session, target, data, want in (
-                (till, "s", "-1\n", "23514"), (till, "strict", "1\n", "42P01"), (ann, "s", "3\n", "42501"),
-                (ops, "strict", "1\n\\N\n", "23502 strict has rejected rows. The first: row 2"),
+                (till, "s", "3\n-1\n", "23514 row 2 does not fit s"), (ops, "t", "3\ta\nx\tb\n", "22P02 row 2"),
+                (till, "strict", "1\n", "42P01"), (ann, "s", "3\n", "42501"),
+                (ops, "strict", "1\n\\N\n", "23502 row 2 does not fit strict"),
                 (ops, "v", "1\n", "42P01"),
                 (ops, "s (m)", "1\n", "42703"), (ops, "s", "3\n4\t5\n", "22P04 row 2 of COPY: extra data")):
             assert str(copy(session, f"COPY {target} FROM STDIN", data)).startswith(want), (target, data)
         assert copy(ops, "COPY t FROM STDIN (ON_CONFLICT replace)", "1\ta\n2\tb\n1\tc\n") == 3
         assert copy(ops, "COPY t (n, _deleted) FROM STDIN", "2\tt\n") == 1
         assert ops.execute("TABLE t").fetchall() == [(1, "c")]
+        assert ops.execute("TABLE s_dead_letters").fetchall() == ops.execute("TABLE t_dead_letters").fetchall() == []
         assert ops.execute("SELECT n FROM s UNION ALL SELECT n FROM strict ORDER BY 1").fetchall() == [(1,), (2,)]
         assert set(ops.execute("SELECT key FROM sys.audit WHERE detail = 'COPY s FROM STDIN'")) == {("till",)}
         ops.execute("BEGIN READ ONLY")

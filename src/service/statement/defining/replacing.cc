@@ -63,31 +63,6 @@ bool reads_times_alike(const record::Column& a, const record::Column& b) {
     return rule_of(a) == rule_of(b);
 }
 
-// Says which DEFAULT the stored events have for this column.
-std::string default_text(const record::Column& column) {
-    const std::string& now = column.default_sql;
-    if (std::ranges::any_of(column.earlier_defaults, [&now](const auto& one) { return one.sql != now; }))
-        return "a DEFAULT that has changed";
-    return now.empty() ? "no DEFAULT" : concat("DEFAULT ", now, column.default_keeps_null ? " IF ABSENT" : "");
-}
-
-// A copied event is a new one in the target, so it gets the target's present DEFAULT.
-void warn_of_defaults(const record::Stream& target, const record::Stream& source, Warnings& warnings) {
-    for (record::Column column : target.schema.columns) {
-        const auto is_same = [&column](const record::Column& shown) {
-            return reads_part_of(column, shown) && (column.path == shown.path || column.has_path(shown.path));
-        };
-        const auto old = std::ranges::find_if(source.schema.columns, is_same);
-        column.earlier_defaults.clear();
-        if (old == source.schema.columns.end() || default_text(*old) == default_text(column)) continue;
-        warnings.emplace_back(WarningCode::changed_values,
-                              concat("a copy keeps each event's bytes, and the column ", column.name, " has ",
-                                     default_text(column), " in ", target.name, ", but ", default_text(*old), " in ",
-                                     source.name, ", so events without a value change. To copy the values, list the ",
-                                     "columns after INSERT INTO ", sql::quoted_if_needed(target.name)));
-    }
-}
-
 // Of a stream in another shard only the names are known.
 record::Schema schema_by_names(const std::vector<query::QueryColumn>& shown) {
     record::Schema schema;
@@ -114,11 +89,6 @@ void warn_of_columns(const record::Stream& target, const std::string& source, co
             warnings.emplace_back(WarningCode::changed_values,
                                   concat(keeps, "the column ", column.name, " is FROM ", paths_text(*old), " in ",
                                          source, ", but FROM ", paths_text(column), " in ", target.name));
-        else if (old != nullptr && !old->earlier_paths.empty())
-            warnings.emplace_back(WarningCode::changed_values,
-                                  concat(keeps, "the older events of ", source, " have other members for the column ",
-                                         column.name, ". To copy the values, list the columns after INSERT INTO ",
-                                         sql::quoted_if_needed(target.name)));
         else if (old != nullptr && !reads_times_alike(column, *old))
             warnings.emplace_back(WarningCode::changed_values,
                                   concat(keeps, "the column ", column.name, " has another FORMAT or ZONE in ",
@@ -190,7 +160,6 @@ Warnings copy_warnings(const Run& run, const record::Stream& target, const std::
                                      ": if the copy replaces the original, raise its RETAIN"));
     warn_of_columns(target, here != nullptr ? here->name : source,
                     here != nullptr ? here->schema : schema_by_names(shown), warnings);
-    if (here != nullptr) warn_of_defaults(target, *here, warnings);
     if (const std::string paths = here != nullptr ? sql::lost_masks(here->schema, target.schema) : ""; !paths.empty())
         warnings.emplace_back(WarningCode::unmasked_values,
                               concat(target.name, " lacks the MASK that ", here->name, " has for ", paths,

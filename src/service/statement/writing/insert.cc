@@ -1,5 +1,5 @@
 // INSERT INTO: a query's rows become events, and go through the intake like those of any sender. Each batch is
-// committed by itself. VALUES and held rows (held_rows.h) are one batch, which fails if a row is rejected.
+// committed by itself, and fails if one of its rows is rejected. VALUES and held rows (held_rows.h) are one batch.
 //
 // SELECT * of a stream is a copy instead. It reads the stored records, a range of offsets at a time, so that no single
 // query has to last long, and so that it also fits through a call to another shard.
@@ -73,6 +73,16 @@ std::vector<record::Header> headers_in(std::string_view json, std::deque<std::st
         header.value = value;
     }
     return headers;
+}
+
+// `row` has the columns that Inserter::copy() selects.
+void add_copied_event(record::BatchBuilder& batch, const std::vector<query::OwnedValue>& row) {
+    const query::OwnedValue &key = row[4], &value = row[5];
+    std::deque<std::string> texts;
+    batch.add(row[row[3].type == ValueType::integer ? 3 : 1].integer,
+              key.type == ValueType::null ? std::nullopt : std::optional<std::string_view>(key.text),
+              value.type == ValueType::null ? std::string_view() : std::string_view(value.text),
+              headers_in(row[6].text, texts));
 }
 
 constexpr std::string_view microseconds_cast = "::TIMESTAMP(6)";
@@ -353,9 +363,9 @@ class Inserter {
     Status add_rows() {
         std::string lines = TRY(read_lines());
         if (lines.empty()) return {};
-        if (is_one_batch()) TRY(check_none_is_rejected(run_.context, stream_, lines));
         HeldRows* const held = run_.request.held;
         if (held == nullptr) return store(std::move(lines));
+        TRY(check_none_is_rejected(run_.context, stream_, lines));
         if (action_ != sql::ConflictAction::refuse) return hold(std::move(lines));
         std::string returned = TRY(returned_values(run_, stream_, lines, false));
         if (run_.request.holds_edits) {
@@ -474,12 +484,7 @@ class Inserter {
             return store(batch.take(), std::exchange(partitions, {}));
         };
         const auto add = [&](PartitionNo partition, const std::vector<query::OwnedValue>& row) {
-            const query::OwnedValue &key = row[4], &value = row[5];
-            std::deque<std::string> texts;
-            batch.add(row[row[3].type == ValueType::integer ? 3 : 1].integer,
-                      key.type == ValueType::null ? std::nullopt : std::optional<std::string_view>(key.text),
-                      value.type == ValueType::null ? std::string_view() : std::string_view(value.text),
-                      headers_in(row[6].text, texts));
+            add_copied_event(batch, row);
             partitions.push_back(partition);
             return batch.bytes() < insert_batch_bytes ? Status() : flush();
         };
@@ -494,13 +499,18 @@ class Inserter {
         if (source == nullptr || is_of_undo(insert_)) return {};
         CopiedValues values(*source->value, *stream_);
         if (!values.may_change()) return {};
-        return read_in_arrival_order(ranges, read_range,
-                                     [&values](PartitionNo partition, const std::vector<query::OwnedValue>& row) {
-                                         return values.check({.bytes = row[5].text,
-                                                              .is_null = row[5].type == ValueType::null,
-                                                              .partition = partition,
-                                                              .offset = row[0].integer});
-                                     });
+        record::BatchBuilder batch;
+        const auto check = [&](PartitionNo partition, const std::vector<query::OwnedValue>& row) -> Status {
+            batch.reset();
+            add_copied_event(batch, row);
+            const record::BatchView view =
+                TRY(record::read_batch(batch.finish(row[0].integer, 0, record::Codec::none, record::reader_version)));
+            record::RecordIterator records = TRY(record::RecordIterator::open(view, view.bytes.size()));
+            record::Record event;
+            return TRY(records.next(event)) ? values.check(record::stored_event(event, partition)) : Status();
+        };
+        TRY(read_in_arrival_order(ranges, read_range, check));
+        return values.finish();
     }
 
     // Null: it has none, or it is in another shard.
@@ -560,11 +570,21 @@ class Inserter {
             false);
     }
 
+    // A copy's batch is spread over partitions, so `index` does not say which of its rows it is.
+    Error unfit_row(Error error, std::uint32_t index, const std::string& why) const {
+        error.detail = concat(can_copy_from(insert_.source) ? "an event" : concat("row ", done() + index + 1),
+                              " does not fit ", stream_->name, done() == 0 ? ", so nothing was inserted: " : ": ", why,
+                              is_one_batch() ? "" : ". Leave such rows out with WHERE, or change the column");
+        return error;
+    }
+
     Status add_outcome(const replica::IngestOutcome& outcome, std::size_t bytes, bool is_dry_run) {
         const std::int64_t now_us = run_.context.clock.monotonic_us();
         is_dry_run_ = is_dry_run;
         if (is_dry_run && !outcome.status && outcome.status.error().code == Errc::timed_out)
             return Error{Errc::overloaded, "the rows could not be checked in time, and are not stored"};
+        if (!outcome.status && outcome.accepted == 0 && outcome.rejected == 0 && !outcome.errors.empty())
+            return unfit_row(outcome.status.error(), outcome.errors[0].index, outcome.errors[0].message);
         const std::uint32_t count = outcome.accepted + outcome.duplicates + outcome.rejected;
         if (run_.caller.meter != nullptr && count > 0 && !is_dry_run) run_.caller.meter->charge(count, bytes, now_us);
         for (std::uint32_t i = 0; i < count && !is_dry_run; ++i)
