@@ -12,7 +12,6 @@
 #include "sql/statement.h"
 
 #include <algorithm>
-#include <iterator>
 #include <optional>
 #include <string>
 #include <utility>
@@ -60,19 +59,24 @@ std::string unplaced_text(const record::Stream& stream, const record::Column& co
                   accept_statement(stream));
 }
 
+// Any producer can register a schema or send a record, and one sender must not stop all readers.
+Fault schema_fault(std::string relation, std::string column, std::int64_t since_ms, std::string why) {
+    return lost_column(std::move(relation), std::move(column), since_ms, std::move(why), Fails::deletes);
+}
+
 void add_misfit_faults(const apply::Definitions& present, const record::Stream& stream, const std::string& subject,
                        const ColumnMisfit& misfit, std::vector<Fault>& faults) {
     const int index = stream.schema.numbered(misfit.column);
     if (index < 0) return;
     const record::Column& column = stream.schema.columns[static_cast<std::size_t>(index)];
     if (misfit.kind == ColumnMisfit::Kind::unplaced) {
-        faults.push_back(lost_column(stream.name, "", misfit.since_ms, unplaced_text(stream, column), Fails::deletes));
+        faults.push_back(schema_fault(stream.name, "", misfit.since_ms, unplaced_text(stream, column)));
         return;
     }
     const std::string change = schema_change_text(misfit, subject, concat(column.name, " of ", stream.name));
     if (misfit.state != ColumnMisfit::State::mended) {
-        faults.push_back(lost_column(stream.name, column.name, misfit.since_ms,
-                                     concat(change, " cannot read. ", misfit_advice(misfit, stream, column))));
+        faults.push_back(schema_fault(stream.name, column.name, misfit.since_ms,
+                                      concat(change, " cannot read. ", misfit_advice(misfit, stream, column))));
         return;
     }
     for (const auto& [name, flow] : present.views) {
@@ -86,10 +90,7 @@ void add_misfit_faults(const apply::Definitions& present, const record::Stream& 
         if (misfit.kind == ColumnMisfit::Kind::expired)
             why = concat(name, " has read records of ", stream.name,
                          " that expired before they were decoded. To keep its rows, run ", accept_statement(stream));
-        const bool is_by_records =
-            misfit.kind == ColumnMisfit::Kind::undecoded || misfit.kind == ColumnMisfit::Kind::expired;
-        faults.push_back(
-            lost_column(name, "", misfit.since_ms, std::move(why), is_by_records ? Fails::deletes : Fails::all));
+        faults.push_back(schema_fault(name, "", misfit.since_ms, std::move(why)));
     }
 }
 
@@ -123,25 +124,13 @@ std::string missed_change_text(const apply::MissedChange& missed, const record::
                   accept_statement(stream));
 }
 
-// Such a change only leaves values out, as an undecoded record does. Any producer can register it.
-bool only_omits_values(const apply::SchemaChange& change) {
-    return change.kind == schemas::PathChange::Kind::dropped || change.kind == schemas::PathChange::Kind::added;
-}
-
 // Returns the fault, without its relation, of a reader that has not followed a change. `reader` names it in the text.
 std::optional<Fault> missed_change_fault(const std::vector<apply::SchemaChange>& changes,
                                          const std::vector<apply::ValueRead>& reads, bool keeps_all,
                                          const record::Stream& stream, const std::string& reader) {
-    apply::MissedChange missed = apply::missed_change(changes, reads, keeps_all);
+    const apply::MissedChange missed = apply::missed_change(changes, reads, keeps_all);
     if (missed.change == nullptr) return std::nullopt;
-    std::vector<apply::SchemaChange> others;  // a change that only warns must not hide a later one that fails
-    if (only_omits_values(*missed.change)) {
-        std::ranges::remove_copy_if(changes, std::back_inserter(others), only_omits_values);
-        apply::MissedChange worse = apply::missed_change(others, reads, keeps_all);
-        if (worse.change != nullptr) missed = std::move(worse);
-    }
-    return lost_column("", "", missed.change->since_ms, missed_change_text(missed, stream, reader),
-                       only_omits_values(*missed.change) ? Fails::deletes : Fails::all);
+    return schema_fault("", "", missed.change->since_ms, missed_change_text(missed, stream, reader));
 }
 
 std::vector<apply::NamedObject> bindings_with_findings(const apply::ObjectMap& objects) {
@@ -166,7 +155,7 @@ void add_undecoded_faults(const apply::Definitions& present, const record::Strea
         const std::string lost = apply::affects_all_readers(stream.schema, column) ? "" : column.name;
         faults.push_back(is_note && !lost.empty()
                              ? Fault{.relation = stream.name, .why = why, .column = column.name}
-                             : lost_column(stream.name, lost, binding.undecoded[0].since_ms, why, Fails::deletes));
+                             : schema_fault(stream.name, lost, binding.undecoded[0].since_ms, why));
     }
 }
 
@@ -210,7 +199,7 @@ void SchemaFaults::add_changes(const record::StreamPtr& stream, std::vector<appl
         found.relation = stream->name;
         if (!apply::affects_all_readers(stream->schema, column)) found.column = column.name;
         const auto covers_it = [&found](const Fault& one) {
-            return one.relation == found.relation && one.column == found.column && one.fails <= found.fails;
+            return one.relation == found.relation && one.column == found.column;
         };
         if (std::ranges::none_of(faults_, covers_it)) faults_.push_back(std::move(found));
     }

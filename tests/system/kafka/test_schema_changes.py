@@ -36,20 +36,9 @@ def views(server, **selects):
 
 
 def has(server, source, value, warning=""):
-    becomes(lambda: server.sql(f"SELECT * FROM {source} ALLOW STALE"), [[value]], source)
+    becomes(lambda: server.sql(f"SELECT * FROM {source}"), [[value]], source)
     said = warnings_of(server, f"SELECT * FROM {source}")
     assert warning in said if warning else said == "", (source, said)
-
-
-def warns(server, source, value, warning):
-    has(server, source, value, warning)
-    assert server.sql(f"SELECT * FROM {source}") == [[value]], source
-
-
-def fails(server, source, value, error):
-    """`value` is what ALLOW STALE gives."""
-    becomes(lambda: server.sql(f"SELECT * FROM {source} ALLOW STALE"), [[value]], source)
-    assert error in stale_error(server, f"SELECT * FROM {source}"), source
 
 
 def test_schema_changes_a_dropped_field_has_its_default_at_any_depth():
@@ -89,7 +78,7 @@ def test_schema_changes_a_nested_type_widens_a_column_and_marks_what_computes_wi
         has(server, "total", 19.5)
         has(server, "other", 4)
         for name in "t", "whole", "latest", "parts":
-            fails(server, "of_" + name, 2, "changed $.m.v from INTEGER to REAL")
+            has(server, "of_" + name, 2, "changed $.m.v from INTEGER to REAL")
 
 
 def test_schema_changes_a_renamed_enum_value_is_incomplete_until_it_is_accepted():
@@ -102,8 +91,8 @@ def test_schema_changes_a_renamed_enum_value_is_incomplete_until_it_is_accepted(
         publish(server, register(server, "t-value", schema("PAID = 1; SENT = 2;")), b"\0\x08\x01\x10\x05")
         has(server, "paid", 5)
         publish(server, register(server, "t-value", schema("SETTLED = 1; SENT = 2;")), b"\0\x08\x01\x10\x07")
-        fails(server, "paid", 5, "renamed the value PAID of $.s to SETTLED")
-        fails(server, "(SELECT max(payload ->> 's') FROM t)", "SETTLED", "affects this query")
+        has(server, "paid", 5, "renamed the value PAID of $.s to SETTLED")
+        has(server, "(SELECT max(payload ->> 's') FROM t)", "SETTLED", "affects this query")
         has(server, "total", 12)
         server.sql("ALTER STREAM t ACCEPT SCHEMA CHANGES")
         server.kill()
@@ -124,7 +113,7 @@ def test_schema_changes_a_replaced_field_is_incomplete_in_each_format():
             assert Wire(server.kafka).create(name) == 0
             register(server, f"{name}-value", schema("amount", 1))
             register(server, f"{name}-value", schema("amount_cents", 2))
-            warns(server, f"(SELECT sum(amount) FROM {name})", None, "dropped $.amount and added amount_cents")
+            has(server, f"(SELECT sum(amount) FROM {name})", None, "dropped $.amount and added amount_cents")
             has(server, f"(SELECT sum(amount_cents) FROM {name})", None)
 
 
@@ -138,11 +127,11 @@ def test_schema_changes_a_producer_without_an_optional_field_fails_no_reader():
         views(server, notes="count(note) AS v FROM t")
         publish(server, register(server, "t-value", record(seen("timestamp-micros"))), varint(2))
         for source in "notes", "(SELECT count(note) FROM t)", "(SELECT count(payload ->> 'note') FROM t)":
-            warns(server, source, 1, "dropped $.note")
+            has(server, source, 1, "dropped $.note")
             stale_error(server, f"SELECT * FROM {source}", require_current=True)
         register(server, "t-value", record(seen("time-micros")))
         both = "(SELECT count(payload ->> 'note') + count(payload ->> 'seen') FROM t)"
-        fails(server, both, 3, "from timestamp to time-micros")
+        has(server, both, 3, "from timestamp to time-micros")
 
 
 def test_schema_changes_a_time_of_day_is_no_timestamp():
@@ -154,8 +143,8 @@ def test_schema_changes_a_time_of_day_is_no_timestamp():
         views(server, times="count(seen) AS v FROM t")
         for doc in "ab":
             publish(server, register(server, "t-value", schema("time-micros", doc=doc)), varint(34_200_000_000))
-        fails(server, "times", 1, "from timestamp to time-micros")
-        assert server.sql("SELECT seen, seen_v2 FROM t WHERE _offset > 0 ALLOW STALE") == [[None, 34_200_000_000]] * 2
+        has(server, "times", 1, "from timestamp to time-micros")
+        assert server.sql("SELECT seen, seen_v2 FROM t WHERE _offset > 0") == [[None, 34_200_000_000]] * 2
         doctor(server)
 
 
@@ -173,7 +162,7 @@ def test_schema_changes_of_the_event_time_warn_readers_that_do_not_name_it():
             publish(server, first, varint(1) + varint(1_700_000_000_000_000))
             register(server, "t-value", record(field("n", "int"), *fields))
             for source in "(SELECT v FROM of_t)", "(SELECT v FROM of_below)", "(SELECT last(n) FROM t)":
-                (fails if fields else warns)(server, source, 1, warning)
+                has(server, source, 1, warning)
             server.sql("ALTER STREAM t ACCEPT SCHEMA CHANGES")
             has(server, "(SELECT v FROM of_below)", 1)
 
@@ -186,7 +175,7 @@ def test_schema_changes_the_default_of_a_dropped_key_makes_no_duplicates():
         second = register(server, "t-value", record(field("n", "int")))
         for n in 2, 3, 4:
             publish(server, second, varint(n))
-        warns(server, "(SELECT count(*) + (SELECT count(*) FROM t_dead_letters) FROM t)", 4, "dropped $.id")
+        has(server, "(SELECT count(*) + (SELECT count(*) FROM t_dead_letters) FROM t)", 4, "dropped $.id")
 
 
 def test_schema_changes_a_field_behind_a_built_in_column_gets_its_own():

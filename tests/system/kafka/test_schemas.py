@@ -75,7 +75,7 @@ def test_schemas_a_producer_goes_from_version_1_to_3_across_a_change_of_leader()
         assert kcat(kafka_address(follower.output()), "-C", "-t", "orders", "-e", "-D", "") == b"".join(sent)
         for node in cluster.nodes:
             wait_for(lambda: node.sql("SELECT shop, total FROM totals") == [["a", 111]], "the total")
-            assert node.sql("SELECT amount, note, amount_v3 FROM orders ORDER BY _offset ALLOW STALE") == [
+            assert node.sql("SELECT amount, note, amount_v3 FROM orders ORDER BY _offset") == [
                 [1, None, 1.0], [10, "é", 10.0], [100, None, 100.0]]
             assert node.sql("SELECT count(*) FROM sys.changes WHERE statement LIKE '%COLUMN amount_v3 REAL%'") == [[1]]
 
