@@ -160,6 +160,8 @@ Status BatchParts::add(const record::ColumnBatch& columns) {
 
 Status BatchParts::add(const record::ColumnBatch& columns, std::span<const std::uint32_t> rows) {
     const record::BatchView batch = TRY(record::read_batch(batch_));
+    if (next_.missing_times && (batch.header.attributes & record::untimed_bit) != 0)
+        next_.missing_times->shows_arrival = true;
     const bool has_gaps = batch.header.count <= batch.header.last_offset_delta;
     if ((wants_records_ || has_gaps) && !iterator_)
         iterator_ = TRY(record::RecordIterator::open(batch, limits::batch_bytes_max));

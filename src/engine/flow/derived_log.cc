@@ -15,7 +15,7 @@ constexpr std::int32_t no_leader_epoch = -1;  // as Kafka has it: a build does n
 }  // namespace
 
 Status DerivedLog::add(PartitionNo partition, const record::Record& origin, std::string_view value,
-                       record::ReaderVersion reader) {
+                       record::ReaderVersion reader, bool is_untimed) {
     Open& open = open_[partition];
     if (open.reader != reader) TRY(end_batch(partition, open));
     open.reader = reader;
@@ -24,6 +24,7 @@ Status DerivedLog::add(PartitionNo partition, const record::Record& origin, std:
     trace(partition, origin);
     const std::size_t before = open.builder.bytes();
     open.builder.add(origin.timestamp_ms, origin.has_key ? std::optional(origin.key) : std::nullopt, value, headers);
+    if (is_untimed) open.builder.mark_untimed();
     return count_bytes(open.builder.bytes() - before);
 }
 

@@ -65,6 +65,7 @@ class Projection {
             const record::Record& event = origins[origin];
             if (plan_.is_from_topic && !event.has_key) continue;
             if (plan_.skips_null_values && !event.has_value && !record::reads_tombstones(event.reader)) continue;
+            if ((plan_.skips_null_values || plan_.is_from_topic) && record::is_of_empty_message(event)) continue;
             passed_.push_back(rows[i]);
             passed_origins_.push_back(origin);
         }
@@ -98,6 +99,11 @@ class Projection {
 
     void set_schemas(const record::Schema& source) {
         if (plan_.keeps_bytes) plan_.registered = source.registered;
+    }
+
+    // For the next origins. Nothing: all of them have a time of their own.
+    void set_missing_times(const std::optional<stream::MissingTimes>& missing) {
+        may_lack_times_ = missing && (missing->null_column >= 0 || missing->shows_arrival);
     }
 
   private:
@@ -210,14 +216,16 @@ class Projection {
         } else {
             TRY(check_times(origin, log));
         }
+        const bool is_untimed = may_lack_times_ && times_.empty() && origin.timestamp_ms == log.append_ms();
         record::Record timed = origin;
         std::size_t begin = 0, next_time = 0;
         for (const std::size_t end : ends_) {
             if (!times_.empty()) timed.timestamp_ms = times_[next_time++].value_or(0);
             const std::string_view event = std::string_view(events_).substr(begin, end - begin);
             TRY(event.empty()
-                    ? log.add(plan_.first_partition + partition, origin, origin.value, origin.reader)
-                    : log.add(plan_.first_partition + partition, timed, event, record::ReaderVersion::strict));
+                    ? log.add(plan_.first_partition + partition, origin, origin.value, origin.reader, is_untimed)
+                    : log.add(plan_.first_partition + partition, timed, event, record::ReaderVersion::strict,
+                              is_untimed));
             begin = end;
         }
         forget_origin();
@@ -246,7 +254,7 @@ class Projection {
     std::vector<std::size_t> ends_;
     std::vector<std::optional<std::int64_t>> times_;  // with an EVENT TIME of its own
     std::size_t bytes_ = 0;
-    bool is_too_much_ = false;
+    bool is_too_much_ = false, may_lack_times_ = false;
     std::string overflowed_;  // the name of an INTEGER column
 };
 
@@ -259,6 +267,7 @@ class RowDeriver final : public Deriver {
     Status process(const InputRows& input, DerivedLog& log, FlowCounts& counts) override {
         const stream::PartitionRows& events = input.rows;
         Projection& projection = *projections_[input.input];
+        projection.set_missing_times(events.missing_times);
         std::size_t passed = 0;
         if (joins_ == nullptr)
             passed = TRY(projection.write(*events.columns, events.rows, {}, input.records, events.partition, log));

@@ -52,9 +52,10 @@ class DerivedLog {
     void read_from(ObjectId stream, PartitionNo partition) { lane_ = log::OriginLane{stream, partition}; }
     std::string take_origins() { return origins_.take(); }  // for log::JournalRecord
 
-    // With the time, key and headers of `origin`. Errors, here and below: those of on_batch; corrupt.
+    // With the time, key and headers of `origin`. `is_untimed`: that time is only its arrival (record::untimed_bit).
+    // Errors, here and below: those of on_batch; corrupt.
     Status add(PartitionNo partition, const record::Record& origin, std::string_view value,
-               record::ReaderVersion reader);
+               record::ReaderVersion reader, bool is_untimed);
     // `origin` would have given too much, or no valid value in `column`.
     Status add_dead_letter(const record::Record& origin, std::string_view message,
                            std::string_view reason = record::reject_name(record::Reject::too_large),

@@ -29,7 +29,7 @@ struct BatchHeader {
     be32 leader_epoch;
     std::int8_t magic;  // 2
     beu32 crc;          // of everything after this field
-    // Bits 0-2 codec, 3 timestamp type, 4 transactional, 5 control. Ours: 8-11 ReaderVersion, 12 and 13 below.
+    // Bits 0-2 codec, 3 timestamp type, 4 transactional, 5 control. Ours: 8-11 ReaderVersion, 12 to 14 below.
     be16 attributes;
     be32 last_offset_delta;
     be64 base_timestamp_ms;
@@ -45,6 +45,7 @@ constexpr int log_append_time_bit = 0x08;  // of `attributes`
 constexpr int transactional_bit = 0x10;
 constexpr int server_compressed_bit = 0x1000;  // see compress_batch()
 constexpr int undecoded_bit = 0x2000;          // a value may have a schema id and not decode, so apply has to look
+constexpr int untimed_bit = 0x4000;  // of a derived stream: an event whose time is the append time may have had none
 constexpr std::size_t batch_header_bytes = sizeof(BatchHeader);
 // Where batches that we build are closed: Kafka's consumers ask for this much of a partition at a time.
 constexpr std::size_t batch_bytes_target = std::size_t{1} << 20;
@@ -76,7 +77,8 @@ class BatchBuilder {
     void add_record(const Record& record, std::int64_t timestamp_ms);  // its key, value and headers
     // Leaves a gap: the next record gets this offset, less the base offset. Without another, the batch ends there.
     void skip_to(std::int32_t offset_delta) { gaps_ = offset_delta - count_; }
-    void mark_undecoded() { marks_ = undecoded_bit; }
+    void mark_undecoded() { marks_ |= undecoded_bit; }
+    void mark_untimed() { marks_ |= untimed_bit; }
     // Sets lengths, counts, offsets, epoch and CRC; returns the batch, valid until the next call on this object.
     // `codec` none, lz4 or zstd compresses the records part; the other two are CHECKed. Precondition: !empty().
     // `reader`: by whose rules the events were accepted.
@@ -171,6 +173,14 @@ void extend_batch(std::string& batch, std::int64_t to);
 Result<std::vector<Header>> read_headers(std::string_view raw);
 // The value of the last header of this name; data() == nullptr: there is none, or it is null.
 std::string_view find_header(std::string_view raw, std::string_view name);
+
+// An MQTT source gives this header to an empty message. It stays with the events that are derived from that one. Such
+// an event neither replaces nor deletes the row of its key.
+constexpr std::string_view empty_message_header = "weir-empty";
+inline bool is_of_empty_message(const Record& record) {
+    return record.headers.size() > empty_message_header.size() &&
+           find_header(record.headers, empty_message_header).data() != nullptr;
+}
 
 // Walks a batch's records lazily. Bytes stay where they are (uncompressed) or in this object's buffer (compressed).
 class RecordIterator {

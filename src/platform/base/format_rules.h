@@ -52,6 +52,10 @@ constexpr Format masked_names = Format::v11;  // the name of a masked stream sta
 // Format 11: retention.
 // A dead letter that stays does not keep its stream's journal.
 constexpr Format journal_passes_dead_letters = Format::v11;
+constexpr Format max_cuts_dead_letters = Format::v11;  // they may have as many bytes as the events
+
+// Format 11: null values.
+constexpr Format marked_empty_messages = Format::v11;  // of MQTT, with record::empty_message_header
 
 // Formats up to 10. Only a replay, or something that was stored then, can meet their absence.
 

@@ -17,7 +17,7 @@ from support.health import answer, warnings
 from support.mqtt import Mosquitto
 from support.networks import Listener, relay
 from support.statements import refusal
-from support.targets import becomes, settings
+from support.targets import PostgresTarget, becomes, settings
 from support.three_nodes import FAULTS_SOURCE
 from support.topic_mirrors import shows
 
@@ -272,3 +272,25 @@ def test_mqtt_names_the_remedy_for_a_zero_byte_in_a_topic() -> None:
     with garbled(b"\0") as (server, broker):
         broker.publish("n/kitchen~", b"1")
         shows(server, "SELECT error LIKE '%remove that one message%client weir%' FROM sys.sources", [[True]])
+
+
+def test_mqtt_an_empty_message_neither_replaces_nor_deletes_a_row() -> None:
+    with Mosquitto() as broker, PostgresTarget() as postgres, \
+            Server(env=settings(None, broker=broker.url, pg=postgres.url)) as server:
+        broker.publish("n/a", b"21.5", "-r")
+        server.sql(SOURCE)
+        shows(server, "SELECT count(*) FROM s", [[1]])
+        server.sql("CREATE STREAM listed AS SELECT topic, value FROM s")
+        server.sql("CREATE TABLE of_topic FROM TOPIC s")
+        server.sql("CREATE TABLE of_listed AS SELECT topic, value FROM listed PRIMARY KEY (topic)")
+        for stream in "s", "listed":
+            server.sql(f"CREATE SINK {stream}_copy FROM {stream} INTO pg('{stream}') KEY (topic)")
+        publish(server, broker, b"")
+        shows(server, "SELECT sum(lag) FROM sys.sinks", [[0]])
+        broker.publish("n/b", b"1")
+        for table in "of_topic", "of_listed":
+            shows(server, f"SELECT topic, value FROM {table} ORDER BY 1", [["n/a", 21.5], ["n/b", 1]])
+        for stream in "s", "listed":
+            becomes(lambda table=stream: postgres.rows(f"SELECT topic, value FROM {table} ORDER BY 1"),
+                    ["n/a|21.5", "n/b|1"], stream)
+            assert server.cli("sink", "verify", stream + "_copy").returncode == 0

@@ -74,6 +74,20 @@ def test_event_order_a_sink_with_key_is_refused_if_its_keys_are_spread():
         becomes(lambda: postgres.rows("SELECT shop, count(*) FROM advised GROUP BY 1"), ["sent|20"], "the advice")
 
 
+def test_event_order_a_sink_with_key_is_refused_if_tombstones_would_become_nulls():
+    with PostgresTarget() as postgres, Server(env=settings(None, pg=postgres.url)) as server:
+        server.sql("CREATE STREAM s (id TEXT FROM KEY, n INTEGER) WITH ('cleanup.policy' = 'compact')")
+        for name, select in (("listed", "id, n FROM s"), ("below", "* FROM listed"), ("whole", "* FROM s"),
+                             ("filtered", "id, n FROM s WHERE _value IS NOT NULL")):
+            create(server, "STREAM", name, "SELECT " + select)
+        sink = "CREATE SINK {0}_copy FROM {0} INTO pg('{0}') KEY (id)"
+        for name in "listed", "below":
+            assert "listed turns the tombstones of s into NULLs" in refusal(server, sink.format(name), 400)
+        for name in "s", "whole", "filtered":
+            server.sql(sink.format(name))
+        server.sql("CREATE TABLE t AS SELECT id, n FROM s PRIMARY KEY (id) DELETE WHEN _value IS NULL")
+
+
 def test_event_order_a_fast_clock_makes_no_event_late():
     with Server() as server:
         now = server.sql("SELECT epoch_ms(now())")[0][0]
@@ -90,6 +104,8 @@ def test_event_order_a_fast_clock_makes_no_event_late():
 def test_event_order_an_event_without_a_time_makes_no_import_late():
     flows = {"tumbling": ("MATERIALIZED VIEW", MINUTES.format("s") + " LATENESS 0s"),
              "chained": ("MATERIALIZED VIEW", MINUTES.format("derived") + " LATENESS 0s"),
+             "of_listed": ("MATERIALIZED VIEW", MINUTES.format("listed") + " LATENESS 0s"),
+             "of_relisted": ("MATERIALIZED VIEW", MINUTES.format("relisted") + " LATENESS 0s"),
              "sessions": ("MATERIALIZED VIEW", MINUTES.format("s").replace("TUMBLE", "SESSION") + " LATENESS 0s"),
              "joined": ("MATERIALIZED VIEW", "SELECT window_start, count(t.name) AS n FROM TUMBLE(s, 1m) "
                                              "LEFT JOIN t FOR SYSTEM_TIME AS OF PROCTIME() "
@@ -99,6 +115,8 @@ def test_event_order_an_event_without_a_time_makes_no_import_late():
         send(server, "s", {"timestamp": PAST})
         server.sql("CREATE TABLE t (name TEXT PRIMARY KEY)")
         create(server, "STREAM", "derived", "SELECT * FROM s")
+        create(server, "STREAM", "listed", "SELECT event_type FROM s")
+        create(server, "STREAM", "relisted", "SELECT event_type FROM listed")
         for name, (kind, select) in flows.items():
             create(server, kind, name, select)
         send(server, "s", {"timestamp": "yesterday"}, {"timestamp": PAST + MINUTE}, {"timestamp": "2999-01-01"})
@@ -112,6 +130,9 @@ def test_event_order_an_event_without_a_time_makes_no_import_late():
             for flow in name, name + "_built":
                 assert server.sql(f"SELECT epoch_ms(event_time) FROM {flow}_late") == [[PAST]], flow
         assert server.sql("SELECT sum(n) FROM tumbling") == [[7]]
+        create(server, "STREAM", "listed_later", "SELECT event_type FROM s")
+        create(server, "MATERIALIZED VIEW", "of_later", MINUTES.format("listed_later") + " LATENESS 0s")
+        assert server.sql("SELECT sum(n) FROM of_later") == [[7]]
 
 
 def test_event_order_arrival_moves_the_watermark_only_while_no_event_has_a_time():

@@ -3,10 +3,12 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "binder/tokens.h"
+#include "sql/statement.h"
 
 #include <algorithm>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace weir::connect {
@@ -65,6 +67,34 @@ Status check_partitions(const apply::Definitions& present, const record::StreamP
     return {};
 }
 
+// A derived stream that lists its columns turns a tombstone into an event of NULLs, unless its WHERE decides otherwise.
+Status check_derived_tombstones(const apply::Definitions& present, const record::StreamPtr& read) {
+    std::set<std::pair<ObjectId, bool>> met;
+    // With each stream: the one that lists its columns on the way to the sink, or null.
+    std::vector<std::pair<record::StreamPtr, record::StreamPtr>> waiting{{read, nullptr}};
+    while (!waiting.empty()) {  // ends: each stream is added at most twice
+        const auto [stream, listing] = waiting.back();
+        waiting.pop_back();
+        if (listing != nullptr && stream->schema.needs_keys())
+            return make_error(
+                Errc::invalid_argument, "KEY: ", listing->name, " turns the tombstones of ", stream->name,
+                " into NULLs, which would replace their rows instead of deleting them. Let the sink read ",
+                stream->name, ", or a table that has DELETE WHEN _value IS NULL. To ignore tombstones, give ",
+                listing->name, " the condition WHERE _value IS NOT NULL");
+        const apply::ViewPtr flow = present.flow(stream->name);
+        if (flow == nullptr || stream->is_table()) continue;
+        const auto create = sql::parse_as<sql::CreateStream>(flow->statement);
+        if (!create || !create.value().query) continue;
+        for (const sql::FlowQuery* select : create.value().query->selects()) {
+            const record::StreamPtr source = present.stream(select->stream);
+            const record::StreamPtr next = select->is_whole_event() ? listing : stream;
+            if (source != nullptr && select->where.sql.empty() && met.emplace(source->id, next != nullptr).second)
+                waiting.emplace_back(source, next);
+        }
+    }
+    return {};
+}
+
 // A tombstone has no value, so the columns that name its row must come from the rest of the record.
 Status check_tombstones(const record::Stream& stream, const Definition& sink) {
     if (!sink.said.deletes_on_tombstone && !stream.schema.needs_keys()) return {};
@@ -87,6 +117,7 @@ Status check_sink_key(const apply::Definitions& present, const Definition& sink)
     const record::StreamPtr stream = present.stream(sink.said.relation);
     CHECK(stream != nullptr);  // views and tables take no KEY
     TRY(check_tombstones(*stream, sink));
+    TRY(check_derived_tombstones(present, stream));
     return check_partitions(present, stream, sink.said.key);
 }
 

@@ -401,11 +401,13 @@ class StreamReader final : public RowReader {
                 if (found > offset) pass_gap(log.gaps_of(batch.partition), batch.partition, {offset, found}, out);
                 if (event == nullptr) break;
                 offset = found;
+                next_.cursor.ordinal++;
+                ++passed_;
+                if (!job_.definition.said.key.empty() && record::is_of_empty_message(*event)) continue;
                 add_row(*event, batch.partition, out);
                 out.rows.back().arrived_ms = batch.append_time_ms;
-                next_.cursor.ordinal++;
                 cursors_.push_back(next_.cursor);
-                out.passed.push_back(++passed_);
+                out.passed.push_back(passed_);
             }
         }
         next_.cursor = plan.page.next;

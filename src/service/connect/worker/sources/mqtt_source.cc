@@ -6,6 +6,7 @@
 // On a clean stop, the server waits for the last batch and its acknowledgements (Runner::must_end()).
 // MQTT has nothing that tells a repeated message from a new one with the same bytes, so only a DEDUP KEY removes those.
 #include "adapters/mqtt_reader.h"
+#include "base/format_rules.h"
 #include "base/limits.h"
 #include "base/text.h"
 #include "connect/detail/mqtt_filter.h"
@@ -154,6 +155,8 @@ class MqttSource {
             // An empty payload clears the broker's retained message. As a null value, it replaces no device's state.
             // A stream that takes only JSON would read a null value as {}, so there it stays a dead letter.
             const std::string_view value = one->payload.empty() && keeps_all_ ? std::string_view() : one->payload;
+            if (one->payload.empty() && job_.format >= since::marked_empty_messages)
+                headers.push_back({record::empty_message_header, "true"});
             batch.add(no_record_time, one->topic, value, headers);
         }
         batch.finish(0, 0);
