@@ -71,7 +71,8 @@ std::optional<Fault> fault_of_source(const SourceView& source, const record::Str
         retired.is_expected = true;
         return retired;
     }
-    if (progress.state == ConnectorState::stopped && progress.revision == definition.revision)
+    // A PAUSE cures nothing.
+    if (progress.state == ConnectorState::stopped && (progress.revision == definition.revision || definition.is_paused))
         return fault(Health::stopped, earliest(0), "has stopped: ", progress.error);
     if (table != nullptr && table->state == MirrorState::stopped)
         return fault(Health::stopped, earliest(0), "has stopped: ", table->error);

@@ -200,3 +200,19 @@ def test_stale_one_row_with_too_many_elements_stops_no_view():
         server.sql("DELETE FROM s WHERE json_array_length(items) > 3")
         server.sql("ALTER MATERIALIZED VIEW of_s REBUILD")
         has("of_s", 8, False)
+
+
+def test_stale_rows_of_a_stopped_source_still_fail_after_its_pause():
+    with LogicalPostgres() as postgres, Server(env=settings(None, db=postgres.url)) as server:
+        postgres.rows("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)")
+        server.sql("CREATE SOURCE shop FROM db('public.t')")
+        becomes(lambda: server.sql("SELECT state FROM sys.sources"), [["running"]], "the copy")
+        server.sql("PAUSE SOURCE shop")
+        wait_for(lambda: postgres.rows("SELECT active FROM pg_replication_slots") == ["f"], "an idle slot")
+        postgres.rows("SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots; INSERT INTO t VALUES (2)")
+        server.sql("RESUME SOURCE shop")
+        wait_for(lambda: unhealthy(server) == {"t": "stopped"}, "the source stops")
+        server.sql("PAUSE SOURCE shop")
+        assert "is gone" in stale_error(server, "SELECT count(*) FROM t")
+        server.sql("RESUME SOURCE shop FROM BEGINNING")
+        becomes(lambda: answer_of(server, "SELECT count(*) FROM t ALLOW STALE"), ([[2]], []), "the second copy")

@@ -161,7 +161,8 @@ Status Runner::claim() {
     for (const Definition& connector : definitions_) {
         Progress progress = progress_of(connector);
         if (progress.epoch != connector.epoch) progress = {};
-        if (progress.state == ConnectorState::stopped && progress.revision != connector.revision) {
+        if (progress.state == ConnectorState::stopped && progress.revision != connector.revision &&
+            !connector.is_paused) {
             progress.state = ConnectorState::running;
             progress.error.clear();
             progress.stalled_since_ms = 0;
