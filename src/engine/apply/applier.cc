@@ -397,9 +397,12 @@ Status Applier::apply_retain(const log::Retain& proposed) {
         const std::int64_t unwritten = is_held ? retain.kept_from[at] : INT64_MAX;
         std::int64_t expired = std::min(log.offset_before(retain.appended_before_ms), offset_max);
         std::int64_t offset = std::min(expired, unwritten);
-        if (retain.bytes_kept >= 0 && p != dead_letter_partition) {
-            // Each partition keeps its share; whole segments only. The last one stays unless the disk is full.
-            const auto share = static_cast<std::uint64_t>(retain.bytes_kept) / stream.partitions.size();
+        const bool is_of_letters = p == dead_letter_partition;
+        if (retain.bytes_kept >= 0 && (!is_of_letters || format() >= since::max_cuts_dead_letters)) {
+            // Each partition keeps its share; whole segments only. The last one stays unless the disk is full. Dead
+            // letters have a MAX of their own, so that they never take the place of events.
+            const auto share =
+                static_cast<std::uint64_t>(retain.bytes_kept) / (is_of_letters ? 1 : stream.partitions.size());
             const std::vector<log::SegmentState> segments = log.state().stated_segments();
             std::uint64_t bytes = log::plain_bytes_of(segments);
             const std::size_t kept = retain.cuts_last_segment ? 0 : 1;
@@ -410,7 +413,7 @@ Status Applier::apply_retain(const log::Retain& proposed) {
                 expired = std::max(expired, end);
                 if (end <= offset || end > unwritten) continue;  // RETAIN takes it anyway, or a sink needs it
                 offset = end;
-                stream.cut_by_max_ms = std::max(stream.cut_by_max_ms, segments[i].last_append_ms);
+                if (!is_of_letters) stream.cut_by_max_ms = std::max(stream.cut_by_max_ms, segments[i].last_append_ms);
             }
         }
         if (is_held) stream.expired_below[p] = std::max(stream.expired_below[p], expired);

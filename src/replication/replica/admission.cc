@@ -294,7 +294,9 @@ void Admission::on_message(AdmissionMessage&& any) {
             if (state->index) state->index->adopt(std::move(m.runs), m.covered);
             state->told_unreadable = false;
             // A last segment can stay above MAX, and asking again would not change that.
-            if (state->bytes != m.bytes || state->oldest_append_ms != m.oldest_append_ms) state->bytes_asked = false;
+            if (state->bytes != m.bytes || state->dead_bytes != m.dead_bytes ||
+                state->oldest_append_ms != m.oldest_append_ms)
+                state->bytes_asked = false;
             state->oldest_append_ms = m.oldest_append_ms;
             state->oldest_bucket = m.oldest_bucket;
             state->bytes = m.bytes;

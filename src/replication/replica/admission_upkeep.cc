@@ -44,7 +44,8 @@ void Admission::expire() {
             retain.appended_before_ms = state->asked_before_ms = before_ms;
             any = true;
         }
-        if (!state->keep_log && state->stream->retain_bytes >= 0 && state->bytes > state->stream->retain_bytes &&
+        const std::int64_t bytes = std::max(state->bytes, static_cast<std::int64_t>(state->dead_bytes));
+        if (!state->keep_log && state->stream->retain_bytes >= 0 && bytes > state->stream->retain_bytes &&
             !state->bytes_asked) {
             retain.bytes_kept = state->stream->retain_bytes;
             // The next event would end the last segment, but a full disk takes no event.

@@ -6,7 +6,8 @@ import pytest
 
 from support.applying import applies, apply, definitions, matches_its_definitions
 from support.commands import append, following
-from support.harness import Server, preloaded
+from support.evolving import doctor
+from support.harness import Server, noise, preloaded, wait_for
 from support.hooks import KEYS, OPS, otlp_logs, public_key
 from support.kafka_port import KafkaServer, Wire
 from support.released import CLOCK_SOURCE, LAST_RELEASE, unpack
@@ -137,3 +138,16 @@ def test_defaults_a_public_key_needs_a_limit_in_another_shard():
         first.sql("ALTER STREAM s SET MIN 1d")
         public_key(first, streams="s")
         assert "public key site" in refusal(second, "ALTER STREAM s SET MIN NONE")
+
+
+@pytest.mark.hurried
+def test_defaults_max_removes_the_oldest_dead_letters_and_no_event_for_them():
+    with Server() as server:
+        server.sql("CREATE STREAM s (n INTEGER NOT NULL) MAX 1MB")
+        assert server.post("s", '{"n": 1}')[0] == 200
+        for seed in range(20):
+            assert server.post("s", json.dumps({"text": noise(100_000, seed)}))[1]["rejected"] == 1
+        wait_for(lambda: server.sql("SELECT count(*) FROM s_dead_letters")[0][0] <= 10, "the cut")
+        assert server.sql("SELECT count(*) > 5, max(id) FROM s_dead_letters") == [[1, 19]]
+        assert server.sql("SELECT n FROM s") == [[1]]
+        doctor(server)

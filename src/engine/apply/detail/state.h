@@ -150,7 +150,7 @@ struct Applier::Stream : StreamProgress {
         return all;
     }
     // The journal goes as far as every partition went, and at most to `before_ms`. Returns the files to unlink.
-    // Dead letters have their own times, and MAX never removes them. So one of them must not keep the whole journal.
+    // Dead letters have their own times and their own MAX. So one of them must not keep the whole journal.
     std::vector<std::string> trim_journal(std::int64_t before_ms, Format in_force) {
         const PartitionNo first = in_force >= since::journal_passes_dead_letters ? 0 : dead_letter_partition;
         for (PartitionNo p = first; p < static_cast<PartitionNo>(partitions.size()); p++) {
